@@ -71,7 +71,7 @@ const optionNames: readonly string[] = [
 ] satisfies (keyof EngramClientOptions)[];
 
 const cueNames: readonly (keyof Cue)[] = ['text', 'embedding', 'tags', 'superseded'];
-const listNames: readonly (keyof ListFrom)[] = ['space', 'tag', 'limit', 'after', 'timeoutMs', 'signal'];
+const listNames: readonly (keyof ListFrom)[] = ['space', 'tag', 'limit', 'order', 'after', 'timeoutMs', 'signal'];
 
 /** A server needs some time to report what it could not reach. */
 const shareOfServer = 0.8;
@@ -250,11 +250,11 @@ export class EngramClient {
     return { memories: memories.map(memoryOf), missing };
   }
 
-  /** Lists the memories of a space by id, one page at a time. With a filter, a page may be empty and still have a `next`. */
+  /** Lists the memories of a space, one page at a time. With a filter, a page may be empty and still have a `next`. */
   async list(options: ListFrom = {}): Promise<Page> {
     checkList(options);
-    const { space = this.#space, tag, limit, after, timeoutMs, signal, ...filter } = options;
-    const path = `/api/v1/memory${query({ space, tag, ...filterFields(filter), limit, cursor: after })}`;
+    const { space = this.#space, tag, limit, order, after, timeoutMs, signal, ...filter } = options;
+    const path = `/api/v1/memory${query({ space, tag, ...filterFields(filter), limit, order, cursor: after })}`;
     try {
       const { headers, body } = await this.#requests.send({ method: 'GET', path, space, timeoutMs, signal });
       const next = /[?&]cursor=([^&>]+)[^,]*rel="next"/.exec(headers.get('link') ?? '')?.[1];
@@ -272,15 +272,15 @@ export class EngramClient {
     }
   }
 
-  /** Yields all memories of a space, by id. */
+  /** Yields all memories of a space. */
   async *all(options: Omit<ListFrom, 'limit'> = {}): AsyncGenerator<Memory, void, undefined> {
     checkList(options);
     let { after } = options;
     for (let page = await this.list({ ...options, limit: 1_000 }); ; ) {
       yield* page.memories;
       if (page.next === undefined) return;
-      // Pages are in the order of ids, so they come to an end.
-      if (after !== undefined && page.next <= after)
+      // Each page ends behind the one before, so they come to an end.
+      if (after !== undefined && !isBehind(page.next, after, options.order))
         throw new EngramError('internal', `the server returned the page after ${after} again`, {
           hint: notNodeHint,
         });
@@ -340,6 +340,13 @@ function checkList(options: ListFrom): void {
   if (typeof space !== 'string') throw fieldError('space', 'space must be one name', 'List one space at a time.');
   if (typeof after !== 'string')
     throw fieldError('after', 'after must be `next` of the page before', 'To filter by time, use afterMs.');
+}
+
+/** Compares two cursors. That of a list by time is an id, `@` and a time. */
+function isBehind(next: string, after: string, order: ListFrom['order']): boolean {
+  const [laterId = '', laterMs = 0] = (order === 'newest' ? after : next).split('@');
+  const [earlierId = '', earlierMs = 0] = (order === 'newest' ? next : after).split('@');
+  return laterMs === earlierMs ? laterId > earlierId : Number(laterMs) > Number(earlierMs);
 }
 
 function isAbsent(error: unknown): error is EngramError {

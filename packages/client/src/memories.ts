@@ -176,13 +176,15 @@ export interface RecallAnswer {
 export interface ListFrom extends InSpace, WithinTime, MemoryFilter {
   /** Only memories that have this tag. */
   readonly tag?: string;
+  /** By id, or by `whenMs` from either end. @default 'id' */
+  readonly order?: 'id' | 'oldest' | 'newest';
   /** 1 to 1000. @default 100 */
   readonly limit?: number;
   /** `next` of the page before. */
   readonly after?: string;
 }
 
-/** A page of a space, ordered by id. */
+/** A page of a space. */
 export interface Page {
   readonly memories: readonly Memory[];
   /** The ids of those of them that another memory supersedes, on whichever page that is. Absent if there are none. */

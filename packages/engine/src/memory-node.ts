@@ -32,12 +32,13 @@ import {
   defaultSpace,
   type GivenCue,
   type InSpace,
+  type ListOrder,
   type ListPage,
   type Memory,
   type MemoryDetails,
   type MemoryFilter,
 } from '@engram/memory';
-import { cueOf, detailsOf } from '@engram/memory/internal/node';
+import { cueOf, detailsOf, listRange } from '@engram/memory/internal/node';
 import { MemoryDefinition, sessionHeader, SessionTracker } from '@engram/rpc';
 import { toCallHandler } from '@engram/rpc/internal/node';
 import type { AgedPattern } from './core/patterns/consolidation-record.js';
@@ -110,6 +111,8 @@ export interface RecallFrom extends WithinTime {
 export interface ListFrom extends InSpace, WithinTime, MemoryFilter {
   /** Only memories that have this tag. */
   readonly tag?: string;
+  /** By id, or by `whenMs` from either end. @default 'id' */
+  readonly order?: ListOrder;
   /** 1 to 1000. @default 100 */
   readonly limit?: number;
   /** `next` of the page before. */
@@ -153,7 +156,7 @@ export interface MemoryNode extends RunningNode {
    * ago.
    */
   get(id: string, options?: InSpace & WithinTime): Promise<Memory | undefined>;
-  /** Lists the memories of a space by id, one page at a time. */
+  /** Lists the memories of a space, one page at a time. */
   list(options?: ListFrom): Promise<ClusterPage>;
   /**
    * Returns the topics that keep coming up in a space, the largest first. The first call reads the whole space, and may run
@@ -335,15 +338,16 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
         beforeMs: true,
         metadata: true,
         limit: true,
+        order: true,
         after: true,
         timeoutMs: true,
       });
-      const { space, after, limit = listLimitDefault, timeoutMs, ...filter } = given;
+      const { space, order, after, limit = listLimitDefault, timeoutMs, ...filter } = given;
       const request = {
         ...filter,
         limit,
         embeddings: true,
-        ...(after !== undefined && { after: parseMemoryId(after) }),
+        ...listRange(order, after),
       };
       const page = this.#run({ timeoutMs }, async (operations) => ({
         ...(await operations.list(spaceOf(space), request)),

@@ -43,6 +43,7 @@ export {
   ForgetMatchingResponse,
   ListConflictsRequest,
   ListConflictsResponse,
+  ListOrder,
   ListPatternsRequest,
   ListPatternsResponse,
   ListRequest,

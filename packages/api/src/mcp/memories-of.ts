@@ -1,6 +1,7 @@
 import { nothingRecalled, unlessAbsent, type MemoryOperations, type OperationName } from '@engram/engine/internal/node';
 import { parseMemoryId, parseSpaceId, type SpaceId } from '@engram/kernel';
 import type { Cue } from '@engram/memory';
+import { listRange } from '@engram/memory/internal/node';
 import { historyOf } from '../history.js';
 import type { ToolMemories } from './memory-tools.js';
 
@@ -42,13 +43,13 @@ export function memoriesOf(
         const history = await unlessAbsent(() => historyOf(operations, spaceOf(space), parseMemoryId(id)));
         return history ?? { memories: [], missing: [] };
       }),
-    list: ({ space, limit = 100, after, ...filter } = {}) =>
+    list: ({ space, limit = 100, order, after, ...filter } = {}) =>
       measured('list', async () => {
         const request = {
           limit,
           embeddings: false,
           ...filter,
-          ...(after !== undefined && { after: parseMemoryId(after) }),
+          ...listRange(order, after),
         };
         const page = await unlessAbsent(() => operations.list(spaceOf(space), request));
         return { ...(page ?? { memories: [] }), partial: operations.staleReason !== undefined };

@@ -297,6 +297,7 @@ export function memoryTools(memories: ToolMemories, { author, project: findProje
         around: text().optional().describe('Id of an imported note or message: lists its section'),
         tag: text().optional().describe('Exact, also in case'),
         ...filters,
+        order: z.enum(['newest', 'oldest']).optional(),
         limit: count(limitMax, listLimit),
         cursor: text().optional().describe('`next` of the page before'),
         space,
@@ -310,7 +311,7 @@ export function memoryTools(memories: ToolMemories, { author, project: findProje
     },
     (given) =>
       answered(async () => {
-        const { id, around, tag, limit, cursor, space, ...filter } = await resolveNames(memories, given);
+        const { id, around, tag, order, limit, cursor, space, ...filter } = await resolveNames(memories, given);
         const project = await ownProject();
         if (id !== undefined) {
           const where = { ...(space !== undefined && { space }) };
@@ -321,19 +322,24 @@ export function memoryTools(memories: ToolMemories, { author, project: findProje
           return { memories: [{ ...fields(found, project, Infinity), ...(superseded && { superseded }) }] };
         }
         const only = { ...(tag !== undefined && { tag }), ...filterOf(filter), ...(space !== undefined && { space }) };
-        const page = await listInOrder((range) => memories.list({ ...only, ...range }), {
-          limit,
-          after: cursor === undefined ? undefined : idOf('cursor', cursor),
-          around: around === undefined ? undefined : idOf('around', around),
-        });
-        const superseded = new Set([...page.superseded, ...replacedAmong(page.memories)]);
+        // A section has the order of its file.
+        const isByTime = order !== undefined && around === undefined;
+        const page = isByTime
+          ? await memories.list({ ...only, order, limit, ...(cursor !== undefined && { after: cursor }) })
+          : await listInOrder((range) => memories.list({ ...only, ...range }), {
+              limit,
+              after: cursor === undefined ? undefined : idOf('cursor', cursor),
+              around: around === undefined ? undefined : idOf('around', around),
+            });
+        const superseded = new Set([...(page.superseded ?? []), ...replacedAmong(page.memories)]);
         const shown = fitting(
           page.memories.map((each) => ({
             ...fields(each, project),
             ...(superseded.has(each.id) && { superseded: true }),
           })),
         );
-        const next = shown.length < page.memories.length ? shown.at(-1)!.id : page.next;
+        const cut = shown.length < page.memories.length ? page.memories[shown.length - 1] : undefined;
+        const next = cut === undefined ? page.next : isByTime ? `${cut.id}@${cut.whenMs}` : cut.id;
         return {
           memories: shown,
           ...(next !== undefined && { next }),
@@ -388,7 +394,7 @@ function passes({ tags, whenMs, metadata }: Copy, tag: string | undefined, filte
 function idOf(argument: 'id' | 'around' | 'supersedes' | 'cursor', given: string): string {
   if (isMemoryId(given)) return given;
   throw new EngramError('invalid_argument', `${argument} is ${describeValue(given)}, which is not the id of a memory`, {
-    hint: `Take it from ${argument === 'cursor' ? '`next` of the page before' : 'recall or list_memories'}.`,
+    hint: `Take it from ${argument === 'cursor' ? '`next` of the page before, with the same order' : 'recall or list_memories'}.`,
   });
 }
 

@@ -2,19 +2,63 @@ import type { Cue, MemoryFilter } from './cue.js';
 import type { Memory } from './memory.js';
 import { fieldsOf } from './metadata.js';
 import type { MemoryTable } from './memory-table.js';
+import { OrdinalSet } from './ordinal-set.js';
 import { ordinalIn } from './postings/postings.js';
 
-export type Filter = (ordinal: number) => boolean;
+/** Whether a memory passes. */
+export interface Filter {
+  (ordinal: number): boolean;
+  /** All memories that pass, if the index can name them without visiting the others. */
+  readonly members?: OrdinalSet;
+}
 
 /** The filter of a cue that has none. */
 export const admitsAll: Filter = () => true;
 
-/** A memory passes if it has every tag and field of the cue, its time is in `[afterMs, beforeMs)`, and none supersedes it. */
+/** A range of time with at most this share of the memories is enumerated. */
+const narrowShare = 1 / 64;
+
+/** All filters share it. */
+const members = new OrdinalSet();
+const admitsMembers: Filter = Object.assign((ordinal: number) => members.has(ordinal), { members });
+
+/**
+ * A memory passes if it has every tag and field of the cue, its time is in `[afterMs, beforeMs)`, and none supersedes it.
+ * A posting list or a narrow range of time supplies the members, and the other conditions test them. Valid until the next call.
+ */
 export function filterOf(table: MemoryTable, cue: Cue): Filter {
-  const { superseded } = table;
+  const { superseded, postings } = table;
   const isCurrent: Filter =
     superseded.areNone || cue.superseded === true ? admitsAll : (ordinal) => !superseded.has(ordinal);
-  return both(both(termsFilter(table, cue), timeFilter(table, cue)), isCurrent);
+  const isInTime = timeFilter(table, cue);
+  let test = both(isInTime, isCurrent);
+  const lists: number[] = [];
+  for (const term of requiredTerms(table, cue)) {
+    if (term === undefined || postings.count(term) === 0) return membersOf(table, postings.of(undefined), test);
+    const column = postings.column(term);
+    if (column === undefined) lists.push(term);
+    else test = both((ordinal) => column.count(ordinal) !== 0, test);
+  }
+  if (lists.length > 0) {
+    const [rarest, ...others] = lists.sort((a, b) => postings.count(a) - postings.count(b));
+    membersOf(table, postings.of(rarest), test);
+    for (const term of others) membersOf(table, postings.among(term, members), admitsAll);
+    return admitsMembers;
+  }
+  const count = isInTime === admitsAll ? Infinity : countInTime(table, cue);
+  if (count > narrowShare * table.size) return test;
+  members.begin(table.ordinalsEnd, count);
+  for (const ordinal of inTime(table, cue)) if (test(ordinal)) members.add(ordinal);
+  return admitsMembers;
+}
+
+function membersOf(table: MemoryTable, postings: Uint32Array, test: Filter): Filter {
+  members.begin(table.ordinalsEnd, postings.length);
+  for (let at = 0; at < postings.length; at++) {
+    const ordinal = ordinalIn(postings[at]!);
+    if (test === admitsAll || test(ordinal)) members.add(ordinal);
+  }
+  return admitsMembers;
 }
 
 /** The same for a memory that is at hand, as in a list. */
@@ -37,28 +81,25 @@ function requiredTerms({ vocabulary }: MemoryTable, { tags = [], metadata }: Cue
   ];
 }
 
-function termsFilter(table: MemoryTable, cue: Cue): Filter {
-  const terms = requiredTerms(table, cue);
-  if (terms.length === 0) return admitsAll;
-  const carried = new Uint8Array(table.ordinalsEnd);
-  for (const term of terms) for (const posting of table.postings.of(term)) carried[ordinalIn(posting)]!++;
-  return (ordinal) => carried[ordinal] === terms.length;
-}
-
-function timeFilter(table: MemoryTable, { afterMs = -Infinity, beforeMs = Infinity }: Cue): Filter {
+export function timeFilter(table: MemoryTable, { afterMs = -Infinity, beforeMs = Infinity }: Cue): Filter {
   if (afterMs === -Infinity && beforeMs === Infinity) return admitsAll;
   return (ordinal) => table.whenMs(ordinal) >= afterMs && table.whenMs(ordinal) < beforeMs;
 }
 
-/**
- * The postings of the tag or field that the fewest memories have: all hits are among them. Undefined if the cue asks for
- * none, or if even this one is common.
- */
-export function rarestTermOf(table: MemoryTable, cue: Cue): Uint32Array | undefined {
-  const terms = requiredTerms(table, cue);
-  if (terms.length === 0) return undefined;
-  if (terms.includes(undefined)) return table.postings.of(undefined);
-  const holders = (term: number | undefined): number => table.postings.count(term!);
-  const rarest = terms.reduce((a, b) => (holders(b) < holders(a) ? b : a))!;
-  return table.postings.column(rarest) === undefined ? table.postings.of(rarest) : undefined;
+/** The memories in a range of time, the earliest first. */
+export function* inTime(
+  table: MemoryTable,
+  { afterMs = -Infinity, beforeMs = Infinity }: MemoryFilter,
+): Iterable<number> {
+  const { timeline } = table;
+  for (const ordinal of timeline.forwardFrom(timeline.firstWhere((at) => table.whenMs(at) >= afterMs))) {
+    if (table.whenMs(ordinal) >= beforeMs) return;
+    yield ordinal;
+  }
+}
+
+export function countInTime(table: MemoryTable, { afterMs = -Infinity, beforeMs = Infinity }: MemoryFilter): number {
+  const { timeline } = table;
+  const placeOf = (ms: number) => timeline.firstWhere((ordinal) => table.whenMs(ordinal) >= ms);
+  return timeline.countBetween(placeOf(afterMs), placeOf(beforeMs));
 }

@@ -110,6 +110,18 @@ export class MemoryIds implements ImagePart {
     }
   }
 
+  /** Like `compare`, with an id in place of the second memory. */
+  comparingTo(id: MemoryId): (ordinal: number) => number {
+    const words = written.slice(0, write(id));
+    return (ordinal) => {
+      const address = this.#addresses[ordinal]!;
+      const page = this.#slices.pageOf(address);
+      for (let i = 0, at = offsetOf(address); i < words.length; i++, at++)
+        if (page[at] !== words[i]) return page[at]! - words[i]!;
+      return 0;
+    };
+  }
+
   /** Without the characters, which are in the slices. */
   get bytes(): number {
     return this.#addresses.byteLength + this.#slots.byteLength;

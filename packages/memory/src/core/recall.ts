@@ -18,11 +18,10 @@ import { datesOf, matchDates } from './ranking/date-match.js';
 import { withAssociations } from './deprecated.js';
 import { vectorMatchesOf } from './vectors/estimated-matches.js';
 import { Evidence } from './ranking/evidence.js';
-import { filterOf, rarestTermOf, type Filter } from './filters.js';
+import { filterOf, type Filter } from './filters.js';
 import { noLateMatches, type Bar, type LateMatches } from './ranking/late-matches.js';
 import type { MemoryTable } from './memory-table.js';
 import type { ResolvedRecallTuning } from './options.js';
-import { ordinalIn } from './postings/postings.js';
 import { noPrior } from './ranking/prior.js';
 import { TopK, type RanksBefore } from './ranking/ranking.js';
 import { recencyOf } from './ranking/recency.js';
@@ -68,7 +67,8 @@ export function recall(
   const cue = withoutEmptyText(given);
   if (cue.embedding !== undefined) table.vectors.checkDimension(cue.embedding);
 
-  const admits = filterOf(table, cue);
+  const filter = filterOf(table, cue);
+  const admits: Filter = readsAll ? (ordinal) => filter(ordinal) : filter;
   if (cue.text === undefined && cue.embedding === undefined) return recallLatest(table, cue, admits, options);
 
   try {
@@ -78,15 +78,11 @@ export function recall(
     const tuning = fittedTo(table, configured, isLong);
     const words = cueWords(table, tuning, text);
     const dates = datesOf(table, tuning, text);
-    const byWords =
-      embedding === undefined && !readsAll ? WordMatches.of(table, tuning, words, dates, evidence) : undefined;
+    const readsLate = embedding === undefined && admits.members === undefined && !readsAll;
+    const byWords = readsLate ? WordMatches.of(table, tuning, words, dates, evidence) : undefined;
     let shares = words.slice(0, cueWordsMax).map(({ share }) => share);
     if (words.length === 0 && !hasTerms(text)) shares = matchStopWords(table, tuning, text, evidence);
-    else if (byWords === undefined) matchWords(table, tuning, words, evidence);
-    else {
-      const tagged = rarestTermOf(table, cue);
-      if (tagged !== undefined) byWords.readOnly(tagged);
-    }
+    else if (byWords === undefined) matchWords(table, tuning, words, evidence, admits.members);
     const weights = weightsOf(table, tuning, cue);
     const late =
       embedding === undefined
@@ -94,7 +90,7 @@ export function recall(
         : vectorMatchesOf({ table, embedding, admits, options, weights, dates, evidence });
     const read = (ordinal: number): number => late.read(ordinal);
     if (readsAll) for (let ordinal = 0; ordinal < table.ordinalsEnd; ordinal++) read(ordinal);
-    matchDates(table, tuning, dates, evidence, read);
+    matchDates(table, tuning, dates, evidence, read, admits.members);
     const { seeds, unreadMost } = strongest(table, weights, tuning.seedsMax, late);
     if (!isLong && tuning.neighbourWeight > 0) {
       const linkage = linkageOf(table, seeds, words, evidence, read);
@@ -276,8 +272,7 @@ function recallLatest(table: MemoryTable, cue: Cue, admits: Filter, options: Rec
     if (admits(ordinal) && confidence(ordinal) >= minConfidence) best.offer(ordinal);
   };
 
-  const tagged = rarestTermOf(table, cue);
-  if (tagged !== undefined) for (const posting of tagged) offer(ordinalIn(posting));
+  if (admits.members !== undefined) admits.members.ordinals.forEach(offer);
   else {
     const { beforeMs = Infinity, afterMs = -Infinity } = cue;
     const { timeline } = table;

@@ -57,6 +57,13 @@ export class TextChanges {
     return (this.#changes[this.#first]?.weight ?? Infinity) <= textWeights.short;
   }
 
+  /** The memories with all these tags and fields whose texts wait to be added. */
+  waitingWith(tags: Text['tags'], fields: Text['fields']): number[] {
+    const hasAll = (text: Text): boolean =>
+      tags.every((tag) => text.tags.includes(tag)) && fields.every((field) => text.fields.includes(field));
+    return this.#changes.filter((change) => change?.kind === 'add' && hasAll(change)).map((change) => change!.ordinal);
+  }
+
   /** Returns the number of its characters. */
   push(kind: Change['kind'], ordinal: number, memory: Memory): number {
     const { content } = memory;

@@ -122,6 +122,13 @@ export class Timeline implements ImagePart {
     };
   }
 
+  /** The number of members from one position up to a later one. */
+  countBetween(from: Place, to: Place): number {
+    let count = to.slot - from.slot;
+    for (let chunk = from.chunk; chunk < to.chunk; chunk++) count += this.#length(chunk);
+    return count;
+  }
+
   /** The ordinals before a position, latest first. */
   *backwardFrom(place: Place): Generator<number, void> {
     for (let chunk = Math.min(place.chunk, this.#chunks - 1); chunk >= 0; chunk--) {

@@ -11,3 +11,4 @@ export { inTurns } from './in-turns.js';
 export { matchedWordsInSteps } from '../core/text/matched-words.js';
 export { knowsSearchableLength, learnSearchableLengths, searchableLength } from '../core/text/searchable-lengths.js';
 export { canAllocate, limitAllocations } from '../core/growable.js';
+export { cursorAt, listRange } from '../core/list-order.js';

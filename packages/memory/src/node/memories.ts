@@ -54,7 +54,7 @@ export interface Memories {
   forget(id: string, where?: InSpace): Promise<boolean>;
   /** Returns one memory by its id. */
   get(id: string, where?: InSpace): Memory | undefined;
-  /** Lists the memories of a space by id, one page at a time. @param options by default the first hundred */
+  /** Lists the memories of a space, one page at a time. @param options by default the first hundred */
   list(options?: InSpace & Partial<Omit<ListOptions, 'skipsDamaged'>>): ListPage;
   /**
    * Returns the patterns of a space: topics that keep coming up, the largest first, each with its memories. The same
@@ -181,6 +181,7 @@ class StoredMemories implements Memories, Purges {
       beforeMs: true,
       metadata: true,
       limit: true,
+      order: true,
       after: true,
     });
     const { space, ...options } = given;

@@ -1,5 +1,6 @@
 import { parseSpaceId, type MemoryId, type SpaceId } from '@engram/kernel';
 import type { Cue, MemoryFilter, Memory, Pattern, RecallHit, RecallOptions } from '../core/index.js';
+import type { ListOrder } from '../core/list-order.js';
 import type { StoreIntegrity } from './records/damaged-memories.js';
 import type { DeprecatedStoreMethods } from './deprecated.js';
 import type { ConflictDecision, LoggedOperation, Operation, StoreOperation } from './records/operation.js';
@@ -33,7 +34,9 @@ export interface ListOptions extends MemoryFilter {
   readonly tag?: string;
   /** At most this many, at least 1. */
   readonly limit: number;
-  /** Continue after this id, which need not exist. */
+  /** By id, or by `whenMs` from either end. @default 'id' */
+  readonly order?: ListOrder;
+  /** `next` of the page before. In the order by id, it can be any id. */
   readonly after?: MemoryId;
   /** Leaves out memories that are damaged on disk. @default a page with one throws `unavailable` */
   readonly skipsDamaged?: boolean;
@@ -41,13 +44,13 @@ export interface ListOptions extends MemoryFilter {
 
 /** One page of the memories of a space. */
 export interface ListPage {
-  /** By id ascending, which for ULIDs is the order in which they were stored. */
+  /** Without an `order` by id ascending, which for ULIDs is the order in which they were stored. */
   readonly memories: readonly Memory[];
   /** The ids of those of them that another memory supersedes, on whichever page that is. Absent if there are none. */
   readonly superseded?: readonly MemoryId[];
   /**
    * The `after` of the next page; absent on the last page. A page can have fewer than `limit` memories, or none, and
-   * still have a next page: it ends after `listScanMax` records were read (with a rare tag), or
+   * still have a next page: it ends after `listScanMax` records were read (with a rare tag and no index), or
    * `listBytesMax` bytes.
    */
   readonly next?: MemoryId;
@@ -201,7 +204,7 @@ export interface MemoryStore extends DeprecatedStoreMethods {
   readonly integrity?: StoreIntegrity;
   /** Looks up one memory by its id. */
   lookup(space: SpaceId, id: MemoryId): LookupResult;
-  /** Lists memories by id, one page at a time; empty for an unknown space. @param options by default 100 of them */
+  /** Lists memories, one page at a time; empty for an unknown space. @param options by default 100 of them */
   list(space: SpaceId, options?: ListOptions): ListPage;
   /**
    * Recalls from several spaces and merges the hits: score descending, confidence descending, space and id ascending.
@@ -278,6 +281,12 @@ export interface MemoryStore extends DeprecatedStoreMethods {
   readonly lifetimes: ReadonlyMap<SpaceId, number>;
   /** By space, the memories whose own time of expiry has come. They stay until whoever writes to the log forgets them. */
   expired(nowMs: number): ReadonlyMap<SpaceId, readonly MemoryId[]>;
+  /**
+   * Pages of at most `limit` memories, among which are all that were stored until this time and are neither pinned nor damaged.
+   * Returns when the oldest unpinned one of the others was stored. The space may change between two pages.
+   * @internal
+   */
+  storedUntil?(space: SpaceId, untilMs: number, limit: number): Iterator<readonly Memory[], number>;
   /** One space; undefined if nothing was ever stored in it and no policy was set. */
   space(id: SpaceId): SpaceSummary | undefined;
   /** The results of the request with this key, unless the key has expired. It outlives a deletion of the space: see its `generation`. */

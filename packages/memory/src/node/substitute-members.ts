@@ -5,6 +5,7 @@
 import { EngramError, type SpaceId } from '@engram/kernel';
 import { passes } from '../core/filters.js';
 import type { DeprecatedStoreMethods } from './deprecated.js';
+import { allAsStoredUntil } from './lists/pages.js';
 import { withDimension } from './spaces/dimension-mark.js';
 import type { MemoryStore } from './store-contract.js';
 import { versionTombstoneOf } from './erasure/version-tombstones.js';
@@ -55,6 +56,7 @@ export function substitutesFor(store: MemoryStore, partitionOf: (space: SpaceId)
     purge: { isOwed: false, run: () => Promise.reject(lacksMember('A purge', 'purge')) },
     recallConcurrently: async (spaces, cue, options, inTime) => store.recallEach([...spaces], cue, options, inTime),
     spaceDirectory: directoryOf(store, partitionOf),
+    storedUntil: (space, _untilMs, limit) => allAsStoredUntil(store, space, limit),
     versionTombstones: {
       idOf: versionTombstoneOf,
       has: (memory) => store.lookup(memory.space, versionTombstoneOf(memory)).kind === 'forgotten',

@@ -1,5 +1,6 @@
 import { prepareSearchableParts } from '@engram/engine/internal/node';
 import { parseMemoryId } from '@engram/kernel';
+import { listRange } from '@engram/memory/internal/node';
 import { Type } from 'typebox';
 import { historyOf, versionsMax } from '../../history.js';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
@@ -92,14 +93,22 @@ export function routes(server: HttpServer, context: RouteContext): void {
     {
       config: {
         operation: 'list',
-        errors: ['space_not_found', 'not_primary', 'unavailable', 'copy_behind', 'runs_alone'],
+        errors: [
+          'space_not_found',
+          'not_primary',
+          'unavailable',
+          'copy_behind',
+          'runs_alone',
+          'capacity_exhausted',
+          'precondition_failed',
+        ],
       },
       schema: {
         operationId: 'listMemories',
         tags,
         summary: 'List the memories of a space',
         description:
-          'A bare array in the order of ids; ULIDs are in the order of storing. The header `Link` with `rel="next"` leads to the next page; without it this was the last. With a filter, a page may be short or empty and still have a next one.',
+          'A bare array, by default in the order of ids; ULIDs are in the order of storing. The header `Link` with `rel="next"` leads to the next page; without it this was the last. A page may be short and still have a next one, and even empty while the space lacks its index.',
         headers: Type.Object(ReadHeaders),
         querystring: schemas.ListQuery,
         response: {
@@ -113,7 +122,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
     (request, reply) =>
       measured(context, 'list', async () => {
         const { headers, query } = request;
-        const { tag, after, before, metadata, limit = 100, cursor, include } = query;
+        const { tag, after, before, metadata, limit = 100, order, cursor, include } = query;
         const space = spaceOf({ header: headers['x-memory-space'], query: query.space });
         const memory = memoryFor(request);
         const { memories, superseded, next } = await memory.list(space, {
@@ -121,12 +130,12 @@ export function routes(server: HttpServer, context: RouteContext): void {
           embeddings: include === 'embedding',
           ...filterOf(filterIn(query)),
           ...(tag === undefined ? {} : { tag }),
-          ...(cursor === undefined ? {} : { after: parseMemoryId(cursor) }),
+          ...listRange(order, cursor),
         });
         tellDoubt(reply, memory);
         tellPrimaries(reply, context, [space]);
         if (next !== undefined)
-          reply.header('link', nextPage({ space, limit, tag, after, before, metadata, include, cursor: next }));
+          reply.header('link', nextPage({ space, limit, tag, after, before, metadata, include, order, cursor: next }));
         const marked = new Set(superseded);
         return memories.map((memory) => {
           const fields = memoryFields(memory, include);

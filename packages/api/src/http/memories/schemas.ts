@@ -151,9 +151,12 @@ export const ListQuery = Type.Object(
     tag: Type.Optional(Type.String({ description: 'Only memories that carry this tag.' })),
     ...FilterQuery,
     limit: Type.Optional(limitOf(100)),
+    order: Type.Optional(
+      oneOf(['id', 'oldest', 'newest'] as const, 'By id, which is the default, or by `when` from either end.'),
+    ),
     cursor: Type.Optional(
       Type.String({
-        pattern: idPattern,
+        pattern: `${idPattern.slice(0, -1)}(@-?[0-9]{1,16})?$`,
         description: 'Where the next page begins, from the `Link` header of the page before.',
       }),
     ),

@@ -167,7 +167,7 @@ export class ApiClient {
     });
   }
 
-  /** One page of a space, ordered by id. `next` is absent on the last page. */
+  /** One page of a space. `next` is absent on the last page. */
   async list(options: {
     readonly space?: string | undefined;
     readonly tag?: string | undefined;
@@ -176,11 +176,12 @@ export class ApiClient {
     /** Each as `key=value`. */
     readonly metadata?: readonly string[];
     readonly limit?: number | undefined;
+    readonly order?: string | undefined;
     readonly cursor?: string | undefined;
     readonly embedding?: boolean;
   }): Promise<ListPage> {
-    const { space, tag, after, before, metadata, limit, cursor, embedding } = options;
-    const path = `/api/v1/memory${query({ space, tag, after, before, metadata, limit: limit?.toString(), cursor, include: embedding === true ? 'embedding' : undefined })}`;
+    const { space, tag, after, before, metadata, limit, order, cursor, embedding } = options;
+    const path = `/api/v1/memory${query({ space, tag, after, before, metadata, limit: limit?.toString(), order, cursor, include: embedding === true ? 'embedding' : undefined })}`;
     const { text, link, partial } = await this.#request('GET', path);
     const next = nextCursor(link);
     return {

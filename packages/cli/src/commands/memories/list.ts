@@ -1,4 +1,4 @@
-import { InvalidArgumentError, type Command } from 'commander';
+import { InvalidArgumentError, Option, type Command } from 'commander';
 import type { ApiClient, ListPage } from '../connection/api-client.js';
 import { exitCodes, jsonText, print, type Cli } from '../cli.js';
 import { metadataFields, withFilterOptions, type FilterOptions } from './filters.js';
@@ -9,6 +9,7 @@ interface ListOptions extends RemoteOptions, FilterOptions {
   readonly space?: string;
   readonly tag?: string;
   readonly limit?: number;
+  readonly order?: string;
   readonly cursor?: string;
 }
 
@@ -18,6 +19,7 @@ export function listCommand(program: Command, cli: Cli, exit: (code: number) => 
     .option('-s, --space <space>', 'which space (default: default)')
     .option('-t, --tag <tag>', 'only memories with this tag', readOnlyTag)
     .option('-n, --limit <count>', 'at most this many (default: 100)', readCount)
+    .addOption(new Option('--order <order>', 'by id, or by time (default: id)').choices(['id', 'oldest', 'newest']))
     .option('--cursor <cursor>', 'cursor of the previous page')
     .action((options: ListOptions) =>
       withClient(cli, options, async (client) => exit(await list(cli, client, options))),

@@ -444,7 +444,7 @@ export class Engine {
     return found.memory;
   }
 
-  /** One page of a space in id order. @throws EngramError `space_not_found`, `shutting_down`. */
+  /** One page of a space. @throws EngramError `space_not_found`, `shutting_down`. */
   list(space: SpaceId, request: ListRequest): ListPage {
     this.#checkReadable();
     this.#checkSpace(space);

@@ -90,7 +90,7 @@ test('a memory that was listed as due stays if another version of it is pinned, 
       lifetimes: new Map(),
       expired: () => new Map([[notes, [memory.id]]]),
       generationOf: () => 0,
-      list: () => ({ memories: [] }),
+      storedUntil: () => [].values(),
     },
     leads: () => true,
     forget: async (_space, _ids, { isDue }) => (due = versions.filter(isDue)).length,
@@ -110,9 +110,10 @@ function space(ttlMs: number) {
       lifetimes,
       expired: () => new Map(),
       generationOf: () => 0,
-      list: () => {
+      *storedUntil() {
         state.reads++;
-        return { memories: [...memories.values()] };
+        yield [...memories.values()];
+        return Infinity;
       },
     },
     leads: () => state.leads,

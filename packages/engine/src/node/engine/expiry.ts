@@ -13,7 +13,7 @@ export interface ExpiryReason {
 }
 
 export interface ExpiryOptions {
-  readonly store: Pick<CompleteStore, 'expired' | 'generationOf' | 'lifetimes' | 'list'>;
+  readonly store: Pick<CompleteStore, 'expired' | 'generationOf' | 'lifetimes' | 'storedUntil'>;
   /** Whether this node takes the writes of a space. The others receive what it forgets. */
   readonly leads: (space: SpaceId) => boolean;
   /** Resolves to the number of memories that were forgotten, or to undefined if the reason does not hold. */
@@ -32,12 +32,12 @@ interface Visit {
   readonly atMs: number;
 }
 
-/** Memories that are forgotten together. They leave the index in one turn, which takes longer the larger their space is. */
+/** Memories that are forgotten together. They leave the index in one turn. */
 export const pageMax = 64;
 
 /**
  * Forgets the memories whose own time has come, and those of spaces whose policy has a time to live. They are forgotten like any others: through the log, on all replicas.
- * A space is read once, and then not before its next memory expires.
+ * A space is not visited again before its next memory expires.
  */
 export class Expiry {
   readonly #options: ExpiryOptions;
@@ -117,18 +117,16 @@ export class Expiry {
     const isDue = (memory: Memory): boolean => !isPinned(memory) && memory.storedAtMs <= nowMs - ttlMs;
     const reason = { generation: this.#generationOf(space), ttlMs, isDue };
     let nextMs = Infinity;
-    for (let after: MemoryId | undefined; !this.#stopped; await pace.step()) {
-      const { memories, next } = this.#options.store.list(space, {
-        limit: pageMax,
-        skipsDamaged: true,
-        ...(after !== undefined && { after }),
-      });
+    const pages = this.#options.store.storedUntil(space, nowMs - ttlMs, pageMax);
+    while (!this.#stopped) {
+      const page = pages.next();
+      if (page.done === true) return Math.min(nextMs, page.value);
+      const memories = page.value;
       for (const memory of memories)
         if (!isPinned(memory) && !isDue(memory)) nextMs = Math.min(nextMs, memory.storedAtMs);
       const ids = memories.filter(isDue).map(({ id }) => id);
       if (ids.length > 0 && !(await this.#forget(space, ids, reason))) break;
-      if (next === undefined) return nextMs;
-      after = next;
+      if (memories.length === pageMax || pace.isDue) await pace.step();
     }
     return undefined;
   }

@@ -1,4 +1,5 @@
 import { EngramError, parseMemoryId } from '@engram/kernel';
+import { cursorAt, listRange } from '@engram/memory/internal/node';
 import {
   Conflict as ConflictMessage,
   partialHeader,
@@ -20,6 +21,7 @@ import type { Engine } from '../engine/index.js';
 import { erasureOf } from '../erasure/erasure-operations.js';
 import { cueOf, draftOf, filterOf, policyOf, spaceOf, spacesOf, writeOptionsOf } from '../messages/from-message.js';
 import { conflictMessage, strategyOf } from '../messages/conflicts.js';
+import { orderMessage, orderOf } from '../messages/list-orders.js';
 import {
   durabilityMessage,
   memoryMessage,
@@ -255,12 +257,13 @@ async function list(
 ): Promise<ListResponse> {
   const { memorySpace, tag, limit = listLimitDefault, after, includeEmbeddings } = request;
   requireRange('limit', limit, limitMax);
+  const order = orderOf(request.order);
   const page = await operations.list(spaceOf(memorySpace), {
     limit,
     embeddings: includeEmbeddings,
     ...filterOf({ after: request.whenAfter, before: request.whenBefore, metadata: request.metadata }),
     ...(tag === undefined ? {} : { tag }),
-    ...(after === undefined ? {} : { after: parseMemoryId(after) }),
+    ...listRange(order, after),
   });
   tellDoubt(call, operations);
   const { superseded = [] } = page;
@@ -274,7 +277,8 @@ async function list(
   return {
     memories,
     superseded: superseded.filter((id) => sent.has(id)),
-    next: memories.length < page.memories.length ? memories.at(-1)!.id : page.next,
+    next: memories.length < page.memories.length ? cursorAt(page.memories[memories.length - 1]!, order) : page.next,
+    order: orderMessage(order),
   };
 }
 

@@ -53,7 +53,7 @@ export interface ListAnswer {
   readonly memories: readonly Memory[];
   /** The ids of those of them that another memory supersedes, on whichever page that is. Absent if there are none. */
   readonly superseded?: readonly MemoryId[];
-  /** Id at which the next page begins. Absent on the last page. */
+  /** The `after` of the next page. Absent on the last page. */
   readonly next?: MemoryId;
 }
 

@@ -122,6 +122,15 @@ describe('a read', () => {
     expect((await at('two').listSpaces()).missing).toMatchObject([{ partitions: [0] }]);
   });
 
+  test('of a list keeps its order and its cursor through another node', async () => {
+    const { at, one } = await cluster();
+    for (const whenMs of [2, -1, 3]) await one.engine.store({ space: notes, content: 'tea', tags: ['old'], whenMs });
+    const request = { tag: 'old', order: 'newest', limit: 2 } as const;
+    const first = await at('two').list(notes, request);
+    const second = await at('two').list(notes, { ...request, after: first.next });
+    expect([...first.memories, ...second.memories].map(({ whenMs }) => whenMs)).toEqual([3, 2, -1]);
+  });
+
   test('of a primary without its lease is marked, also through another node', async () => {
     const { at, one } = await cluster();
     one.replicas.isPrimary = false;

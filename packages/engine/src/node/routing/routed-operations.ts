@@ -27,6 +27,7 @@ import { RoutedErasure } from '../erasure/routed-erasure.js';
 import { ackMessage } from '../messages/ack-levels.js';
 import { conflictOf, resolutionMessage } from '../messages/conflicts.js';
 import { durabilityOf, memoryOf, spaceSummaryOf } from '../messages/from-message.js';
+import { checkOrderKept, orderMessage } from '../messages/list-orders.js';
 import { filterMessage, policyMessage } from '../messages/to-message.js';
 import type { PatternsOptions } from '../patterns/consolidator.js';
 import { forEachConcurrent } from './for-each-concurrent.js';
@@ -96,12 +97,29 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
         remote: async (node, deadlineMs, staleReason) => {
           checkFilter(request);
           const { after: whenAfter, before: whenBefore, metadata } = filterMessage(request);
-          const { memories, superseded, next } = await requests.forward(
+          const order = orderMessage(request.order);
+          const {
+            memories,
+            superseded,
+            next,
+            order: kept,
+          } = await requests.forward(
             node,
             'list',
-            { memorySpace: space, tag, limit, after, includeEmbeddings: embeddings, whenAfter, whenBefore, metadata },
+            {
+              memorySpace: space,
+              tag,
+              limit,
+              order,
+              after,
+              includeEmbeddings: embeddings,
+              whenAfter,
+              whenBefore,
+              metadata,
+            },
             this.reading(deadlineMs, staleReason, consistency),
           );
+          checkOrderKept(node, order, kept);
           return {
             memories: memories.map(memoryOf),
             ...(superseded.length > 0 && { superseded: superseded as MemoryId[] }),

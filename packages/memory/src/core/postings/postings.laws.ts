@@ -121,3 +121,29 @@ test('removing a missing posting changes nothing', () => {
     expect([...postings.of(0)].sort()).toEqual([packPosting(1, 1), packPosting(3, 1)]);
   }
 });
+
+test('long lists keep every posting while ranges of ordinals are filled and emptied in any order', () => {
+  const range = fc.record({
+    from: fc.nat(20_000),
+    length: fc.constantFrom(100, 3_000, 12_000),
+    step: fc.constantFrom(1, -1, 7),
+    remove: fc.boolean(),
+  });
+  const ranges = fc.array(range, { minLength: 8, maxLength: 12 });
+  fc.assert(
+    fc.property(ranges, fc.constantFrom(0, 2 ** 23 - 10_000), (changes, first) => {
+      const postings = listsOnly();
+      const held = new Set<number>();
+      for (const { from, length, step, remove } of changes) {
+        for (let at = 0; at < length; at++) {
+          const ordinal = first + ((20_000 + from + at * step) % 20_000);
+          const posting = packPosting(ordinal, 1 + (ordinal % 3));
+          if (remove) deepStrictEqual(postings.remove(0, ordinal), held.delete(posting));
+          else if (!held.has(posting) && held.add(posting)) postings.append(0, posting, 10);
+        }
+        deepStrictEqual(postings.of(0).toSorted(), Uint32Array.from(held).sort());
+      }
+    }),
+    { numRuns: cases(30) },
+  );
+});

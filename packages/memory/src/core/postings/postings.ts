@@ -1,6 +1,8 @@
+import { BlockLists, type RunVisitor } from './block-lists.js';
 import { CountColumn } from './count-column.js';
 import { FreeNumbers } from '../free-numbers.js';
 import { grown, isShared, rowsAtFirst } from '../growable.js';
+import type { OrdinalSet } from '../ordinal-set.js';
 import { offsetOf, type Slices } from './slices.js';
 import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
 
@@ -23,7 +25,12 @@ export function countIn(posting: number): number {
   return posting & termCountMax;
 }
 
-const largestClass = 12;
+/** A longer list is divided into blocks. */
+const chainMax = heldThrough(11);
+/** A shorter one becomes a chain again. */
+const blocksMin = 3_000;
+/** A list in blocks may become a column whenever it has grown by so many postings. */
+const columnStep = 4_096;
 
 /** A term with fewer memories always has a list, which is read in microseconds. */
 export const columnHoldersMin = 1_000;
@@ -34,19 +41,21 @@ const listShare = 1 / 32;
 
 /**
  * For each term, the memories that contain it. The postings of a term are stored in a chain of slices that double in
- * size (2, 4, 8 … 4096 words), so a rare term needs only 8 bytes and a frequent one little more than its postings. The
+ * size (2, 4, 8 … 2048 words), so a rare term needs only 8 bytes. The
  * first word of a slice is the address of the previous slice. The order of postings carries no meaning: when one is
  * removed, the last one moves into its place.
  *
- * A common term has a `CountColumn` instead, which recalls can search without reading all of it.
+ * A frequent term has one of the `BlockLists`, which takes little more than its postings. A common term has a `CountColumn` instead,
+ * which recalls can search without reading all of it.
  */
 export class Postings implements ImagePart {
   readonly #slices: Slices;
+  readonly #blocks: BlockLists;
   readonly #wordCount: (ordinal: number) => number;
   readonly #holdersMin: number;
   /**
    * Two words per term, next to each other because they are read together: the number of memories that contain the
-   * term, and the address of its newest slice, 0 if there is none. Addresses of slices are even. For a term with a
+   * term, and the address of its newest slice or its directory, 0 if there is none. Addresses of slices are even. For a term with a
    * column, the second word is odd: twice the number of the column, plus 1.
    */
   #heads = new Uint32Array(2 * rowsAtFirst);
@@ -58,6 +67,7 @@ export class Postings implements ImagePart {
   /** `wordCount` returns the length of a memory. */
   constructor(slices: Slices, wordCount: (ordinal: number) => number, holdersMin: number) {
     this.#slices = slices;
+    this.#blocks = new BlockLists(slices);
     this.#wordCount = wordCount;
     this.#holdersMin = holdersMin;
   }
@@ -98,14 +108,22 @@ export class Postings implements ImagePart {
       heads[head] = count;
       return column.set(ordinal, countIn(posting), words);
     }
+    const hasBlocks = this.#hasBlocks(count - 1, tail);
     const sliceClass = newestClass(count);
     const fill = newestFill(count, sliceClass);
-    if (fill === 1) {
+    if (hasBlocks ? count % columnStep === 0 : fill === 1) {
       this.#ordinalsEnd = Math.max(this.#ordinalsEnd, ordinalIn(posting) + 1);
       if (count >= this.#holdersMin && count > columnShare * this.#ordinalsEnd) {
         this.#toColumn(term);
         return this.append(term, posting, words);
       }
+    }
+    if (hasBlocks || count > chainMax) {
+      heads[head + 1] = this.#blocks.add(hasBlocks ? tail : this.#toBlocks(term), posting);
+      heads[head] = count;
+      return;
+    }
+    if (fill === 1) {
       const next = this.#slices.allocate(sliceClass);
       this.#slices.pageOf(next)[offsetOf(next)] = tail;
       heads[head + 1] = tail = next;
@@ -114,10 +132,7 @@ export class Postings implements ImagePart {
     heads[head] = count;
   }
 
-  /**
-   * Removes the memory from the postings of the term. Returns false if it is not there. For a list, this takes time
-   * proportional to its length.
-   */
+  /** Removes the memory from the postings of the term. Returns false if it is not there. */
   remove(term: number, ordinal: number): boolean {
     const heads = this.#heads;
     const head = 2 * term;
@@ -125,6 +140,7 @@ export class Postings implements ImagePart {
     const tail = heads[head + 1] ?? 0;
     if (isColumn(tail)) return this.#removeFromColumn(term, ordinal);
     if (count === 0) return false;
+    if (this.#hasBlocks(count, tail)) return this.#removeFromBlocks(term, ordinal);
     const sliceClass = newestClass(count);
     const fill = newestFill(count, sliceClass);
     const last = this.#slices.pageOf(tail)[offsetOf(tail) + fill]!;
@@ -180,6 +196,21 @@ export class Postings implements ImagePart {
     return copied.subarray(0, count);
   }
 
+  /** Like `of`, for only these memories. */
+  among(term: number, members: OrdinalSet): Uint32Array {
+    const { ordinals, bits } = members;
+    copied = grown(copied, ordinals.length);
+    let next = 0;
+    const column = this.column(term);
+    if (column === undefined) this.eachRun(term, (words, from, to) => (next = copyMarked(words, from, to, bits, next)));
+    else
+      for (let at = 0; at < ordinals.length; at++) {
+        const count = column.count(ordinals[at]!);
+        if (count !== 0) copied[next++] = packPosting(ordinals[at]!, count);
+      }
+    return copied.subarray(0, next);
+  }
+
   get bytes(): number {
     return this.#columns.reduce((sum, column) => sum + column.bytes, this.#heads.byteLength);
   }
@@ -219,6 +250,32 @@ export class Postings implements ImagePart {
     return false;
   }
 
+  #hasBlocks(count: number, address: number): boolean {
+    return count >= blocksMin && this.#blocks.isList(address);
+  }
+
+  #toBlocks(term: number): number {
+    const postings = this.of(term);
+    this.#freeList(term);
+    return this.#blocks.create(postings);
+  }
+
+  #removeFromBlocks(term: number, ordinal: number): boolean {
+    const head = 2 * term;
+    if (this.#heads[head] === blocksMin) {
+      const postings = this.of(term).slice();
+      this.#freeList(term);
+      this.#heads[head] = 0;
+      for (const posting of postings) this.append(term, posting, this.#wordCount(ordinalIn(posting)));
+      return this.remove(term, ordinal);
+    }
+    const list = this.#blocks.remove(this.#heads[head + 1]!, ordinal);
+    if (list === undefined) return false;
+    this.#heads[head]!--;
+    this.#heads[head + 1] = list;
+    return true;
+  }
+
   #removeFromColumn(term: number, ordinal: number): boolean {
     const column = this.column(term)!;
     if (column.count(ordinal) === 0) return false;
@@ -242,6 +299,11 @@ export class Postings implements ImagePart {
   /** Leaves the count of the term as it is. */
   #freeList(term: number): void {
     const head = 2 * term;
+    if (this.#hasBlocks(this.#heads[head]!, this.#heads[head + 1]!)) {
+      this.#blocks.free(this.#heads[head + 1]!);
+      this.#heads[head + 1] = 0;
+      return;
+    }
     for (let left = this.#heads[head]!; left > 0; ) {
       const address = this.#heads[head + 1]!;
       const sliceClass = newestClass(left);
@@ -262,9 +324,10 @@ export class Postings implements ImagePart {
   }
 
   /** Visits the postings of a list in runs: `words[from]` up to but not including `words[to]`. */
-  eachRun(term: number, visit: (words: Uint32Array, from: number, to: number) => void): void {
+  eachRun(term: number, visit: RunVisitor): void {
     let left = this.count(term);
     let address = this.#heads[2 * term + 1] ?? 0;
+    if (this.#hasBlocks(left, address)) return this.#blocks.eachRun(address, visit);
     while (left > 0) {
       const fill = newestFill(left, newestClass(left));
       const words = this.#slices.pageOf(address);
@@ -283,23 +346,27 @@ function isColumn(address: number): boolean {
 /** What `of` returned last. */
 let copied = new Uint32Array(64);
 
+/** Adds the postings of a run whose memories have their bit set to `copied`. Returns its new length. */
+function copyMarked(words: Uint32Array, from: number, to: number, bits: Int32Array, length: number): number {
+  for (let at = from; at < to; at++) {
+    const ordinal = words[at]! >>> 8;
+    if ((bits[ordinal >>> 5]! & (1 << ordinal)) !== 0) copied[length++] = words[at]!;
+  }
+  return length;
+}
+
 /** The capacity of all slices up to and including a class: the sum of 2^c − 1 over the classes. */
 function heldThrough(sliceClass: number): number {
   return (1 << (sliceClass + 1)) - 2 - sliceClass;
 }
 
-const heldBelowLargest = heldThrough(largestClass - 1);
-
 /** The class of the newest slice in a chain of `count` postings, 1 or more. */
 function newestClass(count: number): number {
-  if (count > heldBelowLargest) return largestClass;
   // Up to a class, the slices hold 2^(class + 1) − 2 − class postings. The logarithm of the count is the class or 1 less.
   return 31 - Math.clz32(count + 32 - Math.clz32(count));
 }
 
 /** How many postings the newest slice of such a chain holds, 1 or more; all before it are full. */
 function newestFill(count: number, sliceClass: number): number {
-  if (sliceClass < largestClass) return count - heldThrough(sliceClass - 1);
-  // The first word of a slice is the address of the previous slice, not a posting.
-  return ((count - heldBelowLargest - 1) % ((1 << largestClass) - 1)) + 1;
+  return count - heldThrough(sliceClass - 1);
 }

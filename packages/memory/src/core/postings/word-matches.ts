@@ -8,7 +8,7 @@ import { ListSearch, type ListedTerm } from './list-search.js';
 import { ListedPostings, noEntry } from './listed-postings.js';
 import type { MemoryTable } from '../memory-table.js';
 import type { ResolvedRecallTuning } from '../options.js';
-import { countIn, ordinalIn } from './postings.js';
+import { countIn } from './postings.js';
 
 /** A term that matches a word of the cue. */
 interface Source extends ListedTerm {
@@ -41,7 +41,6 @@ export class WordMatches implements LateMatches {
   readonly #common: CommonWords;
   readonly #listed: ListedPostings;
   readonly #lists: ListSearch;
-  #hasReadAll = false;
 
   /** Undefined if all matches have to be read. */
   static of(
@@ -88,15 +87,7 @@ export class WordMatches implements LateMatches {
     this.#lists = new ListSearch(table, tuning, listed, lists, this.#common, dates);
   }
 
-  /** For a filter that only these memories can pass: reads them all, unless the lists of the cue are all there is to search. */
-  readOnly(postings: Uint32Array): void {
-    if (this.#commonSources.length === 0) return;
-    for (const posting of postings) this.read(ordinalIn(posting));
-    this.#hasReadAll = true;
-  }
-
   search(bar: Bar, visit: (row: number) => void): void {
-    if (this.#hasReadAll) return;
     const readAndVisit = (ordinal: number): void => {
       const row = this.read(ordinal);
       if (row !== 0) visit(row);

@@ -3,6 +3,7 @@ import { bitOf, cueWordsMax, inverseDocumentFrequency, sharesOf, type CueWord } 
 import type { Evidence } from './evidence.js';
 import type { MemoryTable } from '../memory-table.js';
 import type { ResolvedRecallTuning } from '../options.js';
+import type { OrdinalSet } from '../ordinal-set.js';
 import { countIn, ordinalIn } from '../postings/postings.js';
 import type { Lengths } from '../postings/range-estimates.js';
 
@@ -13,19 +14,24 @@ import type { Lengths } from '../postings/range-estimates.js';
  * have a share too, so they lower the match. A memory that has only related words gets the score for one
  * occurrence of the word itself, times the weight of the strongest. Words are summed in a fixed order, so equal sets of memories give
  * equal bits.
+ *
+ * @param members Those of the filter.
  */
 export function matchWords(
   table: MemoryTable,
   tuning: ResolvedRecallTuning,
   words: readonly CueWord[],
   evidence: Evidence,
+  members?: OrdinalSet,
 ): void {
+  const { postings } = table;
+  const postingsOf = (term: number): Uint32Array => (members ? postings.among(term, members) : postings.of(term));
   for (let length = 0; length < lengthsKept; length++)
     ofOnce[length] = 1 / (1 + lengthFactor(tuning, length, table.wordCountMean));
   for (const [at, { share, term, related }] of words.entries()) {
-    if (term !== undefined) matchOwn(table, tuning, evidence, table.postings.of(term), bitOf(at), share);
+    if (term !== undefined) matchOwn(table, tuning, evidence, postingsOf(term), bitOf(at), share);
     for (const { term: other, weight } of related)
-      matchRelated(table, tuning, evidence, table.postings.of(other), at, share, weight);
+      matchRelated(table, tuning, evidence, postingsOf(other), at, share, weight);
   }
 }
 

@@ -1,7 +1,10 @@
 import { fitOf, namedRanges, reachOf, type NamedRange } from '../text/dates.js';
 import type { Evidence } from './evidence.js';
+import { inTime, timeFilter } from '../filters.js';
 import type { MemoryTable } from '../memory-table.js';
 import type { ResolvedRecallTuning } from '../options.js';
+import type { OrdinalSet } from '../ordinal-set.js';
+import { TopK } from './ranking.js';
 
 /** At most this many memories, the earliest first, become candidates only because their time fits a named date. */
 export const datedCandidatesMax = 256;
@@ -36,17 +39,27 @@ export function matchDates(
   { ranges, fit }: CueDates,
   evidence: Evidence,
   read: (ordinal: number) => void,
+  members?: OrdinalSet,
 ): void {
   if (ranges.length === 0) return;
 
   let broughtIn = 0;
   for (const { fromMs, untilMs } of ranges) {
-    const start = table.timeline.firstWhere((ordinal) => table.whenMs(ordinal) >= fromMs);
-    for (const ordinal of table.timeline.forwardFrom(start)) {
-      if (broughtIn === datedCandidatesMax || table.whenMs(ordinal) >= untilMs + reachOf(tuning.timeGapMs)) break;
+    const range = { afterMs: fromMs, beforeMs: untilMs + reachOf(tuning.timeGapMs) };
+    const ordinals = members
+      ? earliest(table, members.ordinals.filter(timeFilter(table, range)))
+      : inTime(table, range);
+    for (const ordinal of ordinals) {
+      if (broughtIn === datedCandidatesMax) break;
       read(ordinal);
       if (evidence.admit(ordinal) !== 0) broughtIn++;
     }
   }
   for (let row = 1; row <= evidence.count; row++) evidence.time[row] = fit(evidence.ordinals[row]!);
+}
+
+function earliest(table: MemoryTable, ordinals: Uint32Array): readonly number[] {
+  const first = new TopK(datedCandidatesMax, (a, b) => table.compareTimes(a, b) < 0);
+  for (const ordinal of ordinals) first.offer(ordinal);
+  return first.inOrder();
 }

@@ -73,6 +73,7 @@ const anyCue = fc.oneof(
   },
   { weight: 1, arbitrary: fc.tuple(cue, embedding).map(([rest, embedding]) => ({ ...rest, embedding })) },
   { weight: 1, arbitrary: fc.record({ embedding }) },
+  { weight: 1, arbitrary: fc.tuple(cue, fc.nat(39)).map(([rest, user]) => ({ ...rest, metadata: { user } })) },
 );
 
 const options = fc.record(
@@ -102,10 +103,16 @@ test('a recall that reads only promising memories returns the same as one that r
     fc.property(
       fc.array(change, { minLength: 1, maxLength: 400, size: 'max' }),
       fc.array(fc.tuple(anyCue, options, tuning), { minLength: 1, maxLength: 10, size: 'max' }),
-      (changes, recalls) => {
-        const table = new MemoryTable(undefined, 4);
+      // Without columns, every tag names the members of its filter.
+      fc.constantFrom(4, 4, 4, Infinity),
+      (changes, recalls, holdersMin) => {
+        const table = new MemoryTable(undefined, holdersMin);
         for (const { number, remove, content, embedding, ...fields } of changes) {
-          const memory = memoryWith(`m${(number * 7) % 401}`, content, { ...fields, ...(embedding && { embedding }) });
+          const memory = memoryWith(`m${(number * 7) % 401}`, content, {
+            ...fields,
+            metadata: { user: number % 40 },
+            ...(embedding && { embedding }),
+          });
           if (!table.remove(memory.id) || !remove) table.add(memory);
         }
         for (const [asked, wanted, tuned] of recalls) {

@@ -3,7 +3,7 @@ import type { Memory } from '../memory.js';
 import { stopWordSetWords } from '../postings/stop-word-sets.js';
 import type { Steps } from '../steps.js';
 import { TermCounts } from './term-counts.js';
-import { Vocabulary } from '../postings/vocabulary.js';
+import { Vocabulary, vocabularyMax } from '../postings/vocabulary.js';
 import { ownCopy } from './own-copy.js';
 import type { Word } from './words.js';
 
@@ -27,6 +27,8 @@ export class MemoryTerms implements WordCounter {
   words = 0;
   asks = false;
   tellsWhen = false;
+  /** False if terms may have been left out. */
+  isWhole = true;
   #vocabulary = noVocabulary;
 
   /** Adds the terms to the vocabulary. */
@@ -59,6 +61,7 @@ export class MemoryTerms implements WordCounter {
       const term = this.counts.size < termsOfMemoryMax ? this.#vocabulary.number('field', field) : undefined;
       if (term !== undefined) this.counts.addOnce(term);
     }
+    this.isWhole = this.counts.size < termsOfMemoryMax && this.#vocabulary.size < vocabularyMax;
     // A space that is removed must not stay in memory.
     this.#vocabulary = noVocabulary;
   }

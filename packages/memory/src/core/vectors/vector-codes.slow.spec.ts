@@ -6,6 +6,7 @@ import { fastKernels } from './code-kernels.js';
 import { columnEnd } from './code-page.js';
 import { codedCue, signPlan } from './coded-cue.js';
 import { admitsAll } from '../filters.js';
+import { OrdinalSet } from '../ordinal-set.js';
 import { Found, VectorCodes } from './vector-codes.js';
 import { dot } from './vector-page.js';
 import { rotated } from './vector-rotation.js';
@@ -117,4 +118,24 @@ test('a cue whose rotated components are all equal finds its vector', () => {
   const scan = new VectorScan(codes, cue, admitsAll);
   while (scan.widen(1, 2));
   expect(scan.candidates.slots.subarray(0, scan.candidates.count)).toContain(0);
+});
+
+test('a scan among the members of a filter finds what one finds that tests every vector', () => {
+  const random = Random.fromSeed('members');
+  const [cue, ...vectors] = vectorsOf('members', 32, 40_001);
+  const codes = new VectorCodes(32, { pageComponents: 2 ** 18 });
+  for (const [ordinal, vector] of vectors.entries())
+    if (ordinal !== 61) codes.add(ordinal, vector, random.below(columnEnd));
+  const foundWith = (admits) => {
+    const scan = new VectorScan(codes, cue!, admits);
+    while (scan.widen(0.5, 1));
+    return [scan.sample, scan.candidates].map(({ slots, cosines, count }) => Array.from(slots.subarray(0, count), (slot, at) => `${slot} ${cosines[at]}`).sort());
+  };
+  for (const count of [0, 1, 383, 384, 385, 620]) {
+    const members = new OrdinalSet();
+    members.begin(vectors.length, count);
+    for (let at = count; at > 0; at--) members.add(61 * at);
+    const expected = foundWith((ordinal) => members.has(ordinal));
+    expect(foundWith(Object.assign(() => expect.unreachable(), { members }))).toEqual(expected);
+  }
 });

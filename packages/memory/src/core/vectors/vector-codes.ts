@@ -128,6 +128,26 @@ export class VectorCodes implements ImagePart {
     }
   }
 
+  /** The slots of those of the memories that have a vector, in order. */
+  slotsOf(ordinals: Uint32Array): Uint32Array {
+    const slots = new Uint32Array(ordinals.length);
+    let count = 0;
+    for (let at = 0; at < ordinals.length; at++) {
+      const slot = this.slotOf(ordinals[at]!);
+      if (slot >= 0) slots[count++] = slot;
+    }
+    return slots.subarray(0, count).sort();
+  }
+
+  /** Like `select`, for a filter that exactly these slots pass. */
+  selectAmong(column: CodeColumn, low: number, high: number, slots: Uint32Array, found: Found): void {
+    found.makeRoom(slots.length);
+    for (let at = 0; at < slots.length; at++) {
+      const value = this.#pageOf(slots[at]!).valueAt(column, slots[at]! & (this.#pageSlots - 1));
+      if (value >= low && value < high) found.slots[found.count++] = slots[at]!;
+    }
+  }
+
   /** Estimates the cosines of the slots from `from` on by their levels. */
   estimate({ slots, cosines, count }: Found, from: number): void {
     for (let at = from; at < count; ) {

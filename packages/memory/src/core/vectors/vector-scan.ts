@@ -1,4 +1,4 @@
-import { columnEnd } from './code-page.js';
+import { columnEnd, type CodeColumn } from './code-page.js';
 import { codedCue, signPlan, type SignPlan } from './coded-cue.js';
 import type { Filter } from '../filters.js';
 import { Found, type VectorCodes } from './vector-codes.js';
@@ -6,6 +6,8 @@ import { scaleOfCosines } from './vector-match.js';
 
 /** The mean of so many cosines is off by about a twentieth of their deviation, and the deviation by 4 %. */
 const sampleMin = 384;
+/** Up to this share of the vectors, testing each member of a filter is faster than a pass over all. */
+const fewShare = 1 / 64;
 /** The error of an estimate by half of the signs and by levels, as a standard deviation, for one component and a cosine of 0. */
 const signError = 0.88;
 const levelError = 0.108;
@@ -29,6 +31,8 @@ export class VectorScan {
   readonly candidates = candidates;
   readonly #codes: VectorCodes;
   readonly #admits: Filter;
+  /** The slots that pass the filter, if they are few. */
+  readonly #few: Uint32Array | undefined;
   #cosinePerSum = 1;
   /** The expected cosine of a vector whose sum of signs is 0. */
   #cosineAtZero = 0;
@@ -46,12 +50,15 @@ export class VectorScan {
     this.#admits = admits;
     sample.count = candidates.count = 0;
     codes.begin(coded);
+    const members = admits.members?.ordinals;
+    const fitsSample = members !== undefined && members.length < sampleMin;
+    if (members && (fitsSample || members.length <= fewShare * codes.size)) this.#few = codes.slotsOf(members);
     let lots = 0;
     for (
-      let end = Math.ceil((1.2 * sampleMin * columnEnd) / codes.size);
+      let end = fitsSample ? columnEnd : Math.ceil((1.2 * sampleMin * columnEnd) / codes.size);
       sample.count < sampleMin && lots < columnEnd;
     ) {
-      codes.select('lots', lots, Math.min(columnEnd, end), admits, sample);
+      this.#select('lots', lots, Math.min(columnEnd, end), sample);
       [lots, end] = [end, 2 * end];
     }
     codes.estimate(sample, 0);
@@ -76,13 +83,18 @@ export class VectorScan {
     if (!(needed < this.#reached)) return false;
     const low = Math.max(needed, this.#nextLow);
     const from = candidates.count;
-    this.#codes.select('signSums', low, this.#reached, this.#admits, candidates);
+    this.#select('signSums', low, this.#reached, candidates);
     this.#codes.estimate(candidates, from);
     this.#reached = low;
     this.#nextLow = Math.min(this.#nextLow, low - this.#bandWidth);
     // Few bands reach any depth.
     this.#bandWidth = Math.ceil(1.25 * this.#bandWidth);
     return true;
+  }
+
+  #select(column: CodeColumn, low: number, high: number, found: Found): void {
+    if (this.#few) this.#codes.selectAmong(column, low, high, this.#few, found);
+    else this.#codes.select(column, low, high, this.#admits, found);
   }
 
   /** The factor corrects the error along the vector itself, so only the rest of the cue meets it. */

@@ -184,9 +184,7 @@ export class StoreIndexes implements RecallIndexes {
     const { space } = state;
     let indexed = 0;
     for (const { id, bytes } of this.#source.recordsOf(space, state.indexedUpTo)) {
-      const memory = this.#source.decode(space, id, bytes);
-      // A damaged memory keeps its place, so that it can be replaced or forgotten like any other.
-      state.indexNext(memory ?? { space, id, content: '', tags: [], confidence: 0, whenMs: 0, storedAtMs: 0 });
+      state.indexNext(id, this.#source.decode(space, id, bytes));
       indexed += bytes.byteLength;
       if (indexed >= bytesPerTurn) return indexed;
     }

@@ -70,6 +70,8 @@ export class SpaceState {
   #dropped: Dropped | undefined;
   /** Ids whose record was damaged when the store opened. The space does not count them. */
   #leftOut: Set<MemoryId> | undefined;
+  /** Ids whose record was damaged when the index was rebuilt. The index has them without content. */
+  #placeholders: Set<MemoryId> | undefined;
   readonly #host: SpaceHost;
   #held: Map<MemoryId, HeldId> | undefined;
   /** Counted apart from the index, which may be dropped in the middle of a change. */
@@ -128,6 +130,17 @@ export class SpaceState {
 
   leaveOut(id: MemoryId): void {
     (this.#leftOut ??= new Set()).add(id);
+  }
+
+  /** One of the ids that the index has without their content. */
+  get anyPlaceholder(): MemoryId | undefined {
+    return this.#placeholders?.values().next().value;
+  }
+
+  /** Must be called when a damaged record has its bytes again. */
+  repaired(id: MemoryId): void {
+    const memory = this.#placeholders?.has(id) === true ? this.#host.read(this.space, id) : undefined;
+    if (memory !== undefined) this.indexAgain(memory);
   }
 
   /** Undefined if no id is held. */
@@ -250,7 +263,8 @@ export class SpaceState {
   #leaveIndex(id: MemoryId, memory: Memory | undefined): boolean {
     if (!this.#belongsInIndex(id)) return true;
     try {
-      if (!this.#index.remove(id, memory)) return false;
+      const indexed = this.#placeholders?.delete(id) === true ? placeholderOf(this.space, id) : memory;
+      if (!this.#index.remove(id, indexed)) return false;
       this.#next?.remove(id, memory);
     } catch (error) {
       this.#changeFailed(error);
@@ -295,7 +309,7 @@ export class SpaceState {
 
   /** Whether the index is complete and compact. */
   get fitsSegment(): boolean {
-    return this.isIndexed && !this.isSparse;
+    return this.isIndexed && !this.isSparse && this.anyPlaceholder === undefined;
   }
 
   /** Whether a new index would be much smaller. */
@@ -310,7 +324,7 @@ export class SpaceState {
    * @yields about how many characters were indexed
    */
   *rebuildIndex(pages: Iterable<readonly Memory[]>): Generator<number, void> {
-    if (!this.isIndexed) return;
+    if (!this.isIndexed || this.anyPlaceholder !== undefined) return;
     const next = (this.#next = new LazyIndex(this.#host.unread, this));
     try {
       for (const page of pages) {
@@ -358,15 +372,18 @@ export class SpaceState {
     const ratio = this.indexedBytesMost === 0 ? (this.#dropped?.ratio ?? 1) : this.indexBytes / this.indexedBytesMost;
     this.release();
     [this.#index, this.#embedded, this.#peak] = [new LazyIndex(this.#host.unread, this), undefined, 0];
+    this.#placeholders = undefined;
     this.#dropped = { ratio, upTo: undefined };
     this.#host.unindexed.add(this);
   }
 
   /** Restores a dropped index: adds the memory that follows `indexedUpTo`. Throws if there is no RAM for it. */
-  indexNext(memory: Memory): void {
-    this.#dropped!.upTo = memory.id;
-    if (this.#leftOut?.has(memory.id) === true) return;
-    this.#enterIndex(memory);
+  indexNext(id: MemoryId, memory: Memory | undefined): void {
+    this.#dropped!.upTo = id;
+    if (this.#leftOut?.has(id) === true) return;
+    // A damaged memory keeps its place, so that it can be replaced or forgotten like any other.
+    if (memory === undefined) (this.#placeholders ??= new Set()).add(id);
+    this.#enterIndex(memory ?? placeholderOf(this.space, id));
     if (this.indexedUpTo === undefined) throw new RangeError(`an allocation failed for the index of ${this.space}`);
   }
 
@@ -433,4 +450,8 @@ export class SpaceState {
     const { embedding: _other, ...rest } = memory;
     return rest;
   }
+}
+
+function placeholderOf(space: SpaceId, id: MemoryId): Memory {
+  return { space, id, content: '', tags: [], confidence: 0, whenMs: 0, storedAtMs: 0 };
 }

@@ -25,6 +25,17 @@ export const protobufPackage = "engram.v1";
 
 export const protobufFileName = "engram/v1/memory.proto";
 
+/** ListOrder is the order of the memories in a list. */
+export enum ListOrder {
+  /** LIST_ORDER_UNSPECIFIED - By id, ascending. */
+  LIST_ORDER_UNSPECIFIED = 0,
+  /** LIST_ORDER_OLDEST - By `when` and then by id, ascending. */
+  LIST_ORDER_OLDEST = 1,
+  /** LIST_ORDER_NEWEST - By `when` and then by id, descending. */
+  LIST_ORDER_NEWEST = 2,
+  UNRECOGNIZED = -1,
+}
+
 /** ConflictStrategy says which memory of a conflict is preferred. */
 export enum ConflictStrategy {
   /** CONFLICT_STRATEGY_UNSPECIFIED - Never sent by a server, and refused by it. */
@@ -315,6 +326,8 @@ export interface ListRequest {
     | undefined;
   /** Only memories whose metadata has these values at its top level, compared as texts. At most 16. */
   metadata: Map<string, string>;
+  /** The same on every page. Absent means by id. */
+  order?: ListOrder | undefined;
 }
 
 export interface ListRequest_MetadataEntry {
@@ -324,7 +337,7 @@ export interface ListRequest_MetadataEntry {
 
 /** ListResponse is a page of a space. */
 export interface ListResponse {
-  /** The memories, in ascending order of id. A page may hold fewer than the limit because a message has a size limit. */
+  /** The memories, in order. A page may hold fewer than the limit because a message has a size limit. */
   memories: StoredMemory[];
   /** Where the next page begins: pass it as `after`. Absent when this page is the last. */
   next?:
@@ -332,6 +345,8 @@ export interface ListResponse {
     | undefined;
   /** The ids of the memories of this page that another one supersedes, by the key `engram.supersedes` of its metadata. */
   superseded: string[];
+  /** Absent means by id. Nodes up to release 0.3.0 ignore the order of a request, so check this one. */
+  order?: ListOrder | undefined;
 }
 
 /** ListSpacesRequest asks for a page of the spaces. */
@@ -2158,6 +2173,7 @@ function createBaseListRequest(): ListRequest {
     whenAfter: undefined,
     whenBefore: undefined,
     metadata: new Map(),
+    order: undefined,
   };
 }
 
@@ -2187,6 +2203,9 @@ export const ListRequest: MessageFns<ListRequest> = {
     message.metadata?.forEach((value, key) => {
       ListRequest_MetadataEntry.encode({ key: key as any, value }, writer.uint32(66).fork()).join();
     });
+    if (message.order !== undefined) {
+      writer.uint32(72).int32(message.order);
+    }
     return writer;
   },
 
@@ -2270,6 +2289,14 @@ export const ListRequest: MessageFns<ListRequest> = {
             }
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.order = reader.int32() as any;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2307,6 +2334,7 @@ export const ListRequest: MessageFns<ListRequest> = {
       });
       return m;
     })();
+    message.order = object.order ?? undefined;
     return message;
   },
 };
@@ -2379,7 +2407,7 @@ export const ListRequest_MetadataEntry: MessageFns<ListRequest_MetadataEntry> = 
 };
 
 function createBaseListResponse(): ListResponse {
-  return { memories: [], next: undefined, superseded: [] };
+  return { memories: [], next: undefined, superseded: [], order: undefined };
 }
 
 export const ListResponse: MessageFns<ListResponse> = {
@@ -2392,6 +2420,9 @@ export const ListResponse: MessageFns<ListResponse> = {
     }
     for (const v of message.superseded ?? []) {
       writer.uint32(26).string(v!);
+    }
+    if (message.order !== undefined) {
+      writer.uint32(32).int32(message.order);
     }
     return writer;
   },
@@ -2433,6 +2464,14 @@ export const ListResponse: MessageFns<ListResponse> = {
             message.superseded.push(reader.string());
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.order = reader.int32() as any;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2453,6 +2492,7 @@ export const ListResponse: MessageFns<ListResponse> = {
     message.memories = object.memories?.map((e) => StoredMemory.fromPartial(e)) || [];
     message.next = object.next ?? undefined;
     message.superseded = object.superseded?.map((e) => e) || [];
+    message.order = object.order ?? undefined;
     return message;
   },
 };
