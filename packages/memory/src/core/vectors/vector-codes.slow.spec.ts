@@ -129,7 +129,9 @@ test('a scan among the members of a filter finds what one finds that tests every
   const foundWith = (admits) => {
     const scan = new VectorScan(codes, cue!, admits);
     while (scan.widen(0.5, 1));
-    return [scan.sample, scan.candidates].map(({ slots, cosines, count }) => Array.from(slots.subarray(0, count), (slot, at) => `${slot} ${cosines[at]}`).sort());
+    return [scan.sample, scan.candidates].map(({ slots, cosines, count }) =>
+      Array.from(slots.subarray(0, count), (slot, at) => `${slot} ${cosines[at]}`).sort(),
+    );
   };
   for (const count of [0, 1, 383, 384, 385, 620]) {
     const members = new OrdinalSet();

@@ -5,7 +5,8 @@ import { defaultSpace } from '../store-contract.js';
 
 async function withSecret() {
   const directory = await filled([stored(900, 'password xkcdzvbn')]);
-  const hasSecret = () => filesOf(directory).some((file) => readFileSync(file).includes(Buffer.from('xkcdzvbn', 'utf16le')));
+  const hasSecret = () =>
+    filesOf(directory).some((file) => readFileSync(file).includes(Buffer.from('xkcdzvbn', 'utf16le')));
   expect(hasSecret()).toBe(true);
   return { ...(await opened(directory)), directory, hasSecret };
 }
