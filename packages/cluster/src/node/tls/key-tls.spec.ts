@@ -86,18 +86,18 @@ test.each(['a', 'b'])('an earlier release as %s is cut off and refused from form
   expect([a.logged[0]!.reason, b.events]).toEqual([expect.stringContaining('Install Engram 0.4.0'), []]);
 });
 
-test.each([
-  ['the caller removes the key of TLS', 0, key],
-  ['the called node removes the key of TLS', 1, key],
-  ['the called node removes the key of the caller', 1, next],
-])('a stream ends when %s', async (_, at, kept) => {
-  const ends = [keysOf(new Keyring(key, next)), keysOf(new Keyring(next, key))] as const;
-  const { a, b, isReadable } = await call(...ends);
-  await a.until('opened');
-  ends[at]!.replace(new Keyring(generateKey(), key, next).secrets());
-  expect(await isReadable()).toBe(false);
-  ends[at]!.replace(new Keyring(kept).secrets());
-  for (const node of [a, b]) await node.until('closed');
+test('a stream ends when either node removes a key of its handshake', async () => {
+  async function endsAfterRemoval(at: number, kept: string): Promise<void> {
+    const ends = [keysOf(new Keyring(key, next)), keysOf(new Keyring(next, key))] as const;
+    const { a, b, isReadable } = await call(...ends);
+    await a.until('opened');
+    ends[at]!.replace(new Keyring(generateKey(), key, next).secrets());
+    expect(await isReadable()).toBe(false);
+    ends[at]!.replace(new Keyring(kept).secrets());
+    for (const node of [a, b]) await node.until('closed');
+  }
+  // The key of TLS at each end, and the caller's key at the called node. Each stream lasts for five more seconds.
+  await Promise.all([endsAfterRemoval(0, key), endsAfterRemoval(1, key), endsAfterRemoval(1, next)]);
 });
 
 test.each(['a', 'b', 'a, b'])('no stream opens if the offer of %s is removed on the way', async (nodes) => {

@@ -472,3 +472,15 @@ test.each([{ timings: { handshakeMs: 0 } }, { timings: { idleMs: 0 } }, { timing
     );
   },
 );
+
+test('a replication stream whose key is removed carries frames until the next one is open', async () => {
+  const [old, next] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
+  const keys = new PeerKeys([old]);
+  const [a, b] = (await cluster(['n1', 'n2'], { keys })).nodes;
+  a.links.openStream(n2);
+  const [first] = await a.until('opened');
+  keys.replace([next]);
+  expect(a.links.send(first!.stream, Buffer.from('meanwhile'))).toBe(true);
+  await Promise.all([a.until('opened', 2), b.until('received')]);
+  expect([...a.of('closed'), ...b.of('closed')]).toEqual([]);
+});

@@ -4,6 +4,7 @@ import {
   EngramError,
   inStep,
   OptionsError,
+  plusMs,
   type Clock,
   type ClusterId,
   type Log,
@@ -156,6 +157,8 @@ export interface PeerLinksStats {
  */
 const callsOfPeerMax = { replication: 6, register: 6, forwarding: 24, relay: 128 } as const;
 type Channel = keyof typeof callsOfPeerMax;
+/** How long the accepting end leaves it to the other to replace a stream. Two new ones at once would end each other. */
+const replaceAfterMs = 2_500;
 const acceptedCallsMax = 1_024;
 /** Number of failures to open a stream from which on they are warnings. */
 const warnAfterFailures = 4;
@@ -541,9 +544,10 @@ export class PeerLinks {
     peer: NodeId,
     frames: () => FrameStream,
     address?: string,
-  ): Required<Pick<FrameListener, 'opened' | 'received' | 'receiving' | 'closed'>> {
+  ): Required<Pick<FrameListener, 'opened' | 'received' | 'receiving' | 'draining' | 'closed'>> {
     const { replication, log, onStreamLost } = this.#options;
     let stream: number | undefined;
+    let cancelReplacement: (() => void) | undefined;
     return {
       opened: () => {
         stream = this.#streamsMade += 1;
@@ -554,7 +558,13 @@ export class PeerLinks {
       },
       received: (payload) => replication.received(stream!, payload),
       receiving: () => replication.receiving(stream!),
+      // Entries flow during the handshake of the next stream. Replication closes this one when that is open.
+      draining: () => {
+        const at = plusMs(this.#clock.now(), role === 'opened' ? 0 : replaceAfterMs);
+        cancelReplacement = this.#clock.schedule(at, () => this.openStream(peer));
+      },
       closed: (end) => {
+        cancelReplacement?.();
         this.#opening.delete(frames());
         if (end.by === 'failure') {
           if (stream === undefined) this.#notOpened(peer, end.reason);
