@@ -66,6 +66,8 @@ jobs:
           node-version: 24
       - run: npm ci
       - run: npm run sweep -w @engram/cluster -- --pods --seeds "$SEEDS"
+      - run: npm run sweep -w @engram/cluster -- --store --seeds "$SEEDS"
+        if: ${{ !cancelled() }}
 
   oldest-release:
     runs-on: ubuntu-24.04

@@ -3,16 +3,19 @@ import { createRequire } from 'node:module';
 import { gzipSync } from 'node:zlib';
 import { copyLicense, library } from '../../tsup.library.mjs';
 
-const config = library([
-  'src/index.ts',
-  'src/node/internal.ts',
-  'src/core/index.ts',
-  'src/node/index.ts',
-  'src/testing/index.ts',
-  'src/testing/internal.ts',
-  'src/node/membership/index.ts',
-  'src/node/membership/incompatible-release.ts',
-]);
+const config = library(
+  [
+    'src/index.ts',
+    'src/node/internal.ts',
+    'src/core/index.ts',
+    'src/node/index.ts',
+    'src/testing/index.ts',
+    'src/testing/internal.ts',
+    'src/node/membership/index.ts',
+    'src/node/membership/incompatible-release.ts',
+  ],
+  ['msgpackr'],
+);
 
 /** Only Linux needs the add-on to lock a directory. */
 function embeddedAddOns(): string {

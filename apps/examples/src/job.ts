@@ -12,12 +12,14 @@ export interface Database {
 }
 
 export async function startJob({ host, name, address, peers }: Settings, database: Database) {
-  // The job keeps no state in the cluster, so there is nothing to replicate.
-  const noState = { apply() {}, snapshot: () => [], merge() {} };
-  const node = await startClusterNode(
-    { host, id: name, dataDirectory: `data/${name}`, listen: address, join: peers, policies: { partitions: 1 } },
-    noState,
-  );
+  const node = await startClusterNode({
+    host,
+    id: name,
+    dataDirectory: `data/${name}`,
+    listen: address,
+    join: peers,
+    policies: { partitions: 1 },
+  });
   void node.lead('reports', async ({ signal, token }) => {
     for (let report = await database.lastReport(token); !signal.aborted; ) {
       // A process can pause right after the check, and go on when another leads. Only the token stops this write then.

@@ -1,10 +1,10 @@
 /**
- * @engram/cluster: replicates a state machine over a cluster of nodes, with failover.
+ * @engram/cluster: a store, locks and replicated state for the processes of a service, with failover.
  *
  * ```ts
- * const node = await startClusterNode({ id: 'a', dataDirectory: 'data/a' }, stateMachine);
+ * const node = await startClusterNode({ id: 'a', dataDirectory: 'data/a' });
  * await node.ready();
- * await node.append('key', payload);
+ * await node.store().set('key', 'value');
  * ```
  *
  * @packageDocumentation
@@ -16,6 +16,7 @@ export {
   type AppendOptions,
   type ClusterMember,
   type ClusterNodeHandle,
+  type ClusterNodeMetrics,
   type ListsMembers,
   type ReplicaView,
   type RunningNode,
@@ -29,6 +30,7 @@ export type { RecoveredState, RecoverOptions, RecoveryReport } from './node/reco
 export type { Durability } from './node/replicas/replicated-log.js';
 export type { ReplicatedValue, ValueHandle, ValueOptions } from './node/turns/replicated-value.js';
 export type { Entry, KeyRange, StateMachine } from './node/state-machine.js';
+export type { Store, StoreDeleteOptions, StoreEntry, StoreSetOptions, StoreWriteOptions } from './node/store/store.js';
 export type { Leader, LockAttempt, TakesTurns, Turn, TurnOptions } from './node/turns/turn.js';
 export type { CallMetrics } from './node/watch/call-watch.js';
 export type { LostMajority } from './node/watch/majority-watch.js';

@@ -68,7 +68,7 @@ import { retryAgeHeader } from './node/requests/retry-age.js';
 import type { PurgeReport } from './node/purge/purge-report.js';
 
 /** Options of `openMemoryNode`. Only `id` and `dataDirectory` are required. */
-export interface MemoryNodeOptions extends Omit<ClusterNodeOptions, 'host' | 'waitForDirectoryMs'> {
+export interface MemoryNodeOptions extends Omit<ClusterNodeOptions, 'host' | 'waitForDirectoryMs' | 'storeBytesMax'> {
   /** The most memories on this node. Further ones are refused. @default 5000000 */
   readonly maxMemories?: number;
   /** The most spaces on this node. @default 100000 */

@@ -13,7 +13,7 @@ import { installArguments, readTarballs } from '../../workspace/tarballs.mjs';
 import { freePorts } from '../harness/free-ports.js';
 import { Terminal } from '../harness/terminal.js';
 import { root } from '../releases/releases.js';
-import { commandsIn, examplesOf, readmeOf } from './readme.js';
+import { commandsIn, examplesIn, examplesOf, readmeOf } from './readme.js';
 import { runExample } from './run-example.js';
 
 const libraries: string[] = published.filter(({ application }) => !application).map(({ folder }) => basename(folder));
@@ -99,6 +99,8 @@ describe('installed from tarballs', () => {
   }
 
   test('three processes count together, continue without the primary, and have lost none of its views', async () => {
+    const [views] = examplesIn(readmeOf('packages/cluster', 'The state machine'));
+    writeFileSync(join(scratch, 'cluster/example.mjs'), views!.code);
     const nodes = await threeProcessesOf('cluster');
     const seenBy = ({ stdout }: Terminal) => Number(/seen (\d+) times.*\n$/.exec(stdout)?.[1] ?? 0);
     const primaryFor = ({ stdout }: Terminal) => /its primary is (\S+)\n$/.exec(stdout)?.[1];

@@ -21,6 +21,9 @@ export const earlyShippingFormat = 3;
 /** From this format on, nodes that have keys refuse a peer that does not encrypt. */
 export const encryptedFormat = 4;
 
+/** From this format on, the log and the snapshots of a library node also hold its store. */
+export const storeFormat = 4;
+
 /** The format that a cluster writes, and what could be finalized. */
 export interface FormatStatus {
   readonly finalized: number;

@@ -25,6 +25,8 @@ export interface ClusterNodeOptions {
   readonly dataDirectory: string;
   /** How long the start waits while another process holds the data directory, as during `pm2 reload`. @default 0 */
   readonly waitForDirectoryMs?: number;
+  /** The most bytes in the store of the whole cluster, with 128 more for each key. Each partition has an equal share. @default 268435456 */
+  readonly storeBytesMax?: number;
   /** `host:port` for membership, over UDP and TCP. Port 0 lets the system choose. @default '127.0.0.1:0' */
   readonly listen?: string;
   /** Where other nodes reach `listen`: a host, or `host:port`. They use its host for `listenPeers` too. @default `listen` */
@@ -122,7 +124,7 @@ export type ResolvedClusterNodeOptions = ReturnType<typeof resolveClusterNodeOpt
  * @throws OptionsError naming the option
  */
 export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'startClusterNode', others: object = {}) {
-  checkOptions<Omit<ClusterNodeOptions, 'host' | 'waitForDirectoryMs'>>(of, options, {
+  checkOptions<Omit<ClusterNodeOptions, 'host' | 'waitForDirectoryMs' | 'storeBytesMax'>>(of, options, {
     ...others,
     id: true,
     dataDirectory: true,
@@ -229,6 +231,11 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
     /** The partition of a key. */
     partitionOf: cachedPartitions((key) => partitionOf(key as SpaceId, partitions)),
   };
+}
+
+export function storeBytesMaxOf({ storeBytesMax = 256 * 1024 * 1024 }: ClusterNodeOptions): number {
+  if (Number.isSafeInteger(storeBytesMax) && storeBytesMax > 0) return storeBytesMax;
+  throw new OptionsError('storeBytesMax', `must be a positive whole number, not ${describeValue(storeBytesMax)}`);
 }
 
 function checkText(option: string, value: unknown): void {

@@ -7,6 +7,7 @@ import type { LeaveOptions } from './leave.js';
 import type { ClusterNodeEvents, NodeHandleEvents } from './node-events.js';
 import type { RecoverOptions, RecoveryReport } from './recovery/recovery-report.js';
 import type { Durability } from './replicas/replicated-log.js';
+import type { Store } from './store/store.js';
 import type { ReplicatedValue, ValueHandle, ValueOptions } from './turns/replicated-value.js';
 import type { Leader, LockAttempt, TakesTurns, Turn, TurnOptions } from './turns/turn.js';
 import type { LostMajority } from './watch/majority-watch.js';
@@ -133,10 +134,25 @@ export interface RunningNodeHandle extends RunningNode, ListsMembers, TakesTurns
   on<Name extends keyof NodeHandleEvents>(name: Name, listener: (about: NodeHandleEvents[Name]) => void): () => void;
 }
 
+/** The metrics of a node that has a store. */
+export interface ClusterNodeMetrics extends NodeMetrics {
+  /** What the replicas on this node hold. Bytes are counted as for `storeBytesMax`. */
+  readonly store: { readonly keys: number; readonly bytes: number };
+}
+
 /** What `startClusterNode` returns. Later releases may add members, so do not implement it. */
 export interface ClusterNodeHandle extends ClusterNode, RunningNodeHandle {
   /** The node's membership, for requests, shared maps and `ownersOf`, with the same port, seeds and keys. */
   readonly swim: ClusterSwim;
+  /**
+   * Keys and values that all nodes share. Each name has keys of its own.
+   *
+   * ```ts
+   * await node.store<Session>('sessions').set(id, session, { ttlMs: 3_600_000 });
+   * ```
+   */
+  store<Value = unknown>(name?: string): Store<Value>;
+  metrics(): ClusterNodeMetrics;
   /**
    * Returns what `readKey` of the state machine returns on the primary of the key. The read is linearizable: it reflects
    * every append that a quorum had acknowledged when it began. It works on any node, and retries through a failover.

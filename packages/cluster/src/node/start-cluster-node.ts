@@ -14,11 +14,13 @@ import { openWriteAheadLog, type Lsn, type WriteAheadLog } from '@engram/replica
 import { ackLevels, type AckLevel, type SessionToken } from '@engram/replication/core';
 import type { CallResult } from '@engram/rpc/internal/node';
 import type { SwimHandle } from '@engram/swim';
+import { storeFormat } from '../core/cluster-formats.js';
 import { appendMethod, decodeAppend, encodeAppend, escapedAppendMethod } from './calls/append-request.js';
 import type { ClusterDriver } from './cluster-driver.js';
-import type { AppendOptions, ClusterNodeHandle, ReplicaView } from './cluster-node.js';
+import type { AppendOptions, ClusterNodeHandle, ClusterNodeMetrics, ReplicaView } from './cluster-node.js';
 import {
   resolveClusterNodeOptions,
+  storeBytesMaxOf,
   type ClusterNodeOptions,
   type ResolvedClusterNodeOptions,
 } from './cluster-node-options.js';
@@ -41,16 +43,21 @@ import type { StateMachine } from './state-machine.js';
 import { CheckpointedState } from './storage/checkpointed-state.js';
 import { SlowSnapshots } from './storage/slow-snapshots.js';
 import { waitForDirectory } from './storage/wait-for-directory.js';
+import { NodeStore } from './store/node-store.js';
+import { escaped } from './store/store-codec.js';
+import { StoreState } from './store/store-state.js';
+import type { Store } from './store/store.js';
+import { noStateMachine, withStore } from './store/with-store.js';
 import { RequestStreams } from './transport/request-streams.js';
 
 /**
- * Starts a node that replicates a state machine with the other nodes of its cluster.
+ * Starts a node that shares a store, locks and an optional state machine with the other nodes of its cluster.
  *
  * @param state Its contract is described at {@link StateMachine}. The node restores it before this resolves.
  * @throws EngramError `invalid_options`, `data_directory_locked`, `address_in_use`, `log_damaged`, `store_damaged`.
  *   Nothing stays open then.
  */
-export async function startClusterNode(options: ClusterNodeOptions, state: StateMachine): Promise<ClusterNodeHandle> {
+export async function startClusterNode(options: ClusterNodeOptions, state?: StateMachine): Promise<ClusterNodeHandle> {
   const host = hostOf(options?.host);
   if (host.swim && options.tls) throw new OptionsError('tls', 'must be left out on a simulated host, which has no TLS');
   return startClusterNodeOn(host, options, state);
@@ -60,11 +67,16 @@ export async function startClusterNode(options: ClusterNodeOptions, state: State
 export async function startClusterNodeOn(
   host: Host,
   options: ClusterNodeOptions,
-  state: StateMachine,
+  state: StateMachine = noStateMachine,
   tuning: NodeTuning = {},
 ): Promise<ClusterNodeHandle & { readonly driver: ClusterDriver }> {
   const resolved = {
-    ...resolveClusterNodeOptions(options, 'startClusterNode', { host: true, waitForDirectoryMs: true }),
+    ...resolveClusterNodeOptions(options, 'startClusterNode', {
+      host: true,
+      waitForDirectoryMs: true,
+      storeBytesMax: true,
+    }),
+    storeBytesMax: storeBytesMaxOf(options),
     host: resolveHost(options.host),
   };
   checkStateMachineMethods(state);
@@ -89,7 +101,7 @@ export async function startClusterNodeOn(
 
 const checkpointEveryMs = 5_000;
 
-type Options = ResolvedClusterNodeOptions & { readonly host: ServiceHost };
+type Options = ResolvedClusterNodeOptions & { readonly host: ServiceHost; readonly storeBytesMax: number };
 type Directory = Awaited<ReturnType<Host['openDirectory']>>;
 
 class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
@@ -104,6 +116,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
   readonly #clock: HybridClock;
   readonly #streams: RequestStreams;
   readonly #recovery: RecoveryMember;
+  readonly #store: NodeStore;
   readonly #stopCheckpoints: () => void;
   #checkpointed = 0;
   #checkpointing: Promise<void> | undefined;
@@ -119,7 +132,8 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
   ): Promise<StateMachineNode> {
     const clock = new HybridClock();
     clock.observe(log.recovery.hlcHighWater, host.wallClockMs());
-    const state = await CheckpointedState.open(machine, log, {
+    const store = new StoreState(host.clock);
+    const state = await CheckpointedState.open(withStore(machine, store), log, {
       nodeId: options.id,
       dataDirectory: directory.path,
       partitionOf: options.partitionOf,
@@ -134,10 +148,11 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
       tuning: { ...tuning, core: { absentNodes: 'forget', ...tuning.core } },
     });
     opened.use(replicating);
-    const node = new StateMachineNode(host, options, directory, log, state, machine, replicating, clock, tuning);
+    const node = new StateMachineNode(host, options, directory, log, state, machine, store, replicating, clock, tuning);
     opened.defer(() => node.#stopCheckpoints());
     await node.#recovery.open();
     await replicating.listen((method, request) => node.#answer(method, request));
+    node.#store.start();
     return node;
   }
 
@@ -148,6 +163,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     log: WriteAheadLog,
     state: CheckpointedState,
     machine: StateMachine,
+    store: StoreState,
     node: ReplicatingNode,
     clock: HybridClock,
     tuning: NodeTuning,
@@ -176,6 +192,19 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
       directory: directory.path,
       log: options.log,
     });
+    this.#store = new NodeStore({
+      id: node.id,
+      host,
+      node,
+      log: options.log,
+      streams: this.#streams,
+      state: store,
+      checkpoints: state,
+      partitions: node.driver.recovery.founding.partitions,
+      bytesMax: options.storeBytesMax,
+      partitionOf: options.partitionOf,
+      nextHlc: () => clock.tick(host.wallClockMs()),
+    });
     this.#stopCheckpoints = every(host.clock, tuning.checkpointEveryMs ?? checkpointEveryMs, () => {
       if (tuning.checkpointEveryMs === undefined && !state.isFlushDue) return;
       this.#checkpointing ??= this.#checkpoint().finally(() => (this.#checkpointing = undefined));
@@ -184,6 +213,14 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
 
   get driver(): ClusterDriver {
     return this.node.driver;
+  }
+
+  store<Value>(name = ''): Store<Value> {
+    return this.#store.named(name);
+  }
+
+  override metrics(): ClusterNodeMetrics {
+    return { ...super.metrics(), store: this.#store.size() };
   }
 
   append(key: string, payload: Uint8Array, options?: AppendOptions): Promise<Durability> {
@@ -305,8 +342,14 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     }
   }
 
-  async #write(partition: number, payload: Uint8Array, ack: AckLevel | undefined): Promise<Durability> {
+  async #write(partition: number, given: Uint8Array, ack: AckLevel | undefined): Promise<Durability> {
     this.node.driver.checkWritable(partition);
+    const payload = escaped(given);
+    if (payload !== given && !this.driver.mayWrite(storeFormat))
+      throw new EngramError(
+        'precondition_failed',
+        'A payload that begins like an entry of the store needs finalizeUpgrade().',
+      );
     this.#checkReleases(payload);
     if (ack !== undefined) this.node.driver.checkLevel(ack, partition);
     try {
@@ -368,7 +411,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
   protected async runClose(): Promise<void> {
     this.node.beginClose();
     this.#stopCheckpoints();
-    await this.#streams.close();
+    await Promise.all([this.#store.close(), this.#streams.close()]);
     await this.#recovery.close();
     await this.node.close();
     await this.#checkpointing;

@@ -6,6 +6,7 @@ import { cases } from '../../../../test-tier.js';
 import type { ClusterNodeHandle } from '../../src/index.js';
 import { formed, hashOf } from './payload-cluster.js';
 
+const storeMark = 'c1e67a9d53c408b1';
 const runs = { numRuns: cases(150), endOnFailure: true };
 
 test('any bytes under any key reach every replica unchanged, also after a restart and on an empty disk', async () => {
@@ -17,7 +18,15 @@ test('any bytes under any key reach every replica unchanged, also after a restar
       appended.add(hashOf(bytes));
       expect(Buffer.from(await on(at + 1, (node) => node.read(key))).toString('utf16le')).toBe(key);
     }),
-    { ...runs, examples: [[0, 'key', Uint8Array.of(0xc1), 'Buffer']] },
+    {
+      ...runs,
+      examples: ['c1', storeMark, `${storeMark}00`, `${storeMark}01`].map((hex) => [
+        0,
+        'key',
+        Buffer.from(hex, 'hex'),
+        'Buffer',
+      ]),
+    },
   );
   for (const machine of cluster.nodes) machine.restart();
   await expectEverywhere(appended);
@@ -66,6 +75,15 @@ test('no name and no number stops a node, or keeps a lock from the next caller',
     (node, text) => node.lead(text, () => undefined),
     (node, text) => node.leaderOf(text),
     (node, text) => node.replica(text),
+    (node, text, ttlMs) => node.store().set(text, 0, { ttlMs }),
+    (node, text, by) =>
+      node
+        .store(text)
+        .increment(`${by}`, by)
+        .then(() => node.store(text).delete(`${by}`)),
+    (node, text, ifVersion) => node.store().delete(text, { ifVersion }),
+    (node, text, timeoutMs) => node.store().update(text, () => text, { timeoutMs }),
+    (node, text, timeoutMs) => node.store().scan(text, { timeoutMs }).next(),
     (node, text) => node.removeNode(text),
     (node, _, leaseMs) => node.lock('job', () => undefined, { leaseMs }),
     (node, _, timeoutMs) => node.tryLock('job', () => undefined, { timeoutMs }),

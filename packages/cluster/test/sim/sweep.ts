@@ -5,6 +5,7 @@
  * withdraw from one account under `lock`. `--pods`: an orchestrator replaces and scales the nodes; `--timeline` prints what
  * happens, `--story NAME` plays one of `pods/stories.ts`, and `--only REGEXP` skips the seeds whose plan does not match.
  * `--recovery`: majorities are lost, and survivors call `recover`. `--account --older-disks`: a disk goes back in time.
+ * `--store`: the nodes use the store under all faults. That trial and `--pods` need Go, for Porcupine.
  */
 import { parseArgs } from 'node:util';
 import { Sweep } from '../../src/testing/sweep.js';
@@ -13,6 +14,7 @@ import { runTrial } from './cluster-trial.js';
 import { runPodTrial } from './pods/pod-trial.js';
 import { setUpInWords, setUpOf } from './pods/stories.js';
 import { runRecoveryTrial } from './recovery-trial.js';
+import { runStoreTrial } from './store/store-trial.js';
 import { runTurnCores } from './turn-cores.js';
 import { runTurnTrial } from './turn-trial.js';
 
@@ -27,6 +29,7 @@ const { values } = parseArgs({
     'older-disks': { type: 'boolean', default: false },
     recovery: { type: 'boolean', default: false },
     pods: { type: 'boolean', default: false },
+    store: { type: 'boolean', default: false },
     story: { type: 'string' },
     only: { type: 'string', default: '' },
     timeline: { type: 'boolean', default: false },
@@ -37,18 +40,16 @@ const [from = 1, to = from] = values.seeds.split('..').map(Number);
 if (!Number.isSafeInteger(from) || !Number.isSafeInteger(to) || to < from)
   throw new Error(`--seeds wants a range such as 1..1000, not ${values.seeds}`);
 
-const scenario = values.account
-  ? 'account-trial'
-  : values['turn-cores']
-    ? 'turn-cores'
-    : values.turns
-      ? 'turn-trial'
-      : values.pods
-        ? 'pod-trial'
-        : values.recovery
-          ? 'recovery-trial'
-          : 'cluster-trial';
-const flags = (['external', 'turns', 'turn-cores', 'account', 'older-disks', 'recovery'] as const)
+const scenarios = [
+  ['account', 'account-trial'],
+  ['turn-cores', 'turn-cores'],
+  ['turns', 'turn-trial'],
+  ['pods', 'pod-trial'],
+  ['recovery', 'recovery-trial'],
+  ['store', 'store-trial'],
+] as const;
+const scenario = scenarios.find(([flag]) => values[flag])?.[1] ?? 'cluster-trial';
+const flags = (['external', 'turns', 'turn-cores', 'account', 'older-disks', 'recovery', 'store'] as const)
   .map((flag) => (values[flag] ? ` --${flag}` : ''))
   .join('');
 const sweep = new Sweep([scenario], console.log, values.verbose);
@@ -64,6 +65,7 @@ for (let seed = from; seed <= to; seed++) {
     });
   else if (values['turn-cores']) sweep.add({ ...runTurnCores(seed), scenario, seed, again });
   else if (values.recovery) sweep.add({ ...(await runRecoveryTrial(options)), scenario, seed, again });
+  else if (values.store) sweep.add({ ...(await runStoreTrial(options)), scenario, seed, again });
   else if (values.turns) sweep.add({ ...(await runTurnTrial(options)), scenario, seed, again });
   else if (values.pods) await sweepPods(seed);
   else {

@@ -2,14 +2,16 @@ import { utf8Encode, type SpaceId } from '@engram/kernel';
 import { partitionOf } from '@engram/placement';
 import type { Ledger } from '../../../src/testing/ledger.js';
 import type { Cluster, Machine } from '../../../src/testing/simulate-cluster.js';
+import { History } from '../../porcupine/history.js';
 
 export type PodMachine = Machine<Ledger>;
 
-/** Appends and locks, and remembers what the cluster has promised. */
+/** Appends, locks and uses the store, and remembers what the cluster has promised. */
 export class PodClients {
   /** For each partition, a key and the acknowledged entries. */
   readonly partitions: readonly { readonly key: string; readonly acknowledged: string[] }[];
   readonly counts = { appends: 0, locks: 0 };
+  readonly history: History;
   highestToken = 0;
   readonly #cluster: Cluster<Ledger>;
   readonly #violate: (text: string) => void;
@@ -18,6 +20,7 @@ export class PodClients {
   constructor(cluster: Cluster<Ledger>, partitions: number, violate: (text: string) => void) {
     this.#cluster = cluster;
     this.#violate = violate;
+    this.history = new History(cluster.world.random('store'), () => cluster.nowMs);
     this.partitions = Array.from({ length: partitions }, (_, partition) => {
       let number = 0;
       while (partitionOf(`k${number}` as SpaceId, partitions) !== partition) number++;
@@ -43,12 +46,17 @@ export class PodClients {
     return machine.lock('job', work, { timeoutMs });
   }
 
+  store(machine: PodMachine): Promise<unknown> {
+    return machine.within((node) => this.history.callAtRandom(node.store()));
+  }
+
   /** Gives up the entries of a partition that no running replica has. */
   giveUp(partition: number): void {
     const { key, acknowledged } = this.partitions[partition]!;
     const replicas = this.#cluster.nodes.filter(({ node }) => node?.replica(key).isReplica);
     const kept = acknowledged.filter((name) => replicas.some(({ state }) => state.of(partition).has(name)));
     acknowledged.splice(0, Infinity, ...kept);
+    this.history.giveUp((each) => partitionOf(each as SpaceId, this.partitions.length) === partition);
   }
 
   /** Every acknowledged entry must be on its primary. Without a primary, it must at least be on some node. */

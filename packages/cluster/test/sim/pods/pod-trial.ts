@@ -1,4 +1,4 @@
-/** An orchestrator replaces and scales library nodes, while clients append and lock through the ready ones. */
+/** An orchestrator replaces and scales library nodes, while clients append, lock and use the store through the ready ones. */
 import { replicasOf, type ClusterMap } from '@engram/placement';
 import type { RecoveryReport } from '../../../src/index.js';
 import { Ledger } from '../../../src/testing/ledger.js';
@@ -6,6 +6,7 @@ import { Orchestrator } from '../../../src/testing/orchestrator/orchestrator.js'
 import { changeInWords, defaultGraceMs, type PodChange } from '../../../src/testing/orchestrator/plan.js';
 import type { PodEvent } from '../../../src/testing/orchestrator/pod.js';
 import { Cluster } from '../../../src/testing/simulate-cluster.js';
+import { judge } from '../../porcupine/judge.js';
 import { lostMajorities, type Loss } from './lost-majorities.js';
 import { recoverPods } from './operator.js';
 import { PodClients, type PodMachine } from './pod-clients.js';
@@ -94,6 +95,7 @@ class PodTrial {
     } catch (error) {
       this.#violate(`thrown: ${(error as Error).message}`);
     }
+    for (const text of judge(this.#clients.history.calls)) this.#violate(text);
     const excuse = this.#neededRecovery ? this.#excuse : undefined;
     if (excuse) this.#count(`excused seeds (${excuse})`);
     return {
@@ -101,7 +103,12 @@ class PodTrial {
       violations: [...this.#violations.values()],
       excuse,
       voidBecause: [],
-      facts: { ...this.#facts, ...this.#clients.counts, 'simulated seconds': Math.round(cluster.nowMs / 1_000) },
+      facts: {
+        ...this.#facts,
+        ...this.#clients.counts,
+        ...this.#clients.history.counts,
+        'simulated seconds': Math.round(cluster.nowMs / 1_000),
+      },
       timeline: this.#timeline.lines,
       lines: cluster.transcript(),
     };
@@ -172,13 +179,13 @@ class PodTrial {
       if (serving.length === 0 || (!isBusy && random.chance(0.75))) continue;
       const machine = random.pick(serving);
       const process = this.#processes.get(machine)!;
-      const call = random.chance(0.2) ? 'lock' : 'append';
       const fromMs = this.#cluster.nowMs;
-      this.#clients[call](machine).catch(({ message }: Error) => {
-        const tookMs = Math.round(this.#cluster.nowMs - fromMs);
-        if (process.stoppedAtMs === undefined)
-          this.#violateIfCalm(`${call} failed: on ${machine.id} after ${tookMs} ms: ${message}`);
-      });
+      for (const call of [random.chance(0.2) ? 'lock' : 'append', 'store'] as const)
+        this.#clients[call](machine).catch(({ message }: Error) => {
+          const tookMs = Math.round(this.#cluster.nowMs - fromMs);
+          if (process.stoppedAtMs === undefined)
+            this.#violateIfCalm(`${call} failed: on ${machine.id} after ${tookMs} ms: ${message}`);
+        });
     }
   }
 
@@ -210,7 +217,10 @@ class PodTrial {
     const locks = running.map((machine) =>
       clients.lock(machine, 30_000).catch(({ message }) => this.#violate(`not lockable: ${message}`)),
     );
-    await cluster.settle(Promise.all([...appends, ...locks]));
+    const scan = running[0]!
+      .within((node) => clients.history.scan(node.store()))
+      .catch(({ message }) => this.#violate(`not readable: ${message}`));
+    await cluster.settle(Promise.all([...appends, ...locks, scan]));
     await cluster.run(5_000, () => clients.partitions.every(({ key }) => cluster.primaryOf(key)));
     clients.checkEntries();
   }

@@ -1,0 +1,94 @@
+/** The commands of the store. Every replica runs them, so what they do can change only with a new format of the cluster. */
+import { never, rowOverheadBytes, type Binary, type Row, type Rows } from './rows.js';
+
+/** Both lists are stored by index. */
+export const verbs = ['set', 'delete', 'increment', 'get', 'scan', 'await-change', 'time'] as const;
+export const outcomes = ['done', 'unmet', 'full', 'not-a-number', 'out-of-range', 'too-old'] as const;
+
+export const anyVersion = -1;
+/** As a ttl: the key expires when it would have. */
+export const sameExpiry = -1;
+
+export interface Request {
+  readonly verb: (typeof verbs)[number];
+  readonly key: Binary;
+  readonly value: Binary;
+  /** The version that the key must have. An absent key has version 0. */
+  readonly ifVersion: number;
+  readonly ttlMs: number;
+}
+
+/** What all attempts of one call have in common. */
+export interface CallId {
+  /** Random for each process. */
+  readonly caller: number;
+  readonly number: number;
+  /** The caller has stopped waiting for calls with lower numbers. */
+  readonly lowestOpen: number;
+  /** About when the call began, in the time of its partition. */
+  readonly beganAt: number;
+}
+
+export interface Command extends Request, CallId {}
+
+export interface Result extends Row {
+  readonly outcome: (typeof outcomes)[number];
+}
+
+/** What the commands of one batch work on. */
+export interface Execution {
+  readonly rows: Rows;
+  readonly now: number;
+  /** The last version that any key has got. */
+  version: number;
+  roomBytes: number;
+}
+
+export const isWrite = ({ verb }: Request): boolean => verb === 'set' || verb === 'delete' || verb === 'increment';
+
+const absent: Row = { value: '', version: 0, expiresAt: never };
+
+export function resultOf(outcome: Result['outcome'], { value, version, expiresAt }: Row = absent): Result {
+  return { outcome, value, version, expiresAt };
+}
+
+export function execute({ verb, key, value, ifVersion, ttlMs }: Request, execution: Execution): Result {
+  const { rows, now } = execution;
+  const present = rows.get(key, now);
+  if (ifVersion !== anyVersion && ifVersion !== (present?.version ?? 0)) return resultOf('unmet');
+  if (verb === 'delete') {
+    rows.delete(key);
+    return resultOf(present ? 'done' : 'unmet');
+  }
+  const isSum = verb === 'increment' && present !== undefined;
+  if (isSum) {
+    const sum = numberIn(present.value) + numberIn(value);
+    if (Number.isNaN(sum)) return resultOf('not-a-number');
+    if (Math.abs(sum) > Number.MAX_SAFE_INTEGER) return resultOf('out-of-range');
+    value = packNumber(sum);
+  }
+  const growth = value.length + (present ? -present.value.length : rowOverheadBytes + key.length);
+  if (growth > 0 && growth > execution.roomBytes) return resultOf('full');
+  execution.roomBytes -= growth;
+  const expiresAt = isSum || ttlMs === sameExpiry ? (present?.expiresAt ?? never) : Math.min(now + ttlMs, never);
+  const row = { value, version: ++execution.version, expiresAt };
+  rows.set(key, row);
+  return resultOf('done', verb === 'increment' ? row : absent);
+}
+
+const float64Mark = 0xcb;
+const float64 = new Uint8Array(8);
+const view = new DataView(float64.buffer);
+
+/** A number as a float of MessagePack, which is the only form that `increment` reads. */
+export function packNumber(number: number): Binary {
+  view.setFloat64(0, number);
+  return String.fromCharCode(float64Mark, ...float64);
+}
+
+/** NaN for any other value. */
+export function numberIn(value: Binary): number {
+  if (value.charCodeAt(0) !== float64Mark) return NaN;
+  for (let at = 0; at < 8; at++) float64[at] = value.charCodeAt(at + 1);
+  return view.getFloat64(0);
+}

@@ -1,0 +1,111 @@
+/** Bytes as a string with one character each, which takes far less RAM than an array. */
+export type Binary = string;
+
+/** A time that never comes. Unlike `Infinity`, it survives JSON. */
+export const never = 2 ** 53;
+
+/** What a key counts toward the bound of the store, beside its own bytes and those of its value. */
+export const rowOverheadBytes = 128;
+
+export interface Row {
+  readonly value: Binary;
+  readonly version: number;
+  readonly expiresAt: number;
+}
+
+const blockRows = 256;
+
+/** The keys of one partition. They are kept in columns, because an object for each would double their RAM. */
+export class Rows {
+  readonly #indexOf = new Map<Binary, number>();
+  readonly #keys: Binary[] = [];
+  readonly #values: Binary[] = [];
+  readonly #versions: number[] = [];
+  readonly #expiries: number[] = [];
+  /** For each block of rows, a time before which none of them expires. */
+  readonly #blockExpiries: number[] = [];
+  #firstExpiry = never;
+  #bytes = 0;
+
+  /** Includes keys that have expired and are not removed yet. */
+  get keys(): readonly Binary[] {
+    return this.#keys;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** No row expires before this time. */
+  get firstExpiry(): number {
+    return this.#firstExpiry;
+  }
+
+  /** The row of `keys[index]`. */
+  at(index: number): Row {
+    return { value: this.#values[index]!, version: this.#versions[index]!, expiresAt: this.#expiries[index]! };
+  }
+
+  get(key: Binary, now: number): Row | undefined {
+    const index = this.#indexOf.get(key);
+    return index === undefined || this.#expiries[index]! <= now ? undefined : this.at(index);
+  }
+
+  set(key: Binary, row: Row): void {
+    let index = this.#indexOf.get(key);
+    if (index === undefined) {
+      this.#indexOf.set(key, (index = this.#keys.push(key) - 1));
+      this.#bytes += rowOverheadBytes + key.length;
+    } else this.#bytes -= this.#values[index]!.length;
+    this.#bytes += row.value.length;
+    this.#put(index, row);
+  }
+
+  delete(key: Binary): void {
+    const index = this.#indexOf.get(key);
+    if (index === undefined) return;
+    const last = this.#keys.length - 1;
+    this.#bytes -= rowOverheadBytes + key.length + this.#values[index]!.length;
+    this.#put(index, this.at(last));
+    this.#indexOf.set((this.#keys[index] = this.#keys[last]!), index);
+    this.#indexOf.delete(key);
+    this.#keys.length = this.#values.length = this.#versions.length = this.#expiries.length = last;
+    if (last % blockRows === 0) this.#blockExpiries.pop();
+  }
+
+  /** Removes expired rows, and stops soon after `count` of them. */
+  removeExpired(now: number, count: number): void {
+    if (now < this.#firstExpiry) return;
+    const enoughAt = this.#keys.length - count;
+    for (let block = this.#blockExpiries.length - 1; block >= 0 && this.#keys.length > enoughAt; block--) {
+      if (now < this.#blockExpiries[block]!) continue;
+      const [from, to] = [block * blockRows, (block + 1) * blockRows];
+      for (let index = Math.min(to, this.#keys.length) - 1; index >= from; index--)
+        if (this.#expiries[index]! <= now) this.delete(this.#keys[index]!);
+      if (from < this.#keys.length) this.#blockExpiries[block] = Math.min(...this.#expiries.slice(from, to));
+    }
+    this.#firstExpiry = this.#blockExpiries.reduce((first, each) => Math.min(first, each), never);
+  }
+
+  /** The first `count` keys after `after` that have the prefix and have not expired, in their order. */
+  keysAfter(after: Binary, prefix: Binary, count: number, now: number): readonly Binary[] {
+    let found: Binary[] = [];
+    let below: Binary | undefined;
+    this.#keys.forEach((key, index) => {
+      if (!key.startsWith(prefix) || key <= after || (below !== undefined && key > below)) return;
+      if (this.#expiries[index]! <= now || found.push(key) < 2 * count) return;
+      found = found.sort().slice(0, count);
+      below = found.at(-1);
+    });
+    return found.sort().slice(0, count);
+  }
+
+  #put(index: number, { value, version, expiresAt }: Row): void {
+    this.#values[index] = value;
+    this.#versions[index] = version;
+    this.#expiries[index] = expiresAt;
+    const block = Math.floor(index / blockRows);
+    this.#blockExpiries[block] = Math.min(this.#blockExpiries[block] ?? never, expiresAt);
+    this.#firstExpiry = Math.min(this.#firstExpiry, expiresAt);
+  }
+}

@@ -1,0 +1,140 @@
+import { execute, type Command, type Result } from './commands.js';
+import { Receipts } from './receipts.js';
+import { never, Rows } from './rows.js';
+
+/** Names a batch. Later epochs rank higher, and within an epoch later numbers. */
+export interface BatchId {
+  readonly epoch: number;
+  readonly number: number;
+}
+
+/** A batch and its moment. The time of a partition counts milliseconds from its first batch. */
+export interface Stamp extends BatchId {
+  readonly now: number;
+  /** The time of day at which the partition's time was 0, or a later one. `never` if the primary did not know. */
+  readonly zeroAt: number;
+  /** When this process got the batch, on its monotonic clock. It is not stored. */
+  readonly receivedAtMs: number;
+}
+
+/** One entry of the log. */
+export interface Batch extends Stamp {
+  readonly parent: BatchId;
+  /** An ancestor that a quorum has acknowledged in its own epoch. */
+  readonly committed: BatchId;
+  readonly roomBytes: number;
+  /** Keeps versions from repeating after a recovery has lost some. */
+  readonly versionsAbove: number;
+  readonly commands: readonly Command[];
+}
+
+/** The state of a partition after the batch `head`. */
+export interface Image {
+  readonly head: Stamp;
+  readonly version: number;
+  readonly rows: Rows;
+  readonly receipts: Receipts;
+}
+
+/** About how many expired rows one batch removes, so that it takes little time. */
+const removalsMax = 512;
+
+export const isAfter = (a: BatchId, b: BatchId): boolean => (a.epoch - b.epoch || a.number - b.number) > 0;
+export const isSame = (a: BatchId, b: BatchId): boolean => a.epoch === b.epoch && a.number === b.number;
+
+/**
+ * One partition of the store. Replication delivers its batches in any order, more than once, and before a quorum has them. So they
+ * are only kept, as a tree, and a branch runs when it is known to be committed. `docs/design/store.md` has the rules.
+ */
+export class StoreReplica {
+  #image: Image = {
+    head: { epoch: 0, number: 0, now: 0, zeroAt: never, receivedAtMs: Infinity },
+    version: 0,
+    rows: new Rows(),
+    receipts: new Receipts(),
+  };
+  /** The batches that rank above the head, in the order of their rank. */
+  #pending: Batch[] = [];
+  #committed: BatchId = this.#image.head;
+
+  get image(): Image {
+    return this.#image;
+  }
+
+  get pending(): readonly Batch[] {
+    return this.#pending;
+  }
+
+  /** Whether a committed batch does not descend from this state. That takes the loss of a majority's data. */
+  get isForked(): boolean {
+    return isAfter(this.#committed, this.#image.head);
+  }
+
+  /** When a batch would next remove something, at the earliest. */
+  get firstExpiry(): number {
+    return Math.min(this.#image.rows.firstExpiry, this.#image.receipts.firstExpiry);
+  }
+
+  accept(batch: Batch): void {
+    const before = this.#pending.findLastIndex((each) => !isAfter(each, batch));
+    if (!isAfter(batch, this.#pending[before] ?? this.#image.head)) return;
+    this.#pending.splice(before + 1, 0, batch);
+    this.commit(batch.committed);
+  }
+
+  /** Replaces the state, unless it is as new. */
+  install(image: Image): void {
+    if (!isAfter(image.head, this.#image.head)) return;
+    this.#image = image;
+    this.#dropPassed();
+    this.commit(image.head);
+  }
+
+  /** Runs the branch that ends at a committed batch. Returns the results of that batch, if it has run now. */
+  commit(id: BatchId): readonly Result[] | undefined {
+    if (isAfter(id, this.#committed)) this.#committed = { epoch: id.epoch, number: id.number };
+    if (!this.isForked) return undefined;
+    const results = this.#branchTo(this.#committed)?.map((batch) => this.#run(batch));
+    this.#dropPassed();
+    return isSame(id, this.#committed) ? results?.at(-1) : undefined;
+  }
+
+  /** The highest-ranking branch from the head. A new primary continues it, because any committed batch is on it. */
+  openBranch(): readonly Batch[] {
+    for (const tip of this.#pending.toReversed()) {
+      const branch = this.#branchTo(tip);
+      if (branch) return branch;
+    }
+    return [];
+  }
+
+  nextId(epoch: number): BatchId {
+    return { epoch, number: (this.#pending.at(-1) ?? this.#image.head).number + 1 };
+  }
+
+  #branchTo(tip: BatchId): readonly Batch[] | undefined {
+    const branch: Batch[] = [];
+    let wanted = tip;
+    for (let at = this.#pending.length - 1; at >= 0; at--) {
+      const batch = this.#pending[at]!;
+      if (!isSame(batch, wanted)) continue;
+      branch.push(batch);
+      wanted = batch.parent;
+    }
+    return isSame(wanted, this.#image.head) ? branch.reverse() : undefined;
+  }
+
+  #run({ epoch, number, now, zeroAt, receivedAtMs, roomBytes, versionsAbove, commands }: Batch): readonly Result[] {
+    const { rows, receipts, version } = this.#image;
+    const execution = { rows, now, roomBytes, version: Math.max(version, versionsAbove) };
+    rows.removeExpired(now, removalsMax + commands.length);
+    receipts.removeExpired(now);
+    const results = commands.map((command) => receipts.once(command, now, () => execute(command, execution)));
+    this.#image = { head: { epoch, number, now, zeroAt, receivedAtMs }, version: execution.version, rows, receipts };
+    return results;
+  }
+
+  #dropPassed(): void {
+    this.#pending = this.#pending.filter((batch) => isAfter(batch, this.#image.head));
+  }
+}

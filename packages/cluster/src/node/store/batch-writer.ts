@@ -1,0 +1,190 @@
+import { EngramError, nowMs } from '@engram/kernel';
+import { storeFormat } from '../../core/cluster-formats.js';
+import type { Command, Result } from '../../core/store/commands.js';
+import { never } from '../../core/store/rows.js';
+import { isSame, type Batch, type BatchId, type StoreReplica } from '../../core/store/store-replica.js';
+import { timeAfter } from '../../core/store/store-time.js';
+import { markIndeterminate } from '../calls/indeterminate.js';
+import type { ForkRepair } from './fork-repair.js';
+import type { PeerClocks } from './peer-clocks.js';
+import { commandBytes, encodeBatch } from './store-codec.js';
+import type { StorePorts } from './store-ports.js';
+
+const batchCommandsMax = 512;
+const batchBytes = 512 * 1024;
+/** A change of the clocks by more than this is recorded, so that the next primary does not take it for time that has passed. */
+const clockStepMs = 1_000;
+
+interface Waiting {
+  /** Without one, the caller only waits for the next batch. */
+  readonly command: Command | undefined;
+  resolve(result: Result | undefined): void;
+  reject(error: unknown): void;
+}
+
+export interface WriterPorts extends StorePorts {
+  readonly clocks: PeerClocks;
+  readonly forks: ForkRepair;
+}
+
+/** Orders the writes of one partition on its primary. One batch is in flight, and what arrives meanwhile forms the next. */
+export class BatchWriter {
+  readonly #partition: number;
+  readonly #ports: WriterPorts;
+  readonly #waiting: Waiting[] = [];
+  #isBusy = false;
+  #settledIn: number | undefined;
+  /** The partition's time minus this node's monotonic time, as of the batch `#last`. */
+  #timeOffset = 0;
+  #last: BatchId | undefined;
+  /** Followers run a batch when the next one arrives, and keep what it has removed until then. */
+  #hasFreed = false;
+
+  constructor(partition: number, ports: WriterPorts) {
+    this.#partition = partition;
+    this.#ports = ports;
+  }
+
+  /** The epoch of this primary, if its state has every committed batch. */
+  get settledIn(): number | undefined {
+    return this.#settledIn === this.#epoch ? this.#settledIn : undefined;
+  }
+
+  /** The time of the partition. Valid while the primary is settled. */
+  get now(): number {
+    return nowMs(this.#ports.host.clock) + this.#timeOffset;
+  }
+
+  get replica(): StoreReplica {
+    return this.#ports.state.replicaOf(this.#partition);
+  }
+
+  /** Whether a batch is due although nobody has called. */
+  get isTickDue(): boolean {
+    const { firstExpiry, pending, image } = this.replica;
+    if (this.#isBusy) return false;
+    if (this.settledIn === undefined) return firstExpiry < never || pending.some(({ commands }) => commands.length > 0);
+    const hasClockStepped = (): boolean => Math.abs(this.#zeroAt() - image.head.zeroAt) > clockStepMs;
+    return this.#hasFreed || firstExpiry <= this.now || (image.rows.firstExpiry < never && hasClockStepped());
+  }
+
+  write(command: Command): Promise<Result> {
+    return this.#enqueue(command) as Promise<Result>;
+  }
+
+  /** Resolves when a batch with the present time has run. */
+  tick(): Promise<unknown> {
+    return this.#enqueue(undefined);
+  }
+
+  get #epoch(): number | undefined {
+    return this.#ports.node.driver.progress(this.#partition)?.primaryIn;
+  }
+
+  #enqueue(command: Command | undefined): Promise<Result | undefined> {
+    return new Promise((resolve, reject) => {
+      this.#waiting.push({ command, resolve, reject });
+      if (!this.#isBusy) void this.#drain();
+    });
+  }
+
+  async #drain(): Promise<void> {
+    this.#isBusy = true;
+    let taken: readonly Waiting[] = [];
+    try {
+      // The other calls of the same frame join the batch.
+      await Promise.resolve();
+      do {
+        taken = [];
+        this.#ports.node.driver.checkWritable(this.#partition);
+        const epoch = this.settledIn ?? (await this.#settle());
+        taken = this.#take();
+        const commands = taken.map(({ command }) => command).filter((command) => command !== undefined);
+        const results = await this.#propose(epoch, commands);
+        let at = 0;
+        for (const { command, resolve } of taken) resolve(command && results[at++]);
+      } while (this.#waiting.length > 0 || this.replica.firstExpiry <= this.replica.image.head.now);
+    } catch (error) {
+      for (const { reject } of taken) reject(error);
+      const refusal = error instanceof EngramError && error.details['indeterminate'] ? this.#notYet(error) : error;
+      for (const { reject } of this.#waiting.splice(0)) reject(refusal);
+    }
+    this.#isBusy = false;
+  }
+
+  #take(): readonly Waiting[] {
+    let bytes = 0;
+    const last = this.#waiting.findIndex(
+      ({ command }, at) => (bytes += command ? commandBytes(command) : 0) >= batchBytes || at + 1 >= batchCommandsMax,
+    );
+    return this.#waiting.splice(0, last < 0 ? Infinity : last + 1);
+  }
+
+  /** Commits, in this epoch, whatever an earlier primary or a failed write may have committed. */
+  async #settle(): Promise<number> {
+    const { node, host, clocks, forks } = this.#ports;
+    const { primaryIn: epoch, isProvisional } = node.driver.progress(this.#partition) ?? {};
+    if (epoch === undefined || isProvisional === true || !node.driver.mayWrite(storeFormat)) throw this.#notYet();
+    await Promise.all([node.driver.confirm(this.#partition, 'quorum'), clocks.refresh()]);
+    if (this.replica.isForked) await forks.repair(this.#partition);
+    if (this.#epoch !== epoch) throw this.#notYet();
+    const branch = this.replica.openBranch();
+    const tip = branch.at(-1) ?? this.replica.image.head;
+    if (!this.#last || !isSame(this.#last, tip)) {
+      const monotonicMs = nowMs(host.clock);
+      this.#timeOffset = timeAfter(tip, monotonicMs, clocks.timeOfDay()) - monotonicMs;
+    }
+    await this.#propose(epoch, [], branch);
+    return (this.#settledIn = epoch);
+  }
+
+  /** @param branch The batches that a new primary continues. It appends them again, because they may have diverged. */
+  async #propose(epoch: number, commands: readonly Command[], branch?: readonly Batch[]): Promise<readonly Result[]> {
+    const { node, host, bytesMax, partitions, nextHlc } = this.#ports;
+    const [partition, replica] = [this.#partition, this.replica];
+    const { head, rows } = replica.image;
+    const parent = branch?.at(-1) ?? head;
+    const [bytesBefore, expiryBefore] = [rows.bytes, replica.firstExpiry];
+    const batch: Batch = {
+      epoch,
+      number: replica.nextId(epoch).number,
+      parent,
+      committed: head,
+      now: Math.max(parent.now, this.now),
+      zeroAt: this.#zeroAt(),
+      roomBytes: bytesMax / partitions - rows.bytes,
+      versionsAbove: branch ? Math.min(Math.floor(host.wallClockMs()) * 1_000, 2 ** 52) : 0,
+      commands,
+      receivedAtMs: nowMs(host.clock),
+    };
+    const writes = [...(branch ?? []), batch].map((each) => ({
+      partition,
+      hlc: nextHlc(),
+      payload: encodeBatch(each),
+    }));
+    try {
+      const { token } = await node.driver.write(writes, 'quorum');
+      // Acknowledged in a later epoch, the batch could still lose against that of a primary in between.
+      const results = token?.epoch === epoch && this.#epoch === epoch ? replica.commit(batch) : undefined;
+      if (!results) throw markIndeterminate(this.#notYet());
+      this.#last = replica.image.head;
+      this.#hasFreed = rows.bytes < bytesBefore || expiryBefore <= batch.now;
+      return results;
+    } catch (error) {
+      if (!(error instanceof EngramError) || error.details['indeterminate']) this.#settledIn = undefined;
+      throw error;
+    }
+  }
+
+  #zeroAt(): number {
+    const timeOfDay = this.#ports.clocks.timeOfDay();
+    return timeOfDay ? timeOfDay.latest - this.now : never;
+  }
+
+  #notYet(cause?: unknown): EngramError {
+    return new EngramError('unavailable', 'A majority has not confirmed the primary of this key.', {
+      details: { partition: this.#partition },
+      cause,
+    });
+  }
+}

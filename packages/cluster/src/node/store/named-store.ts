@@ -1,0 +1,232 @@
+import { checkOptions, describeValue, EngramError, nowMs, OptionsError, type Random } from '@engram/kernel';
+import { sleep } from '@engram/kernel/node';
+import { anyVersion, packNumber, sameExpiry, type Request } from '../../core/store/commands.js';
+import { never, type Binary } from '../../core/store/rows.js';
+import { checkTimeout } from '../calls/open-calls.js';
+import type { ValueOptions } from '../turns/replicated-value.js';
+import { requestOf, type StoreCaller } from './store-caller.js';
+import { decodePage, type Response } from './store-codec.js';
+import type { StorePorts } from './store-ports.js';
+import { packValue, unpackValue } from './store-values.js';
+import type { StoreWatches } from './store-watches.js';
+import type { Store, StoreDeleteOptions, StoreEntry, StoreSetOptions, StoreWriteOptions } from './store.js';
+
+const nameBytesMax = 255;
+const keyBytesMax = 1_024;
+/** How many partitions a scan reads at once. */
+const scanWidth = 8;
+
+export interface NamedStorePorts extends StorePorts {
+  readonly caller: StoreCaller;
+  readonly watches: StoreWatches;
+  readonly jitter: Random;
+  /** By key, the end of the last `update` of this process. Its updates take turns, because all but one would fail. */
+  readonly updates: Map<Binary, Promise<unknown>>;
+}
+
+/** The keys of one name. It checks what the program passes, and turns results into values and errors. */
+export class NamedStore<Value> implements Store<Value> {
+  readonly #name: string;
+  readonly #prefix: Binary;
+  readonly #ports: NamedStorePorts;
+
+  constructor(name: string, ports: NamedStorePorts) {
+    const bytes = binaryOf('name', name, nameBytesMax);
+    this.#name = name;
+    this.#prefix = String.fromCharCode(bytes.length) + bytes;
+    this.#ports = ports;
+  }
+
+  async get(key: string, options?: ValueOptions): Promise<Value | undefined> {
+    return (await this.getEntry(key, options))?.value;
+  }
+
+  getEntry(key: string, options: ValueOptions = {}): Promise<StoreEntry<Value> | undefined> {
+    return this.#watched('store.get', async () => {
+      checkOptions('get', options, { timeoutMs: true });
+      return entryOf<Value>(await this.#call(key, requestOf('get', this.#keyOf(key)), timeoutOf(options)));
+    });
+  }
+
+  set(key: string, value: Value, options: StoreSetOptions = {}): Promise<boolean> {
+    return this.#watched('store.set', async () => {
+      checkOptions('set', options, { ttlMs: true, ifAbsent: true, ifVersion: true, timeoutMs: true });
+      const request = requestOf('set', this.#keyOf(key), packValue(value), versionOf(options), ttlOf(options));
+      return (await this.#call(key, request, timeoutOf(options))).outcome === 'done';
+    });
+  }
+
+  delete(key: string, options: StoreDeleteOptions = {}): Promise<boolean> {
+    return this.#watched('store.delete', async () => {
+      checkOptions('delete', options, { ifVersion: true, timeoutMs: true });
+      const request = requestOf('delete', this.#keyOf(key), '', versionOf(options));
+      return (await this.#call(key, request, timeoutOf(options))).outcome === 'done';
+    });
+  }
+
+  async increment(key: string, by?: number, options?: StoreWriteOptions): Promise<number> {
+    return (await this.incrementEntry(key, by, options)).value;
+  }
+
+  /** `increment` for a rate limit, which also reports when its window ends. */
+  incrementEntry(key: string, by = 1, options: StoreWriteOptions = {}): Promise<StoreEntry<number>> {
+    return this.#watched('store.increment', async () => {
+      checkOptions('increment', options, { ttlMs: true, timeoutMs: true });
+      if (!(typeof by === 'number' && Math.abs(by) <= Number.MAX_SAFE_INTEGER))
+        throw new OptionsError('by', `must be a number between -2^53 and 2^53, not ${describeValue(by)}`);
+      const request = requestOf('increment', this.#keyOf(key), packNumber(by), anyVersion, ttlOf(options));
+      return entryOf<number>(await this.#call(key, request, timeoutOf(options)))!;
+    });
+  }
+
+  update<Next extends Value | undefined>(
+    key: string,
+    change: (present: Value | undefined) => Next | PromiseLike<Next>,
+    options: StoreWriteOptions = {},
+  ): Promise<Next> {
+    return this.#watched('store.update', async () => {
+      checkOptions('update', options, { ttlMs: true, timeoutMs: true });
+      checkFunction('change', change);
+      const { updates, host, node } = this.#ports;
+      const [bytes, ttlMs, timeoutMs] = [this.#keyOf(key), ttlOf(options) ?? sameExpiry, timeoutOf(options)];
+      const endsAtMs = nowMs(host.clock) + timeoutMs;
+      const work = Promise.resolve(updates.get(bytes)).then(() => this.#compareAndSet(key, change, ttlMs, endsAtMs));
+      const done = node.calls.settle(work, {
+        timeoutMs,
+        late: `The update did not end within ${timeoutMs} ms.`,
+        isWrite: true,
+      });
+      const turn: Promise<unknown> = done
+        .catch(() => undefined)
+        .then(() => updates.get(bytes) === turn && updates.delete(bytes));
+      updates.set(bytes, turn);
+      return done;
+    });
+  }
+
+  watch(key: string, listener: (value: Value | undefined) => unknown): () => void {
+    checkFunction('listener', listener);
+    const bytes = this.#keyOf(key);
+    return this.#ports.watches.add(this.#ports.partitionOf(key), bytes, (response) =>
+      listener(entryOf<Value>(response)?.value),
+    );
+  }
+
+  async *scan(prefix = '', options: ValueOptions = {}): AsyncIterableIterator<[key: string, value: Value]> {
+    checkOptions('scan', options, { timeoutMs: true });
+    const { caller, partitions } = this.#ports;
+    const [bytes, timeoutMs] = [this.#prefix + binaryOf('prefix', prefix, keyBytesMax), timeoutOf(options)];
+    const cursors = Array.from({ length: partitions }, (_, partition) => ({ partition, last: '' }));
+    while (cursors.length > 0) {
+      const pages = cursors.splice(0, scanWidth).map(async ({ partition, last }) => {
+        const { outcome, value } = await caller.call(partition, requestOf('scan', bytes, last), timeoutMs);
+        const rows = decodePage(value);
+        if (outcome === 'full') cursors.push({ partition, last: rows.at(-1)!.key });
+        return rows;
+      });
+      for (const { key, value } of (await this.#watched('store.scan', () => Promise.all(pages))).flat())
+        yield [Buffer.from(key.slice(this.#prefix.length), 'latin1').toString(), unpackValue(value) as Value];
+    }
+  }
+
+  async #compareAndSet<Next>(
+    key: string,
+    change: (present: Value | undefined) => Next | PromiseLike<Next>,
+    ttlMs: number,
+    endsAtMs: number,
+  ): Promise<Next> {
+    const { host, jitter } = this.#ports;
+    const bytes = this.#keyOf(key);
+    const call = (request: Request): Promise<Response> =>
+      this.#call(key, request, Math.max(0, endsAtMs - nowMs(host.clock)));
+    for (let conflicts = 0; ; conflicts++) {
+      const present = await call(requestOf('get', bytes));
+      const next = await change(entryOf<Value>(present)?.value);
+      if (next === undefined && present.version === 0) return next;
+      const [verb, value] = next === undefined ? (['delete', ''] as const) : (['set', packValue(next)] as const);
+      if ((await call(requestOf(verb, bytes, value, present.version, ttlMs))).outcome === 'done') return next;
+      if (conflicts > 0) await sleep(host.clock, jitter.below(Math.min(2 ** conflicts, 16)));
+    }
+  }
+
+  async #call(key: string, request: Request, timeoutMs: number): Promise<Response> {
+    const { caller, partitionOf, partitions } = this.#ports;
+    const response = await caller.call(partitionOf(key), request, timeoutMs);
+    switch (response.outcome) {
+      case 'full':
+        throw new EngramError(
+          'capacity_exhausted',
+          `The store is full: the partition of this key has used its 1/${partitions} of storeBytesMax.`,
+          {
+            hint: 'Delete keys, give them a ttl, or raise storeBytesMax on all nodes.',
+          },
+        );
+      case 'not-a-number':
+      case 'out-of-range': {
+        const reason = response.outcome === 'out-of-range' ? 'the sum would be beyond 2^53' : 'its value is no number';
+        throw new EngramError('precondition_failed', `Cannot increment ${describeValue(key)}: ${reason}.`, {
+          hint: 'Set or delete the key first.',
+        });
+      }
+      default:
+        return response;
+    }
+  }
+
+  /** Traces get the name and not the key, which may be the secret of a session. */
+  #watched<Result>(method: string, call: () => Promise<Result>): Promise<Result> {
+    return this.#ports.node.watch.calls.run(method, this.#name, call);
+  }
+
+  #keyOf(key: string): Binary {
+    return this.#prefix + binaryOf('key', key, keyBytesMax);
+  }
+}
+
+function entryOf<Value>({ value, version, expiresAt, now }: Response): StoreEntry<Value> | undefined {
+  if (version === 0) return undefined;
+  return {
+    value: unpackValue(value) as Value,
+    version,
+    ttlMs: expiresAt < never ? Math.max(1, Math.floor(expiresAt - now)) : undefined,
+  };
+}
+
+function binaryOf(what: string, text: unknown, bytesMax: number): Binary {
+  if (typeof text !== 'string') throw new OptionsError(what, `must be text, not ${describeValue(text)}`);
+  const bytes = Buffer.byteLength(text);
+  if (bytes > bytesMax)
+    throw new OptionsError(what, `must have at most ${bytesMax} bytes, not ${bytes}; use a hash of it`);
+  if (bytes === text.length) return text;
+  if (/\p{Surrogate}/u.test(text)) throw new OptionsError(what, 'has half of a surrogate pair; use toWellFormed()');
+  return Buffer.from(text).toString('latin1');
+}
+
+function timeoutOf({ timeoutMs = 10_000 }: ValueOptions): number {
+  checkTimeout(timeoutMs);
+  return timeoutMs;
+}
+
+function ttlOf({ ttlMs }: StoreWriteOptions): number | undefined {
+  if (ttlMs === undefined) return undefined;
+  if (typeof ttlMs === 'number' && ttlMs > 0) return Math.min(ttlMs, never);
+  throw new OptionsError('ttlMs', `must be a positive number, not ${describeValue(ttlMs)}`);
+}
+
+function versionOf(options: StoreSetOptions): number {
+  const { ifAbsent = false, ifVersion } = options;
+  if (typeof ifAbsent !== 'boolean')
+    throw new OptionsError('ifAbsent', `must be true or false, not ${describeValue(ifAbsent)}`);
+  // `entry?.version` of an absent key must not make the write unconditional.
+  if (!('ifVersion' in options)) return ifAbsent ? 0 : anyVersion;
+  if (ifAbsent) throw new OptionsError('ifAbsent', 'cannot be combined with ifVersion');
+  if (Number.isSafeInteger(ifVersion) && ifVersion! >= 0) return ifVersion!;
+  throw new OptionsError(
+    'ifVersion',
+    `must be a version from getEntry, or 0 for an absent key, not ${describeValue(ifVersion)}`,
+  );
+}
+
+function checkFunction(name: string, given: unknown): void {
+  if (typeof given !== 'function') throw new OptionsError(name, `must be a function, not ${describeValue(given)}`);
+}

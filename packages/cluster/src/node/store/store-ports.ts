@@ -1,0 +1,22 @@
+import type { Hlc, Log, NodeId } from '@engram/kernel';
+import type { Host } from '../host.js';
+import type { ReplicatedState } from '../replicas/replicated-state.js';
+import type { ReplicatingNode } from '../replicating-node.js';
+import type { RequestStreams } from '../transport/request-streams.js';
+import type { StoreState } from './store-state.js';
+
+/** What the store takes from its node. */
+export interface StorePorts {
+  readonly id: NodeId;
+  readonly host: Host;
+  readonly node: ReplicatingNode;
+  readonly log: Log;
+  readonly streams: RequestStreams;
+  readonly state: StoreState;
+  /** Keeps `state` on disk. */
+  readonly checkpoints: Pick<ReplicatedState, 'merge' | 'storage'>;
+  readonly partitions: number;
+  readonly bytesMax: number;
+  partitionOf(key: string): number;
+  nextHlc(): Hlc;
+}

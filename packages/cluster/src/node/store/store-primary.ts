@@ -1,0 +1,102 @@
+import { after, EngramError } from '@engram/kernel';
+import { isWrite, resultOf, type Command, type Result } from '../../core/store/commands.js';
+import { never, type Binary } from '../../core/store/rows.js';
+import { BatchWriter, type WriterPorts } from './batch-writer.js';
+import { encodePage, type KeyedRow, type Response } from './store-codec.js';
+
+/** How long `await-change` waits before it responds with `unmet`. */
+export const awaitChangeMs = 10_000;
+const pageKeysMax = 1_000;
+const pageBytes = 256 * 1024;
+
+/** Serves the calls for one partition, while this node is its primary. */
+export class StorePrimary {
+  readonly writer: BatchWriter;
+  readonly #partition: number;
+  readonly #ports: WriterPorts;
+  readonly #watchers = new Map<Binary, Set<() => void>>();
+
+  constructor(partition: number, ports: WriterPorts) {
+    this.writer = new BatchWriter(partition, ports);
+    this.#partition = partition;
+    this.#ports = ports;
+  }
+
+  async serve(command: Command): Promise<Response> {
+    const { outcome, value, version, expiresAt } = await (isWrite(command)
+      ? this.#write(command)
+      : this.#read(command));
+    return { outcome, value, version, expiresAt, now: this.writer.now };
+  }
+
+  wakeWatchers(): void {
+    for (const key of this.#watchers.keys()) this.#wake(key);
+  }
+
+  async #write(command: Command): Promise<Result> {
+    try {
+      return await this.writer.write(command);
+    } finally {
+      if (this.#watchers.size > 0) this.#wake(command.key);
+    }
+  }
+
+  async #read(command: Command): Promise<Result> {
+    const { writer } = this;
+    const { verb, key } = command;
+    if (writer.settledIn === undefined) await writer.tick();
+    if (verb === 'time') return resultOf('done');
+    if (verb === 'await-change') return resultOf((await this.#awaitChange(command)) ? 'done' : 'unmet');
+    // An expiry goes through the log, or the next primary could undo it.
+    const expiresAt = verb === 'scan' ? writer.replica.image.rows.firstExpiry : this.#get(key).expiresAt;
+    if (expiresAt <= writer.now) await writer.tick();
+    const epoch = writer.settledIn;
+    const result = verb === 'scan' ? this.#page(command) : this.#get(key);
+    if (epoch === undefined || !(await this.#ports.node.driver.checkEpoch(this.#partition, epoch)))
+      throw new EngramError('unavailable', 'A majority has not confirmed the primary of this key.', {
+        details: { partition: this.#partition },
+      });
+    return result;
+  }
+
+  #get(key: Binary): Result {
+    const { rows, head } = this.writer.replica.image;
+    return resultOf('done', rows.get(key, head.now));
+  }
+
+  /** The rows with the prefix `key` that follow the key `value`. The outcome is `full` if there may be more. */
+  #page({ key: prefix, value: last }: Command): Result {
+    const { rows, head } = this.writer.replica.image;
+    const page: KeyedRow[] = [];
+    let bytes = 0;
+    for (const key of rows.keysAfter(last, prefix, pageKeysMax, head.now)) {
+      const row = rows.get(key, head.now)!;
+      page.push({ key, ...row });
+      if ((bytes += key.length + row.value.length) >= pageBytes) break;
+    }
+    const isFull = bytes >= pageBytes || page.length === pageKeysMax;
+    return resultOf(isFull ? 'full' : 'done', { value: encodePage(page), version: 0, expiresAt: never });
+  }
+
+  /** Resolves to whether the key may have changed. Only a read can confirm that. */
+  async #awaitChange({ key, ifVersion }: Command): Promise<boolean> {
+    const { version, expiresAt } = this.#get(key);
+    if (version !== ifVersion || this.#ports.node.isClosing) return true;
+    const watchers = this.#watchers.get(key) ?? new Set();
+    return new Promise((resolve) => {
+      const wake = (mayHaveChanged = true): void => {
+        cancel();
+        watchers.delete(wake);
+        if (watchers.size === 0) this.#watchers.delete(key);
+        resolve(mayHaveChanged);
+      };
+      const waitMs = Math.min(awaitChangeMs, Math.max(1, Math.ceil(expiresAt - this.writer.now)));
+      const cancel = after(this.#ports.host.clock, waitMs, () => wake(waitMs < awaitChangeMs));
+      this.#watchers.set(key, watchers.add(wake));
+    });
+  }
+
+  #wake(key: Binary): void {
+    for (const wake of this.#watchers.get(key) ?? []) wake();
+  }
+}

@@ -1,0 +1,32 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { cases } from '../../../../../test-tier.js';
+import { packValue, unpackValue } from './store-values.js';
+
+const fragile = ['__proto__', 'constructor', 'toJSON', 'hasOwnProperty', '\0"x"', '\ud800', `\ufeff${'x'.repeat(80)}`];
+const text = fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom(...fragile));
+const leaves = [
+  text,
+  fc.double().filter((each) => each !== 0),
+  fc.bigInt(),
+  fc.date(),
+  fc.uint8Array(),
+  fc.constantFrom(null, true, Buffer.of(0xc1)),
+];
+
+test('a value comes back as it was given', () => {
+  const values = fc.anything({ key: text, values: leaves, withMap: true, withSet: true });
+  fc.assert(
+    fc.property(values, (value) => void expect(unpackValue(packValue(value))).toEqual(value)),
+    { numRuns: cases(3_000) },
+  );
+});
+
+test('what would not come back is refused by name', () => {
+  const circle: unknown[] = [];
+  circle.push(circle);
+  expect(() => packValue(circle)).toThrow('contains itself');
+  expect(() => packValue({ home: new URL('http://a') })).toThrow(/instance of URL in .home/);
+  expect(() => packValue([() => 1])).toThrow('a function');
+  expect(() => packValue('ü'.repeat(600_000))).toThrow('at most 1048576 bytes');
+});

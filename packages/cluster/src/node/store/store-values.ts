@@ -1,0 +1,79 @@
+/** Values of the store as MessagePack. What would not come back as it was given is refused. */
+import { types } from 'node:util';
+import { describeValue, EngramError, OptionsError } from '@engram/kernel';
+import type { Packr as TypedPackr } from 'msgpackr';
+// The entry point without the native addon. Its types come from the main entry point.
+import { Packr } from 'msgpackr/pack';
+import { packNumber } from '../../core/store/commands.js';
+import type { Binary } from '../../core/store/rows.js';
+
+export const valueBytesMax = 1024 * 1024;
+const depthMax = 100;
+/** Begins a value that has escaped texts. MessagePack never uses this byte. */
+const escapedValue = '\xc1';
+/** Texts that msgpackr changes, as values or as property names. They are stored as `\0` and their JSON. */
+const fragileText = /^\ufeff|^(?:__proto__|constructor)$|\p{Surrogate}/u;
+
+let packr: TypedPackr | undefined;
+const codec = (): TypedPackr => (packr ??= new Packr({ moreTypes: true, copyBuffers: true }));
+
+/** @throws EngramError `invalid_options`, `payload_too_large` */
+export function packValue(value: unknown): Binary {
+  if (typeof value === 'number') return packNumber(value);
+  if (value === undefined) throw new OptionsError('value', 'must not be undefined; store null, or delete the key');
+  let prefix = '';
+  const plain = copied(value, (text) => {
+    if (text[0] !== '\0' && !fragileText.test(text)) return text;
+    prefix = escapedValue;
+    return `\0${JSON.stringify(text)}`;
+  });
+  const bytes = codec().pack(plain);
+  if (bytes.length > valueBytesMax) throw tooLarge();
+  return prefix + bytes.toString('latin1');
+}
+
+export function unpackValue(packed: Binary): unknown {
+  const bytes = Buffer.from(packed, 'latin1');
+  if (packed[0] !== escapedValue) return codec().unpack(bytes);
+  return copied(codec().unpack(bytes.subarray(1)), (text) => (text[0] === '\0' ? JSON.parse(text.slice(1)) : text));
+}
+
+/** A copy from the classes of this realm, in which each text is replaced. */
+function copied(whole: unknown, replace: (text: string) => string): unknown {
+  let leastBytes = 0;
+  const count = (bytes: number): void => {
+    if ((leastBytes += bytes) > valueBytesMax) throw tooLarge();
+  };
+  const copy = (value: unknown, depth: number, name: string): unknown => {
+    count(typeof value === 'string' || types.isUint8Array(value) ? value.length + 1 : 1);
+    if (typeof value === 'string') return replace(value);
+    if (typeof value === 'function' || typeof value === 'symbol') throw unfit(`a ${typeof value}`, name);
+    if (typeof value !== 'object' || value === null || Buffer.isBuffer(value)) return value;
+    if (depth > depthMax) throw new OptionsError('value', `contains itself, or is more than ${depthMax} levels deep`);
+    const inner = (each: unknown): unknown => copy(each, depth + 1, name);
+    if (Array.isArray(value)) return Array.from(value, inner);
+    const prototype: unknown = Object.getPrototypeOf(value);
+    if (prototype === null || Object.getPrototypeOf(prototype) === null)
+      return Object.fromEntries(Object.entries(value).map(([key, each]) => [replace(key), copy(each, depth + 1, key)]));
+    if (types.isDate(value)) return new Date(value.getTime());
+    if (types.isUint8Array(value)) return new Uint8Array(value);
+    if (types.isSet(value)) return new Set(Array.from(value, inner));
+    if (types.isMap(value)) return new Map(Array.from(value, ([key, each]) => [inner(key), inner(each)]));
+    throw unfit(`an instance of ${value.constructor?.name}`, name);
+  };
+  return copy(whole, 0, '');
+}
+
+function unfit(what: string, property: string): OptionsError {
+  const where = property && ` in ${describeValue(property)}`;
+  return new OptionsError(
+    'value',
+    `has ${what}${where}; use plain objects, arrays, primitives, Date, Map, Set and bytes`,
+  );
+}
+
+function tooLarge(): EngramError {
+  return new EngramError('payload_too_large', `A value of the store has at most ${valueBytesMax} bytes.`, {
+    hint: 'Split it over several keys, or store a reference to it.',
+  });
+}

@@ -1,0 +1,33 @@
+import { Receipts } from '../../../src/core/store/receipts.js';
+import { StoreReplica, type Batch } from '../../../src/core/store/store-replica.js';
+import { ClusterDriver } from '../../../src/node/cluster-driver.js';
+import { allOf, patched } from '../../../src/testing/patched.js';
+
+/** Each breaks one rule of the store, and returns the function that mends it. */
+export const storeBugs: Readonly<Record<string, () => () => void>> = {
+  'a repeated call runs again': () => patched(Receipts.prototype, 'once', () => (_call, _now, run) => run()),
+  'a new primary ignores open batches': () => patched(StoreReplica.prototype, 'openBranch', () => () => []),
+  'a read trusts its primary': () => patched(ClusterDriver.prototype, 'checkEpoch', () => async () => true),
+  'a batch runs on arrival': () => {
+    const { accept, commit } = StoreReplica.prototype;
+    const results = new WeakMap<StoreReplica, ReturnType<typeof commit>>();
+    function runAtOnce(this: StoreReplica, batch: Batch): void {
+      const { head } = this.image;
+      const id = { epoch: Math.max(head.epoch, batch.epoch), number: Math.max(head.number + 1, batch.number) };
+      accept.call(this, { ...batch, ...id, parent: head });
+      const ran = commit.call(this, id);
+      if (id.epoch === batch.epoch) results.set(this, ran);
+    }
+    return allOf(
+      patched(StoreReplica.prototype, 'accept', () => runAtOnce),
+      patched(
+        StoreReplica.prototype,
+        'commit',
+        () =>
+          function (this: StoreReplica) {
+            return results.get(this);
+          },
+      ),
+    );
+  },
+};

@@ -1,0 +1,15 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { storeBugs } from './planted-bugs.js';
+import { runStoreTrial } from './store-trial.js';
+
+test.each([1, 2, 3, 4, 5])('each key is linearizable under the faults of seed %i', async (seed) => {
+  expect((await runStoreTrial({ seed })).violations).toEqual([]);
+});
+
+test.each(Object.entries(storeBugs))('Porcupine notices if %s', async (_, plant) => {
+  onTestFinished(plant());
+  let isCaught = false;
+  for (let seed = 1; seed <= 100 && !isCaught; seed++)
+    isCaught = (await runStoreTrial({ seed })).violations.some((text) => /^history: \S+ Illegal/.test(text));
+  expect(isCaught).toBe(true);
+});

@@ -1,0 +1,113 @@
+/**
+ * Clients on every node use the store under all kinds of faults. Each key must be linearizable, and once all keys are deleted or
+ * have expired, no replica may hold any.
+ */
+import { EngramError, type Random } from '@engram/kernel';
+import { faultKinds, olderDisk, randomFaults, type ClusterFault } from '../../../src/testing/fault-schedule.js';
+import { Ledger } from '../../../src/testing/ledger.js';
+import { Nemesis } from '../../../src/testing/nemesis.js';
+import { Cluster, type Machine } from '../../../src/testing/simulate-cluster.js';
+import type { SweptRun } from '../../../src/testing/sweep.js';
+import { History } from '../../porcupine/history.js';
+import { judge } from '../../porcupine/judge.js';
+
+const faultsMs = 8_000;
+/** So small that a node which was away needs a snapshot. */
+const smallLog = {
+  replication: { appendEntries: 30, appendBytes: 4_000 },
+  log: { segmentBytesMax: 16_384, groupBytesMax: 8_192, entryBytesMax: 4_096, retainBytes: 0 },
+  checkpointEveryMs: 700,
+};
+
+type Report = Pick<SweptRun, 'hash' | 'violations' | 'voidBecause' | 'facts' | 'lines'>;
+
+export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; transcript?: number }): Promise<Report> {
+  const node = { policies: { partitions: 1 + (seed % 2) } };
+  const options = { seed, nodes: [3, 3, 3, 4, 5][seed % 5]!, node, transcriptLines: transcript };
+  const cluster = new Cluster({ ...options, stateMachine: () => new Ledger() }, seed % 3 > 0 ? smallLog : {});
+  const random = cluster.world.random('store');
+  const history = new History(random, () => cluster.nowMs, 2);
+  const nemesis = new Nemesis(
+    cluster.world,
+    () => cluster.nodes,
+    () => undefined,
+  );
+  const violations: string[] = [];
+  const areReady = (): boolean => cluster.nodes.every(({ isReady }) => isReady);
+  let isOpen = true;
+
+  async function serve(machine: Machine<Ledger>): Promise<void> {
+    for (; isOpen; await cluster.sleep(random.below(random.pick([5, 300])))) {
+      if (!machine.node) continue;
+      const timeoutMs = random.pick([300, 3_000, 10_000]);
+      const call = machine
+        .within((node) => history.callAtRandom(node.store(), timeoutMs))
+        .catch(
+          (error: Error) =>
+            (error instanceof EngramError && error.retryable) || violations.push(`error: ${error.stack}`),
+        );
+      await Promise.race([call, cluster.sleep(500)]);
+    }
+  }
+
+  async function empty(): Promise<void> {
+    const reader = random.pick(cluster.nodes);
+    await cluster.settle(
+      reader.within((node) => history.scan(node.store(), '', 30_000)),
+      31_000,
+    );
+    history.end();
+    const removals = [...history.calls.keys()].map((key, at) =>
+      reader.within((node) => (at % 2 ? node.store().delete(key) : node.store().set(key, 1, { ttlMs: 100 }))),
+    );
+    await cluster.settle(Promise.all(removals));
+    // A replica that has moved is removed after a minute.
+    const holders = (): string =>
+      cluster.nodes
+        .filter(({ node }) => node!.metrics().store.keys > 0)
+        .map(({ id }) => id)
+        .join();
+    if (!(await cluster.run(90_000, () => holders() === '', 500))) violations.push(`left behind: keys on ${holders()}`);
+  }
+
+  try {
+    if (!(await cluster.run(60_000, areReady))) throw new Error('the cluster did not form');
+    for (const machine of cluster.nodes) machine.diskSyncMs = random.pick([0.3, 5, 30]);
+    nemesis.supervise();
+    nemesis.schedule(
+      faultsOf(
+        random,
+        cluster.nodes.map(({ id }) => id),
+        Math.ceil(cluster.nowMs) + 300,
+      ),
+    );
+    for (const machine of cluster.nodes) void serve(machine);
+    await cluster.run(faultsMs + 300);
+    nemesis.repair();
+    await cluster.run(1_000);
+    isOpen = false;
+    const isIdle = ({ node }: Machine<Ledger>): boolean =>
+      node !== undefined && Object.values(node.metrics().calls).every(({ open }) => open === 0);
+    if (!(await cluster.run(60_000, () => areReady() && cluster.nodes.every(isIdle), 200)))
+      throw new Error('the cluster did not heal');
+    await empty();
+  } catch (error) {
+    violations.push(`thrown: ${(error as Error).message}`);
+  }
+  violations.push(...judge(history.calls));
+  const facts = { ...history.counts, faults: nemesis.caused.filter(({ of }) => of !== undefined).length };
+  return { hash: cluster.hash(), violations, voidBecause: [], facts, lines: cluster.transcript() };
+}
+
+/** One clock is wrong, by up to a year. A disk may be lost or go back in time, but not both. */
+function faultsOf(random: Random, nodes: readonly string[], fromMs: number): readonly ClusterFault[] {
+  const kinds = [...faultKinds.filter((kind) => kind !== 'jump-wall-clock'), 'partition', 'partition'] as const;
+  const span = { fromMs, untilMs: fromMs + faultsMs, everyMs: 900, lastsMsMax: 3_000 };
+  const node = random.pick(nodes);
+  const jumps = Array.from({ length: random.below(3) }, (): ClusterFault => {
+    const byMs = random.pick([-1, 1]) * random.pick([2_000, 7_200_000, 31_536_000_000]);
+    return { atMs: fromMs + random.below(faultsMs), kind: 'jump-wall-clock', node, byMs, of: 'jump-wall-clock' };
+  });
+  if (random.chance(0.15)) return [...jumps, ...olderDisk(random, nodes, fromMs)];
+  return [...jumps, ...randomFaults(random, { nodes, kinds, ...span, losesDisk: random.chance(0.2) })];
+}
