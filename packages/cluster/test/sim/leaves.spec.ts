@@ -225,3 +225,13 @@ test('retiring nodes do not wait for a node that is drained', async () => {
   await write(cluster, 'late');
   expect(hasEarly(cluster)).toBe(true);
 });
+
+test('a scale-in waits for the staying node if that crashes and restarts', async () => {
+  const cluster = await formed(3);
+  const { world, nowMs } = cluster.sim;
+  world.at(nowMs + 500, () => cluster.node('n3').kill());
+  world.at(nowMs + 10_500, () => cluster.node('n3').restart());
+  expect(await leave(cluster, cluster.nodes.slice(0, 2), 20_000)).toEqual([]);
+  await write(cluster, 'late');
+  expect(hasEarly(cluster)).toBe(true);
+});

@@ -73,6 +73,15 @@ export class Attendance {
     );
   }
 
+  /** The nodes that have lately failed without a leave. An orchestrator restarts them within seconds. */
+  crashed({ roster }: ClusterMap, now: Instant): readonly NodeId[] {
+    const { neighbours } = this.#ports;
+    return roster
+      .filter((node) => !markOf(node))
+      .map(({ id }) => id)
+      .filter((id) => !this.isPresent(id) && !neighbours.hasLeft(id) && !neighbours.isGoneFor(stallMsMax, id, now));
+  }
+
   /** Whether the staying nodes are enough to keep as many replicas as there are, and up to three voters. */
   areEnoughStaying(map: ClusterMap, without?: NodeId): boolean {
     const followers = map.table.reduce((most, each) => Math.max(most, each.followers.length), 0);

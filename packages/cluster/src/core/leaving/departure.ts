@@ -126,7 +126,8 @@ export class Departure {
       (!permanent || (map !== undefined && this.#haveVotersLeft(map))) &&
       !(map && this.#attendance.isOneStalled(map, now));
     const isLate = msBetween(this.#since, now) >= timeoutMs;
-    if (!isLate && msBetween(this.#unblockedAt, now) < (isUnaided ? pointlessMs : blockedMs)) return;
+    const isPointless = isUnaided && !(map && this.#awaitsRestart(map, now));
+    if (!isLate && msBetween(this.#unblockedAt, now) < (isPointless ? pointlessMs : blockedMs)) return;
     const leavers = map?.roster.filter(markOf).map(({ id }) => id);
     this.#outcome =
       map && !permanent && this.#proposed === 'handing-over' && this.#canBeSpared(map, leavers)
@@ -256,6 +257,14 @@ export class Departure {
       (node) => (markOf(node) && !this.#attendance.isPresent(node.id)) || this.#ports.neighbours.hasLeft(node.id),
     );
     return 2 * voters.filter((voter) => left.some(({ id }) => id === voter.id)).length >= voters.length;
+  }
+
+  /** Whether a staying node has crashed during a scale-in. Once it is back, it has no majority without this one. */
+  #awaitsRestart(map: ClusterMap, now: Instant): boolean {
+    if (!map.roster.some((node) => node.id !== this.#ports.id && markOf(node)) || this.#haveVotersLeft(map))
+      return false;
+    const unheard = this.#attendance.rollCall.silentFor(Infinity, now);
+    return this.#attendance.crashed(map, now).some((id) => this.#hasHeir(map) || !unheard.includes(id));
   }
 
   #hasHeir(map: ClusterMap): boolean {
