@@ -38,11 +38,15 @@ export class KeysFile {
   #applied: string;
   #seen: string;
   #problem: string | undefined;
+  #reading: Promise<void> | undefined;
 
   constructor(options: KeysFileOptions) {
     this.#options = options;
     this.#applied = this.#seen = options.keys.join('\n');
-    this.#stop = every(backgroundClock, options.everyMs ?? 5_000, () => void this.#read());
+    this.#stop = every(backgroundClock, options.everyMs ?? 5_000, () => {
+      // On a mount that hangs, each read would take one of the threads that the log needs.
+      this.#reading ??= this.#read().finally(() => (this.#reading = undefined));
+    });
   }
 
   /** Why the keys that are in the file now are not in use. */

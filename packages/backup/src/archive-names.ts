@@ -5,7 +5,7 @@ export const archiveName = 'archive';
 export const untilName = 'until.json';
 
 /** How many parts of an archive can be under way when a backup is taken: one for each node that archives. */
-const incrementsAtOnce = 4;
+export const incrementsAtOnce = 4;
 
 /**
  * The parts of an archive that can have something later than a backup. An id says when its part was begun, so a part of before the backup

@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { EngramError, nowMs } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
 import { writeDurably } from '@engram/cluster/internal/node';
-import { archiveName, incrementsSince, untilName, type QuietTime } from './archive-names.js';
+import { archiveName, incrementsAtOnce, incrementsSince, untilName, type QuietTime } from './archive-names.js';
 import { BackupDirectory, type StartedBackup } from './backup-directory.js';
 import { newManifest, startedNow, type Backups, type BackupsOptions } from './backups.js';
 import type { BackupManifest } from './manifest.js';
@@ -51,6 +51,8 @@ export class LogArchive {
   #untilMs: number | undefined;
   #running: Promise<void> | undefined;
   #hasFailed = false;
+  /** While this backup is the oldest, no increment becomes needless, and the many that there are need not be listed. */
+  #prunedFor: string | undefined;
 
   constructor(options: LogArchiveOptions) {
     this.#options = options;
@@ -191,9 +193,10 @@ export class LogArchive {
   /** Removes increments that no restore needs, because they end before the oldest backup. */
   async #prune(): Promise<void> {
     const [oldest] = await this.#options.backups.complete();
-    if (oldest === undefined) return;
+    if (oldest === undefined || oldest.id === this.#prunedFor) return;
     const ids = await this.#directory.ids();
     const needed = incrementsSince(ids, oldest);
     for (const id of ids.slice(0, ids.length - needed.length)) await this.#directory.remove(id);
+    if (needed.length > incrementsAtOnce) this.#prunedFor = oldest.id;
   }
 }

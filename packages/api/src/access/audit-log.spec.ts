@@ -142,3 +142,15 @@ test('the seal finds a record that was replaced, and reports it until that is ac
   expect(sealed).toEqual(log.mark);
   await log.close();
 });
+
+test('no seal begins while the last one runs', async () => {
+  await record('createKey');
+  const [log, clock] = [await AuditLog.open(directory, now), new ManualClock()];
+  let reads = 0;
+  const hanging = { read: () => new Promise(() => reads++) };
+  const seal = new AuditSeal(log, { named: () => hanging as never }, parseNodeId('one'), clock);
+  for (let minute = 0; minute < 5; minute++) clock.advance(60_000);
+  expect(reads).toBe(1);
+  seal.close();
+  await log.close();
+});

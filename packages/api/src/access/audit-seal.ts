@@ -17,12 +17,18 @@ export class AuditSeal {
   readonly #value: ReplicatedValue<SealedAudit>;
   readonly #stopSealing: () => void;
   #sealed: AuditMark | undefined;
+  #sealing: Promise<void> | undefined;
 
   constructor(log: AuditLog, values: Pick<ReplicatedValues, 'named'>, node: NodeId, clock: Clock) {
     this.#log = log;
     // The name of a value is shorter than the longest id of a node.
     this.#value = values.named(`audit/${createHash('sha256').update(node).digest('hex').slice(0, 16)}`);
-    this.#stopSealing = every(clock, sealedEveryMs, () => void this.seal().catch(() => undefined));
+    this.#stopSealing = every(clock, sealedEveryMs, () => {
+      // The first seal reads the whole log, which may take longer than the interval.
+      this.#sealing ??= this.seal()
+        .catch(() => undefined)
+        .finally(() => (this.#sealing = undefined));
+    });
   }
 
   /** Does nothing if nothing was recorded since. @throws EngramError when no majority agrees */
