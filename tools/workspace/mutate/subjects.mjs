@@ -26,7 +26,7 @@ export const subjects = {
     'memory/src/node/{spaces/space-state,erasure/version-tombstones}.ts',
     'engine/src/node/engine/{conflict-resolution,review,unconfirmed-writes}.ts',
   ],
-  expiry: ['engine/src/node/engine/expiry.ts', 'memory/src/node/{expiry-times,idempotency-table}.ts'],
+  expiry: ['engine/src/node/engine/expiry.ts', 'memory/src/node/{expiry-times,idempotency/idempotency-table}.ts'],
   erasure: [
     'engine/src/node/{erasure/*,purge/{local-purge,purge-steps}}.ts',
     'memory/src/node/erasure/{space-deletions,store-purge}.ts',

@@ -86,6 +86,8 @@ export const measured = {
 
 /** A number in an embedding. */
 const numberBytes = 4;
+/** A page of the store, and what its header leaves of it. */
+const [pageBytes, pageRoomBytes] = [4_096, 4_072];
 
 export function planCapacity(needs: Needs): Plan {
   const { copies, failures, headroom, memories } = needs;
@@ -93,7 +95,7 @@ export function planCapacity(needs: Needs): Plan {
   const storedBytes = needs.bytes * measured.storeRatio + vectorBytes;
   const ramOfMemory = measured.memoryBytes + ramOfVector(needs) + ramOfSpaces(needs) / Math.max(1, memories);
   // The segment of a space is a copy of its index.
-  const diskBytes = storedBytes + ramOfMemory;
+  const diskBytes = (needs.dimensions > 0 ? inPages(storedBytes) : storedBytes) + ramOfMemory;
   const [writeMs, recallMs] = [writeMsOf(needs), recallMsOf(needs)];
   const cores = (needs.writes * writeMs + needs.recalls * recallMs) / 1_000;
   const free = 1 - headroom;
@@ -155,6 +157,14 @@ export function planCapacity(needs: Needs): Plan {
 export function ramOfProcess(ram: number): number {
   const { share, bytesMin } = measured.smallProcess;
   return Math.min(Math.max(share * ram, bytesMin), measured.processBytes);
+}
+
+/** Records with an embedding are of about one size, so each leaves the same part of a page unused. */
+function inPages(recordBytes: number): number {
+  const fitting = Math.floor(pageRoomBytes / recordBytes);
+  if (fitting < 2) return pageBytes * Math.ceil(recordBytes / pageRoomBytes);
+  // A page of small records loses one when it is split.
+  return pageBytes / (fitting > 3 ? fitting - 1 : fitting);
 }
 
 function ramOfVector({ memories, spaces, dimensions }: Needs): number {

@@ -29,6 +29,7 @@ const options = {
   flushAtOperations: 60_000,
   backlogOperationsMax: 60_000,
   segmentFromMemories: 1,
+  mayWriteFormat: () => true,
 };
 
 /** The disk of a store, and its state after a process is killed. */

@@ -1,7 +1,7 @@
 import { EngramError, isMemoryId, type MemoryId, type SpaceId } from '@engram/kernel';
 import type { Memory } from '../core/index.js';
 import type { StoreDatabase } from './database/database.js';
-import { MarkIndex, type FindMark } from './mark-index.js';
+import type { FindMark } from './idempotency/idempotency-table.js';
 import { mergeById } from './merge-by-id.js';
 import {
   inGeneration,
@@ -64,26 +64,17 @@ export function readSnapshot(
 /** Number of spaces that one part can have. Each part reads the list of its spaces again. */
 const spacesAtOnce = 256;
 
-/**
- * The same snapshot for many spaces. The idempotency keys are indexed once, not searched for each space. A part without
- * operations only lets other work run.
- *
- * @param fill Adds all marks to the index, in turns.
- */
+/** The same snapshot for many spaces. */
 export function* snapshotParts(
   source: SnapshotSource,
-  fill: (index: MarkIndex) => Iterable<undefined>,
   spaces: readonly SpaceId[],
   bytesMax: number,
 ): Generator<readonly Operation[], void, undefined> {
-  const marks = new MarkIndex();
-  for (const _turn of fill(marks)) yield [];
-  const marked: SnapshotSource = { ...source, marksOf: (space) => marks.of(space) };
   const sorted = [...spaces].sort();
   for (let at = 0; at < sorted.length; at += spacesAtOnce) {
     const group = sorted.slice(at, at + spacesAtOnce);
     for (let cursor: string | undefined = ''; cursor !== undefined; ) {
-      const { operations, next }: SnapshotPart = readSnapshot(marked, group, cursor, bytesMax);
+      const { operations, next }: SnapshotPart = readSnapshot(source, group, cursor, bytesMax);
       yield operations;
       cursor = next === '' ? undefined : next;
     }

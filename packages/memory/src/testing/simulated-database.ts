@@ -9,6 +9,7 @@ import {
   type IdempotencyRecord,
   type SpaceRecord,
 } from '../node/records/record-codec.js';
+import type { KeyRows } from '../node/idempotency/stored-keys.js';
 import { plus } from '../node/digests/fingerprint-sums.js';
 import { memoryFingerprint, tombstoneFingerprint } from '../node/digests/record-digests.js';
 import type { StoreUsage } from '../node/erasure/store-purge.js';
@@ -139,9 +140,13 @@ class SimulatedDatabase implements StoreDatabase {
     return this.#tables.deletions;
   }
 
+  get keyRows(): KeyRows {
+    const { idempotency } = this.#tables;
+    return { get: (row) => idempotency.get(row), all: () => [...idempotency].sort(([a], [b]) => a - b) };
+  }
+
   *allIdempotency(): Iterable<readonly [number, IdempotencyRecord]> {
-    for (const [order, bytes] of [...this.#tables.idempotency].sort(([a], [b]) => a - b))
-      yield [order, idempotencyRecord.decode(bytes)];
+    for (const [order, bytes] of this.keyRows.all(Infinity)) yield [order, idempotencyRecord.decode(bytes)];
   }
 
   *allPartitions(): Iterable<readonly [number, Position]> {

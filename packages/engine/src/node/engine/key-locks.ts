@@ -73,18 +73,18 @@ export function idLock(id: MemoryId): string {
   return id;
 }
 
-/** The key as the store knows it, including its space. No id contains a slash, so this lock never equals an id lock. */
+/** The key as the store knows it, after its space and a slash. No id contains a slash, and no other lock has one. */
 export function idempotencyLock(key: string): string {
-  return `key/${key}`;
+  return key;
 }
 
 /** The right to set the dimension of the vectors in a space. */
 export function dimensionLock(space: SpaceId): string {
-  return `vector/${space}`;
+  return `vector ${space}`;
 }
 
 export function policyLock(space: SpaceId): string {
-  return `policy/${space}`;
+  return `policy ${space}`;
 }
 
 /** The lock of what an operation changes. */

@@ -30,11 +30,13 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
     const partitions = new SpacePartitions(options.partitions);
     // In a cluster, another replica has what is damaged here.
     const mayRepair = (await clusterOfDirectory(directory.path, options.wal?.fileSystem)) !== undefined;
+    let opened: Engine | undefined;
     const open = (): Promise<MemoryStore> =>
       openMemoryStore({
         ...options.memory,
         directory: directory.storePath,
         partitionOf: (space) => partitions.of(space),
+        mayWriteFormat: (format) => opened?.mayWrite(format) === true,
         onSegmentProblem: (space, reason) =>
           options.log?.warn(
             { space, reason },
@@ -85,7 +87,7 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
           );
         const openLog = options.commitLog ?? alone;
         await engine.openCommitLog(options.aroundCommitLog?.(openLog) ?? openLog);
-        return engine;
+        return (opened = engine);
       } catch (error) {
         await log.close();
         throw error;

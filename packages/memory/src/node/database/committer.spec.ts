@@ -3,7 +3,6 @@ import { EngramError, ManualClock, parseMemoryId, parseSpaceId } from '@engram/k
 import { beforeEach, describe, expect, test } from 'vitest';
 import { Committer } from './committer.js';
 import type { Overlay } from './overlay.js';
-import { idempotencyRecord } from '../records/record-codec.js';
 import { resolveStoreOptions, type StoreStatus } from '../store-options.js';
 
 const space = parseSpaceId('travel');
@@ -147,19 +146,6 @@ describe('committer', () => {
     await expect(committer.flush()).rejects.toBe(broken);
     await expect(committer.close()).rejects.toBe(broken);
     expect(committer.pendingOf(space, undefined).length).toBe(2);
-  });
-
-  test('a retry writes an idempotency record as it was when the commit began', async () => {
-    const { committer, disk, apply } = committerOn();
-    const results = [{ kind: 'store' as const, space, id: parseMemoryId('m1') }];
-    committer.overlay.noteIdempotency(1, { key: 'k', fingerprint: 'f', expiresAtMs: 9, results });
-    apply(1);
-    await advance(200);
-    await disk.settle(full);
-    results.push({ kind: 'store', space, id: parseMemoryId('m2') });
-    await advance(100);
-    expect(idempotencyRecord.decode(disk.last!.idempotency.get(1)!).results.map(({ id }) => id)).toEqual(['m1']);
-    await disk.settle();
   });
 
   test('a closed committer leaves no timer', async () => {

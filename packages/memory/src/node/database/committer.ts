@@ -173,7 +173,7 @@ export class Committer {
   }
 
   #beginCommit(): Overlay {
-    const taken = (this.#committing = this.#overlay.freeze());
+    const taken = (this.#committing = this.#overlay);
     this.#overlay = new Overlay();
     this.#hooks.before?.(taken);
     return taken;

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
 import { diskSpace, removePath } from '@engram/kernel/internal/node';
 import type { Database as Table, Key, RootDatabase } from 'lmdb';
+import { fillingPages } from './page-filling.js';
 
 export const dataFile = 'data.mdb';
 
@@ -112,7 +113,10 @@ export async function copyTables(
         isEnd = records.length === 0;
         last = records.at(-1)?.key;
         const commit = target.batch(() => {
-          for (const { key, value } of records) if (!leavesOut(name, key)) void target.put(key, value);
+          for (const { key, value } of records) {
+            if (name === 'memories') fillingPages(target, key, value, () => target.put(key, value));
+            else if (!leavesOut(name, key)) void target.put(key, value);
+          }
         });
         // It is awaited below, and must not count as unhandled until then.
         commit.catch((error: { commitError?: Promise<unknown> }) => error.commitError?.catch(() => undefined));

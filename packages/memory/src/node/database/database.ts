@@ -30,7 +30,8 @@ import {
 } from './database-copy.js';
 import { overwriteRemains } from './database-overwrite.js';
 import type { DatabaseKeys, KeyRepair, KeyWatcher } from '../keys/key-guard.js';
-import { KeyLedger, type TableWriter } from '../keys/key-ledger.js';
+import type { KeyRows } from '../idempotency/stored-keys.js';
+import { KeyLedger, keyOfRaw, type TableWriter } from '../keys/key-ledger.js';
 import { copyWithKeys } from '../keys/key-repair.js';
 import { KeySums, sumsKey } from '../keys/key-sums.js';
 import { areInOrder, readKeys } from '../keys/key-walks.js';
@@ -38,6 +39,7 @@ import { damaged } from '../records/memory-fields.js';
 import type { Overlay, Position } from './overlay.js';
 import { checkLmdbLayout } from './lmdb-layout.js';
 import { inspectDataFile } from './page-check.js';
+import { fillingPages } from './page-filling.js';
 import { readTable } from './read-table.js';
 import { rebuildHint } from './rebuild-hint.js';
 import {
@@ -388,7 +390,18 @@ export class Database {
     return allDeletions(this.#deletionTables);
   }
 
-  /** @param leavesOutDamaged Whether a damaged record is left out. Otherwise it throws. */
+  get keyRows(): KeyRows {
+    const { directory } = this;
+    return {
+      get: (row) => this.#idempotency.get(row),
+      *all(bytesMax) {
+        for (const { key, value } of readTable(directory, 'idempotency', undefined, bytesMax))
+          yield [keyOfRaw(key) as number, value];
+      },
+    };
+  }
+
+  /** Only for a store without blocks of keys. @param leavesOutDamaged Whether a damaged record is left out. Otherwise it throws. */
   *allIdempotency(leavesOutDamaged = false): Iterable<readonly [number, IdempotencyRecord]> {
     for (const { key, value } of this.#idempotency.getRange({})) {
       let record: IdempotencyRecord;
@@ -600,7 +613,9 @@ export class Database {
       const memories = keys?.writerOfIds(this.#memories, space, [...records.keys()]) ?? this.#memories;
       for (const [id, record] of records) {
         const key: Key = [space, id];
-        void (record.kind === 'memory' ? memories.put(key, record.bytes) : memories.remove(key));
+        if (record.kind === 'memory')
+          fillingPages(this.#memories, key, record.bytes, () => memories.put(key, record.bytes));
+        else void memories.remove(key);
         if (record.kind === 'forgotten') void tombstones.put(key, tombstoneRecord.encode(record.atMs));
         if (record.kind !== 'removed') continue;
         void tombstones.remove(key);
@@ -676,12 +691,11 @@ export interface SegmentStorage {
   digestOf(space: SpaceId): number;
 }
 
+type OptionalPart = 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions' | 'segments' | 'usage' | 'keyRows';
+
 /** The part of `Database` that the store uses. */
-export type StoreDatabase = Pick<
-  Database,
-  Exclude<keyof Database, 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions' | 'segments' | 'usage'>
-> &
-  Partial<Pick<Database, 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions' | 'segments' | 'usage'>>;
+export type StoreDatabase = Pick<Database, Exclude<keyof Database, OptionalPart>> &
+  Partial<Pick<Database, OptionalPart>>;
 
 /** Undefined for a database that is not lmdb. */
 export function fileOf(database: StoreDatabase): string | undefined {

@@ -119,10 +119,10 @@ export class Pages {
   }
 
   /** A view of the buffer, unless the value has pages of its own, which are read from the file. */
-  valueAt(node: number, fd: number, pageBytes: number): Buffer {
+  valueAt(node: number, fd: number, pageBytes: number, readBytesMax = Infinity): Buffer {
     const [data, length] = [this.dataOf(node), this.valueBytesOf(node)];
     if (this.flagsOf(node) === nodeFlags.bigData)
-      return readAt(fd, this.pageNumberAt(data) * pageBytes + headerBytes, length);
+      return readAt(fd, this.pageNumberAt(data) * pageBytes + headerBytes, Math.min(length, readBytesMax));
     if (data + length > this.bytes.length) throw new RangeError('a record runs over the end of its page');
     return this.bytes.subarray(data, data + length);
   }

@@ -30,11 +30,10 @@ export class Overlay {
   /** Spaces that lose all their earlier records, before those of this overlay are written. */
   readonly cleared = new Set<SpaceId>();
   readonly partitions = new Map<number, Position>();
-  /** By the lsn that added the key; undefined marks a key to delete. Filled by `freeze`. */
+  /** The rows of idempotency keys; undefined marks one to delete. Filled when the commit begins. */
   readonly idempotency = new Map<number, Uint8Array | undefined>();
   /** By key; undefined marks a record to delete. Filled when the commit begins. */
   readonly segmentRecords = new Map<string, Uint8Array | undefined>();
-  readonly #changedKeys = new Map<number, IdempotencyRecord | undefined>();
   /** The log position after the changes in this overlay. */
   lsn = 0;
   hlc = 0n;
@@ -79,19 +78,13 @@ export class Overlay {
     this.leavesRemains = true;
   }
 
+  /** @deprecated The store fills `idempotency` itself. */
   noteIdempotency(order: number, record: IdempotencyRecord | undefined): void {
-    this.#changedKeys.set(order, record);
+    this.idempotency.set(order, record && idempotencyRecord.encode(record));
   }
 
-  /**
-   * Called once, when the overlay stops accepting operations. Idempotency records keep growing after that. The commit
-   * must write them as they are at this position, or a replay would add the later results a second time.
-   */
+  /** @deprecated Has no effect. */
   freeze(): this {
-    for (const [order, record] of this.#changedKeys) {
-      this.idempotency.set(order, record === undefined ? undefined : idempotencyRecord.encode(record));
-    }
-    this.#changedKeys.clear();
     return this;
   }
 }

@@ -22,15 +22,21 @@ const aheadBytesMax = 65_536;
  * process.
  *
  * @param isSkipped Whether no key from the first to the second is wanted. Some of them may be read all the same.
+ * @param bytesMax How much is read of a value that has pages of its own.
  */
-export function* readTable(directory: string, name: string, isSkipped?: KeyRangeTest): Iterable<FileRecord> {
+export function* readTable(
+  directory: string,
+  name: string,
+  isSkipped?: KeyRangeTest,
+  bytesMax?: number,
+): Iterable<FileRecord> {
   const fd = openSync(join(directory, 'data.mdb'), 'r');
   try {
     const { main, pageBytes } = latestMeta(fd);
     const read = readingAhead(fd, pageBytes);
     for (const [pages, page] of leavesOf(tableIn(main, name, read), read, isSkipped))
       for (const node of nodesOf(pages, page))
-        yield { key: pages.keyOf(node), value: pages.valueAt(node, fd, pageBytes) };
+        yield { key: pages.keyOf(node), value: pages.valueAt(node, fd, pageBytes, bytesMax) };
   } finally {
     closeSync(fd);
   }

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { createHash, hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { checkMemory, type JsonValue, type Memory } from '../../core/index.js';
@@ -61,20 +61,18 @@ function sameVector(a: Float32Array | undefined, b: Float32Array | undefined): b
 /** SHA-256 over all fields that the caller gave, first 128 bits in hex. Equal drafts have equal fingerprints. */
 export function fingerprintOf(draft: MemoryDraft): string {
   const { space, id, content, tags, confidence, whenMs, metadata, embedding } = draft;
-  const hash = createHash('sha256');
-  hash.update(
-    JSON.stringify([
-      space,
-      id ?? null,
-      content,
-      tags,
-      confidence ?? DEFAULT_CONFIDENCE,
-      whenMs ?? null,
-      sortKeys(metadata ?? null),
-    ]),
-  );
-  if (embedding) hash.update(new Uint8Array(embedding.buffer, embedding.byteOffset, embedding.byteLength));
-  return hash.digest('hex').slice(0, 32);
+  const fields = JSON.stringify([
+    space,
+    id ?? null,
+    content,
+    tags,
+    confidence ?? DEFAULT_CONFIDENCE,
+    whenMs ?? null,
+    sortKeys(metadata ?? null),
+  ]);
+  if (!embedding) return hash('sha256', fields).slice(0, 32);
+  const vector = new Uint8Array(embedding.buffer, embedding.byteOffset, embedding.byteLength);
+  return createHash('sha256').update(fields).update(vector).digest('hex').slice(0, 32);
 }
 
 /**

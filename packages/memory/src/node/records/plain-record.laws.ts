@@ -92,3 +92,17 @@ test('a record that is copied from a logged store equals the one that is encoded
     { numRuns: cases(1_000) },
   );
 });
+
+test('the same holds with any idempotency mark, and a usual one does not prevent the copy', () => {
+  const usual = { key: `default/${'k'.repeat(36)}#7`, fingerprint: 'f'.repeat(32), expiresAtMs: 2 ** 40 };
+  const mark = fc.oneof(fc.constant(usual), fc.record({ key: text, fingerprint: text, expiresAtMs: time }));
+  fc.assert(
+    fc.property(store, mark, ({ memory }, idempotency) => {
+      const operation = { kind: 'store', memory, idempotency } as const;
+      const fields = loggedFields(operation, encodeOperation(operation));
+      if (fields || idempotency === usual)
+        expect(Buffer.compare(memoryRecord.ofFields(fields!), memoryRecord.encode(memory))).toBe(0);
+    }),
+    { numRuns: cases(1_000) },
+  );
+});

@@ -1,6 +1,6 @@
 import { isMemoryId, isSpaceId, type MemoryId, type SpaceId } from '@engram/kernel';
 import { memoryLimits, type Memory } from '../../core/index.js';
-import type { StoreOperation } from './operation.js';
+import type { IdempotencyMark, StoreOperation } from './operation.js';
 
 /**
  * Decodes the msgpack array of the usual stored memory: one without metadata. A start reads each record, and
@@ -29,12 +29,25 @@ export function plainLoggedMemory(bytes: Buffer): Memory | undefined {
 
 /**
  * The encoded fields of the memory within the valid bytes of a logged store. Undefined for one with a generation or an
- * idempotency key.
+ * unusual idempotency mark.
  */
 export function loggedFields({ idempotency }: StoreOperation, bytes: Uint8Array): Uint8Array | undefined {
-  if (idempotency !== undefined || !isLoggedStore(bytes)) return undefined;
+  if (!isLoggedStore(bytes)) return undefined;
   const from = afterName(bytes, afterName(bytes, 3));
-  return from > 0 ? new Uint8Array(bytes.buffer, bytes.byteOffset + from, bytes.length - 1 - from) : undefined;
+  const to = idempotency === undefined ? bytes.length - 1 : beforeMark(bytes, idempotency);
+  return to > from ? new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from) : undefined;
+}
+
+/** Where the mark at the end begins. NaN unless its texts have up to 255 bytes, and its time is a float. */
+function beforeMark(bytes: Uint8Array, { key, fingerprint, expiresAtMs }: IdempotencyMark): number {
+  if (expiresAtMs < 2 ** 32 || bytes[bytes.length - 9] !== float64) return NaN;
+  return beforeName(bytes, beforeName(bytes, bytes.length - 9, fingerprint), key) - 1;
+}
+
+function beforeName(bytes: Uint8Array, end: number, name: string): number {
+  const length = Buffer.byteLength(name);
+  const from = end - length - (shortText + length < nil ? 1 : 2);
+  return length < 256 && afterName(bytes, from) === end ? from : NaN;
 }
 
 const isLoggedStore = (bytes: Uint8Array): boolean => bytes[0] === shortArray + 12 && bytes[1] === 1 && bytes[2] === 0;
