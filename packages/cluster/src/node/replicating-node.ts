@@ -64,6 +64,8 @@ const startOthersHint =
 const removedReason =
   'this node was removed from its cluster and can be stopped; with an empty data directory it joins as a new one';
 const leaveMs = 7_000;
+/** If nobody could take anything over, the others have most likely stopped, and nobody confirms a leave. */
+const lonelyLeaveMs = 3_000;
 
 /**
  * A node of a cluster, whatever it replicates: membership, formation, replication, and the server for other nodes.
@@ -374,7 +376,7 @@ export class ReplicatingNode {
   /** Hands partitions over to other nodes and announces that this node leaves. `close` must follow. */
   async handOver(): Promise<void> {
     const { clock } = this.#host;
-    const endsAtMs = nowMs(clock) + leaveMs;
+    const endsAtMs = nowMs(clock) + (this.driver.core?.leaves.outcome?.kind === 'unaided' ? lonelyLeaveMs : leaveMs);
     await this.peers.handOver(leaveMs);
     await this.peers
       .leave(leaveMs, abortAfter(clock, endsAtMs - nowMs(clock)))
