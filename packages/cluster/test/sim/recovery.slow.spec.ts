@@ -185,3 +185,17 @@ test('a running node is not given up because a restarted one has yet to meet it'
   expect(a.node!.members()).toHaveLength(1);
   expect(await world.recover(a)).toMatchObject({ isNeeded: false, survivors: ['n1', 'n2'] });
 });
+
+test('a node that has retired and restarted still brings its former replicas into a recovery', async () => {
+  const world = await RecoveryWorld.formed(1, 2);
+  const [a, b] = world.nodes as Three;
+  await world.settle(b.within((node) => node.leave({ permanent: true })));
+  b.restart();
+  await world.run(900);
+  expect(mapOf(a).table.flatMap(replicasOf)).not.toContain(b.id);
+  a.kill();
+  world.addNode();
+  await world.run(3_000);
+  expect((await world.recover(b)).partitions.gone).toEqual([]);
+  await world.expectWorking();
+});

@@ -198,9 +198,9 @@ export class RecoveryMember {
       chosen: core?.chosen,
       vote: core?.vote,
       replicas: new Map(
-        partitions.map(({ partition, position, promised, entriesSetAside }) => [
+        partitions.map(({ partition, position, promised, entriesSetAside, hasOfferedAway = false }) => [
           partition,
-          { ...position, promised, hasEntries: position.seq + entriesSetAside > 0 },
+          { ...position, promised, hasEntries: position.seq + entriesSetAside > 0 || hasOfferedAway },
         ]),
       ),
     };

@@ -13,6 +13,8 @@ import { hasHandedOver, hasTrimmedEntries, trimmedOfferId } from './provisional-
 
 /** One read takes a batch for each partition, but no more than this many. `batchBytes` bounds all of them together. */
 const batchesPerReadMax = 64;
+/** Only a recovery from a lost majority raises an epoch by this much at once. */
+const recoveryEpochs = 2 ** 13;
 
 /** A pass through the diverged entries of one partition. */
 interface OfferCursor {
@@ -64,6 +66,19 @@ export class DivergedEntryOffers {
       if (this.#offerTarget(copy) !== undefined) this.#queue(copy, copy.diverged.lsn!, now);
     }
     this.#readNext();
+  }
+
+  /** Must be called before a later assignment is taken. The replicas that confirmed an offer may be gone after a recovery. */
+  epochRises(copy: PartitionReplica, to: number): void {
+    if (to - (copy.entry?.epoch ?? to) < recoveryEpochs) return;
+    for (const range of copy.offeredAway) {
+      const { epoch, seq: first } = range.original;
+      const last = first + range.to - range.from;
+      copy.diverged.removeAll(epoch, first, last);
+      copy.diverged.add([range]);
+      for (let seq = first; seq <= last; seq++) if (copy.hasEntry({ epoch, seq })) copy.diverged.remove({ epoch, seq });
+    }
+    copy.offeredAway = [];
   }
 
   /** An empty offer tells a provisional primary whether its log has everything of this replica. */
@@ -149,7 +164,7 @@ export class DivergedEntryOffers {
     const from = { epoch: copy.lineage.epochAt(kept + 1), seq: kept + 1 };
     const to = copy.position;
     copy.following = undefined;
-    copy.divergeAfter(kept);
+    copy.offeredAway = copy.divergeAfter(kept);
     persist(this.#shared, copy);
     this.#shared.counters.tailEntriesSetAside += to.seq - kept;
     this.#shared.effects.push({

@@ -74,6 +74,8 @@ export class PartitionReplica {
   readonly logIndex = new SparseLogIndex();
   readonly stamps = new EntryStamps();
   readonly diverged = new DivergedEntries();
+  /** What this replica set aside when it had moved. The store still has those entries after the primary has confirmed them. */
+  offeredAway: readonly DivergedRange[] = [];
   readonly reappended = new ReappendedEntries();
   provisional: ReplicaRecord['provisional'];
   /** The epoch in which a primary began to fill this replica, until the node learns an assignment that is as recent. */
@@ -245,6 +247,7 @@ export class PartitionReplica {
     });
     this.lineage.replace([], 0);
     this.reappended.replace([]);
+    this.offeredAway = [];
     this.stamps.clear();
     this.logIndex.clear();
     this.durable = this.committed = this.confirmed = this.primarySeq = 0;

@@ -80,6 +80,8 @@ export interface PartitionStatus {
   readonly entriesSetAside: number;
   /** The end of the log, with the entries that still wait for the disk. @internal */
   readonly queued?: Position;
+  /** Whether a replica that has moved would offer entries again after a recovery. @internal */
+  readonly hasOfferedAway?: true;
 }
 
 /** State of replication on this node. */
@@ -347,6 +349,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
       primarySeq: copy.reign === undefined ? copy.primarySeq : copy.durable,
       heardAt,
       entriesSetAside: copy.diverged.entries,
+      ...(copy.offeredAway.length > 0 && { hasOfferedAway: true as const }),
       ...(!copy.isIdle && { queued: { epoch: copy.lineage.epoch, seq: copy.lineage.seq } }),
     };
   }
@@ -496,6 +499,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
         );
       const copy = replicaOf(this.#shared, entry.partition);
       if (copy.entry !== undefined && entry.epoch <= copy.entry.epoch) continue;
+      this.#offers.epochRises(copy, entry.epoch);
       copy.entry = entry;
       noteProvisional(this.#shared, copy);
       changed = true;
@@ -609,6 +613,8 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
   }
 
   #logTrimmed(first: Lsn): void {
+    for (const copy of this.#shared.replicas.values())
+      copy.offeredAway = copy.offeredAway.filter(({ lsn }) => lsn >= first);
     for (const copy of this.#shared.replicas.values()) copy.logIndex.trim(first);
   }
 
