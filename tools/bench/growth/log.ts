@@ -1,0 +1,46 @@
+/** Three replicas of `openLog`. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { openLog } from '@engram/replication';
+import { freePorts } from '../../e2e/harness/free-ports.js';
+import { eventually, inGroups, inOwnProcess, type Subject, type Workload } from './subject.js';
+
+export const log: Subject = {
+  usualSize: 10_000,
+  unit: 'entries',
+  growsBecause: { 'follow from anywhere': 'only the latest entries are in RAM, and the others are read in chunks' },
+  start: inOwnProcess(import.meta.url),
+};
+
+export async function workload(size: number, directory: string): Promise<Workload> {
+  const replicas = Object.fromEntries((await freePorts(3)).map((port, at) => [`r${at}`, `127.0.0.1:${port}`]));
+  const logs = await Promise.all(
+    Object.keys(replicas).map((id) => openLog({ id, replicas, directory: join(directory, id) })),
+  );
+  const primary = logs[0]!;
+  const entry = Buffer.alloc(200, 'entry ');
+  let last = 0;
+  let serial = 0;
+  const append = async (): Promise<number> => (last = await primary.append(entry, { ack: 'all' }));
+  const read = async (from: number): Promise<void> => {
+    for await (const { position } of primary.follow(from)) return assert.equal(position, from);
+  };
+  await eventually(append);
+  await inGroups(size, append);
+  return {
+    operations: {
+      append: [100, append],
+      'follow from the end': [100, () => read(last)],
+      'follow from anywhere': [100, () => read(last - ((++serial * 7_919) % size))],
+      saveCursor: [50, () => primary.saveCursor('reader', last - (++serial % 2))],
+      status: [50_000, () => primary.status()],
+      'append and trim': [50, async () => primary.trim((await append()) - size)],
+    },
+    async churn() {
+      await eventually(append);
+      await inGroups(size / 8, append);
+      await primary.saveCursor('reader', last);
+      for (const each of logs) await each.trim(last - size);
+    },
+  };
+}

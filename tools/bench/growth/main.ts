@@ -1,0 +1,158 @@
+/** How the cost of each operation, and of doing nothing, changes with ten times the data and with two days of age. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { complaintAboutBuild } from '../build-check.js';
+import { libraryNode } from './library-node.js';
+import { log } from './log.js';
+import { grows, renderGrowth, type Cost } from './report.js';
+import { server } from './server.js';
+import { sharedMap } from './shared-map.js';
+import type { Running, Subject } from './subject.js';
+
+const subjects: Readonly<Record<string, Subject>> = { server, node: libraryNode, log, map: sharedMap };
+
+const help = `npm run bench -- growth [${Object.keys(subjects).join(' ')}] [options]
+
+Needs Linux, and a build for the server.
+
+--scale 10   multiplies the sizes; at least 0.1
+--idle 60    the seconds for which idle processes are watched
+--stale      allows a build that is older than the sources`;
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    help: { type: 'boolean', short: 'h', default: false },
+    scale: { type: 'string', default: '1' },
+    idle: { type: 'string', default: '60' },
+    stale: { type: 'boolean', default: false },
+  },
+});
+const names = positionals.length > 0 ? positionals : Object.keys(subjects);
+const [scale, idleSeconds] = [Number(values.scale), Number(values.idle)];
+const isValid =
+  scale >= 0.1 &&
+  idleSeconds > 0 &&
+  process.platform === 'linux' &&
+  names.every((name) => Object.hasOwn(subjects, name));
+const needsBuild = names.includes('server') && !values.stale;
+const complaint = values.help || !isValid ? help : needsBuild && complaintAboutBuild(['apps/server']);
+if (complaint) {
+  console.error(complaint);
+  process.exit(values.help ? 0 : 2);
+}
+
+const rounds = 4;
+/** An operation that takes longer is its own warm-up. */
+const slowMs = 500;
+/** Time for the commit that follows a write. */
+const commitMs = 250;
+/** Time for the checkpoints and segments that follow many writes. */
+const settleMs = 7_000;
+const stepsOfDay = 4;
+const multiples = [1, 10];
+
+interface Trial {
+  readonly name: string;
+  readonly size: number;
+  /** At the usual size, and at ten times that. */
+  readonly pair: Running[];
+  readonly rows: Map<string, Cost[]>;
+}
+
+const progress = (text: string): void => console.error(`… ${process.uptime().toFixed(0)} s: ${text}`);
+const note = ({ rows }: Trial, row: string, costs: readonly Cost[]): unknown =>
+  rows.set(row, [...(rows.get(row) ?? []), ...costs]);
+
+/** The CPU time is that of the cheapest round, in which the code was compiled and no garbage of others was collected. */
+async function costsOf(pair: readonly Running[], operation: string): Promise<Cost[]> {
+  const tallies = pair.map((running) => ({ running, cpuMs: Infinity, calls: 0, before: running.process.writtenBytes }));
+  for (let round = 0; round < rounds; round++) {
+    for (const tally of tallies) {
+      const beforeMs = tally.running.process.cpuMs;
+      const calls = await tally.running.round(operation);
+      tally.cpuMs = Math.min(tally.cpuMs, (tally.running.process.cpuMs - beforeMs) / calls);
+      tally.calls += calls;
+    }
+    if (round > 0 && tallies.some(({ cpuMs }) => cpuMs > slowMs)) break;
+  }
+  await pause(commitMs);
+  return tallies.map(({ running, cpuMs, calls, before }) => ({
+    cpuMs,
+    writtenBytes: (running.process.writtenBytes - before) / calls,
+  }));
+}
+
+/** A checkpoint or segment that earlier operations have caused may fall into these rounds. The row of a day's churn counts such work. */
+async function confirmedCostsOf({ name, pair, rows }: Trial, operation: string): Promise<Cost[]> {
+  const costs = await costsOf(pair, operation);
+  const isExpected = operation in subjects[name]!.growsBecause || !grows([...(rows.get(operation) ?? costs), ...costs]);
+  return isExpected ? costs : costsOf(pair, operation);
+}
+
+/** Lets a day pass. The churn is in proportion to the size, so its cost is divided by that. */
+async function dayCost({ process: child, churn }: Running, times: number): Promise<Cost> {
+  const { cpuMs, writtenBytes } = child;
+  for (let step = 0; step < stepsOfDay; step++) {
+    await child.ask('moveClocks', 86_400_000 / stepsOfDay);
+    await churn();
+  }
+  await pause(settleMs);
+  return { cpuMs: (child.cpuMs - cpuMs) / times, writtenBytes: (child.writtenBytes - writtenBytes) / times };
+}
+
+async function idleCost({ process: child }: Running): Promise<Cost> {
+  const { cpuMs, writtenBytes } = child;
+  await pause(1_000 * idleSeconds);
+  const minutes = idleSeconds / 60;
+  return { cpuMs: (child.cpuMs - cpuMs) / minutes, writtenBytes: (child.writtenBytes - writtenBytes) / minutes };
+}
+
+async function measure(trials: readonly Trial[], age: string): Promise<void> {
+  progress(`${age}: idle`);
+  await Promise.all(
+    trials.map(async (trial) => note(trial, 'an idle minute', await Promise.all(trial.pair.map(idleCost)))),
+  );
+  for (const trial of trials) {
+    progress(`${age}: ${trial.name}`);
+    for (const operation of trial.pair[0]!.operations) note(trial, operation, await confirmedCostsOf(trial, operation));
+    for (const running of trial.pair) note(trial, 'RAM', [{ ramBytes: await running.process.ask('liveBytes') }]);
+  }
+}
+
+const home = mkdtempSync(join(tmpdir(), 'engram-bench-growth-'));
+process.on('exit', () => rmSync(home, { recursive: true, force: true, maxRetries: 5 }));
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(1));
+const trials: Trial[] = names.map((name) => ({
+  name,
+  size: 100 * Math.round((subjects[name]!.usualSize * scale) / 100),
+  pair: [],
+  rows: new Map(),
+}));
+try {
+  for (const { name, size, pair } of trials) {
+    progress(`filling: ${name}`);
+    for (const times of multiples) pair.push(await subjects[name]!.start(times * size, mkdtempSync(join(home, name))));
+  }
+  await pause(settleMs);
+  await measure(trials, 'fresh');
+  for (const day of [1, 2]) {
+    progress(`day ${day} passes`);
+    await Promise.all(
+      trials.map(async (trial) =>
+        note(
+          trial,
+          "a day's churn, for the usual size",
+          await Promise.all(trial.pair.map((running, at) => dayCost(running, multiples[at]!))),
+        ),
+      ),
+    );
+  }
+  await measure(trials, 'old');
+  for (const { name, size, rows } of trials) console.log(renderGrowth(name, subjects[name]!, size, rows));
+} finally {
+  await Promise.all(trials.flatMap(({ pair }) => pair.map((running) => running.process.kill())));
+}

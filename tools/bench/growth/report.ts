@@ -1,0 +1,49 @@
+import type { Subject } from './subject.js';
+
+export interface Cost {
+  readonly cpuMs?: number;
+  readonly writtenBytes?: number;
+  readonly ramBytes?: number;
+}
+
+const ratioMax = 2;
+/** Less than this for a call is the traffic of timers and of the benchmark itself. */
+const writtenBytesMin = 100;
+
+const usedBy = ({ cpuMs, ramBytes }: Cost): number => cpuMs ?? ramBytes! / 1e6;
+const writtenBy = ({ writtenBytes = 0 }: Cost): number => Math.max(writtenBytes, writtenBytesMin);
+
+export function grows(costs: readonly Cost[]): boolean {
+  return [usedBy, writtenBy].some((of) => Math.max(...ratiosOf(costs.map(of))) > ratioMax);
+}
+
+/** @param rows The costs of each: fresh at the usual size and at ten times that, and then the same when old. */
+export function renderGrowth(
+  name: string,
+  subject: Subject,
+  size: number,
+  rows: ReadonlyMap<string, readonly Cost[]>,
+): string {
+  const lines = [...rows].map(([row, costs]) => {
+    const isRam = costs[0]!.ramBytes !== undefined;
+    const used = costs.map(usedBy);
+    const [ofUse, ofWrites] = [ratiosOf(used), ratiosOf(costs.map(writtenBy))];
+    const cells = [row, `${Number(used[0]!.toPrecision(2))} ${isRam ? 'MB' : 'ms'}`, ...ofUse.map(shown)];
+    cells.push(...(isRam ? ['', '', '', ''] : [`${Math.round(costs[0]!.writtenBytes!)} B`, ...ofWrites.map(shown)]));
+    return `| ${cells.join(' | ')} | ${grows(costs) ? (subject.growsBecause[row] ?? '**unexplained**') : ''} |`;
+  });
+  const ratios = '10 × data | the same, old | old ÷ fresh';
+  return [
+    `| ${name}, ${size} ${subject.unit} | CPU or RAM | ${ratios} | written | ${ratios} | why above ${ratioMax} |`,
+    `|---|${'--:|'.repeat(8)}---|`,
+    ...lines,
+    '',
+  ].join('\n');
+}
+
+/** Age is compared at the larger size. */
+function ratiosOf([usual, large, usualOld, largeOld]: readonly number[]): number[] {
+  return [large! / usual!, largeOld! / usualOld!, largeOld! / large!];
+}
+
+const shown = (ratio: number): string => ratio.toFixed(1);

@@ -1,0 +1,52 @@
+/** Three shared maps with files. A write counts until the others have it. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { openSharedMap } from '@engram/gossip';
+import { eventually, inOwnProcess, type Subject, type Workload } from './subject.js';
+
+export const sharedMap: Subject = {
+  usualSize: 5_000,
+  unit: 'keys',
+  growsBecause: { RAM: 'a map holds its keys in RAM', 'list the keys': 'it returns all of them' },
+  start: inOwnProcess(import.meta.url),
+};
+
+export async function workload(size: number, directory: string): Promise<Workload> {
+  const maps = await Promise.all(
+    ['a', 'b', 'c'].map((name) => openSharedMap<number>(Math.max, { directory: join(directory, name) })),
+  );
+  for (const each of maps) each.setPeers(maps.map(({ address }) => address));
+  const map = maps[0]!;
+  let [oldest, next, serial] = [0, 0, 0];
+  const someKey = (): string => `key-${oldest + ((++serial * 7_919) % size)}`;
+  const add = (): unknown => map.set(`key-${next++}`, 0);
+  const replace = (): void => (add(), map.delete(`key-${oldest++}`));
+  const agreed = (): Promise<void> =>
+    eventually(() => assert(maps.every((each) => each.size === map.size && each.has(`key-${next - 1}`))));
+  const spread = async (key: string, write: (key: string) => unknown): Promise<void> => {
+    write(key);
+    while (maps.some((each) => each.get(key) !== map.get(key))) await pause(2);
+  };
+  // A larger burst would be left to the comparisons, which take far longer.
+  const inBursts = async (count: number, write: () => unknown): Promise<void> => {
+    for (let done = 1; done <= count; done++) {
+      write();
+      if (done % 1_000 === 0) await agreed();
+    }
+    await agreed();
+  };
+  await inBursts(size, add);
+  return {
+    operations: {
+      get: [50_000, () => assert.notEqual(map.get(someKey()), undefined)],
+      set: [20, () => spread(someKey(), (key) => map.set(key, serial))],
+      update: [20, () => spread(someKey(), (key) => map.update(key, (present) => present! + 1))],
+      'set and delete': [20, () => spread(`key-${oldest}`, replace)],
+      'set with a ttl': [20, () => spread(`brief-${++serial}`, (key) => map.set(key, 1, { ttlMs: 1_000 }))],
+      'set and save': [20, () => (map.set(someKey(), serial), map.saved())],
+      'list the keys': [20, () => assert([...map.keys()].length >= size)],
+    },
+    churn: () => inBursts(size / 16, replace),
+  };
+}

@@ -1,0 +1,75 @@
+import { join } from 'node:path';
+import { MeasuredProcess } from './measured-process.js';
+
+/** Something whose costs should not grow with its data. To add one, write a file like `log.ts` and list it in `main.ts`. */
+export interface Subject {
+  readonly usualSize: number;
+  /** What the size counts. */
+  readonly unit: string;
+  /** For the rows whose job itself grows: why. */
+  readonly growsBecause: Readonly<Record<string, string>>;
+  /** Resolves when it holds that much. */
+  start(size: number, directory: string): Promise<Running>;
+}
+
+export interface Workload {
+  /** By name: the most calls in a round, and one call. It throws if the result is wrong. */
+  readonly operations: Readonly<Record<string, readonly [callsMax: number, call: () => unknown]>>;
+  /** The traffic of some hours: it replaces a part of the data, and leaves the size as it is. */
+  churn(): Promise<unknown>;
+}
+
+export interface Running {
+  readonly process: MeasuredProcess;
+  readonly operations: readonly string[];
+  /** Resolves to the number of calls. */
+  round(operation: string): Promise<number>;
+  churn(): Promise<unknown>;
+}
+
+const roundMs = 100;
+
+export function driven({ operations, churn }: Workload): Omit<Running, 'process'> {
+  return {
+    operations: Object.keys(operations),
+    churn,
+    async round(name) {
+      const [[callsMax, call], endMs] = [operations[name]!, performance.now() + roundMs];
+      let calls = 0;
+      do await call();
+      while (++calls < callsMax && performance.now() < endMs);
+      return calls;
+    },
+  };
+}
+
+/** For a library: runs the function `workload` of a module in a process of its own. */
+export function inOwnProcess(moduleUrl: string): Subject['start'] {
+  return async (size, directory) => {
+    const host = join(import.meta.dirname, 'library-process.ts');
+    const child = new MeasuredProcess([...process.execArgv, host, moduleUrl, String(size), directory]);
+    return {
+      process: child,
+      operations: await child.answer(),
+      round: (name) => child.ask('round', name),
+      churn: () => child.ask('churn'),
+    };
+  };
+}
+
+/** Calls `each` with the numbers below `count`, a few hundred at a time. */
+export async function inGroups(count: number, each: (at: number) => unknown): Promise<void> {
+  for (let from = 0; from < count; from += 250)
+    await Promise.all(Array.from({ length: Math.min(250, count - from) }, (_, at) => each(from + at)));
+}
+
+/** Tries for up to a minute: a server has to start, and a jump of the clocks ends leases and connections. */
+export async function eventually(attempt: () => unknown): Promise<void> {
+  for (const endMs = performance.now() + 60_000; ; await new Promise((resolve) => setTimeout(resolve, 50))) {
+    try {
+      return void (await attempt());
+    } catch (error) {
+      if (performance.now() > endMs) throw error;
+    }
+  }
+}
