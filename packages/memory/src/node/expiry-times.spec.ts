@@ -37,3 +37,16 @@ test('restored times become due as the original ones do', () => {
     ['late', 'early'],
   ]);
 });
+
+test('memories become due that expire days after a round, or are added between two rounds', () => {
+  const times = timesOf(['early', 1_000], ['distant', 1e9]);
+  times.due(1_000);
+  times.removed(space, 'early' as MemoryId);
+  times.added({ space, id: 'new', tags: [], metadata: { 'engram.expires_at': new Date(5_000).toISOString() } });
+  expect([4_999, 5_000, 1e9, 5_000].map((nowMs) => times.due(nowMs).get(space))).toEqual([
+    undefined,
+    ['new'],
+    ['distant', 'new'],
+    ['new'],
+  ]);
+});

@@ -7,7 +7,11 @@ interface TimesOfSpace {
   readonly byId: Map<MemoryId, number>;
   /** No memory expires before this time. */
   firstMs: number;
+  /** Those that expire until this time. Rounds before it read no others. */
+  soon?: { readonly untilMs: number; readonly byId: Map<MemoryId, number> };
 }
+
+const soonMs = 3_600_000;
 
 /** The memories that name a time at which they expire. Others take no room here. */
 export class ExpiryTimes {
@@ -16,14 +20,16 @@ export class ExpiryTimes {
   added(memory: Memory): void {
     const atMs = expiryOf(memory);
     if (atMs === undefined || memory.tags.includes(pinnedTag)) return;
-    const times = this.#spaces.get(memory.space) ?? { byId: new Map(), firstMs: atMs };
+    const times: TimesOfSpace = this.#spaces.get(memory.space) ?? { byId: new Map(), firstMs: atMs };
     times.byId.set(memory.id, atMs);
+    if (times.soon && atMs <= times.soon.untilMs) times.soon.byId.set(memory.id, atMs);
     times.firstMs = Math.min(times.firstMs, atMs);
     this.#spaces.set(memory.space, times);
   }
 
   removed(space: SpaceId, id: MemoryId): void {
     const times = this.#spaces.get(space);
+    times?.soon?.byId.delete(id);
     if (times?.byId.delete(id) === true && times.byId.size === 0) this.#spaces.delete(space);
   }
 
@@ -48,8 +54,12 @@ export class ExpiryTimes {
     for (const [space, times] of this.#spaces) {
       if (times.firstMs > nowMs) continue;
       const ids: MemoryId[] = [];
-      times.firstMs = Infinity;
-      for (const [id, atMs] of times.byId) {
+      if (times.soon === undefined || nowMs > times.soon.untilMs) {
+        times.soon = { untilMs: nowMs + soonMs, byId: new Map() };
+        for (const [id, atMs] of times.byId) if (atMs <= times.soon.untilMs) times.soon.byId.set(id, atMs);
+      }
+      times.firstMs = times.soon.untilMs;
+      for (const [id, atMs] of times.soon.byId) {
         if (atMs <= nowMs) ids.push(id);
         times.firstMs = Math.min(times.firstMs, atMs);
       }
