@@ -2,6 +2,7 @@
 import { erasureOf, type BatchResult, type MemoryOperations } from '@engram/engine/internal/node';
 import { EngramError, type MemoryId, type NodeId, type SpaceId } from '@engram/kernel';
 import type { Memory, MemoryDraft } from '@engram/memory';
+import { listRange } from '@engram/memory/internal/node';
 import {
   markPattern,
   type Consistency,
@@ -144,12 +145,18 @@ export class SimulatedTarget implements Target {
         ),
       get: (space, id) =>
         find(async (operations) => ({ memories: [shown(await operations.get(space as SpaceId, id as MemoryId))] })),
-      list: (space) =>
+      list: (space, terms) =>
         find(async (operations) => {
-          const { memories, superseded = [], next } = await operations.list(space as SpaceId, { limit });
+          const request = { limit: terms?.limit ?? limit, ...terms?.filter, ...listRange(terms?.order, terms?.cursor) };
+          const { memories, superseded = [], next } = await operations.list(space as SpaceId, request);
           return {
-            memories: memories.map((memory) => ({ ...shown(memory), isSuperseded: superseded.includes(memory.id) })),
+            memories: memories.map((memory) => ({
+              ...shown(memory),
+              whenMs: memory.whenMs,
+              isSuperseded: superseded.includes(memory.id),
+            })),
             hasMore: next !== undefined,
+            next,
           };
         }),
       recall: (space, asked) =>

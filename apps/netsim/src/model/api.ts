@@ -51,6 +51,7 @@ export interface Shown {
   readonly content: string;
   /** Only lists say it. */
   readonly isSuperseded?: boolean;
+  readonly whenMs?: number;
 }
 
 export interface Found {
@@ -59,6 +60,15 @@ export interface Found {
   readonly partial: boolean;
   /** Set if a list has another page. */
   readonly hasMore?: boolean;
+  /** The cursor of that page. */
+  readonly next?: string | undefined;
+}
+
+export interface ListTerms {
+  readonly order: 'id' | 'oldest' | 'newest';
+  readonly filter: Filter | undefined;
+  readonly limit: number;
+  readonly cursor: string | undefined;
 }
 
 export interface FilterStep extends Written {
@@ -84,7 +94,7 @@ export interface NodeApi {
   deleteSpace(space: string, generation: number | undefined): Promise<Outcome<unknown>>;
   /** The reads succeed with nothing if the space or the memory does not exist. */
   get(space: string, id: string): Promise<Outcome<Found>>;
-  list(space: string): Promise<Outcome<Found>>;
+  list(space: string, terms?: ListTerms): Promise<Outcome<Found>>;
   /** From one space, or everything that matches from all spaces with `*`. */
   recall(space: string, cue: { text: string } | { embedding: readonly number[] }): Promise<Outcome<Found>>;
   policy(space: string): Promise<Outcome<{ readonly policy: Policy; readonly partial: boolean }>>;

@@ -23,6 +23,7 @@ import {
   type Store,
   type Version,
 } from './journal.js';
+import { allPages } from './pages.js';
 import { isAcknowledged, mayAct } from './space-model.js';
 
 export interface ClientsOptions {
@@ -329,6 +330,7 @@ export class Clients {
     const version = this.#recent(space);
     const dice = this.#random.float();
     if (dice < 0.08) return this.#list(space, node, consistency);
+    if (dice < 0.13) return this.#pages(space, node, version, consistency);
     if (dice < 0.2 || version?.id === undefined) return this.readPolicy(space, node);
     if (dice < 0.75) return this.#get(space, node, version.id, consistency);
     return this.#recall(space, node, version, consistency);
@@ -355,6 +357,20 @@ export class Clients {
 
   #list(space: string, node: string, consistency: Consistency): Promise<void> {
     return this.#record([space], node, { kind: 'list' }, consistency, this.#target.api(node, consistency).list(space));
+  }
+
+  /** Lists the space, or the user of a version. */
+  #pages(space: string, node: string, version: Version | undefined, consistency: Consistency): Promise<void> {
+    const user = version?.draft.metadata['user'];
+    const filter =
+      user === undefined ? undefined : this.#random.pick([undefined, { tag: user }, { metadata: { user } }]);
+    const order = this.#random.pick(['id', 'oldest', 'newest'] as const);
+    const asked = allPages(1 + this.#random.below(8), (limit, cursor) =>
+      this.#target
+        .api(cursor === undefined ? node : this.#anyNode(), consistency)
+        .list(space, { order, filter, limit, cursor }),
+    );
+    return this.#record([space], node, { kind: 'pages', order, filter }, consistency, asked);
   }
 
   #search(node: string): Promise<void> {

@@ -1,5 +1,5 @@
 /** What the clients of a run asked, and what they were told. The model judges nothing else. */
-import type { Consistency, Draft, Filter, Level, Outcome, Policy, Shown, Stored, Written } from './api.js';
+import type { Consistency, Draft, Filter, Level, ListTerms, Outcome, Policy, Shown, Stored, Written } from './api.js';
 
 export const operations = [
   'store',
@@ -79,6 +79,8 @@ export type Scope =
   | { readonly kind: 'get'; readonly id: string }
   /** `lastId` ends a page that is not the last. */
   | { readonly kind: 'list'; readonly lastId?: string }
+  /** All pages of a list, each from any node. */
+  | ({ readonly kind: 'pages' } & Pick<ListTerms, 'order' | 'filter'>)
   | { readonly kind: 'recall'; readonly word: string };
 
 export interface Read extends Pick<Call, 'node' | 'startMs' | 'endMs'> {

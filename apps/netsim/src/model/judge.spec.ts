@@ -42,6 +42,8 @@ function story(failovers = []) {
     deletion: (generation, terms) =>
       space.deletions.push(call('deletion', { generation, askedMs: nowMs + 1, ...terms })),
     list: (...versions) => space.reads.push(listOf('primary', versions)),
+    pages: (scope, ...versions) =>
+      space.reads.push({ ...listOf('primary', versions), scope: { kind: 'pages', ...scope } }),
     restored: (ttlMs, ...versions) =>
       space.reads.push({ ...listOf('restored', versions), restored: { ttlMs, readMs: nowMs + 60_000 } }),
     readPolicy: (policy) => space.policyReads.push({ ...call('read'), policy }),
@@ -216,4 +218,16 @@ test('a list shows a corrected memory as current', () => {
   const memory = run.store();
   run.list(memory, run.store({}, { metadata: { 'engram.supersedes': memory.id } }));
   expect(run.broken()).toEqual(['space-is-whole']);
+});
+
+test.each([
+  [[1, 0], []],
+  [[0, 1], ['space-is-whole']],
+  [[2, 1, 0], ['space-is-whole']],
+  [[1], ['nothing-lost']],
+])('the pages of a list by tag, newest first, have the memories %j', (numbers, broken) => {
+  const run = story();
+  const memories = [run.store(), run.store(), run.store({}, { tags: ['bo'] })];
+  run.pages({ order: 'newest', filter: { tag: 'ada' } }, ...numbers.map((number) => memories[number]));
+  expect(run.broken()).toEqual(broken);
 });

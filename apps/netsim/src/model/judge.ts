@@ -3,8 +3,9 @@ import { checkHistory, checkLinearizability } from '@engram/cluster/testing';
 import { seconds } from '../checkers/checker.js';
 import { markOf, type Shown } from './api.js';
 import type { Call, Journal, Read, SpaceJournal, Store, Version } from './journal.js';
+import { outOfOrder } from './pages.js';
 import { recordHistoryOf } from './record-history.js';
-import { isAcknowledged, isFirm, mayAct, SpaceModel, type Circumstances, type Span } from './space-model.js';
+import { isAcknowledged, isFirm, matches, mayAct, SpaceModel, type Circumstances, type Span } from './space-model.js';
 
 export const promises = {
   'nothing-lost':
@@ -12,7 +13,8 @@ export const promises = {
   'stays-removed': 'What an acknowledged forget, filter or deletion has removed never comes back.',
   'nothing-invented': 'What is read was stored there before, once, by a request that was not refused.',
   'policy-holds': 'A space has the policy that was acknowledged last, or one that was requested since.',
-  'space-is-whole': 'A list marks exactly the corrected memories, and its vectors have one dimension.',
+  'space-is-whole':
+    'A list keeps to its order and filter, marks exactly the corrected memories, and its vectors have one dimension.',
   'quorum-has-it': 'A write that is acknowledged at quorum is on two disks at that moment.',
   'purged-is-gone': 'Once a purge is done, no file of any node has a text that was forgotten before it began.',
   'replicas-equal': 'Once the faults are over, all replicas become equal, and nothing that is overdue remains.',
@@ -96,6 +98,7 @@ class SpaceJudge {
   /** Takes the reads in the order of their ends. */
   read(read: Read, inConflicts: ReadonlySet<string>): void {
     const shown = this.#versionsIn(read);
+    this.#orderAndFilter(read, shown);
     // A backup can be of any moment.
     const isStale = read.restored ? this.#circumstances.takeovers !== undefined : this.#model.mayBeStale(read);
     if (read.level === 'any' || (isStale && read.level !== 'settled')) return;
@@ -166,7 +169,8 @@ class SpaceJudge {
       if (this.#journal.resolvedIds.has(id.replace(/\.\d+$/, '')) && id.includes('.')) continue;
       const version = this.#byContent.get(content);
       const wasSent = version?.stores.some((store) => mayStore(store) && store.startMs <= read.endMs) === true;
-      if (wasSent && (version!.id ?? id) === id && !versions.has(version!)) versions.add(version!);
+      if (wasSent && (version!.id ?? id) === id && (mayMove(version!, read.scope) || !versions.has(version!)))
+        versions.add(version!);
       else
         this.#report(
           'nothing-invented',
@@ -177,9 +181,12 @@ class SpaceJudge {
     return versions;
   }
 
-  #isIn({ id, draft }: Version, { scope }: Read): boolean {
+  #isIn(version: Version, { scope }: Read): boolean {
+    const { id, draft } = version;
     if (id === undefined) return false;
     if (scope.kind === 'get') return id === scope.id;
+    if (scope.kind === 'pages')
+      return !mayMove(version, scope) && (scope.filter === undefined || matches(version, scope.filter));
     if (scope.kind === 'list') return scope.lastId === undefined || id <= scope.lastId;
     const corrects = (other: Version): boolean => other.draft.metadata['engram.supersedes'] === id;
     return draft.content.includes(scope.word) && !this.#journal.versions.some(corrects);
@@ -218,6 +225,15 @@ class SpaceJudge {
     return undefined;
   }
 
+  #orderAndFilter(read: Read, shown: ReadonlySet<Version>): void {
+    if (read.scope.kind !== 'pages') return;
+    const { order, filter } = read.scope;
+    const wrong = outOfOrder(read.memories, order) ?? [...shown].find((version) => filter && !matches(version, filter));
+    if (wrong === undefined) return;
+    const terms = JSON.stringify({ order, ...filter });
+    this.#report('space-is-whole', read.endMs, `${where(read)} lists ${this.#space}/${wrong.id} against ${terms}`);
+  }
+
   #wholeList(read: Read, shown: ReadonlySet<Version>): void {
     const versionOf = ({ content }: Shown): Version | undefined => this.#byContent.get(content);
     const corrected = new Set(read.memories.map((memory) => versionOf(memory)?.draft.metadata['engram.supersedes']));
@@ -254,3 +270,8 @@ const attempt = ({ node, startMs, endMs, outcome, code, reached }: Store): strin
 const where = ({ node, level, scope }: Read): string => `${node} (${scope.kind}, ${level})`;
 const described = ({ kinds, node, endMs, ...call }: Call): string =>
   `${node} acknowledged a ${kinds[0]}${'reached' in call ? ` as ${String(call.reached)}` : ''} at ${seconds(endMs)}`;
+
+/** Each attempt of a store has its own time, and one can replace another between two pages of a list by time. */
+function mayMove({ stores }: Version, scope: Read['scope']): boolean {
+  return scope.kind === 'pages' && scope.order !== 'id' && stores.length > 1;
+}

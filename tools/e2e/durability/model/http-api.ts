@@ -5,6 +5,7 @@ import type {
   Consistency,
   Failure,
   Found,
+  ListTerms,
   NodeApi,
   Outcome,
   Policy,
@@ -118,12 +119,17 @@ export function httpApi(url: string, consistency?: Consistency): NodeApi {
           partial: isPartial(headers),
         })),
       ),
-    list: (space) =>
+    list: (space, terms) =>
       find(
-        call(['GET', `/memory?space=${space}&limit=1000`], (memories: readonly WireMemory[], headers) => ({
-          memories: memories.map((memory) => ({ ...shown(memory), isSuperseded: memory.superseded === true })),
+        call(['GET', `/memory?space=${space}&${listQuery(terms)}`], (memories: readonly WireMemory[], headers) => ({
+          memories: memories.map((memory) => ({
+            ...shown(memory),
+            whenMs: Date.parse(memory.when),
+            isSuperseded: memory.superseded === true,
+          })),
           partial: isPartial(headers),
           hasMore: headers.has('link'),
+          next: /[?&]cursor=([^&>]+)/.exec(headers.get('link') ?? '')?.[1],
         })),
       ),
     recall: (space, cue) =>
@@ -180,6 +186,7 @@ export function httpApi(url: string, consistency?: Consistency): NodeApi {
 }
 
 interface WireMemory {
+  readonly when: string;
   readonly memory_space: string;
   readonly id: string;
   readonly content: string;
@@ -195,6 +202,19 @@ interface WirePolicy {
 interface WireStored {
   readonly id: string;
   readonly durability: Written;
+}
+
+/** The cursor is encoded already. */
+function listQuery(terms: ListTerms | undefined): string {
+  if (terms === undefined) return 'limit=1000';
+  const { order, limit, filter = { metadata: {} }, cursor } = terms;
+  const filters =
+    'tag' in filter
+      ? [`tag=${filter.tag}`]
+      : Object.entries(filter.metadata).map((field) => `metadata=${field.join('=')}`);
+  return [`order=${order}`, `limit=${limit}`, ...filters, ...(cursor === undefined ? [] : [`cursor=${cursor}`])].join(
+    '&',
+  );
 }
 
 const shown = ({ memory_space: space, id, content }: WireMemory) => ({ space, id, content });
