@@ -11,6 +11,7 @@ import { measureBalance } from './figures/balance.js';
 import { measureBatch } from './figures/batch.js';
 import { measureBytes } from './figures/bytes.js';
 import { measureClusterWrites } from './figures/cluster-writes.js';
+import { filteredParts, measureFiltered } from './figures/filtered.js';
 import { measureMillion, millionParts } from './figures/million.js';
 import { measureMixed } from './figures/mixed.js';
 import { measureNodes } from './figures/nodes.js';
@@ -25,6 +26,7 @@ import { measureRamPlan } from './figures/ram-plan.js';
 import { measureRecall } from './figures/recall.js';
 import { measureScatter } from './figures/scatter.js';
 import { measureSearch, searchParts } from './figures/search.js';
+import { measureSearchLibrary } from './figures/search-libraries.js';
 import { measureSpaces } from './figures/spaces.js';
 import { measureStart } from './figures/start.js';
 import { measureStream } from './figures/stream.js';
@@ -57,6 +59,9 @@ const measurements: Readonly<Record<string, (world: BenchContext, parts: readonl
   'patterns-restart': measurePatternsRestart,
   text: (world, parts) => measureSearch(world, 'text', parts),
   vectors: (world, parts) => measureSearch(world, 'vectors', parts, values.embeddings),
+  filtered: measureFiltered,
+  tantivy: (world) => measureSearchLibrary(world, 'tantivy'),
+  hnswlib: (world) => measureSearchLibrary(world, 'hnswlib', values.embeddings),
   'ram-limit': measureRamLimit,
   'ram-plan': measureRamPlan,
   scatter: measureScatter,
@@ -71,12 +76,13 @@ const figureParts = {
   overload: overloadParts,
   text: searchParts('text'),
   vectors: searchParts('vectors'),
+  filtered: filteredParts,
   million: millionParts,
 };
 
 const groups = {
   writes: ['peers:rate', 'peers:client', 'peers:tail'],
-  aims: ['peers', 'text', 'vectors', 'mixed', 'million:text', 'million:start', 'million:failover'],
+  aims: ['peers', 'text', 'vectors', 'filtered', 'mixed', 'million:text', 'million:start', 'million:failover'],
 };
 
 const listOf = (lists: Readonly<Record<string, readonly string[]>>): string =>
@@ -99,6 +105,7 @@ Names for several:
 ${listOf(groups)}
 
 peers compares writes with etcd and PostgreSQL. text and vectors compare searches with PostgreSQL and pgvector, SQLite FTS5 and LanceDB.
+filtered compares the searches of one user with PostgreSQL. tantivy and hnswlib install those libraries with Python's pip.
 etcd and PostgreSQL must be on the path. A system that is absent is left out, with a note on how to install it.
 
 --install            installs the npm packages of those systems into .cache/bench-peers, and ends
@@ -107,10 +114,10 @@ etcd and PostgreSQL must be on the path. A system that is absent is left out, wi
 --only batch,recall  the same as naming the figures
 --short              fewer and shorter rounds
 --quick              the same with few memories: shows that it works, not how well
---memories 300000    another size of the space for text, vectors, mixed, recall, start and bytes
+--memories 300000    another size of the space for the searches, mixed, recall, start and bytes
 --json               one document for programs
 --seed TEXT          other generated memories
---embeddings FILE    real embeddings for vectors, from tools/bench/minilm/embed.py --floats
+--embeddings FILE    real embeddings for vectors and hnswlib, from tools/bench/minilm/embed.py --floats
 --corpus DIR         conversations instead of generated memories
 --stale              allows a build that is older than the sources
 

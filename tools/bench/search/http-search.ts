@@ -6,10 +6,13 @@ import type { Query, SearchServer, Settings } from './search-system.js';
 export function httpSearch(
   url: string,
   path: string,
-  bodyOf: (query: { words: readonly string[] } | { vector: number[] }, settings: Settings) => object,
+  bodyOf: (
+    query: ({ words: readonly string[] } | { vector: number[] }) & Pick<Query, 'only'>,
+    settings: Settings,
+  ) => object,
 ): Pick<SearchServer, 'search' | 'callers'> {
   const json = (query: Query, settings: Settings): string =>
-    JSON.stringify(bodyOf('vector' in query ? { vector: [...query.vector] } : query, settings));
+    JSON.stringify(bodyOf('vector' in query ? { ...query, vector: [...query.vector] } : query, settings));
   const check = (body: Buffer): void => {
     if (!body.includes('"content"')) throw new Error(`a search found nothing: ${body.toString().slice(0, 500)}`);
   };

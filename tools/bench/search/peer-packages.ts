@@ -28,7 +28,7 @@ export function installPackages(names = Object.keys(versions) as (keyof typeof v
   const home = join(packagesDirectory, 'home');
   mkdirSync(home, { recursive: true });
   const npm = (args: readonly string[], env: NodeJS.ProcessEnv): unknown =>
-    execFileSync('npm', [...args, '--prefix', packagesDirectory], { stdio: 'inherit', env });
+    execFileSync('npm', [...args, '--prefix', packagesDirectory], { stdio: ['ignore', 2, 2], env });
   const pinned = names.map((name) => `${name}@${versions[name]}`);
   npm(
     ['install', '--ignore-scripts', '--no-audit', '--no-fund', '--prefer-offline', '--save-exact', ...pinned],

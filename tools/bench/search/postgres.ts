@@ -25,7 +25,7 @@ const configuration = [
 
 type VectorType = 'vector' | 'halfvec';
 
-const postgresWith = (type: VectorType): Peer => ({
+const postgresWith = (type: VectorType, indexed: 'searched' | 'owners' = 'searched'): Peer => ({
   name: 'PostgreSQL',
   kinds: ['text', 'vectors'],
   offersAllWords: true,
@@ -40,15 +40,20 @@ const postgresWith = (type: VectorType): Peer => ({
       kind === 'text'
         ? ['tsvector', "to_tsvector('english', content)", 'gin (searched)']
         : [`${type}(${DIMENSION})`, `vector::${type}`, `hnsw (searched ${type}_ip_ops)`];
-    await db.query(`create extension vector; create table memories (id int primary key, content text, searched ${column});
+    await db.query(`create extension vector; create table memories (id int primary key, content text, searched ${column}, user_id int, team_id int);
       alter table memories alter searched set storage plain`);
-    const text = `insert into memories select id, content, ${value} from unnest($1::int[], $2::text[], $3::text[]) as batch(id, content, vector)`;
+    const text = `insert into memories select id, content, ${value}, user_id, team_id
+      from unnest($1::int[], $2::text[], $3::text[], $4::int[], $5::int[]) as batch(id, content, vector, user_id, team_id)`;
     for (const rows of batches)
       await db.query({
         text,
-        values: (['id', 'content', 'vector'] as const).map((field) => rows.map((row) => row[field])),
+        values: [
+          ...(['id', 'content', 'vector'] as const).map((field) => rows.map((row) => row[field])),
+          ...(['user', 'team'] as const).map((owner) => rows.map(({ owners }) => owners?.[owner])),
+        ],
       });
-    await db.query(`create index on memories using ${index}`);
+    for (const each of indexed === 'owners' ? ['btree (user_id)', 'btree (team_id)'] : [index])
+      await db.query(`create index on memories using ${each}`);
     await db.query('vacuum analyze memories');
     await stop();
   },
@@ -88,22 +93,26 @@ const postgresWith = (type: VectorType): Peer => ({
 });
 
 export const postgres = postgresWith('vector');
+/** For searches with a filter. HNSW would apply that to its hits, and leave few of them. */
+export const postgresByOwner: Peer = { ...postgresWith('vector', 'owners'), name: 'PostgreSQL-by-owner' };
 /** PostgreSQL with vectors of 16-bit floats. */
 export const halfvec: Peer = { ...postgresWith('halfvec'), name: 'halfvec', kinds: ['vectors'] };
 
 function statementOf(query: Query, { allWords }: Settings, type: VectorType): Statement {
+  const [owner, ...number] = query.only ?? [];
+  const filter = owner === undefined ? 'true' : `${owner}_id = $2`;
   if ('words' in query)
     return {
-      name: allWords ? 'all' : 'any',
-      text: `select content from memories, to_tsquery('english', $1) cue where searched @@ cue order by ts_rank(searched, cue) desc limit ${LIMIT}`,
-      values: [query.words.join(allWords ? ' & ' : ' | ')],
+      name: `${allWords ? 'all' : 'any'} ${filter}`,
+      text: `select content from memories, to_tsquery('english', $1) cue where ${filter} and searched @@ cue order by ts_rank(searched, cue) desc limit ${LIMIT}`,
+      values: [query.words.join(allWords ? ' & ' : ' | '), ...number],
     };
   const binary = Buffer.alloc(4 + 4 * DIMENSION);
   binary.writeUInt16BE(DIMENSION);
   query.vector.forEach((component, at) => binary.writeFloatBE(component, 4 + 4 * at));
   return {
-    name: 'vector',
-    text: `select content from memories order by searched <#> $1::vector::${type} limit ${LIMIT}`,
-    values: [binary],
+    name: `vector ${filter}`,
+    text: `select content from memories where ${filter} order by searched <#> $1::vector::${type} limit ${LIMIT}`,
+    values: [binary, ...number],
   };
 }

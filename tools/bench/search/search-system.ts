@@ -5,14 +5,21 @@ export const LIMIT = 10;
 
 export type SearchKind = 'text' | 'vectors';
 
+/** How many memories each owner has in a filtered search. */
+export const ownerSizes = { user: 100, team: 1_000 } as const;
+export type Owner = keyof typeof ownerSizes;
+
 export interface Row {
   readonly id: number;
   readonly content: string;
   /** A JSON array. */
   readonly vector?: string;
+  readonly owners?: Readonly<Record<Owner, number>>;
 }
 
-export type Query = { readonly words: readonly string[] } | { readonly vector: Float32Array };
+export type Query = ({ readonly words: readonly string[] } | { readonly vector: Float32Array }) & {
+  readonly only?: readonly [Owner, number];
+};
 
 export interface Settings {
   /** Only memories that have every word match. That is much less work than ranking all that have any. */

@@ -23,7 +23,7 @@ const CHECKED = 100;
 const QUERIES = 1_000;
 const BATCH = 2_000;
 /** Engram also returns the neighbours in time of a match, which would count as misses. So vectors lie days apart. */
-const VECTOR_STEP_MS = 2 * 86_400_000;
+export const VECTOR_STEP_MS = 2 * 86_400_000;
 
 export interface Workload {
   readonly kind: SearchKind;
@@ -63,19 +63,28 @@ export function workloadOf({ corpus, sizes }: BenchContext, kind: SearchKind, em
 }
 
 export async function startEngram(world: BenchContext, { kind, row }: Workload): Promise<SearchServer> {
-  const withVector = (index: number): Buffer => {
-    const { content, vector } = row(index);
-    const fields = JSON.stringify({ memory_space: FILLED_SPACE, content, when: new Date(index * VECTOR_STEP_MS) });
-    return Buffer.from(`${fields.slice(0, -1)},"embedding":${vector}}`);
+  const bodyOf = (index: number): Buffer => {
+    const { content, vector, owners } = row(index);
+    const fields = JSON.stringify({
+      memory_space: FILLED_SPACE,
+      content,
+      when: new Date(index * VECTOR_STEP_MS),
+      metadata: owners,
+    });
+    return Buffer.from(vector === undefined ? fields : `${fields.slice(0, -1)},"embedding":${vector}}`);
   };
-  const { dataDirectory } = await (kind === 'text' ? world.filled() : fillNode(world, kind, withVector));
+  const name = row(0).owners ? `${kind}-by-owner` : kind;
+  const { dataDirectory } = await (name === 'text' ? world.filled() : fillNode(world, name, bodyOf));
   const node = await world.startNode(dataDirectory);
   await expectMemories(node.url, FILLED_SPACE, world.sizes.memories);
   return {
     pid: node.pid,
     stop: () => node.kill('SIGTERM'),
     ...httpSearch(node.url, '/api/v1/recall', (query) => ({
-      cue: 'words' in query ? { text: query.words.join(' ') } : { embedding: query.vector },
+      cue: {
+        ...('words' in query ? { text: query.words.join(' ') } : { embedding: query.vector }),
+        ...(query.only && { metadata: Object.fromEntries([query.only]) }),
+      },
       spaces: [FILLED_SPACE],
       limit: LIMIT,
     })),
