@@ -18,6 +18,7 @@ export interface BuiltInCoordinatorPorts extends CoordinatorPorts {
   send(to: NodeId, message: ControlMessage): void;
   /** Whether this node knows a node with this id and this disk. */
   knows(voter: Voter): boolean;
+  isRunning(node: NodeId): boolean;
   isDiskFull(): boolean;
   /** A node requests a lease under that version of the map. */
   heardOfVersion(from: NodeId, version: number, now: Instant): void;
@@ -54,6 +55,7 @@ export class BuiltInCoordinator implements Coordinator {
       persist: (bytes) => ports.persist(bytes),
       accepted: (version) => void this.#granter.handle({ kind: 'map-accepted', mapEpoch: version }, now),
       knows: (voter) => ports.knows(voter),
+      isRunning: (node) => ports.isRunning(node),
       isDiskFull: () => ports.isDiskFull(),
       distrusted: (from, claim, at) => ports.distrusted(from, claim, at),
     });

@@ -33,6 +33,7 @@ export interface RegisterPorts {
   accepted(version: number): void;
   /** Whether this node knows a node with this id and this disk. */
   knows(voter: Voter): boolean;
+  isRunning(node: NodeId): boolean;
   isDiskFull(): boolean;
   /** Another node has sent an impossible claim. */
   distrusted(from: NodeId, claim: string, now: Instant): void;
@@ -89,6 +90,7 @@ export class RegisterParticipant {
     if (stored?.accepted)
       this.#check = new VoteCheck({ id: self, storageId }, stored.accepted, {
         send: (to, request) => ports.send(to, { to: 'acceptor', request }),
+        isRunning: (node) => ports.isRunning(node),
         mayAdopt: (vote) => this.#mayAdopt(vote.state),
         adopt: (vote, promised, now) => this.#adopt(vote, promised, now),
       });

@@ -103,6 +103,7 @@ describe('a voter', () => {
       send: (_: unknown, message: unknown) => sent.push(message),
       persist: () => sent.push('persist'),
       knows: ({ id }: { id: string }) => names.includes(id),
+      isRunning: () => false,
       distrusted: () => sent.push('distrusted'),
       heardOfVersion: nothing,
       isDiskFull: () => false,

@@ -17,11 +17,15 @@ export const queryRound = 0;
 const askAgainMs = 200;
 /** How long the other voters have to answer, from the first message of any node. */
 const graceMs = 500;
+/** How often that time is granted again while membership sees a silent voter run. It may be starting on a slow disk. */
+const extensionsMax = 4;
 /** Further requests are dropped, and their senders repeat them. */
 const heldMax = 4_096;
 
 interface VoteCheckPorts {
   send(to: NodeId, request: RegisterRequest<MapContent>): void;
+  /** Whether membership takes a node for alive, without a doubt. */
+  isRunning(node: NodeId): boolean;
   /** Whether this node may store a vote that another voter has shown. */
   mayAdopt(vote: Accepted<MapContent>): boolean;
   adopt(vote: Accepted<MapContent>, promised: Ballot, now: Instant): void;
@@ -44,6 +48,7 @@ export class VoteCheck {
   #phase: 'asking' | 'presumed' | 'disproved' | 'over' = 'asking';
   #askAt: Instant | undefined;
   #presumeAt: Instant | undefined;
+  #extensions = 0;
 
   constructor(self: Voter, stored: Accepted<MapContent>, ports: VoteCheckPorts) {
     this.#self = self;
@@ -90,8 +95,12 @@ export class VoteCheck {
 
   wake(now: Instant): void {
     if (now < (this.nextWake ?? Infinity)) return;
-    if (now >= (this.#presumeAt ?? Infinity)) this.#release('presumed', now);
-    else this.#ask(now);
+    if (now >= (this.#presumeAt ?? Infinity)) {
+      const isOneRunning = this.#silent.some(({ id }) => this.#ports.isRunning(id));
+      if (!isOneRunning || this.#extensions++ >= extensionsMax) return this.#release('presumed', now);
+      this.#presumeAt = plusMs(now, graceMs);
+    }
+    this.#ask(now);
   }
 
   /** The disk is known to have gone back. Returns the voters for which this one waits from now on. */
