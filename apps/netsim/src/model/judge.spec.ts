@@ -231,3 +231,13 @@ test.each([
   run.pages({ order: 'newest', filter: { tag: 'ada' } }, ...numbers.map((number) => memories[number]));
   expect(run.broken()).toEqual(broken);
 });
+
+test.each([
+  ['quorum', ['nothing-lost']],
+  ['provisional', []],
+])('the pages of a list by time lack a memory whose retry was acknowledged as %s', (reached, broken) => {
+  const run = story();
+  run.retry(run.store({ reached: 'provisional' }), { reached });
+  run.pages({ order: 'oldest' });
+  expect(run.broken()).toEqual(broken);
+});

@@ -185,8 +185,7 @@ class SpaceJudge {
     const { id, draft } = version;
     if (id === undefined) return false;
     if (scope.kind === 'get') return id === scope.id;
-    if (scope.kind === 'pages')
-      return !mayMove(version, scope) && (scope.filter === undefined || matches(version, scope.filter));
+    if (scope.kind === 'pages') return scope.filter === undefined || matches(version, scope.filter);
     if (scope.kind === 'list') return scope.lastId === undefined || id <= scope.lastId;
     const corrects = (other: Version): boolean => other.draft.metadata['engram.supersedes'] === id;
     return draft.content.includes(scope.word) && !this.#journal.versions.some(corrects);
