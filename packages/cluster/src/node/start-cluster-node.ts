@@ -44,10 +44,11 @@ import { CheckpointedState } from './storage/checkpointed-state.js';
 import { SlowSnapshots } from './storage/slow-snapshots.js';
 import { waitForDirectory } from './storage/wait-for-directory.js';
 import { NodeStore } from './store/node-store.js';
+import { noStateMachineError, StoreAlone } from './store/store-alone.js';
 import { escaped } from './store/store-codec.js';
 import { StoreState } from './store/store-state.js';
 import type { Store } from './store/store.js';
-import { noStateMachine, withStore } from './store/with-store.js';
+import { withStore } from './store/with-store.js';
 import { RequestStreams } from './transport/request-streams.js';
 
 /**
@@ -67,7 +68,7 @@ export async function startClusterNode(options: ClusterNodeOptions, state?: Stat
 export async function startClusterNodeOn(
   host: Host,
   options: ClusterNodeOptions,
-  state: StateMachine = noStateMachine,
+  state: StateMachine | undefined,
   tuning: NodeTuning = {},
 ): Promise<ClusterNodeHandle & { readonly driver: ClusterDriver }> {
   const resolved = {
@@ -79,7 +80,7 @@ export async function startClusterNodeOn(
     storeBytesMax: storeBytesMaxOf(options),
     host: resolveHost(options.host),
   };
-  checkStateMachineMethods(state);
+  if (state !== undefined) checkStateMachineMethods(state);
   const directory = await waitForDirectory(
     resolved.host,
     () => host.openDirectory(options.dataDirectory, resolved.id, tuning.formats),
@@ -112,7 +113,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
   readonly #directory: Directory;
   readonly #log: WriteAheadLog;
   readonly #state: CheckpointedState;
-  readonly #machine: StateMachine;
+  readonly #machine: StateMachine | undefined;
   readonly #clock: HybridClock;
   readonly #streams: RequestStreams;
   readonly #recovery: RecoveryMember;
@@ -126,14 +127,15 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     options: Options,
     directory: Directory,
     log: WriteAheadLog,
-    machine: StateMachine,
+    machine: StateMachine | undefined,
     tuning: NodeTuning,
     opened: CloseStack,
   ): Promise<StateMachineNode> {
     const clock = new HybridClock();
     clock.observe(log.recovery.hlcHighWater, host.wallClockMs());
     const store = new StoreState(host.clock);
-    const state = await CheckpointedState.open(withStore(machine, store), log, {
+    const whole = machine ? withStore(machine, store) : new StoreAlone(store, options.log);
+    const state = await CheckpointedState.open(whole, log, {
       nodeId: options.id,
       dataDirectory: directory.path,
       partitionOf: options.partitionOf,
@@ -162,7 +164,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     directory: Directory,
     log: WriteAheadLog,
     state: CheckpointedState,
-    machine: StateMachine,
+    machine: StateMachine | undefined,
     store: StoreState,
     node: ReplicatingNode,
     clock: HybridClock,
@@ -178,7 +180,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     this.#log = log;
     this.#state = state;
     // A read may come from another node, so `readKey` runs in the context of the start, like the other methods.
-    this.#machine = methodsInContextOfCaller(machine);
+    this.#machine = machine && methodsInContextOfCaller(machine);
     this.#clock = clock;
     this.#streams = new RequestStreams({
       dialer: node.driver.links.dialer,
@@ -202,7 +204,6 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
       checkpoints: state,
       partitions: node.driver.recovery.founding.partitions,
       bytesMax: options.storeBytesMax,
-      partitionOf: options.partitionOf,
       nextHlc: () => clock.tick(host.wallClockMs()),
     });
     this.#stopCheckpoints = every(host.clock, tuning.checkpointEveryMs ?? checkpointEveryMs, () => {
@@ -235,6 +236,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     checkOptions('append', options, { ack: true, timeoutMs: true });
     const { ack, timeoutMs = 10_000 } = options;
     if (typeof key !== 'string') throw new OptionsError('key', `must be text, not ${describeValue(key)}`);
+    if (!this.#machine) throw noStateMachineError();
     const payload = payloadOf(given);
     if (ack !== undefined && !ackLevels.includes(ack))
       throw new OptionsError('ack', `must be one of ${ackLevels.join(', ')}`);

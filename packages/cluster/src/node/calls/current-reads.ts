@@ -14,8 +14,8 @@ const resultBytesMax = 4 * 1024 * 1024 - 1024;
 type ReadDriver = Pick<ClusterDriver, 'formats' | 'progress' | 'checkEpoch'>;
 
 /** @throws EngramError `precondition_failed` unless the state machine has `readKey` */
-export function checkReadable(machine: StateMachine): asserts machine is Required<StateMachine> {
-  if (typeof machine.readKey !== 'function')
+export function checkReadable(machine: StateMachine | undefined): asserts machine is Required<StateMachine> {
+  if (typeof machine?.readKey !== 'function')
     throw new EngramError('precondition_failed', 'The state machine has no method readKey.', {
       hint: 'Add it on all nodes before any of them calls read.',
     });
@@ -28,7 +28,7 @@ export function checkReadable(machine: StateMachine): asserts machine is Require
  */
 export async function readAsPrimary(
   driver: ReadDriver,
-  machine: StateMachine,
+  machine: StateMachine | undefined,
   key: string,
   partition: number,
 ): Promise<Buffer> {

@@ -198,10 +198,11 @@ export class RecoveryMember {
       chosen: core?.chosen,
       vote: core?.vote,
       replicas: new Map(
-        partitions.map(({ partition, position, promised, entriesSetAside, hasOfferedAway = false }) => [
-          partition,
-          { ...position, promised, hasEntries: position.seq + entriesSetAside > 0 || hasOfferedAway },
-        ]),
+        partitions.map(({ partition, position, promised, entriesSetAside, offeredAway }) => {
+          const isCut = offeredAway && (offeredAway.epoch - position.epoch || offeredAway.to - position.seq) > 0;
+          const end = isCut ? { epoch: offeredAway.epoch, seq: offeredAway.to } : position;
+          return [partition, { ...end, promised, hasEntries: end.seq + entriesSetAside > 0 }];
+        }),
       ),
     };
   }

@@ -96,6 +96,7 @@ export class BatchWriter {
       await Promise.resolve();
       do {
         taken = [];
+        if (!this.#ports.clocks.areKnown) await this.#ports.clocks.refresh();
         this.#ports.node.driver.checkWritable(this.#partition);
         const epoch = this.settledIn ?? (await this.#settle());
         taken = this.#take();
@@ -122,12 +123,17 @@ export class BatchWriter {
 
   /** Commits, in this epoch, whatever an earlier primary or a failed write may have committed. */
   async #settle(): Promise<number> {
-    const { node, host, clocks, forks } = this.#ports;
+    const { node, host, clocks, forks, log } = this.#ports;
     const { primaryIn: epoch, isProvisional } = node.driver.progress(this.#partition) ?? {};
     if (epoch === undefined || isProvisional === true || !node.driver.mayWrite(storeFormat)) throw this.#notYet();
-    await Promise.all([node.driver.confirm(this.#partition, 'quorum'), clocks.refresh()]);
+    await Promise.all([node.driver.confirm(this.#partition, 'quorum'), clocks.refresh(clockStepMs)]);
     if (this.replica.isForked) await forks.repair(this.#partition);
     if (this.#epoch !== epoch) throw this.#notYet();
+    if (this.replica.isForked)
+      log.error(
+        { partition: this.#partition },
+        'no replica can run the latest writes to the store, which goes on without them',
+      );
     const branch = this.replica.openBranch();
     const tip = branch.at(-1) ?? this.replica.image.head;
     if (!this.#last || !isSame(this.#last, tip)) {

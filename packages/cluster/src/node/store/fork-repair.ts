@@ -12,8 +12,8 @@ const keptMs = 30_000;
 /** Replaces a replica that has run batches which the cluster has lost since, as after a recovery, with the state of another. */
 export class ForkRepair {
   readonly #ports: StorePorts;
-  /** By partition, the image that other nodes are fetching. */
-  readonly #offered = new Map<number, { readonly parts: readonly Buffer[]; readonly cancel: () => void }>();
+  /** The image that each other node is fetching. */
+  readonly #offered = new Map<NodeId, { readonly parts: readonly Buffer[]; readonly cancel: () => void }>();
   readonly #running = new Map<number, Promise<void>>();
   #last: Promise<unknown> = Promise.resolve();
 
@@ -33,7 +33,7 @@ export class ForkRepair {
   }
 
   async close(): Promise<void> {
-    for (const partition of this.#offered.keys()) this.#withdraw(partition);
+    for (const peer of this.#offered.keys()) this.#withdraw(peer);
     await this.#last;
   }
 
@@ -59,7 +59,7 @@ export class ForkRepair {
     const parts: Uint8Array[] = [];
     for (;;) {
       if (node.isClosing) throw new EngramError('shutting_down', 'This node is closed.');
-      const request = Buffer.from(JSON.stringify([partition, epoch, number, parts.length]));
+      const request = Buffer.from(JSON.stringify([node.id, partition, epoch, number, parts.length]));
       const part = await callPeer(streams, peer, 'StoreImage', request, callMs);
       if (part.length === 0) break;
       parts.push(part);
@@ -75,22 +75,22 @@ export class ForkRepair {
 
   /** Empty after the last part, and if this node has nothing newer. */
   #partFor(request: Buffer): Buffer {
-    const [partition, epoch, number, index] = JSON.parse(request.toString());
+    const [peer, partition, epoch, number, index] = JSON.parse(request.toString());
     if (index === 0) {
       const image = this.#ports.state.replicas.get(partition)?.image;
       if (!image || !isAfter(image.head, { epoch, number })) return Buffer.alloc(0);
-      this.#withdraw(partition);
-      const cancel = after(this.#ports.host.clock, keptMs, () => this.#withdraw(partition));
-      this.#offered.set(partition, { parts: encodeImage(image), cancel });
+      this.#withdraw(peer);
+      const cancel = after(this.#ports.host.clock, keptMs, () => this.#withdraw(peer));
+      this.#offered.set(peer, { parts: encodeImage(image), cancel });
     }
-    const parts = this.#offered.get(partition)?.parts;
+    const parts = this.#offered.get(peer)?.parts;
     if (!parts) throw new EngramError('unavailable', 'That image of the store is no longer kept.');
-    if (index >= parts.length) this.#withdraw(partition);
+    if (index >= parts.length) this.#withdraw(peer);
     return parts[index] ?? Buffer.alloc(0);
   }
 
-  #withdraw(partition: number): void {
-    this.#offered.get(partition)?.cancel();
-    this.#offered.delete(partition);
+  #withdraw(peer: NodeId): void {
+    this.#offered.get(peer)?.cancel();
+    this.#offered.delete(peer);
   }
 }

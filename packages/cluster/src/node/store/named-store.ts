@@ -1,5 +1,14 @@
-import { checkOptions, describeValue, EngramError, nowMs, OptionsError, type Random } from '@engram/kernel';
+import {
+  checkOptions,
+  describeValue,
+  EngramError,
+  nowMs,
+  OptionsError,
+  type Random,
+  type SpaceId,
+} from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
+import { partitionOf } from '@engram/placement/core';
 import { anyVersion, packNumber, sameExpiry, type Request } from '../../core/store/commands.js';
 import { never, type Binary } from '../../core/store/rows.js';
 import { checkTimeout } from '../calls/open-calls.js';
@@ -107,7 +116,7 @@ export class NamedStore<Value> implements Store<Value> {
   watch(key: string, listener: (value: Value | undefined) => unknown): () => void {
     checkFunction('listener', listener);
     const bytes = this.#keyOf(key);
-    return this.#ports.watches.add(this.#ports.partitionOf(key), bytes, (response) =>
+    return this.#ports.watches.add(partitionOf(key as SpaceId, this.#ports.partitions), bytes, (response) =>
       listener(entryOf<Value>(response)?.value),
     );
   }
@@ -150,8 +159,8 @@ export class NamedStore<Value> implements Store<Value> {
   }
 
   async #call(key: string, request: Request, timeoutMs: number): Promise<Response> {
-    const { caller, partitionOf, partitions } = this.#ports;
-    const response = await caller.call(partitionOf(key), request, timeoutMs);
+    const { caller, partitions } = this.#ports;
+    const response = await caller.call(partitionOf(key as SpaceId, partitions), request, timeoutMs);
     switch (response.outcome) {
       case 'full':
         throw new EngramError(

@@ -6,6 +6,8 @@
  * row       version | expiresAt | key | value
  * batch     mark | 1 | id | parent | committed | now | zeroAt | roomBytes | versionsAbove | command …     (an id is epoch | number)
  * image     mark | 2 | id | index | parts, or 0 before the last | in part 0: JSON of the rest, in the others: row …
+ * escaped   mark | 0 | bytes of the program
+ * kept      mark | 3 | an entry of the program, in the snapshot of a node without a state machine
  * request   partition | command
  * response  outcome (u8) | now | row without a key
  * ```
@@ -18,7 +20,7 @@ import { isSame, type Batch, type BatchId, type Image } from '../../core/store/s
 
 /** Tells the store's entries and snapshot parts from those of the program. No release has logged a payload that begins with 0xc1. */
 const mark = Buffer.from('c1e67a9d53c408b1', 'hex');
-const kinds = ['escaped', 'batch', 'image'] as const;
+const kinds = ['escaped', 'batch', 'image', 'kept-entry'] as const;
 const partBytes = 128 * 1024;
 
 /** A result, with the time of its partition. */
@@ -150,6 +152,10 @@ export function escaped(bytes: Uint8Array): Uint8Array {
 
 export function unescaped(bytes: Uint8Array): Uint8Array {
   return isMarked(bytes) ? bytes.subarray(mark.length + 1) : bytes;
+}
+
+export function keptEntry(payload: Uint8Array): Buffer {
+  return Buffer.concat([new Writer(0, 'kept-entry').bytes, unescaped(payload)]);
 }
 
 export function encodeRequest(partition: number, command: Command): Buffer {

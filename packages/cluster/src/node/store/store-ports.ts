@@ -17,6 +17,5 @@ export interface StorePorts {
   readonly checkpoints: Pick<ReplicatedState, 'merge' | 'storage'>;
   readonly partitions: number;
   readonly bytesMax: number;
-  partitionOf(key: string): number;
   nextHlc(): Hlc;
 }

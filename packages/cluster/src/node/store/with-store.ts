@@ -1,18 +1,8 @@
 import { types } from 'node:util';
-import { EngramError } from '@engram/kernel';
 import type { Entry, StateMachine } from '../state-machine.js';
 import { partOf } from '../storage/snapshot-parts.js';
 import { escaped, kindOf, unescaped } from './store-codec.js';
 import type { StoreState } from './store-state.js';
-
-function refuse(): never {
-  throw new EngramError('precondition_failed', 'This node has no state machine, so it cannot hold appended entries.', {
-    hint: 'Pass the same state machine to startClusterNode on all nodes, or use node.store().',
-  });
-}
-
-/** Stands in where the program passes none. It refuses entries, because dropping them would lose the data of nodes that have one. */
-export const noStateMachine: StateMachine = { apply: refuse, check: refuse, merge: refuse, snapshot: () => [] };
 
 /** One state machine for the store and that of the program, which share the log and the snapshots. */
 export function withStore(machine: StateMachine, store: StoreState): StateMachine {
@@ -35,7 +25,8 @@ export function withStore(machine: StateMachine, store: StoreState): StateMachin
       })();
     },
     merge(part, range) {
-      if (!store.take(range.partition, part)) machine.merge(unescaped(part), range);
+      if (kindOf(part) === 'kept-entry') machine.apply([{ partition: range.partition, payload: unescaped(part) }]);
+      else if (!store.take(range.partition, part)) machine.merge(unescaped(part), range);
     },
     remove(range) {
       store.remove(range.partition);

@@ -148,3 +148,22 @@ test('the store waits for the end of an upgrade', async () => {
   const { on, primary } = await formed(1, {}, { formats: { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0' } });
   await expect(on(primary, (store) => store.set('k', 1))).rejects.toThrow('no store until its upgrade is finalized');
 });
+
+test('a node without a state machine keeps the entries of one that has it', async () => {
+  const machines = [new Ledger(), undefined, new Ledger()];
+  const cluster = new Cluster({
+    seed: 1,
+    nodes: 1,
+    node: { policies: { partitions: 1 } },
+    stateMachine: () => machines.shift()!,
+  });
+  const [first, second] = [cluster.nodes[0]!, (await cluster.run(1_000), cluster.addNode())];
+  await cluster.run(10_000, () => second.isReady);
+  await cluster.settle(first.append('k', utf8Encode('entry'), { ack: 'replica' }));
+  await expect(cluster.settle(second.append('k', utf8Encode('refused')))).rejects.toThrow('no state machine');
+  await cluster.settle(second.within((node) => node.close()));
+  first.kill();
+  second.restart();
+  await cluster.run(1_000);
+  expect([...second.state.of(0)]).toEqual(['entry']);
+});

@@ -80,8 +80,8 @@ export interface PartitionStatus {
   readonly entriesSetAside: number;
   /** The end of the log, with the entries that still wait for the disk. @internal */
   readonly queued?: Position;
-  /** Whether a replica that has moved would offer entries again after a recovery. @internal */
-  readonly hasOfferedAway?: true;
+  /** The last entries that a replica which has moved would offer again after a recovery. @internal */
+  readonly offeredAway?: { readonly epoch: number; readonly to: number };
 }
 
 /** State of replication on this node. */
@@ -349,7 +349,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
       primarySeq: copy.reign === undefined ? copy.primarySeq : copy.durable,
       heardAt,
       entriesSetAside: copy.diverged.entries,
-      ...(copy.offeredAway.length > 0 && { hasOfferedAway: true as const }),
+      ...(copy.offeredAway.length > 0 && { offeredAway: copy.offeredAway.at(-1)! }),
       ...(!copy.isIdle && { queued: { epoch: copy.lineage.epoch, seq: copy.lineage.seq } }),
     };
   }
