@@ -11,6 +11,8 @@ export interface Loss {
   readonly by: 'leave' | 'crash' | 'SIGKILL' | 'full stop';
   /** When its process got SIGTERM. */
   readonly stoppedAtMs: number | undefined;
+  /** When its leave could no longer be called off. */
+  readonly decidedAtMs: number | undefined;
   /** The ready pods just before. */
   readonly serving: readonly string[];
   /** Whether the last change had brought new pods, and was over. */
@@ -25,7 +27,7 @@ export interface LostMajority {
 
 /** Time in which ready pods must have taken the place of one that left. */
 const replaceMs = 15_000;
-/** A leave that ends this soon after a crash may have been decided before it. */
+/** A leave that is decided this soon after a crash cannot know of it. */
 const closeMs = 2_000;
 
 /** @param losses By storage id. */
@@ -53,7 +55,7 @@ function excuseFor(members: readonly string[], lost: readonly Loss[], isPermanen
   // Two pods survive no crash, wherever the copies of a third went.
   if (isPermanent || (crash.isAfterDeploy && crash.serving.length > 2)) return undefined;
   const hasSpare = crash.serving.some((id) => !members.includes(id));
-  const isUnavoidable = ({ atMs, stoppedAtMs = atMs }: Loss): boolean =>
-    stoppedAtMs <= crash.atMs && atMs <= crash.atMs + closeMs && (!hasSpare || crash.atMs - atMs < replaceMs);
+  const isUnavoidable = ({ atMs, stoppedAtMs = atMs, decidedAtMs = atMs }: Loss): boolean =>
+    stoppedAtMs <= crash.atMs && decidedAtMs <= crash.atMs + closeMs && (!hasSpare || crash.atMs - atMs < replaceMs);
   return isDecisive(lost.filter(isUnavoidable)) ? 'crash beside a plain leave' : undefined;
 }

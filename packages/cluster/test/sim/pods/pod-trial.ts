@@ -43,6 +43,7 @@ interface Process {
   /** Unlike that of the machine, it stays during a leave. */
   node?: PodMachine['node'];
   stoppedAtMs?: number;
+  decidedAtMs?: number;
   endedBy?: Loss['by'];
 }
 
@@ -261,7 +262,7 @@ class PodTrial {
     const { nowMs } = this.#cluster;
     const { graceMs, keepsDisks } = this.#setUp.plan;
     const process = this.#processes.get(machine)!;
-    const { stoppedAtMs } = process;
+    const { stoppedAtMs, decidedAtMs } = process;
     const took = stoppedAtMs === undefined ? '' : ` after ${Math.round(nowMs - stoppedAtMs)} ms`;
     if (event !== 'gone') this.#timeline.add(`${machine.id} ${event}${took}`);
     if (event === 'SIGTERM') process.stoppedAtMs = nowMs;
@@ -276,7 +277,13 @@ class PodTrial {
       const storageId = this.#storageIds.get(machine);
       this.#storageIds.delete(machine);
       if (storageId === undefined) return;
-      this.#losses.set(storageId, { atMs: nowMs, by: process.endedBy ?? 'leave', stoppedAtMs, ...this.#before });
+      this.#losses.set(storageId, {
+        atMs: nowMs,
+        by: process.endedBy ?? 'leave',
+        stoppedAtMs,
+        decidedAtMs,
+        ...this.#before,
+      });
       this.#readMaps();
       this.#judgeMajorities();
     }
@@ -291,15 +298,18 @@ class PodTrial {
         const { behind, gone } = (details as RecoveryReport).partitions;
         this.#loggedAsLost = [...behind, ...gone];
       }
-      if (/podManagementPolicy|start or reconnect/.test(message + JSON.stringify(details))) this.#startOthers();
+      if (/podManagementPolicy|start or reconnect/.test(message + JSON.stringify(details))) this.#startOthers(details);
     };
   }
 
   /** Does what a warning says, where the disks of a majority exist and a StatefulSet does not start their pods. */
-  #startOthers(): void {
+  #startOthers({ absent = [] }: { readonly absent?: readonly string[] }): void {
     if (!this.#setUp.plan.keepsDisks) return;
     const interrupted = [...this.#processes].filter(([{ isAlive }, { endedBy }]) => endedBy && !isAlive);
-    if (this.#orchestrator.bringBack(interrupted.map(([machine]) => machine)))
+    // Leaves alone must never cost a majority.
+    const isExcused = interrupted.some(([{ id }]) => absent.includes(id));
+    const named = this.#cluster.nodes.filter(({ id }) => isExcused && absent.includes(id));
+    if (this.#orchestrator.bringBack([...interrupted.map(([machine]) => machine), ...named]))
       this.#count('StatefulSets scaled up again');
     if (!this.#orchestrator.withholdsPods) return;
     this.#orchestrator.isOrdered = false;
@@ -319,6 +329,7 @@ class PodTrial {
     this.#before = { serving: serving.map(({ id }) => id), isAfterDeploy: this.#isDeploy && isSettled };
     for (const [machine, process] of this.#processes) {
       const { node, id } = machine;
+      if (process.node?.driver.core?.leaves.outcome) process.decidedAtMs ??= this.#cluster.nowMs;
       if (!node) continue;
       if (!process.node) this.#storageIds.set(machine, node.driver.card.storageId);
       process.node = node;
