@@ -111,7 +111,8 @@ test('a damaged block costs only its own keys, and stops no write', () => {
   const keys = filled(100);
   keys.restart();
   keys.rows.get(-0.5)![30]! ^= 1;
-  expect([idsOf(keys, 'k0'), idsOf(keys, 'k99')]).toEqual([undefined, ['m99']]);
+  expect(() => idsOf(keys, 'k0')).toThrow(/checksum/);
+  expect(idsOf(keys, 'k99')).toEqual(['m99']);
   expect(() => keys.open()).toThrow(/checksum/);
   keys.open(true);
   keys.note(keyed('k0', 'again'));

@@ -1,4 +1,5 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
+import { damaged } from '../records/memory-fields.js';
 import { inGeneration, type ForgetOperation, type IdempotencyMark, type Operation } from '../records/operation.js';
 import type { IdempotencyRecord, IdempotentResult } from '../records/record-codec.js';
 import { markedDimension } from '../spaces/dimension-mark.js';
@@ -63,8 +64,16 @@ export class IdempotencyTable {
     return this.#size;
   }
 
+  /** @throws EngramError `store_damaged` if the disk has lost the record of the key, so that a retry would run again */
   find(key: string, nowMs: number): IdempotencyRecord | undefined {
-    const record = this.#entryOf(key, this.#hashOf(key))?.record;
+    const keyHash = this.#hashOf(key);
+    const slots = this.#slots.with('key', keyHash);
+    if (slots.length === 0) return undefined;
+    const record = this.#entryOf(key, keyHash)?.record;
+    const isLost = (slot: number): boolean =>
+      nowMs < this.#slots.expiryOf(slot) && !this.#records.get(this.#slots.orderOf(slot));
+    if (!record && !this.#options.leavesOutDamaged && slots.some(isLost))
+      throw damaged('the record of this idempotency key', 'does not match its checksum');
     return record !== undefined && nowMs < record.expiresAtMs ? record : undefined;
   }
 
