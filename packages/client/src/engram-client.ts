@@ -280,7 +280,10 @@ export class EngramClient {
       yield* page.memories;
       if (page.next === undefined) return;
       // Each page ends behind the one before, so they come to an end.
-      if (after !== undefined && !isBehind(page.next, after, options.order))
+      if (
+        after !== undefined &&
+        !(options.order === 'newest' ? isBehind(after, page.next) : isBehind(page.next, after))
+      )
         throw new EngramError('internal', `the server returned the page after ${after} again`, {
           hint: notNodeHint,
         });
@@ -343,9 +346,9 @@ function checkList(options: ListFrom): void {
 }
 
 /** Compares two cursors. That of a list by time is an id, `@` and a time. */
-function isBehind(next: string, after: string, order: ListFrom['order']): boolean {
-  const [laterId = '', laterMs = 0] = (order === 'newest' ? after : next).split('@');
-  const [earlierId = '', earlierMs = 0] = (order === 'newest' ? next : after).split('@');
+function isBehind(next: string, after: string): boolean {
+  const [laterId = '', laterMs] = next.split('@');
+  const [earlierId = '', earlierMs] = after.split('@');
   return laterMs === earlierMs ? laterId > earlierId : Number(laterMs) > Number(earlierMs);
 }
 
