@@ -279,11 +279,8 @@ export class EngramClient {
     for (let page = await this.list({ ...options, limit: 1_000 }); ; ) {
       yield* page.memories;
       if (page.next === undefined) return;
-      // Each page ends behind the one before, so they come to an end.
-      if (
-        after !== undefined &&
-        !(options.order === 'newest' ? isBehind(after, page.next) : isBehind(page.next, after))
-      )
+      // Pages by id ascend, so they come to an end. A cursor by time has no such order as text.
+      if (after !== undefined && (options.order ? page.next === after : page.next <= after))
         throw new EngramError('internal', `the server returned the page after ${after} again`, {
           hint: notNodeHint,
         });
@@ -343,13 +340,6 @@ function checkList(options: ListFrom): void {
   if (typeof space !== 'string') throw fieldError('space', 'space must be one name', 'List one space at a time.');
   if (typeof after !== 'string')
     throw fieldError('after', 'after must be `next` of the page before', 'To filter by time, use afterMs.');
-}
-
-/** Compares two cursors. That of a list by time is an id, `@` and a time. */
-function isBehind(next: string, after: string): boolean {
-  const [laterId = '', laterMs] = next.split('@');
-  const [earlierId = '', earlierMs] = after.split('@');
-  return laterMs === earlierMs ? laterId > earlierId : Number(laterMs) > Number(earlierMs);
 }
 
 function isAbsent(error: unknown): error is EngramError {
