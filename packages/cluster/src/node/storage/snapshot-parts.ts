@@ -33,7 +33,7 @@ export function snapshotOf(whole: readonly Uint8Array[]): StateSnapshot {
     for (let at = cursors.length; at <= to; at++) {
       const before = Number(cursors[at - 1]!.split(' ')[1] ?? 0);
       const { header, bytes: part } = parts[at - 1]!;
-      cursors.push(`${at} ${crc32(header ?? part, (before + part.length) >>> 0)}`);
+      cursors.push(`${at} ${part.length === 0 ? before : crc32(header ?? part, (before + part.length) >>> 0)}`);
     }
     return cursors[to]!;
   };

@@ -25,10 +25,11 @@ export class EntryChecksum {
     for (let i = 0; i < entry.origin.length; i++) hash = (Math.imul(hash, 31) + entry.origin.charCodeAt(i)) >>> 0;
     view.setUint32(28, hash, true);
     view.setUint32(32, entry.payload.length, true);
-    return this.#checksum(entry.payload, this.#checksum(this.#place, 0));
+    return this.ofBytes(entry.payload, this.#checksum(this.#place, 0));
   }
 
   ofBytes(bytes: Uint8Array, seed: number): number {
-    return this.#checksum(bytes, seed);
+    // In Node.js 20, zlib's crc32 returns 0 for an empty array without memory behind it, and the seed for any other.
+    return bytes.length === 0 ? seed : this.#checksum(bytes, seed);
   }
 }
