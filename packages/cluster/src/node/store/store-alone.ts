@@ -58,7 +58,7 @@ export class StoreAlone implements StateMachine {
         { partition },
         'this node has no state machine, and keeps the entries of other nodes unread; start it with theirs',
       );
-    const [parts, part] = [this.#kept.get(partition) ?? new Set(), Buffer.from(bytes).toString('latin1')];
+    const [parts, part] = [this.#kept.get(partition) ?? new Set<Binary>(), Buffer.from(bytes).toString('latin1')];
     if (!parts.has(part)) this.#bytes += overheadBytes + part.length;
     this.#kept.set(partition, parts.add(part));
   }
