@@ -19,6 +19,7 @@ export interface BuiltInCoordinatorPorts extends CoordinatorPorts {
   /** Whether this node knows a node with this id and this disk. */
   knows(voter: Voter): boolean;
   isRunning(node: NodeId): boolean;
+  members(): readonly Voter[];
   isDiskFull(): boolean;
   /** A node requests a lease under that version of the map. */
   heardOfVersion(from: NodeId, version: number, now: Instant): void;
@@ -50,15 +51,23 @@ export class BuiltInCoordinator implements Coordinator {
     this.#ports = ports;
     this.#firstVersion = (start.tokensAbove ?? 0) + 1;
     this.#hasVoted = acceptor !== undefined;
-    this.#register = new RegisterParticipant(self.id, self.storageId, acceptor, random, {
-      send: (to, message) => ports.send(to, { kind: 'register', message }),
-      persist: (bytes) => ports.persist(bytes),
-      accepted: (version) => void this.#granter.handle({ kind: 'map-accepted', mapEpoch: version }, now),
-      knows: (voter) => ports.knows(voter),
-      isRunning: (node) => ports.isRunning(node),
-      isDiskFull: () => ports.isDiskFull(),
-      distrusted: (from, claim, at) => ports.distrusted(from, claim, at),
-    });
+    this.#register = new RegisterParticipant(
+      self.id,
+      self.storageId,
+      acceptor,
+      random,
+      {
+        send: (to, message) => ports.send(to, { kind: 'register', message }),
+        persist: (bytes) => ports.persist(bytes),
+        accepted: (version) => void this.#granter.handle({ kind: 'map-accepted', mapEpoch: version }, now),
+        knows: (voter) => ports.knows(voter),
+        isRunning: (node) => ports.isRunning(node),
+        members: () => ports.members(),
+        isDiskFull: () => ports.isDiskFull(),
+        distrusted: (from, claim, at) => ports.distrusted(from, claim, at),
+      },
+      !fresh,
+    );
     this.#granter = new LeaseGranter({ now, mapEpoch: this.#register.acceptedVersion, fresh }, lease);
   }
 

@@ -174,6 +174,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
           send: (to, message) => this.#outbox.send(to, message),
           knows: (voter) => this.#neighbours.knows(voter),
           isRunning: (node) => this.#neighbours.others.includes(node) && !this.#neighbours.isSuspect(node),
+          members: () => this.#neighbours.cards,
           isDiskFull: () => this.#room.cannotWrite(this.#id),
           heardOfVersion: (from, version, now) => this.#source.heardOfVersion(from, version, now),
         },

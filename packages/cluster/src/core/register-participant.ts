@@ -34,6 +34,7 @@ export interface RegisterPorts {
   /** Whether this node knows a node with this id and this disk. */
   knows(voter: Voter): boolean;
   isRunning(node: NodeId): boolean;
+  members(): readonly Voter[];
   isDiskFull(): boolean;
   /** Another node has sent an impossible claim. */
   distrusted(from: NodeId, claim: string, now: Instant): void;
@@ -78,6 +79,7 @@ export class RegisterParticipant {
     stored: AcceptorState<MapContent> | undefined,
     random: Random,
     ports: RegisterPorts,
+    hasRestarted = false,
   ) {
     this.#self = self;
     this.#storageId = storageId;
@@ -87,8 +89,9 @@ export class RegisterParticipant {
     const state = stored?.accepted?.state;
     this.#durable = state;
     if (state) this.learnVoters(state);
-    if (stored?.accepted)
-      this.#check = new VoteCheck({ id: self, storageId }, stored.accepted, {
+    if (stored?.accepted || hasRestarted)
+      this.#check = new VoteCheck({ id: self, storageId }, stored?.accepted, {
+        members: () => ports.members(),
         send: (to, request) => ports.send(to, { to: 'acceptor', request }),
         isRunning: (node) => ports.isRunning(node),
         mayAdopt: (vote) => this.#mayAdopt(vote.state),
@@ -142,6 +145,7 @@ export class RegisterParticipant {
   /** Creates a register, with this node as its only voter at first. */
   found(content: MapContent, then: (now: Instant) => void, version = 1): void {
     assert(this.#acceptor.accepted === undefined && !this.#founding, 'a register is created once');
+    this.#check = undefined;
     const { ballot, state: first } = initialState(content, [{ id: this.#self, storageId: this.#storageId }]).accepted!;
     const state = { promised: ballot, accepted: { ballot, state: version === 1 ? first : { ...first, version } } };
     this.#founding = { state, then };

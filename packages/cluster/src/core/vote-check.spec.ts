@@ -14,3 +14,23 @@ test.each([
   while (check.isHolding) check.wake((now = check.nextWake));
   expect(now).toBe(plusMs(0, waitMs));
 });
+
+test('a voter whose disk is from before its first vote adopts that of the others', () => {
+  const voters = ['a', 'b', 'c'].map((id) => ({ id, storageId: id }));
+  const adopted: number[] = [];
+  const ports = {
+    send() {},
+    members: () => voters,
+    mayAdopt: () => true,
+    adopt: ({ ballot }) => adopted.push(ballot.round),
+  };
+  const check = new VoteCheck(voters[0], undefined, ports);
+  const showing = (round: number) => ({
+    kind: 'readout',
+    accepted: { ballot: { round, proposer: 'b.1' }, state: { voters } },
+  });
+  check.answered('b', showing(3), 0);
+  expect(check.isHolding).toBe(true);
+  check.answered('c', showing(7), 0);
+  expect([check.isHolding, adopted]).toEqual([false, [7]]);
+});

@@ -26,6 +26,8 @@ interface VoteCheckPorts {
   send(to: NodeId, request: RegisterRequest<MapContent>): void;
   /** Whether membership takes a node for alive, without a doubt. */
   isRunning(node: NodeId): boolean;
+  /** The other live nodes. A voter whose disk has no vote asks them, until one has shown who the voters are. */
+  members(): readonly Voter[];
   /** Whether this node may store a vote that another voter has shown. */
   mayAdopt(vote: Accepted<MapContent>): boolean;
   adopt(vote: Accepted<MapContent>, promised: Ballot, now: Instant): void;
@@ -42,7 +44,7 @@ export class VoteCheck {
   readonly #answered = new Set<NodeId>();
   readonly #heard = new Set<NodeId>();
   readonly #held = new Map<string, (now: Instant) => void>();
-  #newest: Accepted<MapContent>;
+  #newest: Accepted<MapContent> | undefined;
   #promised = ballotZero;
   /** `presumed`: the voter takes part, although the silent ones could have shown a loss. `disproved`: it waits for them. */
   #phase: 'asking' | 'presumed' | 'disproved' | 'over' = 'asking';
@@ -50,7 +52,7 @@ export class VoteCheck {
   #presumeAt: Instant | undefined;
   #extensions = 0;
 
-  constructor(self: Voter, stored: Accepted<MapContent>, ports: VoteCheckPorts) {
+  constructor(self: Voter, stored: Accepted<MapContent> | undefined, ports: VoteCheckPorts) {
     this.#self = self;
     this.#newest = stored;
     this.#ports = ports;
@@ -87,7 +89,7 @@ export class VoteCheck {
     if (accepted && this.#ports.mayAdopt(accepted)) {
       if (reply.kind === 'refused' && compareBallots(reply.promised, this.#promised) > 0)
         this.#promised = reply.promised;
-      if (compareBallots(accepted.ballot, this.#newest.ballot) > 0) this.#newest = accepted;
+      if (!this.#newest || compareBallots(accepted.ballot, this.#newest.ballot) > 0) this.#newest = accepted;
     }
     if (this.#isConclusive) this.#release('over', now);
     else this.heardFrom(from, now);
@@ -113,11 +115,13 @@ export class VoteCheck {
   }
 
   get #silent(): readonly Voter[] {
-    return this.#newest.state.voters.filter(({ id }) => id !== this.#self.id && !this.#answered.has(id));
+    const voters = this.#newest?.state.voters ?? this.#ports.members();
+    return voters.filter(({ id }) => id !== this.#self.id && !this.#answered.has(id));
   }
 
   /** Whether every majority has another voter that has answered. */
   get #isConclusive(): boolean {
+    if (!this.#newest) return false;
     const silent = this.#silent;
     return (
       silent.length === 0 || !isMajority(this.#newest.state.voters, new Set([this.#self, ...silent].map(voterKey)))
@@ -134,7 +138,7 @@ export class VoteCheck {
 
   #release(phase: 'presumed' | 'over', now: Instant): void {
     this.#phase = phase;
-    this.#ports.adopt(this.#newest, this.#promised, now);
+    if (this.#newest) this.#ports.adopt(this.#newest, this.#promised, now);
     const held = [...this.#held.values()];
     this.#held.clear();
     for (const answer of held) answer(now);
