@@ -97,6 +97,7 @@ function faultLines(fault: ClusterFault, history: ClusterHistory): readonly Stor
 
 function endInWords({ kind, node }: Extract<ClusterFault, { forMs: number }>): string {
   if (kind === 'pause') return `${node} goes on`;
+  if (kind === 'older-disk') return `${node} restarts from the older copy of its disk`;
   return `the disk of ${node} ${kind === 'full-disk' ? 'has room' : 'is fast'} again`;
 }
 
