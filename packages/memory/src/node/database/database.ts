@@ -691,11 +691,17 @@ export interface SegmentStorage {
   digestOf(space: SpaceId): number;
 }
 
-type OptionalPart = 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions' | 'segments' | 'usage' | 'keyRows';
-
 /** The part of `Database` that the store uses. */
-export type StoreDatabase = Pick<Database, Exclude<keyof Database, OptionalPart>> &
-  Partial<Pick<Database, OptionalPart>>;
+export type StoreDatabase = Pick<
+  Database,
+  Exclude<
+    keyof Database,
+    'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions' | 'segments' | 'usage' | 'keyRows'
+  >
+> &
+  Partial<
+    Pick<Database, 'hasRemains' | 'hasDeletedRecords' | 'rewrite' | 'allDeletions' | 'segments' | 'usage' | 'keyRows'>
+  >;
 
 /** Undefined for a database that is not lmdb. */
 export function fileOf(database: StoreDatabase): string | undefined {
