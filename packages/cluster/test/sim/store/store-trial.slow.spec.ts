@@ -9,7 +9,8 @@ test.each([1, 2, 3, 4, 5])('each key is linearizable under the faults of seed %i
 test.each(Object.entries(storeBugs))('Porcupine notices if %s', async (_, plant) => {
   onTestFinished(plant());
   let isCaught = false;
-  for (let seed = 1; seed <= 100 && !isCaught; seed++)
+  // These seeds cut off one primary after the other.
+  for (let seed = 2; seed <= 100 && !isCaught; seed += 4)
     isCaught = (await runStoreTrial({ seed })).violations.some((text) => /^history: \S+ Illegal/.test(text));
   expect(isCaught).toBe(true);
 });

@@ -50,6 +50,22 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     }
   }
 
+  /** Each former primary keeps batches that no other has, and may become the primary again. */
+  async function deposePrimaries(): Promise<void> {
+    for (let round = 0; round < 4; round++) {
+      await cluster.run(300 + random.below(700));
+      const primary = cluster.primaryOf('') ?? random.pick(cluster.nodes);
+      cluster.partition(
+        [primary],
+        cluster.nodes.filter((each) => each !== primary),
+      );
+      await cluster.run(2_000 + random.below(1_000));
+      for (const machine of cluster.nodes) machine.within((node) => history.scan(node.store())).catch(() => undefined);
+      await cluster.run(100);
+      cluster.heal();
+    }
+  }
+
   async function empty(): Promise<void> {
     const reader = random.pick(cluster.nodes);
     await cluster.settle(
@@ -74,15 +90,13 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     if (!(await cluster.run(60_000, areReady))) throw new Error('the cluster did not form');
     for (const machine of cluster.nodes) machine.diskSyncMs = random.pick([0.3, 5, 30]);
     nemesis.supervise();
-    nemesis.schedule(
-      faultsOf(
-        random,
-        cluster.nodes.map(({ id }) => id),
-        Math.ceil(cluster.nowMs) + 300,
-      ),
-    );
     for (const machine of cluster.nodes) void serve(machine);
-    await cluster.run(faultsMs + 300);
+    if (seed % 4 === 2) await deposePrimaries();
+    else {
+      const ids = cluster.nodes.map(({ id }) => id);
+      nemesis.schedule(faultsOf(random, ids, Math.ceil(cluster.nowMs) + 300));
+      await cluster.run(faultsMs + 300);
+    }
     nemesis.repair();
     await cluster.run(1_000);
     isOpen = false;
