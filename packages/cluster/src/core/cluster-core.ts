@@ -332,6 +332,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       targets: this.#targets,
       failovers: this.#failovers,
       writer: this.#writer,
+      mayGetVote: (node) => this.#leaves.mayGetVote(node),
       hasSlowDisk: (node) => this.#hasSlowDisk(node),
       handOver: (map, partition, from, to, now) => this.#handOver(map, partition, from, to, now),
     });

@@ -40,6 +40,7 @@ interface DutyPorts {
   readonly writer: Pick<MapWriter, 'change'>;
   readonly batches: Pick<TableBatches, 'next' | 'chosen'>;
   hasSlowDisk(node: NodeId): boolean;
+  mayGetVote(node: NodeId): boolean;
   handOver(map: ClusterMap, partition: number, from: NodeId, to: NodeId, now: Instant): void;
 }
 
@@ -183,7 +184,7 @@ export class ControllerDuties {
     const seen = neighbours.lacksTurnLeases ? withoutLocations(map) : map;
     return nextVoters(
       seen,
-      (id) => (isFirstStep ? neighbours.isCountedOn(id) : this.#canStore(id)),
+      (id) => (isFirstStep ? neighbours.isCountedOn(id) && this.#ports.mayGetVote(id) : this.#canStore(id)),
       isLost,
       (id) => !neighbours.isCountedOn(id),
     );

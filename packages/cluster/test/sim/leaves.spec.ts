@@ -235,3 +235,13 @@ test('a scale-in waits for the staying node if that crashes and restarts', async
   await write(cluster, 'late');
   expect(hasEarly(cluster)).toBe(true);
 });
+
+test('the only voter does not share its vote with a node that has crashed unnoticed', async () => {
+  const cluster = await formed(2, 1);
+  const voter = cluster.node(cluster.agreed.voters[0].id);
+  const { driver } = voter.node!;
+  cluster.nodes.find((node) => node !== voter)!.kill('power');
+  await cluster.run(20);
+  await leave(cluster, [voter], 40_000, { permanent: true });
+  expect(driver.core!.vote!.state.voters.map(({ id }) => id)).toEqual([voter.id]);
+});

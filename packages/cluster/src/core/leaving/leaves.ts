@@ -73,9 +73,15 @@ export class Leaves {
     return this.#attendance.rollCall.heardFrom(node, now) && this.isPlanned;
   }
 
+  /** Whether the only voter may share its vote with a node. If that has just crashed, the two never have a majority. */
+  mayGetVote(node: NodeId): boolean {
+    return !this.isPlanned || this.#attendance.rollCall.hasAnswered(node);
+  }
+
   /** Must be called with each tick. */
   watch(map: ClusterMap | undefined, now: Instant): void {
     this.#yields = map !== undefined && this.#mustYield(map, now);
+    if (this.#departure && map?.voters.length === 1) this.#attendance.callSilent(Infinity, now);
     if (this.#departure) this.#departure.watch(map, now);
     else if (map && this.#replaces(map, now)) this.#attendance.callSilent(Infinity, now);
   }

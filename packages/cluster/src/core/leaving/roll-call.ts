@@ -50,6 +50,10 @@ export class RollCall {
     return isFirst;
   }
 
+  hasAnswered(node: NodeId): boolean {
+    return node === this.#self || this.#heardAt.get(node) !== undefined;
+  }
+
   /** The other nodes of the roster that have not answered within this time. */
   silentFor(ms: number, now: Instant): readonly NodeId[] {
     return [...this.#heardAt]
