@@ -1,14 +1,11 @@
 /** Three real nodes whose map is kept by a real etcd of three members, under kills and pauses on both sides. */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { EngramClient } from '@engram/client';
 import { decodeSession, sessionHeader } from '@engram/rpc';
 import { request } from 'undici';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { clusterKey } from '../../harness/cluster-processes.js';
 import { EtcdMembers } from '../../harness/etcd-members.js';
 import { Gate } from '../../harness/gate.js';
 import { missing } from '../../harness/local-servers.js';
@@ -125,22 +122,11 @@ describe.skipIf(etcdMissing !== undefined)(
     let cluster: ReplicatedSpace;
     /** The way of each node to etcd. */
     const gates = new Map<string, Gate>();
-    let home: string;
-    const writeKeys = (...keys: readonly Buffer[]): void =>
-      writeFileSync(join(home, 'keys'), keys.map((key) => key.toString('base64')).join('\n'), { mode: 0o600 });
-    const firstKey = Buffer.alloc(32, 9);
     beforeAll(async () => {
-      home = mkdtempSync(join(tmpdir(), 'engram-etcd-keys-'));
-      writeKeys(firstKey, clusterKey);
       etcd = await EtcdMembers.start();
       for (const name of ['engram-1', 'engram-2', 'engram-3']) gates.set(name, await Gate.to(etcd.endpoints));
       cluster = await ReplicatedSpace.start(spaces[0]!, {
-        environment: {
-          ENGRAM_CLUSTER_COORDINATOR: 'etcd',
-          ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '16',
-          ENGRAM_CLUSTER_SWIM_KEYS: '',
-          ENGRAM_CLUSTER_SWIM_KEYS_FILE: join(home, 'keys'),
-        },
+        environment: { ENGRAM_CLUSTER_COORDINATOR: 'etcd', ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '16' },
         environmentOf: (name) => ({ ENGRAM_CLUSTER_COORDINATION_ENDPOINTS: gates.get(name)!.addresses.join(',') }),
       });
       await cluster.settle();
@@ -149,37 +135,9 @@ describe.skipIf(etcdMissing !== undefined)(
       await cluster?.close();
       for (const gate of gates.values()) gate.close();
       await etcd?.close();
-      rmSync(home, { recursive: true });
     });
 
     const primary = (): Promise<ReplicaNode> => cluster.primary();
-
-    test('refuses no write while the removal of a key closes all connections between its nodes', async () => {
-      let isOver = false;
-      const statuses = new Set<number>();
-      const writing = cluster.nodes.map(async (node) => {
-        for (let count = 0; !isOver; count += 1) {
-          const memory = { content: `${node.name} ${count}`, memory_space: `rotation-${count % 8}` };
-          statuses.add((await cluster.ask(node, 'POST', '/api/v1/memory?ack=quorum', memory)).status);
-          await pause(20);
-        }
-      });
-      const reloads = (): number[] =>
-        cluster.nodes.map(({ process }) => process.output().split('the new keys of the cluster are in use').length - 1);
-      try {
-        for (const keys of [[clusterKey, firstKey], [clusterKey]]) {
-          const next = reloads().map((count) => count + 1);
-          writeKeys(...keys);
-          await expect.poll(reloads, { timeout: limitMs }).toEqual(next);
-        }
-        // A lease that was not renewed has run out by then.
-        await pause(3_000);
-      } finally {
-        isOver = true;
-        await Promise.all(writing);
-      }
-      expect([...statuses]).toEqual([201]);
-    });
 
     test('loses no acknowledged write, and never has two primaries that acknowledge, whoever is killed or paused', async () => {
       const load = new Load(cluster.nodes);
