@@ -1,0 +1,50 @@
+/** One of the three processes of a service. It runs the loads that it is sent. */
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { connect, value, type Caller } from './clients.js';
+
+export interface Load {
+  readonly verb: keyof Caller;
+  /** In all three processes together. */
+  readonly callers: number;
+  readonly keys: number;
+  /** Without it, each key is called once. */
+  readonly seconds?: number;
+}
+
+export interface Measured {
+  readonly perSecond: number;
+  readonly p50Ms: number;
+  readonly longestDelayMs: number;
+}
+
+process.on('disconnect', () => process.exit());
+const own = Number(process.argv[2]);
+const callerOf = await connect(JSON.parse(process.argv[3]!));
+
+async function measure({ verb, callers, keys, seconds }: Load): Promise<Measured> {
+  const [delay, tookMs, beganAt] = [monitorEventLoopDelay({ resolution: 5 }), [] as number[], performance.now()];
+  const run = async (caller: number): Promise<void> => {
+    const call = callerOf(caller)[verb];
+    for (let next = caller; seconds ? performance.now() < beganAt + 1_000 * seconds : next < keys; next += callers) {
+      const [key, at] = [seconds ? Math.floor(Math.random() * keys) : next, performance.now()];
+      const result = await call(`${verb === 'increment' ? 'sum' : 'key'}${String(key).padStart(7, '0')}`);
+      if (verb === 'get' && result !== value) throw new Error(`key ${key} has the value ${result}`);
+      tookMs.push(performance.now() - at);
+    }
+  };
+  delay.enable();
+  await Promise.all([...Array(callers).keys()].filter((caller) => caller % 3 === own).map(run));
+  delay.disable();
+  const perSecond = (1_000 * tookMs.length) / (performance.now() - beganAt);
+  return { perSecond, p50Ms: tookMs.sort((a, b) => a - b)[tookMs.length >> 1] ?? 0, longestDelayMs: delay.max / 1e6 };
+}
+
+function heapBytes(): number {
+  globalThis.gc!();
+  return process.memoryUsage().heapUsed;
+}
+
+process.on('message', async (load: Load | 'heap') =>
+  process.send!(load === 'heap' ? heapBytes() : await measure(load)),
+);
+process.send!('ready');
