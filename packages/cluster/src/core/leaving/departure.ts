@@ -263,8 +263,8 @@ export class Departure {
   #awaitsRestart(map: ClusterMap, now: Instant): boolean {
     if (!map.roster.some((node) => node.id !== this.#ports.id && markOf(node)) || this.#haveVotersLeft(map))
       return false;
-    const unheard = this.#attendance.rollCall.silentFor(Infinity, now);
-    return this.#attendance.crashed(map, now).some((id) => this.#hasHeir(map) || !unheard.includes(id));
+    const { rollCall } = this.#attendance;
+    return this.#attendance.crashed(map, now).some((id) => this.#hasHeir(map) || rollCall.hasAnswered(id));
   }
 
   #hasHeir(map: ClusterMap): boolean {

@@ -108,8 +108,8 @@ export class StoreReplica {
     return [];
   }
 
-  nextId(epoch: number): BatchId {
-    return { epoch, number: (this.#pending.at(-1) ?? this.#image.head).number + 1 };
+  get nextNumber(): number {
+    return (this.#pending.at(-1) ?? this.#image.head).number + 1;
   }
 
   #branchTo(tip: BatchId): readonly Batch[] | undefined {

@@ -107,7 +107,8 @@ export class BatchWriter {
       } while (this.#waiting.length > 0 || this.replica.firstExpiry <= this.replica.image.head.now);
     } catch (error) {
       for (const { reject } of taken) reject(error);
-      const refusal = error instanceof EngramError && error.details['indeterminate'] ? this.#notYet(error) : error;
+      const refusal =
+        error instanceof EngramError && error.details['indeterminate'] ? unconfirmed(this.#partition, error) : error;
       for (const { reject } of this.#waiting.splice(0)) reject(refusal);
     }
     this.#isBusy = false;
@@ -125,10 +126,11 @@ export class BatchWriter {
   async #settle(): Promise<number> {
     const { node, host, clocks, forks, log } = this.#ports;
     const { primaryIn: epoch, isProvisional } = node.driver.progress(this.#partition) ?? {};
-    if (epoch === undefined || isProvisional === true || !node.driver.mayWrite(storeFormat)) throw this.#notYet();
+    if (epoch === undefined || isProvisional === true || !node.driver.mayWrite(storeFormat))
+      throw unconfirmed(this.#partition);
     await Promise.all([node.driver.confirm(this.#partition, 'quorum'), clocks.refresh(clockStepMs)]);
     if (this.replica.isForked) await forks.repair(this.#partition);
-    if (this.#epoch !== epoch) throw this.#notYet();
+    if (this.#epoch !== epoch) throw unconfirmed(this.#partition);
     if (this.replica.isForked)
       log.error(
         { partition: this.#partition },
@@ -153,7 +155,7 @@ export class BatchWriter {
     const [bytesBefore, expiryBefore] = [rows.bytes, replica.firstExpiry];
     const batch: Batch = {
       epoch,
-      number: replica.nextId(epoch).number,
+      number: replica.nextNumber,
       parent,
       committed: head,
       now: Math.max(parent.now, this.now),
@@ -172,7 +174,7 @@ export class BatchWriter {
       const { token } = await node.driver.write(writes, 'quorum');
       // Acknowledged in a later epoch, the batch could still lose against that of a primary in between.
       const results = token?.epoch === epoch && this.#epoch === epoch ? replica.commit(batch) : undefined;
-      if (!results) throw markIndeterminate(this.#notYet());
+      if (!results) throw markIndeterminate(unconfirmed(this.#partition));
       this.#last = replica.image.head;
       this.#hasFreed = rows.bytes < bytesBefore || expiryBefore <= batch.now;
       return results;
@@ -186,11 +188,11 @@ export class BatchWriter {
     const timeOfDay = this.#ports.clocks.timeOfDay();
     return timeOfDay ? timeOfDay.latest - this.now : never;
   }
+}
 
-  #notYet(cause?: unknown): EngramError {
-    return new EngramError('unavailable', 'A majority has not confirmed the primary of this key.', {
-      details: { partition: this.#partition },
-      cause,
-    });
-  }
+export function unconfirmed(partition: number, cause?: unknown): EngramError {
+  return new EngramError('unavailable', 'A majority has not confirmed the primary of this key.', {
+    details: { partition },
+    ...(cause !== undefined && { cause }),
+  });
 }

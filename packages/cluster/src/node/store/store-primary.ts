@@ -1,7 +1,7 @@
-import { after, EngramError } from '@engram/kernel';
+import { after } from '@engram/kernel';
 import { isWrite, resultOf, type Command, type Result } from '../../core/store/commands.js';
 import { never, type Binary } from '../../core/store/rows.js';
-import { BatchWriter, type WriterPorts } from './batch-writer.js';
+import { BatchWriter, unconfirmed, type WriterPorts } from './batch-writer.js';
 import { encodePage, type KeyedRow, type Response } from './store-codec.js';
 
 /** How long `await-change` waits before it responds with `unmet`. */
@@ -53,9 +53,7 @@ export class StorePrimary {
     const epoch = writer.settledIn;
     const result = verb === 'scan' ? this.#page(command) : this.#get(key);
     if (epoch === undefined || !(await this.#ports.node.driver.checkEpoch(this.#partition, epoch)))
-      throw new EngramError('unavailable', 'A majority has not confirmed the primary of this key.', {
-        details: { partition: this.#partition },
-      });
+      throw unconfirmed(this.#partition);
     return result;
   }
 
