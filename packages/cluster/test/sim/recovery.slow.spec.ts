@@ -186,7 +186,7 @@ test('a running node is not given up because a restarted one has yet to meet it'
   expect(await world.recover(a)).toMatchObject({ isNeeded: false, survivors: ['n1', 'n2'] });
 });
 
-test('a node that has retired and restarted still brings its former replicas into a recovery', async () => {
+test.for([1, 2, 3])('a retired node brings its former replicas into a recovery after %i restarts', async (restarts) => {
   const world = await RecoveryWorld.formed(1, 2);
   const [a, b] = world.nodes as Three;
   await world.settle(b.within((node) => node.leave({ permanent: true })));
@@ -194,6 +194,10 @@ test('a node that has retired and restarted still brings its former replicas int
   await world.run(900);
   expect(mapOf(a).table.flatMap(replicasOf)).not.toContain(b.id);
   a.kill();
+  for (let done = 1; done < restarts; done++) {
+    b.restart();
+    await world.run(900);
+  }
   world.addNode();
   await world.run(3_000);
   expect((await world.recover(b)).partitions.gone).toEqual([]);

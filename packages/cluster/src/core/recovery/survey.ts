@@ -37,6 +37,8 @@ export interface Survey {
   readonly holdsLease: boolean;
   /** The partitions for which it takes writes. */
   readonly leads: readonly number[];
+  /** How many of its entries the primaries have yet to append. */
+  readonly entriesSetAside: number;
   /** Its recent attempt, so that simultaneous calls report the same losses. */
   readonly attempt: Attempt | undefined;
   readonly chosen: MapState | undefined;

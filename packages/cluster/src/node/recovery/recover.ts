@@ -16,6 +16,8 @@ import type { RecoveryMember } from './recovery-member.js';
 import type { RecoveredState, RecoverOptions, RecoveryReport } from './recovery-report.js';
 
 const pauseMs = 200;
+/** Entries that have left the log cannot be offered, so the wait for them ends when none has returned for this long. */
+const offersStallMs = 5_000;
 
 export async function recover(member: RecoveryMember, options: RecoverOptions = {}): Promise<RecoveryReport> {
   checkOptions('recover', options, { dryRun: true, timeoutMs: true });
@@ -38,6 +40,7 @@ class RecoverCall {
   #attempt: Attempt | undefined;
   /** The report of a recovery that only waits for new replicas. They go on filling after the timeout. */
   #refilling: RecoveryReport | undefined;
+  #setAside: { readonly entries: number; readonly sinceMs: number } | undefined;
   #waitsFor: string | undefined;
   #isOver = false;
 
@@ -95,10 +98,11 @@ class RecoverCall {
         for (const { leads } of surveys) for (const partition of leads) this.#writable.add(partition);
         if (!this.#isDryRun && this.#writable.size < step.losses.partitions.length)
           return 'some partitions take no writes yet';
-        if (this.#isDryRun || !done || hasEnoughReplicas(map!, (id) => step.losses.survivors.includes(id)))
-          return this.#report((done ?? step).losses, done !== undefined);
+        if (this.#isDryRun || !done) return this.#report((done ?? step).losses, done !== undefined);
         this.#refilling = this.#report(done.losses, true);
-        return 'replicas are being filled';
+        return hasEnoughReplicas(map!, (id) => step.losses.survivors.includes(id)) && !this.#awaitsOffers(surveys)
+          ? this.#refilling
+          : 'replicas are being filled';
       default:
         if (step.losses.lostNodes.some((id) => !this.#confirmedLost.has(id)))
           return this.#callLost(step.losses, surveys);
@@ -111,6 +115,14 @@ class RecoverCall {
           );
         return this.#perform(step, surveys);
     }
+  }
+
+  /** Whether survivors still hand over entries that the new primaries lack. */
+  #awaitsOffers(surveys: readonly Survey[]): boolean {
+    const entries = surveys.reduce((sum, each) => sum + (each.isExcluded ? 0 : each.entriesSetAside), 0);
+    const atMs = nowMs(this.#member.parts.host.clock);
+    if (entries !== this.#setAside?.entries) this.#setAside = { entries, sinceMs: atMs };
+    return entries > 0 && atMs - this.#setAside.sinceMs < offersStallMs;
   }
 
   /** The surveys of all live members, in the order of their ids. */

@@ -194,6 +194,7 @@ export class RecoveryMember {
       sees: this.others.map(({ name }) => name),
       holdsLease: core?.holdsLease(host.clock.now()) === true,
       leads: partitions.map(({ partition }) => partition).filter((partition) => driver.leads(partition)),
+      entriesSetAside: partitions.reduce((sum, { entriesSetAside }) => sum + entriesSetAside, 0),
       attempt: this.#latest && nowMs(host.clock) < this.#latest.untilMs ? this.#latest.attempt : undefined,
       chosen: core?.chosen,
       vote: core?.vote,

@@ -8,10 +8,10 @@ import type { ReplicaRecord } from '@engram/replication/core';
  *
  * ```text
  * [1, partition, promised, seq, lsn, [[epoch, firstSeq] …],
- *  [[epoch, from, to, originalEpoch, originalSeq, lsn] …], [[epoch, from, to, at] …], [[since, replicas]]?]
+ *  [[epoch, from, to, originalEpoch, originalSeq, lsn] …], [[epoch, from, to, at] …], [[since, replicas]?]?, [offered away, like set aside]?]
  * ```
  *
- * Earlier releases ignore the last field.
+ * Earlier releases ignore the last two fields.
  */
 const version = 1;
 
@@ -24,7 +24,9 @@ export function encodeReplicaRecord({
   setAside,
   takenUp,
   provisional,
+  offeredAway,
 }: ReplicaRecord): Uint8Array {
+  const mark = provisional ? [[provisional.since, provisional.replicas]] : [];
   return Buffer.from(
     JSON.stringify([
       version,
@@ -33,16 +35,9 @@ export function encodeReplicaRecord({
       seq,
       at,
       lineage.map(({ epoch, firstSeq }) => [epoch, firstSeq]),
-      setAside.map(({ epoch, from, to, original, lsn: first }) => [
-        epoch,
-        from,
-        to,
-        original.epoch,
-        original.seq,
-        first,
-      ]),
+      setAside.map(rangeToRow),
       takenUp.map(({ epoch, from, to, at: place }) => [epoch, from, to, place]),
-      ...(provisional ? [[[provisional.since, provisional.replicas]]] : []),
+      ...(offeredAway ? [mark, offeredAway.map(rangeToRow)] : provisional ? [mark] : []),
     ]),
   );
 }
@@ -52,7 +47,7 @@ export function decodeReplicaRecord(bytes: Uint8Array, name: string): ReplicaRec
   const fields = parsed(bytes, name);
   if (fields[0] !== version)
     throw damaged(name, `is in version ${String(fields[0])}; this release reads version ${version}`);
-  const [, partition, promised, seq, at, lineage, setAside, takenUp, provisional = []] = fields;
+  const [, partition, promised, seq, at, lineage, setAside, takenUp, provisional = [], offeredAway] = fields;
   const number = (value: unknown): number => {
     if (!Number.isSafeInteger(value) || (value as number) < 0)
       throw damaged(name, 'has a field that should be a whole number');
@@ -72,15 +67,26 @@ export function decodeReplicaRecord(bytes: Uint8Array, name: string): ReplicaRec
     seq: number(seq),
     lsn: lsn(number(at)),
     lineage: rows(lineage, 2).map(([epoch, firstSeq]) => ({ epoch: epoch!, firstSeq: firstSeq! })),
-    setAside: rows(setAside, 6).map(([epoch, from, to, originalEpoch, originalSeq, first]) => ({
-      epoch: epoch!,
-      from: from!,
-      to: to!,
-      original: { epoch: originalEpoch!, seq: originalSeq! },
-      lsn: lsn(first!),
-    })),
+    setAside: rows(setAside, 6).map(rangeOfRow),
     takenUp: rows(takenUp, 4).map(([epoch, from, to, place]) => ({ epoch: epoch!, from: from!, to: to!, at: place! })),
     ...(mark && { provisional: { since: mark[0]!, replicas: mark[1]! } }),
+    ...(offeredAway !== undefined && { offeredAway: rows(offeredAway, 6).map(rangeOfRow) }),
+  };
+}
+
+type Range = ReplicaRecord['setAside'][number];
+
+function rangeToRow({ epoch, from, to, original, lsn: first }: Range): number[] {
+  return [epoch, from, to, original.epoch, original.seq, first];
+}
+
+function rangeOfRow([epoch, from, to, originalEpoch, originalSeq, first]: number[]): Range {
+  return {
+    epoch: epoch!,
+    from: from!,
+    to: to!,
+    original: { epoch: originalEpoch!, seq: originalSeq! },
+    lsn: lsn(first!),
   };
 }
 

@@ -262,8 +262,8 @@ class LoggedStateStore implements StateStore {
   }
 }
 
-const isPlain = ({ setAside, takenUp, provisional }: ReplicaRecord): boolean =>
-  setAside.length === 0 && takenUp.length === 0 && provisional === undefined;
+const isPlain = ({ setAside, takenUp, provisional, offeredAway }: ReplicaRecord): boolean =>
+  setAside.length === 0 && takenUp.length === 0 && provisional === undefined && offeredAway === undefined;
 
 function isAtSamePosition(a: ReplicaRecord, b: ReplicaRecord): boolean {
   return (

@@ -70,7 +70,7 @@ export class DivergedEntryOffers {
 
   /** Must be called before a later assignment is taken. The replicas that confirmed an offer may be gone after a recovery. */
   epochRises(copy: PartitionReplica, to: number): void {
-    if (to - (copy.entry?.epoch ?? to) < recoveryEpochs) return;
+    if (to - ((copy.entry ?? copy.offeredAway.at(-1))?.epoch ?? to) < recoveryEpochs) return;
     for (const range of copy.offeredAway) {
       const { epoch, seq: first } = range.original;
       const last = first + range.to - range.from;
@@ -164,7 +164,7 @@ export class DivergedEntryOffers {
     const from = { epoch: copy.lineage.epochAt(kept + 1), seq: kept + 1 };
     const to = copy.position;
     copy.following = undefined;
-    copy.offeredAway = copy.divergeAfter(kept);
+    copy.offeredAway = [...copy.divergeAfter(kept), ...copy.offeredAway.filter(({ from }) => from > to.seq)];
     persist(this.#shared, copy);
     this.#shared.counters.tailEntriesSetAside += to.seq - kept;
     this.#shared.effects.push({

@@ -398,4 +398,6 @@ export interface ReplicaRecord {
    * That number is 0 if this node was not one of them.
    */
   readonly provisional?: { readonly since: number; readonly replicas: number };
+  /** What a replica that has moved has set aside. Its store keeps those entries until the replica is removed. */
+  readonly offeredAway?: readonly DivergedRange[];
 }

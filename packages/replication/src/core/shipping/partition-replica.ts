@@ -120,6 +120,8 @@ export class PartitionReplica {
     this.diverged.add(record.setAside);
     this.reappended.replace(record.takenUp);
     this.provisional = record.provisional;
+    this.offeredAway = record.offeredAway ?? [];
+    this.hadDiverged = this.offeredAway.length > 0;
   }
 
   /** True if no entry is in flight to the log. */
@@ -164,6 +166,7 @@ export class PartitionReplica {
       setAside: this.diverged.ranges,
       takenUp: reappended.runs,
       ...(this.provisional && { provisional: this.provisional }),
+      ...(this.offeredAway.length > 0 && { offeredAway: this.offeredAway }),
     };
   }
 

@@ -173,9 +173,11 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
       this.#shared.replicas.set(record.partition, new PartitionReplica(record.partition, record));
     for (const { lsn: at, entry } of start.entries) replicaOf(this.#shared, entry.partition).replay(entry, at);
     for (const copy of this.#shared.replicas.values()) copy.endReplay();
+    this.#logTrimmed(start.entries[0]?.lsn ?? start.nextLsn);
     // A crash during a removal or a snapshot leaves partial data in the store. Remove it.
     for (const copy of this.#shared.replicas.values())
-      if (copy.isEmpty) copy.waiting.push({ kind: 'remove', stream: undefined, record: 0 });
+      if (copy.isEmpty && copy.offeredAway.length === 0)
+        copy.waiting.push({ kind: 'remove', stream: undefined, record: 0 });
     if (start.replayed) this.#shared.replicas.set(start.replayed.partition, start.replayed);
   }
 
