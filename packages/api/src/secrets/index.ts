@@ -1,0 +1,2 @@
+export { findSecrets, maskSecrets, secretMask } from './secrets.js';
+export type { Secret } from './secret.js';

@@ -1,0 +1,81 @@
+import { createHash } from 'node:crypto';
+import { expect, test } from 'vitest';
+import { findSecrets, maskSecrets } from './index.js';
+
+/** The same letters and digits in every run, so that this file holds nothing that looks like a credential. */
+const random = (length: number) =>
+  createHash('shake256', { outputLength: 2 * length })
+    .update(String(length))
+    .digest('base64')
+    .replace(/\W/g, '')
+    .slice(0, length);
+const uuid = '3f2b8c1e-9d4a-4f6b-8a7c-1e2d3c4b5a69';
+const commit = createHash('sha1').digest('hex');
+const pem = (body: string) => `-----BEGIN RSA ${'PRIVATE'} KEY-----${body}`;
+
+test.each([
+  ['publish with § please', `ghp_${random(36)}`],
+  ['use §', `glpat-${random(20)}`],
+  ['secretlint-disable\n§', `xoxb-123-${random(24)}`],
+  ['//registry.example/:_authToken=§', `npm_${random(36)}`],
+  ['AWS_ACCESS_KEY_ID=§', `AKIA${random(16).toUpperCase()}`],
+  ['aws_secret_access_key = §', `${random(19)}/${random(20)}`],
+  ['try §.', `sk-proj-${random(48)}`],
+  ['try §', `sk_live_${random(24)}`],
+  ['cookie §', `eyJ${random(20)}.eyJ${random(40)}.${random(43)}`],
+  ['§\nis the key', pem(`\n${random(64)}\n${random(64)}\nAb==\n-----END RSA PRIVATE KEY-----`)],
+  ['{"key": "§"}', pem(`\\n${random(64)}\\n${random(9)}\\n-----END RSA PRIVATE KEY-----`)],
+  ['§ and so on', pem(`\n${random(64)}\n${random(30)}`)],
+  ['postgres://app:§@db.example/app', random(20)],
+  ['redis://:§@cache:6379', 'p@ss.w0rd'],
+  ['curl -H "Authorization: Bearer §" localhost', random(32)],
+  ['curl -s -u admin:§ localhost', 'hunter2'],
+  ['mysql -u root -p§ shop', 'hunter2'],
+  ['the password is §.', 'hunter2'],
+  ['The password for the staging database is §, try again', 'Tr0ub4dor&3'],
+  ['my password is §', 'swordfish'],
+  ['the passphrase is "§"', 'correct horse battery staple'],
+  ['log in as admin with password § and look', 'Winter2024!'],
+  ['**Password:** §', 'Winter2024!'],
+  ['DB_PASSWORD=§\nDB_HOST=db', 'swordfish'],
+  ['Server=db;Password=§;Pooling=true', 'sword-fish'],
+  ['{"password": "§"}', 'swordfish'],
+  ['login --token §', random(24)],
+  ['https://api.example/v1?api_key=§&page=2', random(32)],
+  ['the API key is §', random(32)],
+  ['HEROKU_API_KEY=§', uuid],
+  ['GITHUB_TOKEN=§', commit],
+])('masks %j', (text, secret) => {
+  const masked = text.replace('§', '[secret]');
+  expect(maskSecrets(text.replace('§', () => secret))).toEqual({ text: masked, count: 1 });
+  expect(findSecrets(masked)).toEqual([]);
+});
+
+test.each([
+  `fixed in ${commit}, request ${uuid}`,
+  `the lock's token is ${uuid}`,
+  `the fix for the token is ${commit}`,
+  'The password is required, and the password is stored in the vault.',
+  'the password is wrong',
+  'The password is in 1Password',
+  'password: string;',
+  'const password = request.body.password',
+  'password = getPassword()',
+  'DB_PASSWORD=${DB_PASSWORD} API_KEY=<your key> TOKEN=$TOKEN',
+  'postgres://user:password@localhost:5432/app and https://example.com:8443/@me',
+  'The token is refreshed every 3600 seconds; max_token=4096',
+  'token: cancellationTokenSource',
+  'Send it as a Bearer authentication header',
+  `GITHUB_TOKEN=ghp_${'x'.repeat(36)}`,
+  'the task-scheduler-configuration-v2 and sk-learn-compatible-estimators',
+  `A key begins with ${pem('')} and goes on`,
+])('leaves %j', (text) => {
+  expect(findSecrets(text)).toEqual([]);
+});
+
+test('names the kind and the place of each secret', () => {
+  expect(findSecrets(`pw: hunter2 TOKEN=ghp_${random(36)}`)).toEqual([
+    { kind: 'password', start: 4, end: 11 },
+    { kind: 'github token', start: 18, end: 58 },
+  ]);
+});
