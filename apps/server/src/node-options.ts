@@ -80,9 +80,13 @@ export function membershipSettings(
   { cluster, server }: Config,
   { host, keyring, tls }: Pick<NodeParts, 'host' | 'keyring' | 'tls'>,
 ): MembershipSettings {
+  const { bootstrap_expect: expect, discovery } = cluster;
   return {
     cluster: cluster.name,
-    expect: cluster.bootstrap_expect,
+    expect,
+    mayOutnumberFounders:
+      expect !== undefined &&
+      (discovery.sources.some((source) => source !== 'static') || discovery.static.seeds.length > expect),
     bind: formatAddress(cluster.swim.bind),
     advertise: cluster.advertise && formatAddress(cluster.advertise),
     preset: cluster.swim.preset,

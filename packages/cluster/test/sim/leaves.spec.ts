@@ -245,3 +245,11 @@ test('the only voter does not share its vote with a node that has crashed unnoti
   await leave(cluster, [voter], 40_000, { permanent: true });
   expect(driver.core!.vote!.state.voters.map(({ id }) => id)).toEqual([voter.id]);
 });
+
+test('a silent seed does not keep a newcomer from joining the cluster of another seed', async () => {
+  const cluster = await formed(4);
+  cluster.nodes[3].pause(30_000);
+  cluster.sim.program.optionsOf = () => ({ expect: 3, join: [1, 2, 3, 4, 5].map(swimAddressOf) });
+  const newcomer = cluster.join();
+  expect(await cluster.until(() => newcomer.node?.driver.map() !== undefined, 10_000)).toBe(true);
+});

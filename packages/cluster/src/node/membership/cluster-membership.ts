@@ -186,8 +186,8 @@ export class ClusterMembership {
       }),
     );
     this.#options.onMembers?.(others);
-    if (this.#options.mayForm?.() === false) return;
     const peers = others.filter(({ state }) => state === 'alive');
+    if (this.#options.mayForm?.() === false && peers.every(({ metadata }) => metadata?.clusterId === undefined)) return;
     this.#formation.peers(
       peers.map(({ name, metadata }) => ({
         id: name,
