@@ -46,7 +46,7 @@ export async function forgetMatching(
   { space, confirm, onProgress, timeoutMs, signal, ...unknown }: ForgetMatchingOptions & { readonly space: string },
 ): Promise<Forgotten> {
   checkIsObject(filter);
-  const { tag: _tag, afterMs: _after, beforeMs: _before, metadata: _metadata, ...others } = filter;
+  const { tag: _tag, afterMs: _after, beforeMs: _before, metadata: _metadata, match: _match, ...others } = filter;
   refuseUnknown('forgetMatching', { ...unknown, ...others });
   checkFilter(filter, ['tag']);
   // A read takes `undefined` for an absent field. A forget cannot be taken back, so it does not.

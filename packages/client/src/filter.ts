@@ -5,7 +5,7 @@
 import { EngramError, fieldError } from './engram-error.js';
 import type { MemoryFilter } from './memories.js';
 
-const sharedFields = ['afterMs', 'beforeMs', 'metadata'];
+const sharedFields = ['afterMs', 'beforeMs', 'metadata', 'match'];
 
 /**
  * A field that is `undefined` counts as absent. A key of `metadata` that is `undefined` does not.
@@ -24,11 +24,12 @@ export function checkFilter(filter: MemoryFilter & { readonly tag?: string }, ow
       });
     if (value === null) throw withoutValue(name);
   }
-  const { tag, metadata } = filter;
+  const { tag, metadata, match } = filter;
   if (tag !== undefined && !isScalar(tag))
     throw fieldError('tag', `tag must be a text, not ${describe(tag)}`, 'A recall takes several, in `tags`.');
   for (const name of ['afterMs', 'beforeMs'] as const) if (typeof filter[name] === 'boolean') throw withoutValue(name);
   if (metadata !== undefined) checkMetadata(metadata);
+  if (match !== undefined) checkMatch(match);
 }
 
 export function checkIsObject(filter: unknown): void {
@@ -48,7 +49,7 @@ export function withoutValue(name: string): Error {
 }
 
 function checkMetadata(metadata: object): void {
-  const hint = "Filter by texts, numbers or booleans, such as { user: 'ada' }.";
+  const hint = "Filter by texts, numbers or booleans, such as { user: 'ada' }. Other conditions go into `match`.";
   if (!showsItsKeys(metadata))
     throw fieldError('metadata', `metadata of the filter must be a plain object, not ${describe(metadata)}`, hint);
   for (const [key, value] of Object.entries(metadata)) {
@@ -56,6 +57,19 @@ function checkMetadata(metadata: object): void {
     if (!isScalar(value)) throw fieldError(key, `${key} of the filter is ${describe(value)}`, hint);
     if (key.includes('='))
       throw fieldError('metadata', 'a key of the metadata filter contains =', 'Nothing can be filtered by such a key.');
+  }
+}
+
+/** The server checks the operators and what they get. */
+function checkMatch(match: object): void {
+  const hint = "Write it like { score: { gte: 3 }, plan: { in: ['pro', 'team'] } }.";
+  if (!showsItsKeys(match)) throw fieldError('match', `match must be a plain object, not ${describe(match)}`, hint);
+  for (const [key, condition] of Object.entries(match) as [string, object][]) {
+    if (!showsItsKeys(condition)) throw fieldError('match', `${key} of match has no operator`, hint);
+    for (const [operator, operand] of Object.entries(condition))
+      for (const value of [operand].flat() as unknown[])
+        if (!isScalar(value) || typeof value === 'bigint')
+          throw fieldError('match', `${key}.${operator} of match is ${describe(value)}`, hint);
   }
 }
 

@@ -21,6 +21,7 @@ export type {
   Memory,
   MemoryDetails,
   MemoryFilter,
+  Condition,
   Page,
   Progress,
   RecallAnswer,

@@ -70,6 +70,29 @@ export interface Draft extends MemoryDetails {
   readonly content: string;
 }
 
+/**
+ * What the value under one key must meet. All given operators apply together. Values are compared as texts, so `3` equals `"3"`,
+ * and an array counts with each of its members.
+ */
+export interface Condition {
+  /** It is this value, or an array with it. */
+  readonly eq?: string | number | boolean;
+  /** It is one of these values, or an array with one. */
+  readonly in?: readonly (string | number | boolean)[];
+  /** The opposite of `eq`, which a memory without the key meets too. */
+  readonly ne?: string | number | boolean;
+  /** The opposite of `in`. */
+  readonly nin?: readonly (string | number | boolean)[];
+  /** It is above this number, date or RFC 3339 time. */
+  readonly gt?: number | string;
+  /** It is at least this. */
+  readonly gte?: number | string;
+  /** It is below this. */
+  readonly lt?: number | string;
+  /** It is at most this. */
+  readonly lte?: number | string;
+}
+
 /** Selects memories, in a recall or in a list. All given fields apply together. */
 export interface MemoryFilter {
   /** Only memories that happened at this time or later. */
@@ -81,6 +104,8 @@ export interface MemoryFilter {
    * value is `undefined` or `null` is refused.
    */
   readonly metadata?: Readonly<Record<string, string | number | boolean>>;
+  /** Only memories whose metadata meets these conditions, such as `{ score: { gte: 3 } }`. */
+  readonly match?: Readonly<Record<string, Condition>>;
 }
 
 /** What a recall searches for. At least one field is required, and all given fields apply together. */

@@ -122,11 +122,13 @@ export function filterFields({
   afterMs,
   beforeMs,
   metadata = {},
+  match,
 }: MemoryFilter): Record<string, string | string[] | undefined> {
   return {
     after: timestamp('afterMs', afterMs),
     before: timestamp('beforeMs', beforeMs),
     metadata: Object.entries(metadata).map(([key, value]) => `${key}=${value}`),
+    match: match && JSON.stringify(match),
   };
 }
 

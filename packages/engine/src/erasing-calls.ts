@@ -66,7 +66,13 @@ export async function forgetMatching(
   for (const [name, value] of Object.entries(filter ?? {}))
     if (value === undefined || value === null)
       throw new OptionsError(name, 'has no value; give it one, or leave it out');
-  checkOptions<ForgetFilter>('forgetMatching', filter, { tag: true, afterMs: true, beforeMs: true, metadata: true });
+  checkOptions<ForgetFilter>('forgetMatching', filter, {
+    tag: true,
+    afterMs: true,
+    beforeMs: true,
+    metadata: true,
+    match: true,
+  });
   const space = options.space === undefined ? defaultSpace : parseSpaceId(options.space);
   const confirm = options.confirm === true;
   let sums: Forgotten = { matched: 0, forgotten: 0, missingNodes: [] };

@@ -48,7 +48,7 @@ export type {
   ReplicatedValue,
   RunningNode,
 } from '@engram/cluster';
-export type { GivenCue, InSpace, Memory, MemoryDetails, Pattern } from '@engram/memory';
+export type { Condition, GivenCue, InSpace, Match, Memory, MemoryDetails, Pattern } from '@engram/memory';
 export { Keyring } from '@engram/cluster';
 export { EngramError } from '@engram/kernel';
 export type { PurgedNode, PurgeReport } from './node/purge/purge-report.js';

@@ -337,6 +337,7 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
         afterMs: true,
         beforeMs: true,
         metadata: true,
+        match: true,
         limit: true,
         order: true,
         after: true,

@@ -13,3 +13,4 @@ export { serveForwardedCalls, type ServeForwardedOptions } from './call-receiver
 export { peerHeaders, peerProtocolVersion } from './peer-identity.js';
 export { ClusterDefinition, type ClusterNode } from './gen/engram/v1/cluster.js';
 export type { PeerEncryption } from './peer-encryption.js';
+export { guarded, matchGuard } from './request-filter.js';

@@ -42,7 +42,7 @@ import {
   type StoreResponse,
   type StoreStreamResponse,
 } from './gen/engram/v1/memory.js';
-import { checkForgetFilter, checkRequestFilter } from './request-filter.js';
+import { checkForgetFilter, checkRequestFilter, guarded } from './request-filter.js';
 import { requestIdHeader } from './request-id.js';
 import { sessionHeader, SessionTracker } from './session-token.js';
 import { storeStream, type DraftBatch, type StoreStreamOptions } from './store-stream.js';
@@ -219,18 +219,23 @@ export function createMemoryClient(options: MemoryClientOptions): MemoryClientHa
     store: (request, call) => unary(methods.store, request, call),
     async recall(request, call) {
       checkRequestFilter(request?.cue);
-      return unary(methods.recall, request, call, 'reads');
+      return unary(
+        methods.recall,
+        request?.cue?.match ? { ...request, cue: guarded(request.cue) } : request,
+        call,
+        'reads',
+      );
     },
     get: (request, call) => unary(methods.get, request, call, 'reads'),
     forget: (request, call) => unary(methods.forget, request, call),
     async forgetMatching(request, call) {
       checkForgetFilter(request, ForgetMatchingRequest.create());
-      return unary(methods.forgetMatching, request, call);
+      return unary(methods.forgetMatching, guarded(request), call);
     },
     deleteSpace: (request, call) => unary(methods.deleteSpace, request, call),
     async list(request, call) {
       checkRequestFilter(request);
-      return unary(methods.list, request, call, 'reads');
+      return unary(methods.list, guarded(request), call, 'reads');
     },
     listSpaces: (request = {}, call) => unary(methods.listSpaces, request, call, 'reads'),
     listPatterns: (request, call) => unary(methods.listPatterns, request, call, 'reads'),

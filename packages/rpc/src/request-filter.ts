@@ -2,7 +2,18 @@
 import { describeValue, EngramError } from '@engram/kernel';
 import { isMap, isPlainObject } from '@engram/kernel/internal/realms';
 
-const filterFields = ['tag', 'tags', 'after', 'before', 'whenAfter', 'whenBefore', 'metadata'];
+const filterFields = ['tag', 'tags', 'after', 'before', 'whenAfter', 'whenBefore', 'metadata', 'match'];
+
+/** The key of `metadata` that goes with `match`. A node of an earlier release would ignore `match`, but refuses this key. */
+export const matchGuard = 'requires=match';
+
+/** Adds `matchGuard` to a filter that needs it. */
+export function guarded<Filter extends { readonly match?: unknown; readonly metadata?: unknown }>(
+  filter: Filter,
+): Filter {
+  if (filter?.match === undefined) return filter;
+  return { ...filter, metadata: new Map(filter.metadata as Map<string, string> | undefined).set(matchGuard, '') };
+}
 
 /**
  * Checks the filter in a cue, or in the request of a list.
@@ -14,18 +25,20 @@ export function checkRequestFilter(filter: object | undefined): void {
     if (!filterFields.includes(name) || value === undefined) continue;
     if (value === null || isEmptyTime(name, value)) throw withoutValue(name);
     if (name === 'metadata') checkMetadata(value);
+    if (name === 'match') checkMatch(value);
   }
 }
 
 /**
- * The same for a forget, where `undefined` is refused too. A whole message is exempt: it has every field, set or not.
+ * The same for a forget, where `undefined` is refused too. A whole message is exempt: it has every field, set or not. One of
+ * an earlier release lacks `match`.
  *
  * @param whole A message of the same type.
  */
 export function checkForgetFilter(request: object | undefined, whole: object): void {
   checkRequestFilter(request);
   const given = new Map(Object.entries(request ?? {}));
-  if (Object.keys(whole).every((name) => given.has(name))) return;
+  if (Object.keys(whole).every((name) => given.has(name) || name === 'match')) return;
   const unset = filterFields.find((name) => given.has(name) && given.get(name) === undefined);
   if (unset !== undefined) throw withoutValue(unset);
 }
@@ -45,6 +58,14 @@ function checkMetadata(metadata: unknown): void {
     if (!['string', 'boolean', 'bigint'].includes(typeof value) && !Number.isFinite(value))
       throw refused(String(key), `${String(key)} of the filter is ${describeValue(value)}`, hint);
   }
+}
+
+/** The server checks the operators and what they get. */
+function checkMatch(match: unknown): void {
+  const hint = 'Write it like { score: { gte: 3 } }.';
+  if (!isPlainObject(match)) throw refused('match', `match must be a plain object, not ${describeValue(match)}`, hint);
+  for (const [key, condition] of Object.entries(match as Record<string, object | undefined>))
+    if (condition === undefined || Object.values(condition ?? {}).includes(undefined)) throw withoutValue(key);
 }
 
 function withoutValue(field: string): EngramError {

@@ -47,6 +47,8 @@ const lagMsMax = 60_000;
 const preconditionFailed = 409;
 /** The first format in which a space can be deleted. */
 const deletionFormat = 2;
+/** The first in which a filter can have `match`. */
+const matchFormat = 4;
 const names = ['n1', 'n2', 'n3'] as const;
 
 const directory = mkdtempSync(join(tmpdir(), 'engram-upgrade-'));
@@ -310,6 +312,16 @@ async function checkFinalizing(nodes: ClusterNodeProcess[], { finalized, possibl
     nodes[0]!,
     'POST cluster/finalize-upgrade',
   );
+  if (finalized < matchFormat)
+    for (const node of nodes) {
+      const response = await fetch(`${node.url}/api/v1/spaces/doomed/forget`, {
+        method: 'POST',
+        body: JSON.stringify({ tag: 'kept', match: { score: { gte: 3 } }, confirm: true }),
+        headers: { 'content-type': 'application/json' },
+      });
+      console.log(`forgetting by match in the mixed cluster: ${response.ok ? 'NOT REFUSED' : response.status}`);
+      if (response.ok) process.exitCode = 1;
+    }
   await expectAnswer('reading what the filter has forgotten', 404, nodes[1]!, 'GET memory/tagged?space=doomed');
   isWriting = true;
   lastMs = performance.now();

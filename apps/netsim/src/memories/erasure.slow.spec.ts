@@ -1,7 +1,9 @@
 /** What is erased stays erased, whatever a node that was away has, and what is stored afterwards stays. */
+import { ClusterDriver } from '@engram/cluster/node';
+import { patched } from '@engram/cluster/testing';
 import { erasureOf, type MemoryOperations } from '@engram/engine/node';
 import type { MemoryId, SpaceId } from '@engram/kernel';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { MemoryCluster } from './cluster.js';
 import type { EngramProcess } from './engram-process.js';
 
@@ -171,4 +173,22 @@ test.each(['checksum', 'key'])('forgetting by filter first repairs a memory whos
   }
   expect(await story.forgetTag(primary, 'ada')).toMatchObject({ matched: 1 });
   expect(await story.healed()).toEqual(onEach('stays'));
+});
+
+test('every node refuses a match until the upgrade is finalized', async () => {
+  const story = await Story.formed(1, 3);
+  await story.store(story.primary, 'a', 'tea');
+  const inFormat3 = (map) =>
+    function () {
+      return { ...map.call(this), format: { number: 3, release: '0.3.0' } };
+    };
+  onTestFinished(patched(ClusterDriver.prototype, 'map', inFormat3));
+  const match = { user: { ne: 'ada' } };
+  for (const node of story.running)
+    for (const request of [
+      (operations) => operations.list(space, { match, limit: 1 }),
+      (operations) => operations.recall({ spaces: '*', cue: { match }, limit: 1 }),
+      (operations) => erasureOf(operations).forgetMatching(space, { match, confirm: true }),
+    ])
+      await expect(story.ask(node, request)).rejects.toMatchObject({ code: 'precondition_failed' });
 });

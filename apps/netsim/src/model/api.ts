@@ -9,7 +9,7 @@ export interface Draft {
   readonly id?: string;
   readonly content: string;
   readonly tags: readonly string[];
-  readonly metadata: Readonly<Record<string, string>>;
+  readonly metadata: Readonly<Record<string, string | number | string[]>>;
   readonly embedding?: readonly number[];
 }
 
@@ -19,7 +19,21 @@ export interface Policy {
   readonly ttlMs?: number;
 }
 
-export type Filter = { readonly tag: string } | { readonly metadata: Readonly<Record<string, string>> };
+export interface Condition {
+  readonly eq?: string;
+  readonly in?: readonly string[];
+  readonly ne?: string;
+  readonly nin?: readonly string[];
+  readonly gt?: number;
+  readonly gte?: number;
+  readonly lt?: number;
+  readonly lte?: number;
+}
+
+export type Filter =
+  | { readonly tag: string }
+  | { readonly metadata: Readonly<Record<string, string>> }
+  | { readonly match: Readonly<Record<string, Condition>> };
 
 export interface WriteTerms {
   readonly ack?: Level;

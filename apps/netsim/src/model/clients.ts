@@ -54,6 +54,8 @@ const hangMs = 100;
 const destructive: readonly Habit[] = ['forgets', 'filters', 'policies', 'diary', 'expiry', 'deletes'];
 /** How often a client repeats a request whose outcome is unknown, or a filter that has missed a node. */
 const triesMax = 6;
+/** The space is gone, or the request needs a finalized upgrade. */
+const isHopeless = (code: string): boolean => ['space_not_found', 'precondition_failed'].includes(code);
 
 export class Clients {
   readonly #target: Target;
@@ -232,7 +234,7 @@ export class Clients {
         if (step.outcome === 'refused') step = { ...step, outcome: 'unknown' };
       }
       this.#journal.end(call, step);
-      if (step.outcome === 'ok' ? call.isComplete : step.code === 'space_not_found') return;
+      if (step.outcome === 'ok' ? call.isComplete : isHopeless(step.code)) return;
       await this.#pause(400);
     }
   }
@@ -295,7 +297,7 @@ export class Clients {
         this.#drafts.deleted(space);
         return void this.#emptied.add(space);
       }
-      if (generation === undefined || ['space_not_found', 'precondition_failed'].includes(deleted.code)) return;
+      if (generation === undefined || isHopeless(deleted.code)) return;
       await this.#pause(400);
     }
   }
@@ -362,8 +364,7 @@ export class Clients {
   /** Lists the space, or the user of a version. */
   #pages(space: string, node: string, version: Version | undefined, consistency: Consistency): Promise<void> {
     const user = version?.draft.metadata['user'];
-    const filter =
-      user === undefined ? undefined : this.#random.pick([undefined, { tag: user }, { metadata: { user } }]);
+    const filter = typeof user === 'string' && this.#random.chance(0.7) ? this.#drafts.filterFor(user) : undefined;
     const order = this.#random.pick(['id', 'oldest', 'newest'] as const);
     const asked = allPages(1 + this.#random.below(8), (limit, cursor) =>
       this.#target

@@ -44,6 +44,8 @@ export class Drafts {
       tags: does('expiry', 0.1) ? [user, 'pinned'] : [user],
       metadata: {
         user,
+        readers: [user, 'all'],
+        ...(this.#count % 5 > 0 && { rank: this.#count % 5 }),
         ...(corrects && { 'engram.supersedes': earlierId }),
         ...(expiresAt && { 'engram.expires_at': expiresAt }),
       },
@@ -55,7 +57,16 @@ export class Drafts {
   filter(space: string): Filter {
     const users = this.#usersOf(space);
     const [user] = users.splice(this.#random.below(users.length), 1, `user${++this.#count}`) as [string];
-    return this.#random.chance(0.5) ? { tag: user } : { metadata: { user } };
+    return this.filterFor(user);
+  }
+
+  /** Matches all or some of the memories of a user, and no others. */
+  filterFor(user: string): Filter {
+    const random = this.#random;
+    if (random.chance(0.5)) return random.pick<Filter>([{ tag: user }, { metadata: { user } }]);
+    const whose = random.pick([{ eq: user }, { in: ['nobody', user] }]);
+    const rank = random.pick([{ gt: 1 }, { gte: 2, lt: 4 }, { lte: 3 }, { ne: '2' }, { nin: ['1', '4'] }]);
+    return { match: { [random.pick(['user', 'readers'])]: whose, ...(random.chance(0.7) && { rank }) } };
   }
 
   /** The next space of this name may have vectors of another dimension. */

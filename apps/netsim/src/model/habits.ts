@@ -10,7 +10,7 @@ export const habits = {
   haste: 'during the faults, half of the requests have a deadline of a few hundred milliseconds',
   levels: 'some writes ask only for the level local',
   forgets: 'clients forget memories by id',
-  filters: 'clients forget by tag or metadata, until no node is missing',
+  filters: 'clients forget by tag, metadata or match, until no node is missing',
   deletes: 'clients delete spaces, and use their names and ids again',
   policies: 'clients change the ack level of spaces',
   diary: 'clients give spaces the partition policy available, and take it back',

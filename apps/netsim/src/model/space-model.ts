@@ -6,7 +6,7 @@
  * was lost. A write of unknown outcome may take effect at any later time, but never in place of one that was acknowledged after it.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { Filter, Policy } from './api.js';
+import type { Condition, Filter, Policy } from './api.js';
 import type { Call, Deletion, PolicyChange, SpaceJournal, Version, Write } from './journal.js';
 
 /** What the model must know of a run besides the journal. */
@@ -45,7 +45,22 @@ const earliest = (times: readonly number[]): number => times.reduce((a, b) => Ma
 
 export function matches({ draft }: Version, filter: Filter): boolean {
   if ('tag' in filter) return draft.tags.includes(filter.tag);
+  if ('match' in filter)
+    return Object.entries(filter.match).every(([key, condition]) => meets(draft.metadata[key], condition));
   return Object.entries(filter.metadata).every(([key, value]) => draft.metadata[key] === value);
+}
+
+function meets(value: unknown, { eq, in: oneOf, ne, nin = [], ...range }: Condition): boolean {
+  const values = [value ?? []].flat().map(String);
+  const has = (wanted: string | undefined): boolean => wanted !== undefined && values.includes(wanted);
+  const { gt = -Infinity, gte = -Infinity, lt = Infinity, lte = Infinity } = range;
+  const isInRange = values.map(Number).some((each) => each > gt && each >= gte && each < lt && each <= lte);
+  return (
+    (eq === undefined || has(eq)) &&
+    (oneOf?.some(has) ?? true) &&
+    ![ne, ...nin].some(has) &&
+    (isInRange || Object.keys(range).length === 0)
+  );
 }
 
 export class SpaceModel {
@@ -153,7 +168,7 @@ export class SpaceModel {
   dueMs({ draft, stores }: Version, ttlMs = Infinity): number {
     if (draft.tags.includes('pinned')) return Infinity;
     const { epochMs, clockErrorMs } = this.#circumstances;
-    const own = draft.metadata['engram.expires_at'];
+    const own = draft.metadata['engram.expires_at'] as string | undefined;
     return (
       Math.min(own === undefined ? Infinity : Date.parse(own) - epochMs, stores[0]!.startMs + ttlMs) - clockErrorMs
     );

@@ -63,6 +63,28 @@ afterEach(async () => {
 const refused = (code: string, message = ''): object => ({ code, message: expect.stringContaining(message) as string });
 const local = { requested: AckLevel.ACK_LEVEL_LOCAL, reached: AckLevel.ACK_LEVEL_LOCAL, copies: 1 };
 
+test('match selects in a recall, a list and a forget, and needs the key that earlier releases refuse', async () => {
+  for (const score of [2, 10]) await client.store({ draft: { id: `m${score}`, content: 'jazz', metadata: { score } } });
+  const match = { score: { gte: 3, nin: [4] } };
+  expect((await client.recall({ cue: { match } })).memories).toMatchObject([{ memory: { id: 'm10' } }]);
+  expect((await client.list({ match })).memories).toMatchObject([{ id: 'm10' }]);
+  for (const odd of [
+    {},
+    new Map(Object.entries(match)),
+    { score: { gte: 1, lt: undefined } },
+    { score: { gte: 1 }, user: undefined },
+  ])
+    await expect(client.forgetMatching({ match: odd, confirm: true })).rejects.toMatchObject(
+      refused('invalid_argument'),
+    );
+  expect(await client.forgetMatching({ match, confirm: true })).toMatchObject({ matched: 1 });
+  expect((await client.list({})).memories).toMatchObject([{ id: 'm2' }]);
+  const unguarded = memoryService({ operationsFor: () => engine } as never).list(ListRequest.create({ match }), {
+    header: () => undefined,
+  });
+  await expect(unguarded).rejects.toMatchObject(refused('invalid_argument', 'requires=match'));
+});
+
 test('an answer that may lack the latest writes has metadata with the reason', async () => {
   const answered: [string, string][] = [];
   const memory = { id: 'm', space: 'default', content: 'x', tags: [], confidence: 1, whenMs: 0, storedAtMs: 0 };

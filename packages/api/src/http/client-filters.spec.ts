@@ -28,6 +28,17 @@ test.each<object>([
   { metadata: new Map([['user', 'ada']]) },
   { metadata: Promise.resolve({ user: 'ada' }) },
   { metadata: Object.create({ user: 'ada' }) },
+  { metadata: { user: { ne: '' } } },
+  { match: null },
+  { match: new Map([['user', { eq: 'ada' }]]) },
+  { match: { user: undefined } },
+  { match: { user: 'ada' } },
+  { match: { user: {} } },
+  { match: { user: { ne: 'cy', eq: undefined } } },
+  { match: { user: { nin: [] } } },
+  { match: { user: { nin: [undefined] } } },
+  { match: { user: { like: 'a%' } } },
+  { match: { user: { gte: new Date(0) } } },
   { tag: null },
   { tag: [] },
   { tags: [undefined] },
@@ -64,4 +75,74 @@ test('a field that is undefined sets no condition in a read, and an empty value 
   expect((await client.list({ metadata: { user: 'ada' } })).memories).toHaveLength(1);
   for (const filter of [{ metadata: { user: '' } }, { tag: '' }])
     expect((await client.list(filter)).memories).toEqual([]);
+});
+
+let spaces = 0;
+async function withScores() {
+  const space = `scores-${spaces++}`;
+  const own = new EngramClient({ url: node.server.listeningOrigin, space });
+  await own.rememberMany([
+    { id: 'a', content: 'jazz', metadata: { score: 2, topics: ['music', 'art'], due: '2026-05-01' } },
+    { id: 'b', content: 'jazz', metadata: { score: 10, topics: ['art'], due: '2026-05-01T01:00:00+02:00' } },
+    { id: 'c', content: 'jazz', metadata: { 'done!': true } },
+  ]);
+  const get = (path: string, field: string, texts: string[]) =>
+    node.server.inject(`/api/v1/${path}&space=${space}&${new URLSearchParams(texts.map((text) => [field, text]))}`);
+  return { own, get };
+}
+const idsOf = (memories: readonly { id: string }[]) =>
+  memories
+    .map(({ id }) => id)
+    .toSorted()
+    .join('');
+
+test.each<[object, string[], string]>([
+  [{ score: { gte: 3 } }, ['score>=3'], 'b'],
+  [{ score: { gt: 1, lte: 2 } }, ['score > 1', 'score<=2'], 'a'],
+  [{ score: { ne: 2 } }, ['score!=2'], 'bc'],
+  [{ score: { in: [2, 10] } }, ['score in 2, 10'], 'ab'],
+  [{ topics: { eq: 'music' } }, ['topics=music'], 'a'],
+  [{ topics: { nin: ['art', 'tea'] } }, ['topics not in art,tea'], 'c'],
+  [{ due: { lt: '2026-05-01' } }, ['due<2026-05-01'], 'b'],
+])('%j selects the same in a recall, a list and a forget, also as a text', async (match, texts, ids) => {
+  const { own, get } = await withScores();
+  expect(idsOf((await own.recall({ text: 'jazz', match })).memories.map(({ memory }) => memory))).toBe(ids);
+  expect(idsOf((await own.list({ match })).memories)).toBe(ids);
+  expect(idsOf((await get('recall?limit=9', 'match', texts)).json().memories)).toBe(ids);
+  const paged = [];
+  for (let page = await get('memory?limit=1', 'match', texts); ; ) {
+    paged.push(...page.json());
+    const next = /<(.*)>/.exec(page.headers.link ?? '')?.[1];
+    if (next === undefined) break;
+    page = await node.server.inject(next);
+  }
+  expect(idsOf(paged)).toBe(ids);
+  await own.forgetMatching({ match }, { confirm: true });
+  expect(idsOf((await own.list()).memories)).toBe('abc'.replace(new RegExp(`[${ids}]`, 'g'), ''));
+});
+
+test('a text that is not one plain condition is refused', async () => {
+  const { get } = await withScores();
+  const odd = [
+    'score',
+    'score=>3',
+    'score==3',
+    'score<>3',
+    'score!=2 and due!=3',
+    'score not in [2]',
+    'score in 2,',
+    '{"score":3}',
+    '{',
+  ];
+  for (const texts of [...odd.map((text) => [text]), ['score!=2', 'score!=10'], ['plan.tier=pro']])
+    expect([texts, (await get('memory?limit=9', 'match', texts)).statusCode]).toEqual([texts, 400]);
+});
+
+test('`metadata` stays equality, and says so when a comparison has found nothing', async () => {
+  const { own, get } = await withScores();
+  expect((await own.list({ metadata: { topics: 'art' } })).memories).toEqual([]);
+  expect(idsOf((await own.list({ metadata: { 'done!': true } })).memories)).toBe('c');
+  for (const path of ['memory?limit=9', 'recall?q=jazz'])
+    expect((await get(path, 'metadata', ['score>=3'])).json().error.hint).toContain('use match');
+  await expect(own.forgetMatching({ match: {} }, { confirm: true })).rejects.toMatchObject(refused);
 });

@@ -8,6 +8,7 @@ beforeAll(() => {
   forwarding.start = async () => {
     const nodes = await RoutedNodes.start(['node-1', 'node-2']);
     const [primary, { engine, routed, placement }] = [nodes.get('node-1').engine, nodes.get('node-2')];
+    nodes.get('node-2').map = { ...nodes.get('node-2').map, format: { number: 4, release: '0.4.0' } };
     // A test that spies on the engine examines what HTTP passes on, which a forwarded batch would not show.
     const operationsFor = (caller) => (vi.isMockFunction(primary.storeBatch) ? primary : routed.for(caller));
     return { primary, front: { engine, operationsFor, placement }, close: () => nodes.end() };

@@ -1,4 +1,6 @@
 import type { Cue, MemoryFilter } from './cue.js';
+import { holdersOf } from './match/holders.js';
+import { meets, testsOf } from './match/match.js';
 import type { Memory } from './memory.js';
 import { fieldsOf } from './metadata.js';
 import type { MemoryTable } from './memory-table.js';
@@ -18,13 +20,16 @@ export const admitsAll: Filter = () => true;
 /** A range of time with at most this share of the memories is enumerated. */
 const narrowShare = 1 / 64;
 
+/** So are the memories that meet a condition of `match`, up to this share. */
+const metShare = 1 / 8;
+
 /** All filters share it. */
 const members = new OrdinalSet();
 const admitsMembers: Filter = Object.assign((ordinal: number) => members.has(ordinal), { members });
 
 /**
- * A memory passes if it has every tag and field of the cue, its time is in `[afterMs, beforeMs)`, and none supersedes it.
- * A posting list or a narrow range of time supplies the members, and the other conditions test them. Valid until the next call.
+ * A memory passes if it has every tag and field of the cue, meets its `match`, its time is in `[afterMs, beforeMs)`, and none supersedes it.
+ * A posting list, a condition or a narrow range of time supplies the members, and the other conditions test them. Valid until the next call.
  */
 export function filterOf(table: MemoryTable, cue: Cue): Filter {
   const { superseded, postings } = table;
@@ -32,6 +37,13 @@ export function filterOf(table: MemoryTable, cue: Cue): Filter {
     superseded.areNone || cue.superseded === true ? admitsAll : (ordinal) => !superseded.has(ordinal);
   const isInTime = timeFilter(table, cue);
   let test = both(isInTime, isCurrent);
+  let fewest: Uint32Array | undefined;
+  for (const part of cue.match === undefined ? [] : testsOf(cue.match)) {
+    const holders = holdersOf(table, part);
+    const isWanted = part.kind !== 'none';
+    test = both((ordinal) => holders.has(ordinal) === isWanted, test);
+    if (isWanted && holders.ordinals.length <= (fewest?.length ?? metShare * table.size)) fewest = holders.ordinals;
+  }
   const lists: number[] = [];
   for (const term of requiredTerms(table, cue)) {
     if (term === undefined || postings.count(term) === 0) return membersOf(table, postings.of(undefined), test);
@@ -46,9 +58,9 @@ export function filterOf(table: MemoryTable, cue: Cue): Filter {
     return admitsMembers;
   }
   const count = isInTime === admitsAll ? Infinity : countInTime(table, cue);
-  if (count > narrowShare * table.size) return test;
-  members.begin(table.ordinalsEnd, count);
-  for (const ordinal of inTime(table, cue)) if (test(ordinal)) members.add(ordinal);
+  if (fewest === undefined && count > narrowShare * table.size) return test;
+  members.begin(table.ordinalsEnd, fewest?.length ?? count);
+  for (const ordinal of fewest ?? inTime(table, cue)) if (test(ordinal)) members.add(ordinal);
   return admitsMembers;
 }
 
@@ -62,10 +74,16 @@ function membersOf(table: MemoryTable, postings: Uint32Array, test: Filter): Fil
 }
 
 /** The same for a memory that is at hand, as in a list. */
-export function passes({ afterMs = -Infinity, beforeMs = Infinity, metadata }: MemoryFilter, memory: Memory): boolean {
+export function passes(filter: MemoryFilter, memory: Memory): boolean {
+  const { afterMs = -Infinity, beforeMs = Infinity, metadata, match } = filter;
   if (memory.whenMs < afterMs || memory.whenMs >= beforeMs) return false;
-  const fields = metadata === undefined ? [] : fieldsOf(memory.metadata);
-  return fieldsOf(metadata).every((field) => fields.includes(field));
+  return (metadata ?? match) === undefined || fieldsFilter(filter)(fieldsOf(memory.metadata));
+}
+
+/** Whether the fields of a memory pass `metadata` and `match`. */
+export function fieldsFilter({ metadata, match }: MemoryFilter): (fields: readonly string[]) => boolean {
+  const [required, tests] = [fieldsOf(metadata), testsOf(match)];
+  return (fields) => required.every((field) => fields.includes(field)) && tests.every((test) => meets(test, fields));
 }
 
 function both(a: Filter, b: Filter): Filter {

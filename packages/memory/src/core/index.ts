@@ -14,6 +14,7 @@ export {
 } from './memory.js';
 export { pinnedTag } from './reserved-names.js';
 export { checkMetadataKeys, expiryOf, metadataFilterLimits, supersededBy, type MetadataFilter } from './metadata.js';
+export type { Condition, Match } from './match/match.js';
 export {
   checkCue,
   checkFilter,

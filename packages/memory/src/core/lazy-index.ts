@@ -111,7 +111,7 @@ export class LazyIndex {
     unpacked.memories.push({
       ...memory,
       tags: [...memory.tags],
-      ...(memory.metadata && { metadata: { ...memory.metadata } }),
+      ...(memory.metadata && { metadata: withOwnArrays(memory.metadata) }),
     });
     if (this.#unread.pace === undefined) this.#packNext();
     else this.#unread.pace.read(unpacked);
@@ -180,6 +180,13 @@ export class LazyIndex {
     unpacked.memories.length = 0;
     this.#unread.pace?.done(unpacked);
   }
+}
+
+/** A copy of all that the index reads of it. */
+function withOwnArrays(metadata: NonNullable<Memory['metadata']>): typeof metadata {
+  const copy = { ...metadata };
+  for (const [key, value] of Object.entries(copy)) if (Array.isArray(value)) copy[key] = value.slice();
+  return copy;
 }
 
 const noHits: RecallResult = { hits: [], confidence: 0 };

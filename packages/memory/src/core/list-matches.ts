@@ -1,9 +1,8 @@
 import type { MemoryId } from '@engram/kernel';
 import type { Cue } from './cue.js';
-import { countInTime, filterOf, inTime, timeFilter, type Filter } from './filters.js';
+import { countInTime, fieldsFilter, filterOf, inTime, timeFilter, type Filter } from './filters.js';
 import type { ListOrder, ListPlace } from './list-order.js';
 import type { MemoryTable } from './memory-table.js';
-import { fieldsOf } from './metadata.js';
 import { TopK } from './ranking/ranking.js';
 
 /**
@@ -20,9 +19,9 @@ export class ListMatches {
   readonly #unread: ReadonlySet<number>;
 
   constructor(table: MemoryTable, given: Cue) {
-    const filter = table.hasAllTerms ? given : { ...given, tags: [], metadata: {} };
+    const filter = table.hasAllTerms ? given : { ...given, tags: [], metadata: {}, match: {} };
     const indexed = filterOf(table, { ...filter, superseded: true });
-    const unread = table.texts.waitingWith(filter.tags ?? [], fieldsOf(filter.metadata));
+    const unread = table.texts.waitingWith(filter.tags ?? [], fieldsFilter(filter));
     this.#table = table;
     this.#filter = filter;
     this.#indexed = indexed;

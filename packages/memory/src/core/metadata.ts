@@ -1,5 +1,6 @@
 /** What Engram reads in the metadata of a memory: values to filter by, and the keys that have an effect. */
 import { describeValue, EngramError, isMemoryId, isWellFormed, parseRfc3339, type MemoryId } from '@engram/kernel';
+import { memberField, unseenKeyField, unseenKeysField, valueField } from './match/fields.js';
 import { metadataKeys } from './reserved-names.js';
 import type { Memory } from './memory.js';
 
@@ -14,12 +15,23 @@ export const metadataFilterLimits = { keysMax: 16, charactersMax: 255, keysSeenM
 
 const none: readonly never[] = [];
 
-/** The values that a filter can find, each as `key=value`. */
+/** Filters see no member of a longer array, such as a vector: each takes RAM in the index. */
+const membersMax = 64;
+
+/** What filters can find, as `match/fields.ts` spells it. */
 export function fieldsOf(metadata: Memory['metadata']): readonly string[] {
   if (metadata === undefined) return none;
-  return keysSeenOf(metadata).flatMap((key) =>
-    complaintAbout(key, metadata[key]) === undefined ? [`${key}=${metadata[key] as string}`] : [],
-  );
+  const fields = Object.keys(metadata).length > metadataFilterLimits.keysSeenMax ? [unseenKeysField] : [];
+  for (const key of keysSeenOf(metadata)) {
+    const value = metadata[key];
+    if (!Array.isArray(value)) {
+      if (complaintAbout(key, value) === undefined) fields.push(valueField(key, String(value)));
+    } else if (value.length <= membersMax) {
+      for (const member of value as unknown[])
+        if (complaintAbout(key, member) === undefined) fields.push(memberField(key, String(member)));
+    } else if (complaintAbout(key, '') === undefined) fields.push(unseenKeyField(key));
+  }
+  return fields;
 }
 
 /** Each value takes RAM in the index. Of many keys, the first by name and those with a meaning count, in whatever order they came. */
@@ -33,7 +45,8 @@ function keysSeenOf(metadata: NonNullable<Memory['metadata']>): readonly string[
 /** Throws EngramError `invalid_argument` for a filter that no memory could pass. */
 export function checkMetadataFilter(filter: MetadataFilter): void {
   const { keysMax } = metadataFilterLimits;
-  const hint = 'Filter by short texts, numbers or booleans, such as {"written_by": "ada"}.';
+  const hint =
+    'Filter by short texts, numbers or booleans, such as {"written_by": "ada"}. Other conditions go into `match`.';
   if (!showsItsKeys(filter)) refuse('must be an object with the keys to filter by', hint);
   const entries = Object.entries(filter);
   if (entries.length > keysMax) refuse(`has ${entries.length} keys; a filter has at most ${keysMax}`, hint);
@@ -50,7 +63,8 @@ function showsItsKeys(filter: MetadataFilter): boolean {
   return Object.keys(filter).length > 0 || prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
-function complaintAbout(key: string, value: unknown): string | undefined {
+/** Why no filter can find this value, if none can. */
+export function complaintAbout(key: string, value: unknown): string | undefined {
   const { charactersMax } = metadataFilterLimits;
   if (typeof value !== 'string' && typeof value !== 'number' && typeof value !== 'boolean')
     return `has the value ${describeValue(value)}, by which nothing can be filtered`;

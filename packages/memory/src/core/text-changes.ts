@@ -57,10 +57,9 @@ export class TextChanges {
     return (this.#changes[this.#first]?.weight ?? Infinity) <= textWeights.short;
   }
 
-  /** The memories with all these tags and fields whose texts wait to be added. */
-  waitingWith(tags: Text['tags'], fields: Text['fields']): number[] {
-    const hasAll = (text: Text): boolean =>
-      tags.every((tag) => text.tags.includes(tag)) && fields.every((field) => text.fields.includes(field));
+  /** The memories whose texts wait to be added, and that have all these tags and fields that pass. */
+  waitingWith(tags: Text['tags'], passes: (fields: Text['fields']) => boolean): number[] {
+    const hasAll = (text: Text): boolean => tags.every((tag) => text.tags.includes(tag)) && passes(text.fields);
     return this.#changes.filter((change) => change?.kind === 'add' && hasAll(change)).map((change) => change!.ordinal);
   }
 

@@ -180,6 +180,7 @@ class StoredMemories implements Memories, Purges {
       afterMs: true,
       beforeMs: true,
       metadata: true,
+      match: true,
       limit: true,
       order: true,
       after: true,

@@ -211,7 +211,9 @@ function listQuery(terms: ListTerms | undefined): string {
   const filters =
     'tag' in filter
       ? [`tag=${filter.tag}`]
-      : Object.entries(filter.metadata).map((field) => `metadata=${field.join('=')}`);
+      : 'match' in filter
+        ? [`match=${encodeURIComponent(JSON.stringify(filter.match))}`]
+        : Object.entries(filter.metadata).map((field) => `metadata=${field.join('=')}`);
   return [`order=${order}`, `limit=${limit}`, ...filters, ...(cursor === undefined ? [] : [`cursor=${cursor}`])].join(
     '&',
   );

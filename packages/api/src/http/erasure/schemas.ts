@@ -11,6 +11,7 @@ export const ForgetMatching = Type.Object(
     after: Type.Optional(After),
     before: Type.Optional(Before),
     metadata: Cue.properties.metadata,
+    match: Cue.properties.match,
     confirm: Type.Optional(
       Type.Boolean({ default: false, description: 'Forgets the memories. Without it, they are only counted.' }),
     ),

@@ -1,12 +1,12 @@
 import { searchablePart, type Durability, type MemoryDraft, type StoreResult } from '@engram/engine/internal/node';
 import { parseMemoryId, type SpaceId } from '@engram/kernel';
 import type { Memory, MemoryFilter } from '@engram/memory';
-import { parseMetadataFilter } from '../../metadata-filter.js';
+import { parseMatch, parseMetadataFilter } from '../../metadata-filter.js';
 import { formatTimestamp, parseTimestamp } from '../rfc3339.js';
 import type { Wire } from '../types.js';
 
-type FilterQuery = Pick<Wire<'ListQuery'>, 'after' | 'before' | 'metadata'>;
-type FilterFields = Pick<Wire<'Cue'>, 'after' | 'before' | 'metadata'>;
+type FilterQuery = Pick<Wire<'ListQuery'>, 'after' | 'before' | 'metadata' | 'match'>;
+type FilterFields = Pick<Wire<'Cue'>, 'after' | 'before' | 'metadata' | 'match'>;
 
 export function draftOf(body: Wire<'MemoryDraft'>, space: SpaceId): MemoryDraft {
   const { id, content, tags = [], confidence, embedding, when, metadata } = body;
@@ -48,17 +48,19 @@ export function storedFields(
 }
 
 /** The filter in the query of a list or a recall, as a body has it. */
-export function filterIn({ after, before, metadata }: FilterQuery): FilterFields {
+export function filterIn({ after, before, metadata, match }: FilterQuery): FilterFields {
   return {
     ...(after === undefined ? {} : { after }),
     ...(before === undefined ? {} : { before }),
     ...(metadata === undefined ? {} : { metadata: parseMetadataFilter(metadata) }),
+    ...(match === undefined ? {} : { match: parseMatch(match) }),
   };
 }
 
-export function filterOf({ after, before, metadata }: FilterFields): MemoryFilter {
+export function filterOf({ after, before, metadata, match }: FilterFields): MemoryFilter {
   return {
     ...(metadata === undefined ? {} : { metadata }),
+    ...(match === undefined ? {} : { match }),
     ...(after === undefined ? {} : { afterMs: parseTimestamp('after', after) }),
     ...(before === undefined ? {} : { beforeMs: parseTimestamp('before', before) }),
   };

@@ -20,6 +20,7 @@ import {
   tellsSession,
   tellsSessionAndPrimary,
 } from '../schemas.js';
+import { refuseComparisons } from '../../metadata-filter.js';
 import { draftOf, filterIn, filterOf, memoryFields, storedFields } from './fields.js';
 import * as schemas from './schemas.js';
 
@@ -122,7 +123,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
     (request, reply) =>
       measured(context, 'list', async () => {
         const { headers, query } = request;
-        const { tag, after, before, metadata, limit = 100, order, cursor, include } = query;
+        const { tag, after, before, metadata, match, limit = 100, order, cursor, include } = query;
         const space = spaceOf({ header: headers['x-memory-space'], query: query.space });
         const memory = memoryFor(request);
         const { memories, superseded, next } = await memory.list(space, {
@@ -132,10 +133,14 @@ export function routes(server: HttpServer, context: RouteContext): void {
           ...(tag === undefined ? {} : { tag }),
           ...listRange(order, cursor),
         });
+        if (memories.length === 0 && (cursor ?? next) === undefined) refuseComparisons(metadata);
         tellDoubt(reply, memory);
         tellPrimaries(reply, context, [space]);
         if (next !== undefined)
-          reply.header('link', nextPage({ space, limit, tag, after, before, metadata, include, order, cursor: next }));
+          reply.header(
+            'link',
+            nextPage({ space, limit, tag, after, before, metadata, match, include, order, cursor: next }),
+          );
         const marked = new Set(superseded);
         return memories.map((memory) => {
           const fields = memoryFields(memory, include);

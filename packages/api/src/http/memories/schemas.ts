@@ -126,6 +126,9 @@ export const Before = Time('Only memories before this time, which is later than 
 
 export const byMetadata = `Only memories whose metadata has these values at its top level, compared as texts. A key and its value have at most ${metadataFilterLimits.charactersMax} characters.`;
 
+export const byMatch =
+  'Only memories whose metadata meets these conditions at its top level. The operators are `eq`, `ne`, `in`, `nin`, and for numbers and times `gt`, `gte`, `lt`, `lte`. An array counts with each of its members, and a memory without the key meets `ne` and `nin`.';
+
 /** The query fields that lists and recalls share. */
 export const FilterQuery = {
   after: Type.Optional(After),
@@ -135,6 +138,13 @@ export const FilterQuery = {
       maxItems: metadataFilterLimits.keysMax,
       description: `${byMetadata} Each is \`key=value\`; repeat the field for several.`,
       examples: [['written_by=ada']],
+    }),
+  ),
+  match: Type.Optional(
+    Type.Array(Type.String(), {
+      maxItems: 4 * metadataFilterLimits.keysMax,
+      description: `${byMatch} Each is like \`score>=3\`, \`plan!=free\` or \`plan in pro,team\`, or the JSON that a body has; repeat the field for several.`,
+      examples: [['score>=3']],
     }),
   ),
 };

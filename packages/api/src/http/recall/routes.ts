@@ -4,6 +4,7 @@ import { EngramError, parseSpaceId, type SpaceId } from '@engram/kernel';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { Type, type Static } from 'typebox';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
+import { refuseComparisons } from '../../metadata-filter.js';
 import { errorFields } from '../errors.js';
 import { spaceOf } from '../fields.js';
 import { jsonInTurns } from './json-in-turns.js';
@@ -61,9 +62,15 @@ export function routes(server: HttpServer, context: RouteContext): void {
   const bodySchema = { ...common, querystring: schemas.RecallQuery, body: ref(schemas.RecallBody) };
   const querySchema = { ...common, querystring: schemas.RecallGetQuery };
 
-  const answer = (request: FastifyRequest, reply: FastifyReply, recall: Recall): Promise<Wire<'RecallAnswer'>> =>
+  const answer = (
+    request: FastifyRequest,
+    reply: FastifyReply,
+    recall: Recall,
+    metadata?: readonly string[],
+  ): Promise<Wire<'RecallAnswer'>> =>
     measured(context, 'recall', async () => {
       const found = await memoryFor(request).recall(recall);
+      if (found.memories.length === 0) refuseComparisons(metadata);
       if (recall.spaces !== '*' && recall.spaces.length === 1) tellPrimaries(reply, context, recall.spaces);
       return writeInTurns(reply, recallFields(found, includeOf(recall)));
     });
@@ -108,7 +115,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
         summary: 'Recall memories from a cue in the query',
       },
     },
-    (request, reply) => answer(request, reply, recallOfQuery(request)),
+    (request, reply) => answer(request, reply, recallOfQuery(request), request.query.metadata),
   );
   server.post(
     '/api/v1/recall/stream',

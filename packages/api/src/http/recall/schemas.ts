@@ -1,8 +1,9 @@
-import { memoryLimits, metadataFilterLimits } from '@engram/memory';
+import { memoryLimits, metadataFilterLimits, type Match } from '@engram/memory';
 import { Type } from 'typebox';
 import {
   After,
   Before,
+  byMatch,
   byMetadata,
   Embedding,
   FilterQuery,
@@ -35,6 +36,15 @@ export const Cue = Type.Object(
         maxProperties: metadataFilterLimits.keysMax,
         description: `${byMetadata} Values are texts, numbers or booleans.`,
         examples: [{ written_by: 'ada' }],
+      }),
+    ),
+    match: Type.Optional(
+      Type.Unsafe<Match>({
+        type: 'object',
+        additionalProperties: true,
+        maxProperties: metadataFilterLimits.keysMax,
+        description: byMatch,
+        examples: [{ score: { gte: 3 }, plan: { in: ['pro', 'team'] } }],
       }),
     ),
     superseded: Type.Optional(Superseded),

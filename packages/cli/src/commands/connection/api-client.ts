@@ -175,13 +175,15 @@ export class ApiClient {
     readonly before?: string | undefined;
     /** Each as `key=value`. */
     readonly metadata?: readonly string[];
+    /** Each like `score>=3`. */
+    readonly match?: readonly string[] | undefined;
     readonly limit?: number | undefined;
     readonly order?: string | undefined;
     readonly cursor?: string | undefined;
     readonly embedding?: boolean;
   }): Promise<ListPage> {
-    const { space, tag, after, before, metadata, limit, order, cursor, embedding } = options;
-    const path = `/api/v1/memory${query({ space, tag, after, before, metadata, limit: limit?.toString(), order, cursor, include: embedding === true ? 'embedding' : undefined })}`;
+    const { space, tag, after, before, metadata, match, limit, order, cursor, embedding } = options;
+    const path = `/api/v1/memory${query({ space, tag, after, before, metadata, match, limit: limit?.toString(), order, cursor, include: embedding === true ? 'embedding' : undefined })}`;
     const { text, link, partial } = await this.#request('GET', path);
     const next = nextCursor(link);
     return {

@@ -57,6 +57,9 @@ describe.each([
 test.each([
   ['--author cy', 2],
   ['--where room=hall', 2],
+  ['--match room=hall', 2],
+  ['--match written_by!=cy --match room!=attic', 2],
+  ['--match room>=3', 3],
   ['--before 2001-01-01', 3],
   ['--after 2199-01-01', 3],
 ])('%s narrows what a tag forgets', async (filter, remaining) => {
@@ -67,6 +70,18 @@ test.each([
 test('a selection that is missing or ambiguous forgets nothing', async () => {
   const { engram, left } = await filledSpace();
   for (const rest of ['--json', 'a --dry-run', 'a --tag bob', '--tag ada --tag bob', '--author x --author cy'])
+    expect([rest, await engram(`forget -s SPACE --yes ${rest}`), await left()]).toEqual([rest, 2, 3]);
+});
+
+test('a comparison that would be misread forgets nothing, and fails', async () => {
+  const { engram, left } = await filledSpace();
+  for (const rest of [
+    '--where room!=hall',
+    '--match room!=',
+    '--match room!="hall"',
+    '--match room!=hall,attic',
+    '--match room~hall',
+  ])
     expect([rest, await engram(`forget -s SPACE --yes ${rest}`), await left()]).toEqual([rest, 2, 3]);
 });
 

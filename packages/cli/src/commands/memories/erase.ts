@@ -1,6 +1,6 @@
 /** The commands that remove many memories at once. Each counts first, and asks. */
 import type { Wire } from '@engram/api/http/types';
-import { parseMetadataFilter } from '@engram/api/metadata-filter';
+import { parseMatch, parseMetadataFilter, refuseComparisons } from '@engram/api/metadata-filter';
 import type { ApiClient } from '../connection/api-client.js';
 import { ask, exitCodes, harmless, jsonText, print, type Cli } from '../cli.js';
 import { UsageError } from '../output/failures.js';
@@ -21,16 +21,18 @@ export interface ForgetMatchingOptions extends EraseOptions, FilterOptions {
 
 /** @returns the exit code */
 export async function forgetMatching(cli: Cli, client: ApiClient, options: ForgetMatchingOptions): Promise<number> {
-  const { space = 'default', tag, after, before, dryRun, json } = options;
+  const { space = 'default', tag, after, before, match, dryRun, json } = options;
   const fields = metadataFields(options);
   const filter: Wire<'ForgetMatching'> = {
     ...(tag !== undefined && { tag }),
     ...(after !== undefined && { after }),
     ...(before !== undefined && { before }),
     ...(fields.length > 0 && { metadata: parseMetadataFilter(fields) }),
+    ...(match !== undefined && { match: parseMatch(match) }),
   };
   let found = await inSteps(cli, client, space, filter, new Progress(cli, { label: 'counting', format: String }));
   const total = found.matched;
+  if (total === 0) refuseComparisons(fields);
   let forgotten = 0;
   if (dryRun !== true) {
     if (total > 0 && !(await isConfirmed(cli, options, `Forget ${memories(total)} of space ${space} permanently?`)))

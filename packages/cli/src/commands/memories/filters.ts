@@ -9,6 +9,7 @@ export interface FilterOptions {
   readonly before?: string;
   readonly author?: string;
   readonly where?: readonly string[];
+  readonly match?: readonly string[];
 }
 
 export function withFilterOptions(command: Command): Command {
@@ -20,7 +21,12 @@ export function withFilterOptions(command: Command): Command {
     )
     .option('--before <time>', 'only memories before this time: 2026-12-01 (UTC), or RFC 3339', once(dateAsTimestamp))
     .option('--author <name>', 'only memories whose metadata has this written_by', once(String))
-    .option('--where <key=value>', 'only memories whose metadata has this value; may be repeated', collect);
+    .option('--where <key=value>', 'only memories whose metadata has this value; may be repeated', collect)
+    .option(
+      '--match <condition>',
+      "only memories whose metadata meets this: 'score>=3', 'plan in pro,team'; may be repeated",
+      collect,
+    );
 }
 
 /** The second value would silently replace the first, and select memories that the first one excludes. */

@@ -32,12 +32,12 @@ export function forgetCommand(program: Command, cli: Cli, exit: (code: number) =
 
 function checkSelection(
   ids: readonly string[],
-  { tag, after, before, author, where, dryRun }: ForgetMatchingOptions,
+  { tag, after, before, author, where, match, dryRun }: ForgetMatchingOptions,
 ): void {
-  const hasFilter = (tag ?? after ?? before ?? author ?? where) !== undefined;
+  const hasFilter = (tag ?? after ?? before ?? author ?? where ?? match) !== undefined;
   if (ids.length === 0 && !hasFilter)
     throw new UsageError(
-      'name what to forget: ids, or --tag, --author, --where, --after or --before',
+      'name what to forget: ids, or --tag, --author, --where, --match, --after or --before',
       '`engram spaces delete` removes a whole space.',
     );
   if (ids.length > 0 && (hasFilter || dryRun === true))

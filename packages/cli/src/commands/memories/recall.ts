@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { parseMetadataFilter } from '@engram/api/metadata-filter';
+import { parseMatch, parseMetadataFilter, refuseComparisons } from '@engram/api/metadata-filter';
 import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from '../connection/api-client.js';
 import { exitCodes, jsonText, print, type Cli } from '../cli.js';
@@ -48,6 +48,7 @@ export async function recall(cli: Cli, client: ApiClient, cue: string, options: 
     explain: explain || options.json !== true,
     patterns: options.patterns === true,
   });
+  if (answer.memories.length === 0) refuseComparisons(options.where);
   if (options.json === true) {
     print(cli.stdout, jsonText(answer));
   } else {
@@ -95,7 +96,7 @@ function byReason(missing: Wire<'RecallAnswer'>['missing']): readonly MissingPar
 }
 
 function requestOf(text: string, options: RecallOptions): Wire<'RecallBody'> {
-  const { space, tag, after, before, superseded, limit, minConfidence } = options;
+  const { space, tag, after, before, match, superseded, limit, minConfidence } = options;
   const fields = metadataFields(options);
   return {
     cue: {
@@ -104,6 +105,7 @@ function requestOf(text: string, options: RecallOptions): Wire<'RecallBody'> {
       ...(after === undefined ? {} : { after }),
       ...(before === undefined ? {} : { before }),
       ...(fields.length === 0 ? {} : { metadata: parseMetadataFilter(fields) }),
+      ...(match === undefined ? {} : { match: parseMatch(match) }),
       ...(superseded === undefined ? {} : { superseded }),
     },
     ...(space === undefined ? {} : { spaces: space.includes('*') ? ('*' as const) : space }),

@@ -73,11 +73,11 @@ export function erasureOf({ erasure }: { readonly erasure?: ErasureOperations | 
 
 /** @throws EngramError `invalid_argument` for a filter that is invalid, or that would match every memory */
 export function checkForgetFilter(request: ForgetMatchingRequest): void {
-  const { tag, afterMs, beforeMs, metadata } = request;
+  const { tag, afterMs, beforeMs, metadata, match } = request;
   checkFilter(request);
   if (tag !== undefined && (typeof tag !== 'string' || tag === ''))
     throw new EngramError('invalid_argument', 'tag must be a text that is not empty.', { details: { field: 'tag' } });
-  if ((tag ?? afterMs ?? beforeMs) !== undefined || Object.keys(metadata ?? {}).length > 0) return;
+  if ((tag ?? afterMs ?? beforeMs) !== undefined || Object.keys({ ...metadata, ...match }).length > 0) return;
   throw new EngramError('invalid_argument', 'Forgetting needs a filter: a tag, a time or metadata.', {
     hint: 'To forget everything in a space, delete the space.',
   });

@@ -3,6 +3,7 @@ import type { ClusterMap } from '@engram/placement';
 import { durabilityOf } from '../messages/from-message.js';
 import { filterMessage } from '../messages/to-message.js';
 import { outwaitDoubts } from '../routing/confirmed-reads.js';
+import { checkMatchIsKnown } from '../routing/match-format.js';
 import { collectWrites, erasing, isAbsent, type ErasingContext } from './absent-writes.js';
 import {
   checkForgetFilter,
@@ -26,6 +27,7 @@ export class RoutedErasure implements ErasureOperations {
     const context = this.#context;
     const { engine, requests, router } = context.parts;
     checkForgetFilter(request);
+    checkMatchIsKnown(context, request);
     /** The barrier comes before each attempt: a write that arrives after the scan is missed, and a new primary may lack some. */
     const afterBarrier = async (
       primary: NodeId,
@@ -53,11 +55,11 @@ export class RoutedErasure implements ErasureOperations {
           const endsAtMs = router.nowMs() + deadlineMs;
           return afterBarrier(node, deadlineMs, async () => {
             const { tag, cursor, confirm } = request;
-            const { after: whenAfter, before: whenBefore, metadata } = filterMessage(request);
+            const { after: whenAfter, before: whenBefore, ...values } = filterMessage(request);
             const { matched, next, durability } = await requests.forward(
               node,
               'forgetMatching',
-              { memorySpace: space, tag, whenAfter, whenBefore, metadata, confirm: confirm === true, cursor },
+              { memorySpace: space, tag, whenAfter, whenBefore, ...values, confirm: confirm === true, cursor },
               context.writing(Math.max(0, endsAtMs - router.nowMs()), true),
             );
             return {

@@ -26,6 +26,7 @@ import {
   type StoredMemory,
   type StoreResponse,
 } from '@engram/rpc';
+import { matchGuard } from '@engram/rpc/internal/node';
 import { checkIdempotencyKey, givenKey } from '../engine/idempotency-key.js';
 import type { AckLevel, Durability, RecallAnswer, StoreResult, WriteOptions } from '../engine/index.js';
 import { ackOf, reachedOf } from './ack-levels.js';
@@ -85,10 +86,17 @@ export function cueOf({ text, embedding, tags, superseded, ...filter }: CueMessa
   };
 }
 
-/** @throws EngramError `invalid_argument` for a time that is out of range */
-export function filterOf({ after, before, metadata }: FilterMessage): MemoryFilter {
+/** @throws EngramError `invalid_argument` for a time that is out of range, and for `match` without its guard */
+export function filterOf({ after, before, metadata, match }: FilterMessage): MemoryFilter {
+  if (match !== undefined && !metadata.has(matchGuard))
+    throw new EngramError('invalid_argument', `match needs the key "${matchGuard}" in metadata.`, {
+      hint: 'Add it with any value. A node of an earlier release then refuses the request, instead of ignoring match.',
+      details: { field: 'match' },
+    });
+  const values = [...metadata].filter(([key]) => match === undefined || key !== matchGuard);
   return {
-    ...(metadata.size === 0 ? {} : { metadata: Object.fromEntries(metadata) }),
+    ...(values.length === 0 ? {} : { metadata: Object.fromEntries(values) }),
+    ...(match === undefined ? {} : { match }),
     ...(after === undefined ? {} : { afterMs: msFromTimestamp(after, 'after') }),
     ...(before === undefined ? {} : { beforeMs: msFromTimestamp(before, 'before') }),
   };

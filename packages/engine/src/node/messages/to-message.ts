@@ -18,13 +18,14 @@ import {
   type StoreResponse,
   type StoreResult as ResultMessage,
 } from '@engram/rpc';
+import { guarded } from '@engram/rpc/internal/node';
 import type { BatchResult, Durability, RecallAnswer, RecallRequest, StoreResult } from '../engine/index.js';
 import { searchablePart } from '../engine/searchable-part.js';
 import type { ReadOptions } from '../routing/operations.js';
 import { ackMessage, reachedMessage } from './ack-levels.js';
 
 /** What a cue and the request for a list have in common. */
-export type FilterMessage = Pick<CueMessage, 'after' | 'before' | 'metadata'>;
+export type FilterMessage = Pick<CueMessage, 'after' | 'before' | 'metadata' | 'match'>;
 
 /** Fields without a value stay absent, so that the primary applies its own defaults. */
 export function draftMessage({
@@ -50,12 +51,13 @@ export function draftMessage({
 }
 
 /** The fields that cues and lists share. */
-export function filterMessage({ afterMs, beforeMs, metadata = {} }: MemoryFilter): FilterMessage {
-  return {
+export function filterMessage({ afterMs, beforeMs, metadata = {}, match = {} }: MemoryFilter): FilterMessage {
+  return guarded({
     after: afterMs === undefined ? undefined : timestampFromMs(afterMs),
     before: beforeMs === undefined ? undefined : timestampFromMs(beforeMs),
     metadata: new Map(Object.entries(metadata).map(([key, value]) => [key, String(value)])),
-  };
+    ...(Object.keys(match).length > 0 && { match }),
+  });
 }
 
 /** @param timeoutMs Time limit for the other node. */

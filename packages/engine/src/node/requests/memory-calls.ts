@@ -106,13 +106,13 @@ export function memoryCalls({
       return { durability: durabilityMessage(durability) };
     },
 
-    async forgetMatching({ memorySpace, tag, whenAfter, whenBefore, metadata, confirm, cursor }, call) {
+    async forgetMatching({ memorySpace, tag, whenAfter, whenBefore, metadata, match, confirm, cursor }, call) {
       await turn?.();
       const operations = operationsFor(call);
       const { matched, next, durability, missingNodes } = await erasureOf(operations).forgetMatching(
         spaceOf(memorySpace),
         {
-          ...filterOf({ after: whenAfter, before: whenBefore, metadata }),
+          ...filterOf({ after: whenAfter, before: whenBefore, metadata, match }),
           ...(tag !== undefined && { tag }),
           ...(cursor !== undefined && { cursor: parseMemoryId(cursor) }),
           confirm,
@@ -255,13 +255,13 @@ async function list(
   messageBytesMax: number,
   call: Pick<CallContext, 'answerWith'>,
 ): Promise<ListResponse> {
-  const { memorySpace, tag, limit = listLimitDefault, after, includeEmbeddings } = request;
+  const { memorySpace, tag, limit = listLimitDefault, after, includeEmbeddings, metadata, match } = request;
   requireRange('limit', limit, limitMax);
   const order = orderOf(request.order);
   const page = await operations.list(spaceOf(memorySpace), {
     limit,
     embeddings: includeEmbeddings,
-    ...filterOf({ after: request.whenAfter, before: request.whenBefore, metadata: request.metadata }),
+    ...filterOf({ after: request.whenAfter, before: request.whenBefore, metadata, match }),
     ...(tag === undefined ? {} : { tag }),
     ...listRange(order, after),
   });

@@ -32,6 +32,7 @@ import { filterMessage, policyMessage } from '../messages/to-message.js';
 import type { PatternsOptions } from '../patterns/consolidator.js';
 import { forEachConcurrent } from './for-each-concurrent.js';
 import { everySpace, spacesHere, spacesThere } from './every-space.js';
+import { checkMatchIsKnown } from './match-format.js';
 import type { ListAnswer, MemoryOperations, ReadOptions, RecallOptions, SpaceList } from './operations.js';
 import { RequestContext } from './request-context.js';
 import { patterns } from './routed-patterns.js';
@@ -87,7 +88,8 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
     );
   }
 
-  list(space: SpaceId, request: ListRequest & ReadOptions): Promise<ListAnswer> {
+  async list(space: SpaceId, request: ListRequest & ReadOptions): Promise<ListAnswer> {
+    checkMatchIsKnown(this, request);
     const { engine, requests } = this.parts;
     const { tag, limit, after, embeddings = false, consistency = this.consistency } = request;
     return this.read(
@@ -96,7 +98,7 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
         local: () => engine.list(space, request),
         remote: async (node, deadlineMs, staleReason) => {
           checkFilter(request);
-          const { after: whenAfter, before: whenBefore, metadata } = filterMessage(request);
+          const { after: whenAfter, before: whenBefore, ...values } = filterMessage(request);
           const order = orderMessage(request.order);
           const {
             memories,
@@ -115,7 +117,7 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
               includeEmbeddings: embeddings,
               whenAfter,
               whenBefore,
-              metadata,
+              ...values,
             },
             this.reading(deadlineMs, staleReason, consistency),
           );

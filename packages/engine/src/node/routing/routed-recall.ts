@@ -8,6 +8,7 @@ import { recallAnswerOf } from '../messages/from-message.js';
 import { recallRequestMessage } from '../messages/to-message.js';
 import { catalogIn } from './every-space.js';
 import { notConfirmed, notOneSpace, whyBehind } from './confirmed-reads.js';
+import { checkMatchIsKnown } from './match-format.js';
 import type { ReadOptions, RecallOptions } from './operations.js';
 import { withReducedConfidence, nothingRecalled, missingShare } from './partial-recall.js';
 import type { NamedSpaces } from './partition-sizes.js';
@@ -21,6 +22,7 @@ const notWrittenYet = 'the queried replica does not have the writes of the sessi
 export async function recall(context: RequestContext, request: RecallRequest & RecallOptions): Promise<RecallAnswer> {
   checkCue(request.cue);
   checkRecallOptions(request);
+  checkMatchIsKnown(context, request.cue);
   const { engine } = context.parts;
   const { consistency = context.consistency, timeoutMs = engine.recallTimeoutMs } = request;
   const spaces = request.spaces === '*' ? '*' : [...new Set(request.spaces)];

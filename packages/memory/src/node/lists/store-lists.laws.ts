@@ -26,7 +26,11 @@ const anyMemory = (random: Random, content = 'tea '.repeat(1 + random.below(40))
     tags: Object.entries({ most: 0.95, some: 0.2, rare: 0.01, [pinnedTag]: 0.1 }).flatMap(([tag, share]) =>
       random.chance(share) ? tag : [],
     ),
-    metadata: { user: random.below(20) },
+    metadata: {
+      user: random.below(20),
+      topics: ['a', 'b', 'c'].filter(() => random.chance(0.4)),
+      ...(random.chance(0.8) && { score: random.below(1_000) / 10 }),
+    },
     whenMs: random.below(200) - 100,
     storedAtMs: random.below(1_000),
   });
@@ -58,13 +62,26 @@ const changes: Record<string, (store: Store, random: Random) => unknown> = {
   'let a turn pass': () => setImmediate(),
 };
 
+/** Each with what it means, for the metadata of `anyMemory`. */
+const matches: [ListOptions['match'], (metadata: { user: number; topics: string[]; score: number }) => boolean][] = [
+  [{ score: { gte: 30 } }, ({ score }) => score >= 30],
+  [{ score: { gt: 3, lte: 7.5 } }, ({ score }) => score > 3 && score <= 7.5],
+  [{ user: { in: [1, '2'] } }, ({ user }) => user === 1 || user === 2],
+  [{ user: { nin: [1, 2], lt: 9 } }, ({ user }) => user !== 1 && user !== 2 && user < 9],
+  [{ topics: { eq: 'a', ne: 'b' } }, ({ topics }) => topics.includes('a') && !topics.includes('b')],
+  [{ topics: { nin: ['a', 'c'] } }, ({ topics }) => !topics.includes('a') && !topics.includes('c')],
+  [{ score: { ne: 5 }, user: { eq: 3 } }, ({ score, user }) => score !== 5 && user === 3],
+];
+
 function checkList(store: Store, all: readonly Memory[], random: Random): void {
   const order = random.pick(['id', 'oldest', 'newest'] as const);
   const tag = random.pick([undefined, undefined, 'most', 'some', 'rare', 'none']);
   const user = random.chance(0.4) ? random.below(20) : undefined;
   const afterMs = random.chance(0.4) ? random.below(200) - 100 : undefined;
   const beforeMs = random.chance(0.4) ? (afterMs ?? 0) + random.pick([1, 50]) : undefined;
+  const [match, meets] = random.chance(0.5) ? random.pick(matches) : [undefined, () => true];
   const expected = all
+    .filter(({ metadata }) => meets(metadata as never))
     .filter(
       ({ tags, metadata }) =>
         (tag === undefined || tags.includes(tag)) && (user ?? metadata!['user']) === metadata!['user'],
@@ -73,7 +90,7 @@ function checkList(store: Store, all: readonly Memory[], random: Random): void {
     .sort((a, b) => (order === 'id' ? 0 : a.whenMs - b.whenMs));
   if (order === 'newest') expected.reverse();
   const limit = 1 + Math.floor(expected.length / random.pick(store.indexes.has(space) ? [1, 3, 50] : [1, 3]));
-  const options = { order, tag, afterMs, beforeMs, limit, ...(user !== undefined && { metadata: { user } }) };
+  const options = { order, tag, afterMs, beforeMs, match, limit, ...(user !== undefined && { metadata: { user } }) };
   expect(idsOf(listed(store, options)), JSON.stringify(options)).toEqual(idsOf(expected));
 }
 
@@ -99,7 +116,7 @@ test('lists and expiry find what a full scan finds, whether the index is whole, 
           if (name === 'restart') store = await store.close().then(() => open(tables));
           else await changes[name]!(store, random);
           const all = scanned(store);
-          for (let lists = 0; lists < 6; lists++) checkList(store, all, random);
+          for (let lists = 0; lists < 8; lists++) checkList(store, all, random);
           checkExpiry(store, all, random.pick([3, 500]));
         }
         checkExpiry(store, scanned(store), 500, () => void store.indexes.drop(Infinity));
@@ -112,7 +129,12 @@ test('lists and expiry find what a full scan finds, whether the index is whole, 
 });
 
 const numbered = (at: number): Memory =>
-  memoryWith(`m${10_000 + at}`, 'tea time', { tags: at >= 495 ? ['todo'] : [], whenMs: -at, storedAtMs: 1_000 - at });
+  memoryWith(`m${10_000 + at}`, 'tea time', {
+    tags: at >= 495 ? ['todo'] : [],
+    metadata: { at },
+    whenMs: -at,
+    storedAtMs: 1_000 - at,
+  });
 
 async function filled(count = 500) {
   const tables = new SimulatedTables();
@@ -132,6 +154,7 @@ test('the first page has the matches, and expiry reads little more than what is 
   const { store } = await filled();
   expect(store.list(space, { tag: 'todo', limit: 5 })).toEqual({ memories: todos });
   expect(store.list(space, { beforeMs: -494, limit: 5 })).toEqual({ memories: todos });
+  expect(store.list(space, { match: { at: { gte: 495 } }, limit: 5 })).toEqual({ memories: todos });
   // The index does not know the ages of the memories that were packed.
   expect(store.storedUntil(space, 505, 1_000).next().value.length).toBeLessThanOrEqual(5 + 32);
 });

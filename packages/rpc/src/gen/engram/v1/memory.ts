@@ -6,6 +6,7 @@
 
 /* eslint-disable */
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import { Struct } from "../../../json-struct.js";
 import { Timestamp } from "../../google/protobuf/timestamp.js";
 import { ErrorDetail } from "./error.js";
 import {
@@ -327,7 +328,11 @@ export interface ListRequest {
   /** Only memories whose metadata has these values at its top level, compared as texts. At most 16. */
   metadata: Map<string, string>;
   /** The same on every page. Absent means by id. */
-  order?: ListOrder | undefined;
+  order?:
+    | ListOrder
+    | undefined;
+  /** As `match` of a Cue, also with the key `requires=match` in `metadata`. */
+  match?: { [key: string]: any } | undefined;
 }
 
 export interface ListRequest_MetadataEntry {
@@ -567,7 +572,11 @@ export interface ForgetMatchingRequest {
   /** Forgets them. Without it, they are only counted. */
   confirm: boolean;
   /** The `next` of the step before. Absent means the first step. */
-  cursor?: string | undefined;
+  cursor?:
+    | string
+    | undefined;
+  /** As `match` of a Cue, also with the key `requires=match` in `metadata`. */
+  match?: { [key: string]: any } | undefined;
 }
 
 export interface ForgetMatchingRequest_MetadataEntry {
@@ -2174,6 +2183,7 @@ function createBaseListRequest(): ListRequest {
     whenBefore: undefined,
     metadata: new Map(),
     order: undefined,
+    match: undefined,
   };
 }
 
@@ -2205,6 +2215,9 @@ export const ListRequest: MessageFns<ListRequest> = {
     });
     if (message.order !== undefined) {
       writer.uint32(72).int32(message.order);
+    }
+    if (message.match !== undefined) {
+      Struct.encode(Struct.wrap(message.match), writer.uint32(82).fork()).join();
     }
     return writer;
   },
@@ -2297,6 +2310,14 @@ export const ListRequest: MessageFns<ListRequest> = {
             message.order = reader.int32() as any;
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.match = Struct.unwrap(Struct.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2335,6 +2356,7 @@ export const ListRequest: MessageFns<ListRequest> = {
       return m;
     })();
     message.order = object.order ?? undefined;
+    message.match = object.match ?? undefined;
     return message;
   },
 };
@@ -3902,6 +3924,7 @@ function createBaseForgetMatchingRequest(): ForgetMatchingRequest {
     metadata: new Map(),
     confirm: false,
     cursor: undefined,
+    match: undefined,
   };
 }
 
@@ -3927,6 +3950,9 @@ export const ForgetMatchingRequest: MessageFns<ForgetMatchingRequest> = {
     }
     if (message.cursor !== undefined) {
       writer.uint32(58).string(message.cursor);
+    }
+    if (message.match !== undefined) {
+      Struct.encode(Struct.wrap(message.match), writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -4003,6 +4029,14 @@ export const ForgetMatchingRequest: MessageFns<ForgetMatchingRequest> = {
             message.cursor = reader.string();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.match = Struct.unwrap(Struct.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4039,6 +4073,7 @@ export const ForgetMatchingRequest: MessageFns<ForgetMatchingRequest> = {
     })();
     message.confirm = object.confirm ?? false;
     message.cursor = object.cursor ?? undefined;
+    message.match = object.match ?? undefined;
     return message;
   },
 };

@@ -144,6 +144,12 @@ export interface Cue {
   metadata: Map<string, string>;
   /** Also find memories that another one supersedes, by the key `engram.supersedes` of its metadata. */
   superseded: boolean;
+  /**
+   * Only memories whose metadata meets these conditions, such as {"score": {"gte": 3}}. The operators are eq, ne, in, nin, gt,
+   * gte, lt and lte. With it, `metadata` must have the key `requires=match`: a node up to release 0.3.0 would ignore this field,
+   * but refuses that key.
+   */
+  match?: { [key: string]: any } | undefined;
 }
 
 export interface Cue_MetadataEntry {
@@ -685,6 +691,7 @@ function createBaseCue(): Cue {
     before: undefined,
     metadata: new Map(),
     superseded: false,
+    match: undefined,
   };
 }
 
@@ -714,6 +721,9 @@ export const Cue: MessageFns<Cue> = {
     });
     if ((message.superseded ?? false) !== false) {
       writer.uint32(56).bool(message.superseded);
+    }
+    if (message.match !== undefined) {
+      Struct.encode(Struct.wrap(message.match), writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -800,6 +810,14 @@ export const Cue: MessageFns<Cue> = {
             message.superseded = reader.bool();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.match = Struct.unwrap(Struct.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -836,6 +854,7 @@ export const Cue: MessageFns<Cue> = {
       return m;
     })();
     message.superseded = object.superseded ?? false;
+    message.match = object.match ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,136 @@
+import { describeValue, EngramError } from '@engram/kernel';
+import { complaintAbout, metadataFilterLimits } from '../metadata.js';
+import { memberField, textIn, unseenKeyField, unseenKeysField, valueField } from './fields.js';
+import { magnitudeOf, type Range } from './magnitude.js';
+
+/**
+ * What the value under one key must meet. All given operators apply together. Values are compared as texts, so `3` equals `"3"`,
+ * and an array counts with each of its members.
+ */
+export interface Condition {
+  /** It is this value, or an array with it. */
+  readonly eq?: string | number | boolean;
+  /** It is one of these values, or an array with one. */
+  readonly in?: readonly (string | number | boolean)[];
+  /** The opposite of `eq`, which a memory without the key meets too. */
+  readonly ne?: string | number | boolean;
+  /** The opposite of `in`. */
+  readonly nin?: readonly (string | number | boolean)[];
+  /** It is above this number, date or RFC 3339 time. */
+  readonly gt?: number | string;
+  /** It is at least this. */
+  readonly gte?: number | string;
+  /** It is below this. */
+  readonly lt?: number | string;
+  /** It is at most this. */
+  readonly lte?: number | string;
+}
+
+/** Conditions for keys at the top level of the metadata, such as `{ score: { gte: 3 } }`. A memory must meet all. */
+export type Match = Readonly<Record<string, Condition>>;
+
+/** A part of a match, in the fields of the index. */
+export type FieldTest =
+  | { readonly kind: 'any' | 'none'; readonly fields: readonly string[] }
+  | { readonly kind: 'range'; readonly prefixes: readonly string[]; readonly range: Range };
+
+const bounds = ['gt', 'gte', 'lt', 'lte'] as const;
+const operators: readonly string[] = ['eq', 'ne', 'in', 'nin', ...bounds];
+const valuesMax = 100;
+
+/** The match must have been checked. */
+export function testsOf(match: Match = {}): readonly FieldTest[] {
+  return Object.entries(match).flatMap(([key, condition]) => {
+    const { eq, in: oneOf, ne, nin = [] } = condition;
+    const spelled = (values: readonly unknown[]): string[] =>
+      values.flatMap((value) => [valueField(key, String(value)), memberField(key, String(value))]);
+    const excluded = ne === undefined ? nin : [ne, ...nin];
+    const range = rangeOf(condition);
+    const tests: FieldTest[] = [];
+    if (eq !== undefined) tests.push({ kind: 'any', fields: spelled([eq]) });
+    if (oneOf !== undefined) tests.push({ kind: 'any', fields: spelled(oneOf) });
+    if (range !== undefined) tests.push({ kind: 'range', prefixes: spelled(['']), range });
+    // What filters do not see may be an excluded value, and a forget would erase its memory.
+    if (excluded.length > 0)
+      tests.push({ kind: 'none', fields: [...spelled(excluded), unseenKeyField(key), unseenKeysField] });
+    return tests;
+  });
+}
+
+/** Whether a memory with these fields passes. */
+export function meets(test: FieldTest, fields: readonly string[]): boolean {
+  if (test.kind !== 'range') return fields.some((field) => test.fields.includes(field)) === (test.kind === 'any');
+  return fields.some((field) => {
+    const magnitude = test.prefixes.some((prefix) => field.startsWith(prefix)) ? magnitudeOf(textIn(field)) : undefined;
+    return magnitude?.scale === test.range.scale && test.range.includes(magnitude.size);
+  });
+}
+
+function rangeOf(condition: Condition): Range | undefined {
+  const given = bounds.map((name) => (name in condition ? magnitudeOf(String(condition[name])) : undefined));
+  const scale = given.find((bound) => bound !== undefined)?.scale;
+  if (scale === undefined) return undefined;
+  const [gt = -Infinity, gte = -Infinity, lt = Infinity, lte = Infinity] = given.map((bound) => bound?.size);
+  return { scale, includes: (size) => size > gt && size >= gte && size < lt && size <= lte };
+}
+
+/** Throws EngramError `invalid_argument` for whatever in a match would be ignored or misread. */
+export function checkMatch(match: Match): void {
+  const { keysMax } = metadataFilterLimits;
+  if (!isRecord(match)) refuse('must be an object with a condition for each key');
+  const entries = Object.entries(match);
+  if (entries.length > keysMax) refuse(`has ${entries.length} keys; a filter has at most ${keysMax}`);
+  for (const [key, condition] of entries) checkCondition(key, condition);
+}
+
+function checkCondition(key: string, condition: Condition): void {
+  const name = `key ${describeValue(key)}`;
+  if (key.includes('.') && !key.startsWith('engram.'))
+    refuse(
+      `${name} has a dot, and nested keys are not supported`,
+      'Store the value under a key at the top level. A key whose name has a dot can be compared with `metadata`.',
+    );
+  if (!isRecord(condition) || Object.keys(condition).length === 0) refuse(`${name} has no operator`);
+  for (const [operator, operand] of Object.entries(condition) as [string, unknown][]) {
+    if (!operators.includes(operator))
+      refuse(
+        `${name} has the unknown operator ${describeValue(operator)}`,
+        `There are ${operators.join(', ')}. Nested keys are not supported.`,
+      );
+    const values = operator === 'in' || operator === 'nin' ? operand : [operand];
+    if (!Array.isArray(values) || values.length === 0 || values.length > valuesMax)
+      refuse(`${name} needs an array of 1 to ${valuesMax} values for ${operator}`);
+    for (const value of values as unknown[]) {
+      const complaint = isInexact(value) ? `has the inexact number ${String(value)}` : complaintAbout(key, value);
+      if (complaint !== undefined)
+        refuse(`${name} ${complaint}`, `Give ${operator} short texts, numbers or booleans, and large ids as texts.`);
+    }
+  }
+  const scales = new Set<number>();
+  for (const bound of bounds.filter((each) => each in condition)) {
+    const magnitude = magnitudeOf(String(condition[bound]));
+    if (magnitude === undefined || isInexact(magnitude.size))
+      refuse(
+        `${name} cannot be compared with ${describeValue(condition[bound])}`,
+        `Give ${bound} a number below 2^53, a date such as 2026-12-01, or an RFC 3339 time.`,
+      );
+    scales.add(magnitude.scale);
+  }
+  if (scales.size > 1) refuse(`${name} is compared with both a number and a time`);
+}
+
+const isInexact = (value: unknown): boolean => typeof value === 'number' && !(Math.abs(value) < 2 ** 53);
+
+/** False for an array, a Map or a promise, and for an object that inherits keys. */
+function isRecord(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+
+function refuse(
+  complaint: string,
+  hint = 'Write it like {"score": {"gte": 3}, "plan": {"in": ["pro", "team"]}}.',
+): never {
+  throw new EngramError('invalid_argument', `match ${complaint}`, { hint, details: { field: 'match' } });
+}
