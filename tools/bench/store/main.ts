@@ -1,4 +1,4 @@
-/** Three processes call their store, three members of etcd, Redis with two replicas, and one plain Redis, in turns. */
+/** Three processes call their store, three members of etcd, Redis with two replicas, and one plain Redis, in turns. Then a large store runs beside a small one. */
 import { fork, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { delimiter, join } from 'node:path';
@@ -22,14 +22,16 @@ type Service = readonly ChildProcess[];
 const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '3' },
+    only: { type: 'string' },
     keys: { type: 'string', default: '1000000' },
     isolated: { type: 'boolean', default: false },
   },
 });
 const [rounds, manyKeys, fewKeys] = [Number(values.rounds), Number(values.keys), 1_000];
-if (!Number.isInteger(rounds) || rounds < 1 || !Number.isInteger(manyKeys) || manyKeys <= fewKeys || manyKeys > 1e6)
+const hasValidKeys = Number.isInteger(manyKeys) && manyKeys > fewKeys && manyKeys <= 1e6;
+if (!Number.isInteger(rounds) || rounds < 1 || !hasValidKeys || ![undefined, 'peers', 'sizes'].includes(values.only))
   throw new Error(
-    'npm run bench -- store [--rounds 3] [--keys 1000000], with more than 1000 keys and at most a million',
+    'npm run bench -- store [--only peers|sizes] [--rounds 3] [--keys 1000000], with more than 1000 keys and at most a million',
   );
 const sets: Load = { verb: 'set', callers: 64, keys: fewKeys };
 const loads: Readonly<Record<string, Load>> = {
@@ -38,18 +40,34 @@ const loads: Readonly<Record<string, Load>> = {
   'increments of one key per second, 64 callers': { verb: 'increment', callers: 64, keys: 1 },
   'p50 of a set in ms, one caller': { ...sets, callers: 1 },
 };
-const [etcdClient, redisClient] = [await installTool('etcd3', '1.1.2'), await installTool('ioredis', '6.2.0')];
+const installClients = async () =>
+  [await installTool('etcd3', '1.1.2'), await installTool('ioredis', '6.2.0')] as const;
 const children: ChildProcess[] = [];
 
-if (values.isolated) await compare();
-else {
-  const programs = installFromConda('store-peers', { etcd: 'etcd', 'redis-server': 'redis-server>=7.2' });
-  process.env['PATH'] = `${programs}${delimiter}${process.env['PATH']}`;
+if (values.isolated) {
+  if (values.only !== 'sizes') await inWorld(comparePeers);
+  if (values.only !== 'peers') await inWorld(compareSizes);
+} else {
+  if (values.only !== 'sizes') {
+    await installClients();
+    const programs = installFromConda('store-peers', { etcd: 'etcd', 'redis-server': 'redis-server>=7.2' });
+    process.env['PATH'] = `${programs}${delimiter}${process.env['PATH']}`;
+  }
   await runIsolated();
 }
 
-async function compare(): Promise<void> {
+async function inWorld(compare: (world: BenchContext) => Promise<void>): Promise<void> {
   const world = new BenchContext(quickSizes, createCorpus(1, '1'), () => undefined);
+  try {
+    await compare(world);
+  } finally {
+    await endChildren();
+    await world.close();
+  }
+}
+
+async function comparePeers(world: BenchContext): Promise<void> {
+  const [etcdClient, redisClient] = await installClients();
   const etcd = await PeerCluster.start(await etcdSystem(world, [Buffer.from(value)], 3));
   try {
     const synced = ['--appendonly', 'yes', '--appendfsync', 'always', '--repl-diskless-sync-delay', '0'];
@@ -68,26 +86,36 @@ async function compare(): Promise<void> {
       const cells = figures.map((each) => median(each).toFixed(load.callers > 1 ? 0 : 2)).join(' | ');
       console.log(`| ${title} | ${cells} | ${pairedRatio(figures[0]!, figures[1]!).value.toFixed(2)} |`);
     }
-    await compareSizes(services[0]!, await startStore(world));
   } finally {
-    await Promise.all(children.toReversed().map(async (child) => child.kill('SIGKILL') && once(child, 'exit')));
+    await endChildren();
     await etcd.close();
-    await world.close();
   }
 }
 
-async function compareSizes(small: Service, large: Service): Promise<void> {
+/** The large store writes so much in one go that it rewrites all its checkpoints. The small one runs before and after it. */
+async function compareSizes(world: BenchContext): Promise<void> {
+  const [small, large] = [await startStore(world), await startStore(world)];
   const before = await ask<number>(large[0]!, 'heap');
   await measure(large, { ...sets, callers: 3_000, keys: manyKeys });
   const overhead = ((await ask<number>(large[0]!, 'heap')) - before) / manyKeys - 'key0000000'.length - value.length;
-  const runs = await inTurns([
-    [large, { ...sets, keys: manyKeys }],
-    [small, sets],
-  ]);
-  const [many, few] = runs.map((each) => each.map(({ perSecond }) => perSecond));
-  const delays = runs.map((each) => Math.max(...each.map(({ longestDelayMs }) => longestDelayMs)).toFixed(0));
-  console.log(`sets with ${manyKeys} keys ÷ with ${fewKeys}: ${pairedRatio(many!, few!).value.toFixed(2)}`);
-  console.log(`longest delay of the event loop: ${delays.join(' and ')} ms`);
+  const calls = Math.ceil(manyKeys / 2);
+  const first = await measure(small, { ...sets, calls: calls / 4 });
+  const many = await measure(large, { ...sets, keys: manyKeys, calls });
+  const last = await measure(small, { ...sets, calls: calls / 4 });
+  console.log(
+    '| keys | sets per second | CPU of a set in µs | longest delay of the event loop in ms |\n|--:|--:|--:|--:|',
+  );
+  for (const [keys, run] of [
+    [fewKeys, first],
+    [manyKeys, many],
+    [fewKeys, last],
+  ] as const)
+    console.log(
+      `| ${[keys, run.perSecond, (1_000 * run.cpuMs) / run.calls, run.longestDelayMs].map(Math.round).join(' | ')} |`,
+    );
+  console.log(
+    `sets with ${manyKeys} keys ÷ with ${fewKeys}: ${((2 * many.perSecond) / (first.perSecond + last.perSecond)).toFixed(2)}`,
+  );
   console.log(`heap per key, beyond its bytes: ${overhead.toFixed(0)} bytes`);
 }
 
@@ -102,8 +130,11 @@ async function inTurns(sides: readonly (readonly [Service, Load])[]): Promise<Me
 
 async function measure(service: Service, load: Load): Promise<Measured> {
   const all = await Promise.all(service.map((child) => ask<Measured>(child, load)));
+  const sum = (name: keyof Measured): number => all.reduce((total, each) => total + each[name], 0);
   return {
-    perSecond: all.reduce((sum, { perSecond }) => sum + perSecond, 0),
+    calls: sum('calls'),
+    cpuMs: sum('cpuMs'),
+    perSecond: sum('perSecond'),
     p50Ms: all[0]!.p50Ms,
     longestDelayMs: Math.max(...all.map(({ longestDelayMs }) => longestDelayMs)),
   };
@@ -139,6 +170,15 @@ function owned(child: ChildProcess): ChildProcess {
   endWithThisProcess(child);
   children.push(child);
   return child;
+}
+
+async function endChildren(): Promise<void> {
+  await Promise.all(
+    children
+      .splice(0)
+      .reverse()
+      .map(async (child) => child.kill('SIGKILL') && once(child, 'exit')),
+  );
 }
 
 function ask<Answer>(child: ChildProcess, load?: Load | 'heap'): Promise<Answer> {

@@ -7,11 +7,14 @@ export interface Load {
   /** In all three processes together. */
   readonly callers: number;
   readonly keys: number;
-  /** Without it, each key is called once. */
+  /** How long, or how often, random keys are called. With neither, each key is called once. */
   readonly seconds?: number;
+  readonly calls?: number;
 }
 
 export interface Measured {
+  readonly calls: number;
+  readonly cpuMs: number;
   readonly perSecond: number;
   readonly p50Ms: number;
   readonly longestDelayMs: number;
@@ -21,22 +24,34 @@ process.on('disconnect', () => process.exit());
 const own = Number(process.argv[2]);
 const callerOf = await connect(JSON.parse(process.argv[3]!));
 
-async function measure({ verb, callers, keys, seconds }: Load): Promise<Measured> {
+async function measure({ verb, callers, keys, seconds, calls }: Load): Promise<Measured> {
   const [delay, tookMs, beganAt] = [monitorEventLoopDelay({ resolution: 5 }), [] as number[], performance.now()];
   const run = async (caller: number): Promise<void> => {
     const call = callerOf(caller)[verb];
-    for (let next = caller; seconds ? performance.now() < beganAt + 1_000 * seconds : next < keys; next += callers) {
-      const [key, at] = [seconds ? Math.floor(Math.random() * keys) : next, performance.now()];
+    for (
+      let next = caller;
+      seconds ? performance.now() < beganAt + 1_000 * seconds : next < (calls ?? keys);
+      next += callers
+    ) {
+      const [key, at] = [seconds || calls ? Math.floor(Math.random() * keys) : next, performance.now()];
       const result = await call(`${verb === 'increment' ? 'sum' : 'key'}${String(key).padStart(7, '0')}`);
       if (verb === 'get' && result !== value) throw new Error(`key ${key} has the value ${result}`);
       tookMs.push(performance.now() - at);
     }
   };
+  const cpuBefore = process.cpuUsage();
   delay.enable();
   await Promise.all([...Array(callers).keys()].filter((caller) => caller % 3 === own).map(run));
   delay.disable();
   const perSecond = (1_000 * tookMs.length) / (performance.now() - beganAt);
-  return { perSecond, p50Ms: tookMs.sort((a, b) => a - b)[tookMs.length >> 1] ?? 0, longestDelayMs: delay.max / 1e6 };
+  const { user, system } = process.cpuUsage(cpuBefore);
+  return {
+    calls: tookMs.length,
+    cpuMs: (user + system) / 1_000,
+    perSecond,
+    p50Ms: tookMs.sort((a, b) => a - b)[tookMs.length >> 1] ?? 0,
+    longestDelayMs: delay.max / 1e6,
+  };
 }
 
 function heapBytes(): number {
