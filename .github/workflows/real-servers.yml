@@ -1,4 +1,4 @@
-# Every night, the commands of the manual and the model of the API, against real servers. Both need root for their namespaces.
+# Every night, the commands of the manual, the model of the API and the store's histories, against real processes. All need root for their namespaces.
 name: Real servers
 on:
   schedule:
@@ -15,6 +15,8 @@ jobs:
           - runbooks
           - durability:model -- --minutes 30 --seed ${{ github.run_number }}000
           - durability:model -- --minutes 30 --nodes 5 --seed ${{ github.run_number }}000
+          - durability:store -- --seed ${{ github.run_number }}
+          - durability:store -- --nodes 5 --seed ${{ github.run_number }}
     runs-on: ubuntu-24.04
     timeout-minutes: 150
     steps:

@@ -4,6 +4,10 @@ import { nameOf, type Servers } from './servers.js';
 
 export const faultKinds = ['all', 'processes', 'network'] as const;
 export type FaultKind = (typeof faultKinds)[number];
+export type FaultTarget = Pick<
+  Servers,
+  'hosts' | 'members' | 'nowMs' | 'start' | 'end' | 'signal' | 'areSettled' | 'replicas'
+>;
 type Faults = Readonly<Record<string, (server: number) => Promise<void>>>;
 
 const failoverMsMax = 60_000;
@@ -11,7 +15,7 @@ const failoverMsMax = 60_000;
 const splitMs = 15_000;
 
 /** Each fault is over when it resolves, but for the cuts. */
-export function faultsOf(servers: Servers, random: Random, kind: FaultKind): Faults {
+export function faultsOf(servers: FaultTarget, random: Random, kind: FaultKind): Faults {
   const { hosts } = servers;
   const othersOf = (server: number): number[] => [...servers.members].filter((each) => each !== server);
   /** Most faults outlast a failover. */

@@ -1,0 +1,136 @@
+/** Processes with a library node, each on a host of its own. */
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, openSync } from 'node:fs';
+import { join } from 'node:path';
+import type { ClusterNodeOptions, Store } from '@engram/cluster';
+import { generateKey } from '@engram/swim';
+import type { SeparateHosts } from '../../harness/separate-hosts.js';
+import type { FaultTarget } from '../model/faults.js';
+import { nameOf } from '../model/servers.js';
+import type { Method, Reply } from './node.js';
+
+interface Running {
+  readonly child: ChildProcess;
+  readonly open: Map<number, (reply: Reply) => void>;
+  hasStarted: boolean;
+}
+
+const partitions = 6;
+/** Enough to have one in each partition. */
+const someKeys = Array.from({ length: 10 * partitions }, (_, at) => `${at}`);
+
+export class LibraryNodes implements FaultTarget {
+  readonly hosts: SeparateHosts;
+  readonly members: Set<number>;
+  readonly #directory: string;
+  readonly #keys = [generateKey()];
+  readonly #running = new Map<number, Running>();
+  #calls = 0;
+
+  constructor(hosts: SeparateHosts, count: number, directory: string) {
+    this.hosts = hosts;
+    this.members = new Set(Array.from({ length: count }, (_, at) => at + 1));
+    this.#directory = directory;
+    for (const number of this.members) this.start(number);
+  }
+
+  nowMs(): number {
+    return performance.now();
+  }
+
+  start(number: number): void {
+    const addressOf = (each: number): string => `${this.hosts.address(each)}:7946`;
+    const options: ClusterNodeOptions = {
+      id: nameOf(number),
+      dataDirectory: join(this.#directory, `${number}`),
+      listen: addressOf(number),
+      join: [...this.members].map(addressOf),
+      keys: this.#keys,
+      policies: { partitions },
+    };
+    const [command, ...args] = [...this.hosts.on(number), process.execPath, ...process.execArgv];
+    const log = openSync(join(this.#directory, `${number}.log`), 'a');
+    const child = spawn(command, [...args, join(import.meta.dirname, 'node.ts'), JSON.stringify(options)], {
+      stdio: ['ignore', log, log, 'ipc'],
+      serialization: 'advanced',
+    });
+    closeSync(log);
+    const running: Running = { child, open: new Map(), hasStarted: false };
+    this.#running.set(number, running);
+    child.on('message', (reply: Reply | 'started') =>
+      reply === 'started' ? (running.hasStarted = true) : running.open.get(reply.id)?.(reply),
+    );
+    child.once('exit', () => {
+      this.#running.delete(number);
+      const error = { message: 'the process has ended', retryable: true, details: { indeterminate: true } };
+      for (const [id, settle] of running.open) settle({ id, error });
+    });
+  }
+
+  signal(number: number, name: NodeJS.Signals): void {
+    this.#running.get(number)?.child.kill(name);
+  }
+
+  async end(number: number, how: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+    const child = this.#running.get(number)?.child;
+    if (child?.kill(how)) await once(child, 'exit');
+  }
+
+  /** The members that do not run. */
+  ended(): readonly number[] {
+    return [...this.members].filter((number) => !this.#running.has(number));
+  }
+
+  hasStarted(number: number): boolean {
+    return this.#running.get(number)?.hasStarted === true;
+  }
+
+  async areSettled(): Promise<boolean> {
+    return (await this.askAll('isSettled')).every(Boolean);
+  }
+
+  async replicas(asked = 1): Promise<ReadonlyMap<string, readonly string[]> | undefined> {
+    const primaries = await this.#ask<string[]>(asked, 'primaries', someKeys).catch(() => undefined);
+    return primaries && new Map(someKeys.map((key, at) => [key, [primaries[at]!]]));
+  }
+
+  /** Undefined for a node that does not run. */
+  askAll(method: 'isSettled' | 'keys'): Promise<unknown[]> {
+    return Promise.all([...this.members].map((number) => this.#ask(number, method).catch(() => undefined)));
+  }
+
+  storeOf(number: number): Omit<Store<number>, 'get'> {
+    const ask = <Result>(method: Method, ...args: unknown[]): Promise<Result> => this.#ask(number, method, ...args);
+    return {
+      getEntry: (...args) => ask('getEntry', ...args),
+      set: (...args) => ask('set', ...args),
+      delete: (...args) => ask('delete', ...args),
+      increment: (...args) => ask('increment', ...args),
+      // The changes of a history only add.
+      update: (key, change, options) => ask('add', key, change(undefined), options),
+      async *scan(...args) {
+        yield* await ask<[string, number][]>('scan', ...args);
+      },
+      // The read of a second report may begin before the first arrives here, which a history does not expect.
+      watch(key, listener) {
+        ask<number | undefined>('firstReport', key).then(listener, () => undefined);
+        return () => undefined;
+      },
+    };
+  }
+
+  #ask<Result>(number: number, method: Method, ...args: unknown[]): Promise<Result> {
+    const [running, id] = [this.#running.get(number), this.#calls++];
+    return new Promise((resolve, reject) => {
+      if (!running?.hasStarted) throw Object.assign(new Error(`node ${number} does not run`), { retryable: true });
+      running.open.set(id, ({ result, error }) => {
+        running.open.delete(id);
+        if (error) reject(Object.assign(new Error(), error));
+        else resolve(result as Result);
+      });
+      // The exit of the process settles a call that could not be sent.
+      running.child.send([id, method, args], () => undefined);
+    });
+  }
+}
