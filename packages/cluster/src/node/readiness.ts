@@ -37,7 +37,7 @@ export class Readiness {
   /** Whether too few nodes run for this one to get ready. */
   get needsOthers(): boolean {
     const map = this.#driver.map();
-    if (this.#driver.core?.leaves.yields) return false;
+    if (this.#driver.core?.leaves.yields || this.#membership.lackOfRoom !== undefined) return false;
     if (map === undefined || !this.#driver.hasQuorum()) return true;
     return map.table
       .map(replicasOf)
@@ -48,6 +48,7 @@ export class Readiness {
     const map = this.#driver.map();
     const formation = this.#membership.formation();
     if (formation.state === 'forming') return formation.reason;
+    if (this.#membership.lackOfRoom !== undefined) return 'room on its disk';
     const { name, problem } = this.#driver.coordinator;
     if (problem !== undefined) return `its coordinator: ${problem}`;
     if (map === undefined)

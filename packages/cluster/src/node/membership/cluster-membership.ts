@@ -89,6 +89,7 @@ export class ClusterMembership {
   #met: ReadonlyMap<NodeId, SwimMember<MemberMetadata>> = new Map();
   #services: NodeServices | undefined;
   #failure: string | undefined;
+  #lackOfRoom: string | undefined;
   #needsRestart = false;
   #isClosed = false;
   /** Whether the next turn of the event loop passes the members on. */
@@ -127,6 +128,11 @@ export class ClusterMembership {
   /** Why this node takes no part in the cluster. Undefined while it does. */
   get failure(): string | undefined {
     return this.#failure;
+  }
+
+  /** Why replication has not started, while that only takes room on the disk. @internal */
+  get lackOfRoom(): string | undefined {
+    return this.#lackOfRoom;
   }
 
   /** False for a node whose id another process has: with each restart, they would take it from each other. @internal */
@@ -231,17 +237,19 @@ export class ClusterMembership {
   /**
    * Starts replication. On a full disk the start is retried until there is room. Any other failure needs an operator.
    */
-  async #replicate(clusterId: ClusterId, founded: boolean, how?: JoinedHow, isAgain = false): Promise<void> {
+  async #replicate(clusterId: ClusterId, founded: boolean, how?: JoinedHow): Promise<void> {
     if (this.#isClosed) return;
     try {
       await this.#options.driver.joinCluster(clusterId, founded, how);
-      if (isAgain) this.#failure = undefined;
+      this.#lackOfRoom = undefined;
     } catch (error) {
-      this.#failure = `this node cannot take part in replication: ${(error as Error).message}`;
-      if (!isAgain) this.#options.log.error({ clusterId, err: error }, this.#failure);
-      if (error instanceof EngramError && error.code === 'disk_full')
-        after(this.#clock, fullDiskPauseMs, () => void this.#replicate(clusterId, founded, how, true));
-      else this.#needsRestart ||= replicationFailureOf(error).needsRestart;
+      const reason = `this node cannot take part in replication: ${(error as Error).message}`;
+      const isFull = error instanceof EngramError && error.code === 'disk_full';
+      if (!isFull || this.#lackOfRoom === undefined) this.#options.log.error({ clusterId, err: error }, reason);
+      this.#lackOfRoom = isFull ? reason : undefined;
+      if (isFull) return void after(this.#clock, fullDiskPauseMs, () => void this.#replicate(clusterId, founded, how));
+      this.#failure = reason;
+      this.#needsRestart ||= replicationFailureOf(error).needsRestart;
     }
   }
 

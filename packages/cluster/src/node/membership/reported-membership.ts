@@ -107,7 +107,7 @@ export class ReportedMembership implements MembershipLifecycle {
 
   failure(): string | undefined {
     const isNear = this.#foreign !== undefined && this.#wallClockMs() - this.#foreign.atMs < foreignNearMs;
-    return this.#cluster.failure ?? (isNear ? this.#foreign?.detail : undefined);
+    return this.#cluster.failure ?? this.#cluster.lackOfRoom ?? (isNear ? this.#foreign?.detail : undefined);
   }
 
   /**
