@@ -480,8 +480,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   replicationCounters(): CountersSnapshot | undefined {
     return this.#replication?.counters();
   }
-  /** What a purge asks of the replicas of this node. @internal */
-  get replicas(): Pick<ReplicationCore, 'hasData' | 'slowestFollower'> | undefined {
+  /** What a purge and the store ask of the replicas of this node. @internal */
+  get replicas(): Pick<ReplicationCore, 'hasData' | 'slowestFollower' | 'primaryIn'> | undefined {
     return this.#replication;
   }
   /** The log positions from which entries are still needed. */

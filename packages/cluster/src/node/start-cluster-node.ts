@@ -1,13 +1,4 @@
-import {
-  checkOptions,
-  describeValue,
-  EngramError,
-  every,
-  HybridClock,
-  nowMs,
-  OptionsError,
-  type NodeId,
-} from '@engram/kernel';
+import { checkOptions, describeValue, EngramError, every, HybridClock, nowMs, OptionsError } from '@engram/kernel';
 import { methodsInContextOfCaller, resolveHost } from '@engram/kernel/internal/node';
 import { CloseStack, type ServiceHost } from '@engram/kernel/node';
 import { openWriteAheadLog, type Lsn, type WriteAheadLog } from '@engram/replication';
@@ -33,6 +24,7 @@ import { NodeHandle } from './node-handle.js';
 import type { NodeTuning } from './node-tuning.js';
 import { checkTimeout } from './calls/open-calls.js';
 import { checkAllTakeEscaped, isEscaped, payloadOf } from './calls/payloads.js';
+import { callPeer } from './calls/peer-calls.js';
 import type { ValueOptions } from './turns/replicated-value.js';
 import { recover } from './recovery/recover.js';
 import { RecoveryMember } from './recovery/recovery-member.js';
@@ -206,6 +198,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
       bytesMax: options.storeBytesMax,
       nextHlc: () => clock.tick(host.wallClockMs()),
     });
+    state.prepareFor = (entries) => this.#store.prepareFor(entries);
     this.#stopCheckpoints = every(host.clock, tuning.checkpointEveryMs ?? checkpointEveryMs, () => {
       if (tuning.checkpointEveryMs === undefined && !state.isFlushDue) return;
       this.#checkpointing ??= this.#checkpoint().finally(() => (this.#checkpointing = undefined));
@@ -270,7 +263,9 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     const partition = this.#options.partitionOf(key);
     const primary = this.driver.map()?.table[partition]?.primary;
     if (primary === undefined || primary === this.id) return readAsPrimary(this.driver, this.#machine, key, partition);
-    return this.#forward(primary, readMethod, encodeRead(key), timeoutMs);
+    return Buffer.from(
+      await callPeer(this.#streams, primary, { method: readMethod, request: encodeRead(key), timeoutMs }),
+    );
   }
 
   /** Makes attempts until one succeeds, or the time is over. */
@@ -320,28 +315,13 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     if (primary === undefined || primary === this.id) return this.#write(partition, payload, ack);
     this.#checkReleases(payload);
     const method = isEscaped(payload) ? escapedAppendMethod : appendMethod;
-    const response = await this.#forward(primary, method, encodeAppend(partition, ack, payload), timeoutMs);
-    return JSON.parse(response.toString()) as Durability;
+    const request = encodeAppend(partition, ack, payload);
+    const response = await callPeer(this.#streams, primary, { method, request, timeoutMs, isWrite: true });
+    return JSON.parse(Buffer.from(response).toString()) as Durability;
   }
 
   #checkReleases(payload: Uint8Array): void {
     if (isEscaped(payload)) checkAllTakeEscaped(this.node.peers.swim.members.reachable);
-  }
-
-  async #forward(primary: NodeId, method: string, request: Buffer, timeoutMs: number): Promise<Buffer> {
-    const sender = this.#streams.to(primary);
-    if (sender === undefined) throw new EngramError('unavailable', `The address of node ${primary} is not known.`);
-    const outcome = await sender.call({ method, request, metadata: new Map(), timeoutMs });
-    switch (outcome.kind) {
-      case 'answered':
-        return Buffer.from(outcome.response);
-      case 'refused':
-        throw outcome.error;
-      default:
-        throw new EngramError('unavailable', `Node ${primary}, the primary, did not respond: ${outcome.kind}.`, {
-          details: { node: primary, ...(method !== readMethod && { indeterminate: outcome.written }) },
-        });
-    }
   }
 
   async #write(partition: number, given: Uint8Array, ack: AckLevel | undefined): Promise<Durability> {

@@ -74,11 +74,12 @@ export class History {
     this.#saw(key, began, entry?.value);
   }
 
-  /** A scan counts as a read of each key with the prefix. */
-  async scan(store: Store<number>, prefix = '', timeoutMs = 10_000): Promise<void> {
+  /** A scan counts as a read of each key with the prefix. Returns the keys that it found. */
+  async scan(store: Store<number>, prefix = '', timeoutMs = 10_000): Promise<string[]> {
     const [began, found] = [this.#events++, new Map<string, number>()];
     for await (const [key, value] of store.scan(prefix, { timeoutMs })) found.set(key, found.has(key) ? -1 : value);
     for (const key of this.calls.keys()) if (key.startsWith(prefix)) this.#saw(key, began, found.get(key));
+    return [...found.keys()];
   }
 
   /** Ends the watches, so that nothing more is recorded. */

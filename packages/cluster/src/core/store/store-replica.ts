@@ -17,11 +17,15 @@ export interface Stamp extends BatchId {
   readonly receivedAtMs: number;
 }
 
-/** One entry of the log. */
-export interface Batch extends Stamp {
+/** The place of a batch in the tree. */
+export interface Link extends BatchId {
   readonly parent: BatchId;
   /** An ancestor that a quorum has acknowledged in its own epoch. */
   readonly committed: BatchId;
+}
+
+/** One entry of the log. */
+export interface Batch extends Stamp, Link {
   readonly roomBytes: number;
   /** Keeps versions from repeating after a recovery has lost some. */
   readonly versionsAbove: number;
@@ -39,7 +43,8 @@ export interface Image {
 /** About how many expired rows one batch removes, so that it takes little time. */
 const removalsMax = 512;
 
-export const isAfter = (a: BatchId, b: BatchId): boolean => (a.epoch - b.epoch || a.number - b.number) > 0;
+const byRank = (a: BatchId, b: BatchId): number => a.epoch - b.epoch || a.number - b.number;
+export const isAfter = (a: BatchId, b: BatchId): boolean => byRank(a, b) > 0;
 export const isSame = (a: BatchId, b: BatchId): boolean => a.epoch === b.epoch && a.number === b.number;
 
 /**
@@ -73,6 +78,13 @@ export class StoreReplica {
   /** When a batch would next remove something, at the earliest. */
   get firstExpiry(): number {
     return Math.min(this.#image.rows.firstExpiry, this.#image.receipts.firstExpiry);
+  }
+
+  /** Whether this replica, given these batches, could run all that they report as committed. */
+  canRun(coming: readonly Link[]): boolean {
+    const { head } = this.#image;
+    const last = coming.reduce<BatchId>((last, { committed }) => (isAfter(committed, last) ? committed : last), head);
+    return branchOf([...this.#pending, ...coming].sort(byRank), head, last) !== undefined;
   }
 
   accept(batch: Batch): void {
@@ -113,15 +125,7 @@ export class StoreReplica {
   }
 
   #branchTo(tip: BatchId): readonly Batch[] | undefined {
-    const branch: Batch[] = [];
-    let wanted = tip;
-    for (let at = this.#pending.length - 1; at >= 0; at--) {
-      const batch = this.#pending[at]!;
-      if (!isSame(batch, wanted)) continue;
-      branch.push(batch);
-      wanted = batch.parent;
-    }
-    return isSame(wanted, this.#image.head) ? branch.reverse() : undefined;
+    return branchOf(this.#pending, this.#image.head, tip);
   }
 
   #run({ epoch, number, now, zeroAt, receivedAtMs, roomBytes, versionsAbove, commands }: Batch): readonly Result[] {
@@ -137,4 +141,17 @@ export class StoreReplica {
   #dropPassed(): void {
     this.#pending = this.#pending.filter((batch) => isAfter(batch, this.#image.head));
   }
+}
+
+/** The batches that lead from `root` to `tip`, out of some in the order of their rank. */
+function branchOf<Each extends Link>(all: readonly Each[], root: BatchId, tip: BatchId): readonly Each[] | undefined {
+  const branch: Each[] = [];
+  let wanted = tip;
+  for (let at = all.length - 1; at >= 0 && !isSame(wanted, root); at--) {
+    const batch = all[at]!;
+    if (!isSame(batch, wanted)) continue;
+    branch.push(batch);
+    wanted = batch.parent;
+  }
+  return isSame(wanted, root) ? branch.reverse() : undefined;
 }

@@ -1,3 +1,4 @@
+import type { LogEntry } from '@engram/replication';
 import type { AppliedEntry, ReviewedEntry } from '@engram/replication/core';
 import type { ReplicaContents } from './replica-contents.js';
 
@@ -24,6 +25,8 @@ export interface ReplicatedState {
   remove(partition: number): Promise<boolean>;
   /** Throws for an operation that `apply` could not apply, so that it never enters the log. @default none is refused */
   check?(operation: Uint8Array): void;
+  /** Returns a promise if these entries must not enter the log yet. The whole log waits, and refuses them if it rejects. @internal */
+  prepareFor?(entries: readonly LogEntry[]): Promise<void> | undefined;
   /**
    * Resolves operations of a failed primary against the present state, before they are appended again. Writes to the
    * same keys wait until `release` is called. @default they are appended as they are

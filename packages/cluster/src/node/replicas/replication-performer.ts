@@ -200,6 +200,8 @@ export class ReplicationPerformer {
     try {
       // An entry that cannot be applied must not enter the log: every later start would fail on it.
       for (const { payload } of entries) this.#check(payload);
+      const prepared = this.#parts.state.prepareFor?.(entries);
+      if (prepared) await prepared;
       // A primary does not know the backlog of this storage. Waiting here applies backpressure.
       const { storage } = this.#parts.state;
       if (storage.isSaturated()) await storage.flush();

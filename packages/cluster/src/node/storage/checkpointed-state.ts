@@ -32,6 +32,7 @@ export class CheckpointedState implements ReplicatedState {
     // A library node never writes before it belongs to a cluster, so it has no local log to adopt.
     positions: () => new Map(),
   };
+  prepareFor: NonNullable<ReplicatedState['prepareFor']> = () => undefined;
   readonly #state: StateMachine;
   readonly #directory: string;
   readonly #files: LogFileSystem;
@@ -40,6 +41,8 @@ export class CheckpointedState implements ReplicatedState {
   readonly #changed = new Set<number>();
   /** Those of them that have parts of a snapshot, which are in no log. */
   readonly #merged = new Set<number>();
+  /** The one that has left `#merged`, and is being written. */
+  #savingMerged: number | undefined;
   readonly #checkpoints = new Map<number, { readonly lsn: number; readonly bytes: number }>();
   /** By how much the log has grown since `durableLsn`. */
   #loggedBytes = 0;
@@ -86,6 +89,11 @@ export class CheckpointedState implements ReplicatedState {
     let bytes = 0;
     for (const partition of this.#changed) bytes += fileOverheadBytes + (this.#checkpoints.get(partition)?.bytes ?? 0);
     return 2 * this.#loggedBytes >= bytes;
+  }
+
+  /** Whether a crash would lose parts of a snapshot. */
+  hasUnsavedParts(partition: number): boolean {
+    return this.#merged.has(partition) || this.#savingMerged === partition;
   }
 
   apply(entries: readonly AppliedEntry[]): void {
@@ -152,12 +160,15 @@ export class CheckpointedState implements ReplicatedState {
     for (const partition of partitions) {
       this.#changed.delete(partition);
       const wasMerged = this.#merged.delete(partition);
+      if (wasMerged) this.#savingMerged = partition;
       try {
         await this.#write(partition, this.#partsOf(partition));
       } catch (error) {
         this.#changed.add(partition);
         if (wasMerged) this.#merged.add(partition);
         throw error;
+      } finally {
+        this.#savingMerged = undefined;
       }
     }
   }

@@ -78,7 +78,7 @@ export class BatchWriter {
   }
 
   get #epoch(): number | undefined {
-    return this.#ports.node.driver.progress(this.#partition)?.primaryIn;
+    return this.#ports.node.driver.core?.replicas?.primaryIn(this.#partition);
   }
 
   #enqueue(command: Command | undefined): Promise<Result | undefined> {
@@ -143,6 +143,8 @@ export class BatchWriter {
       this.#timeOffset = timeAfter(tip, monotonicMs, clocks.timeOfDay()) - monotonicMs;
     }
     await this.#propose(epoch, [], branch);
+    // Only a batch that reports the first as committed makes a forked replica repair itself before it acknowledges.
+    await this.#propose(epoch, []);
     return (this.#settledIn = epoch);
   }
 
@@ -152,7 +154,7 @@ export class BatchWriter {
     const [partition, replica] = [this.#partition, this.replica];
     const { head, rows } = replica.image;
     const parent = branch?.at(-1) ?? head;
-    const [bytesBefore, expiryBefore] = [rows.bytes, replica.firstExpiry];
+    const { firstExpiry } = replica;
     const batch: Batch = {
       epoch,
       number: replica.nextNumber,
@@ -176,7 +178,7 @@ export class BatchWriter {
       const results = token?.epoch === epoch && this.#epoch === epoch ? replica.commit(batch) : undefined;
       if (!results) throw markIndeterminate(unconfirmed(this.#partition));
       this.#last = replica.image.head;
-      this.#hasFreed = rows.bytes < bytesBefore || expiryBefore <= batch.now;
+      this.#hasFreed = firstExpiry <= batch.now || commands.some(({ verb }) => verb === 'delete');
       return results;
     } catch (error) {
       if (!(error instanceof EngramError) || error.details['indeterminate']) this.#settledIn = undefined;

@@ -1,15 +1,17 @@
 import { after, EngramError, type NodeId } from '@engram/kernel';
 import { replicasOf } from '@engram/placement/core';
-import { isAfter } from '../../core/store/store-replica.js';
+import type { LogEntry } from '@engram/replication';
+import { readPayload } from '@engram/replication/core';
+import { isAfter, type Link } from '../../core/store/store-replica.js';
+import { answerPeers, callPeer } from '../calls/peer-calls.js';
 import { join32 } from '../storage/snapshot-parts.js';
-import { answerPeers, callPeer } from './peer-calls.js';
-import { encodeImage } from './store-codec.js';
+import { decodeLink, encodeImage, kindOf } from './store-codec.js';
 import type { StorePorts } from './store-ports.js';
 
 const callMs = 3_000;
 const keptMs = 30_000;
 
-/** Replaces a replica that has run batches which the cluster has lost since, as after a recovery, with the state of another. */
+/** Gives a replica the state of another when its own does not lead to the committed batches, as after a recovery. */
 export class ForkRepair {
   readonly #ports: StorePorts;
   /** The image that each other node is fetching. */
@@ -19,15 +21,36 @@ export class ForkRepair {
 
   constructor(ports: StorePorts) {
     this.#ports = ports;
-    answerPeers(ports, 'StoreImage', (request) => this.#partFor(request));
+    answerPeers(ports.node, 'StoreImage', (request) => this.#partFor(request));
+  }
+
+  /**
+   * Holds batches back until their replica can run them, also after a crash. Otherwise it would count toward quorums for writes
+   * that it cannot serve.
+   */
+  prepareFor(entries: readonly LogEntry[]): Promise<void> | undefined {
+    const { state, checkpoints } = this.#ports;
+    const coming = new Map<number, Link[]>();
+    for (const { partition, epoch, seq, payload } of entries) {
+      const read = readPayload(payload);
+      // The log wraps each batch with its first position. One that has diverged from there is no acknowledged write.
+      const isNew = read.kind === 'reappended' && read.original.epoch === epoch && read.original.seq === seq;
+      if (!isNew || kindOf(read.operation) !== 'batch') continue;
+      if (!coming.has(partition)) coming.set(partition, []);
+      coming.get(partition)!.push(decodeLink(read.operation));
+    }
+    for (const [partition, links] of coming)
+      if (checkpoints.hasUnsavedParts(partition) || !state.replicaOf(partition).canRun(links))
+        return this.#prepare(coming);
+    return undefined;
   }
 
   /** Resolves when the replica is mended, or no other one has a newer state. Rejects if one that may have does not respond. */
   repair(partition: number): Promise<void> {
     let running = this.#running.get(partition);
     if (running) return running;
-    running = this.#last.then(() => this.#repair(partition)).finally(() => this.#running.delete(partition));
-    this.#last = running.catch(() => undefined);
+    const isForked = (): boolean => this.#ports.state.replicas.get(partition)?.isForked === true;
+    running = this.#inTurn(partition, isForked).finally(() => this.#running.delete(partition));
     this.#running.set(partition, running);
     return running;
   }
@@ -37,19 +60,30 @@ export class ForkRepair {
     await this.#last;
   }
 
-  async #repair(partition: number): Promise<void> {
-    const { id, node, state } = this.#ports;
-    const peers = replicasOf(node.driver.map()!.table[partition]!).filter((peer) => peer !== id);
-    const isForked = (): boolean => state.replicas.get(partition)?.isForked === true;
+  async #prepare(coming: ReadonlyMap<number, readonly Link[]>): Promise<void> {
+    const { state, checkpoints } = this.#ports;
+    for (const [partition, links] of coming) {
+      const isStuck = (): boolean => !state.replicaOf(partition).canRun(links);
+      if (isStuck()) await this.#inTurn(partition, isStuck);
+      if (isStuck()) throw unrepaired(partition);
+    }
+    await checkpoints.storage.flush();
+  }
+
+  /** Another node keeps one image for this one, so repairs take turns. */
+  #inTurn(partition: number, isNeeded: () => boolean): Promise<void> {
+    const done = this.#last.then(() => this.#repair(partition, isNeeded));
+    this.#last = done.catch(() => undefined);
+    return done;
+  }
+
+  async #repair(partition: number, isNeeded: () => boolean): Promise<void> {
+    const { id, node } = this.#ports;
+    const placement = node.driver.map()?.table[partition];
     let cause: unknown;
-    for (const peer of peers)
-      if (isForked()) await this.#fetch(partition, peer).catch((error: unknown) => (cause = error));
-    if (isForked() && cause !== undefined)
-      throw new EngramError(
-        'unavailable',
-        `Partition ${partition} of the store waits for the state of ${peers.join(' or ')}.`,
-        { cause },
-      );
+    for (const peer of placement ? replicasOf(placement) : [])
+      if (peer !== id && isNeeded()) await this.#fetch(partition, peer).catch((error: unknown) => (cause = error));
+    if (isNeeded() && cause !== undefined) throw unrepaired(partition, cause);
   }
 
   async #fetch(partition: number, peer: NodeId): Promise<void> {
@@ -60,7 +94,7 @@ export class ForkRepair {
     for (;;) {
       if (node.isClosing) throw new EngramError('shutting_down', 'This node is closed.');
       const request = Buffer.from(JSON.stringify([node.id, partition, epoch, number, parts.length]));
-      const part = await callPeer(streams, peer, 'StoreImage', request, callMs);
+      const part = await callPeer(streams, peer, { method: 'StoreImage', request, timeoutMs: callMs });
       if (part.length === 0) break;
       parts.push(part);
     }
@@ -68,7 +102,7 @@ export class ForkRepair {
     checkpoints.merge(partition, join32(parts));
     log.warn(
       { partition, peer },
-      'the cluster has lost writes to the store that this node had, so it takes the state of another',
+      'after a loss of data, the log does not continue the store of this node, so it takes the state of another',
     );
     await checkpoints.storage.flush();
   }
@@ -93,4 +127,10 @@ export class ForkRepair {
     this.#offered.get(peer)?.cancel();
     this.#offered.delete(peer);
   }
+}
+
+function unrepaired(partition: number, cause?: unknown): EngramError {
+  return new EngramError('unavailable', `Partition ${partition} of the store waits for the state of another replica.`, {
+    ...(cause !== undefined && { cause }),
+  });
 }

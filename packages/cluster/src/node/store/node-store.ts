@@ -1,10 +1,11 @@
 import { EngramError, every } from '@engram/kernel';
+import type { LogEntry } from '@engram/replication';
 import type { Command } from '../../core/store/commands.js';
 import { never } from '../../core/store/rows.js';
+import { answerPeers } from '../calls/peer-calls.js';
 import type { WriterPorts } from './batch-writer.js';
 import { ForkRepair } from './fork-repair.js';
 import { NamedStore, type NamedStorePorts } from './named-store.js';
-import { answerPeers } from './peer-calls.js';
 import { PeerClocks } from './peer-clocks.js';
 import { StoreCaller } from './store-caller.js';
 import { decodeRequest, encodeResponse, type Response } from './store-codec.js';
@@ -33,7 +34,7 @@ export class NodeStore {
       jitter: host.random.fork('store jitter'),
       updates: new Map(),
     };
-    answerPeers(ports, 'Store', (request) => {
+    answerPeers(node, 'Store', (request) => {
       const { partition, command } = decodeRequest(request);
       return this.#serve(partition, command).then(encodeResponse);
     });
@@ -52,6 +53,10 @@ export class NodeStore {
 
   named<Value>(name: string): Store<Value> {
     return new NamedStore(name, this.#ports);
+  }
+
+  prepareFor(entries: readonly LogEntry[]): Promise<void> | undefined {
+    return this.#ports.forks.prepareFor(entries);
   }
 
   /** What the replicas on this node hold. */

@@ -1,7 +1,7 @@
 import { nowMs, type NodeId } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
 import { agreedTimeOfDay, type TimeOfDay } from '../../core/store/store-time.js';
-import { answerPeers, callPeer } from './peer-calls.js';
+import { answerPeers, callPeer } from '../calls/peer-calls.js';
 import type { StorePorts } from './store-ports.js';
 
 const peersMax = 4;
@@ -23,7 +23,7 @@ export class PeerClocks {
 
   constructor(ports: StorePorts) {
     this.#ports = ports;
-    answerPeers(ports, 'StoreClock', () => Buffer.from(String(ports.host.wallClockMs())));
+    answerPeers(ports.node, 'StoreClock', () => Buffer.from(String(ports.host.wallClockMs())));
   }
 
   /** False while only this node's clock is known, although there are others. */
@@ -73,7 +73,8 @@ export class PeerClocks {
   async #read(peer: NodeId): Promise<void> {
     const { host, streams } = this.#ports;
     const askedAtMs = nowMs(host.clock);
-    const response = await callPeer(streams, peer, 'StoreClock', new Uint8Array(), retryMs).catch(() => undefined);
+    const call = { method: 'StoreClock', request: new Uint8Array(), timeoutMs: retryMs };
+    const response = await callPeer(streams, peer, call).catch(() => undefined);
     const time = response ? Number(Buffer.from(response).toString()) : NaN;
     if (Number.isFinite(time))
       this.#offsets.set(peer, { earliest: time - nowMs(host.clock), latest: time + 1 - askedAtMs });

@@ -2,9 +2,9 @@ import { EngramError, nowMs, type NodeId } from '@engram/kernel';
 import { storeFormat } from '../../core/cluster-formats.js';
 import { anyVersion, isWrite, type Command, type Request } from '../../core/store/commands.js';
 import { never, type Binary } from '../../core/store/rows.js';
+import { callPeer } from '../calls/peer-calls.js';
 import { RequestStreams } from '../transport/request-streams.js';
 import { CallWindow } from './call-window.js';
-import { callPeer } from './peer-calls.js';
 import { commandBytes, decodeResponse, encodeRequest, type Response } from './store-codec.js';
 import type { StorePorts } from './store-ports.js';
 
@@ -171,7 +171,9 @@ export class StoreCaller {
         throw new EngramError('deadline_exceeded', `This call has waited too long for node ${primary}.`);
       if (primary === id) return await this.#serveHere(partition, command);
       const streams = window ? this.#ports.streams : this.#streamsOfWatches();
-      return decodeResponse(await callPeer(streams, primary, 'Store', encodeRequest(partition, command), leftMs));
+      const request = encodeRequest(partition, command);
+      const call = { method: 'Store', request, timeoutMs: leftMs, isWrite: isWrite(command) };
+      return decodeResponse(await callPeer(streams, primary, call));
     } finally {
       window?.leave(commandBytes(command));
     }

@@ -16,7 +16,7 @@ import { EngramError } from '@engram/kernel';
 import { outcomes, verbs, type Command, type Result } from '../../core/store/commands.js';
 import { Receipts } from '../../core/store/receipts.js';
 import { Rows, type Binary, type Row } from '../../core/store/rows.js';
-import { isSame, type Batch, type BatchId, type Image } from '../../core/store/store-replica.js';
+import { isSame, type Batch, type BatchId, type Image, type Link } from '../../core/store/store-replica.js';
 
 /** Tells the store's entries and snapshot parts from those of the program. No release has logged a payload that begins with 0xc1. */
 const mark = Buffer.from('c1e67a9d53c408b1', 'hex');
@@ -195,6 +195,12 @@ export function encodeBatch(batch: Batch): Buffer {
   writer.number(batch.now).number(batch.zeroAt).number(batch.roomBytes).number(batch.versionsAbove);
   for (const command of batch.commands) writer.command(command);
   return writer.bytes;
+}
+
+/** Reads only the beginning of a batch. */
+export function decodeLink(bytes: Uint8Array): Link {
+  const reader = new Reader(bytes, mark.length + 1);
+  return { epoch: reader.number(), number: reader.number(), parent: reader.id(), committed: reader.id() };
 }
 
 export function decodeBatch(bytes: Uint8Array, receivedAtMs: number): Batch {

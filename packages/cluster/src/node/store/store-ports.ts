@@ -1,7 +1,7 @@
 import type { Hlc, Log, NodeId } from '@engram/kernel';
 import type { Host } from '../host.js';
-import type { ReplicatedState } from '../replicas/replicated-state.js';
 import type { ReplicatingNode } from '../replicating-node.js';
+import type { CheckpointedState } from '../storage/checkpointed-state.js';
 import type { RequestStreams } from '../transport/request-streams.js';
 import type { StoreState } from './store-state.js';
 
@@ -14,7 +14,7 @@ export interface StorePorts {
   readonly streams: RequestStreams;
   readonly state: StoreState;
   /** Keeps `state` on disk. */
-  readonly checkpoints: Pick<ReplicatedState, 'merge' | 'storage'>;
+  readonly checkpoints: Pick<CheckpointedState, 'merge' | 'storage' | 'hasUnsavedParts'>;
   readonly partitions: number;
   readonly bytesMax: number;
   nextHlc(): Hlc;

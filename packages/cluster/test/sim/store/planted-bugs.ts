@@ -1,6 +1,7 @@
 import { Receipts } from '../../../src/core/store/receipts.js';
 import { StoreReplica, type Batch } from '../../../src/core/store/store-replica.js';
 import { ClusterDriver } from '../../../src/node/cluster-driver.js';
+import { ForkRepair } from '../../../src/node/store/fork-repair.js';
 import { allOf, patched } from '../../../src/testing/patched.js';
 
 /** Each breaks one rule of the store, and returns the function that mends it. */
@@ -31,3 +32,6 @@ export const storeBugs: Readonly<Record<string, () => () => void>> = {
     );
   },
 };
+
+/** Shows only after the loss of a majority. */
+export const admitForks = (): (() => void) => patched(ForkRepair.prototype, 'prepareFor', () => () => undefined);

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { storeBugs } from './planted-bugs.js';
+import { admitForks, storeBugs } from './planted-bugs.js';
 import { runStoreTrial } from './store-trial.js';
 
-test.each([1, 2, 3, 4, 5])('each key is linearizable under the faults of seed %i', async (seed) => {
+test.each([1, 2, 3, 4, 5, 7])('each key is linearizable under the faults of seed %i', async (seed) => {
   expect((await runStoreTrial({ seed })).violations).toEqual([]);
 });
 
@@ -10,7 +10,18 @@ test.each(Object.entries(storeBugs))('Porcupine notices if %s', async (_, plant)
   onTestFinished(plant());
   let isCaught = false;
   // These seeds cut off one primary after the other.
-  for (let seed = 2; seed <= 100 && !isCaught; seed += 4)
-    isCaught = (await runStoreTrial({ seed })).violations.some((text) => /^history: \S+ Illegal/.test(text));
+  for (let seed = 2; seed <= 100 && !isCaught; seed += 4) isCaught = await isIllegal(seed);
   expect(isCaught).toBe(true);
 });
+
+test('Porcupine notices if a forked replica counts toward quorums', async () => {
+  onTestFinished(admitForks());
+  let isCaught = false;
+  // These seeds lose a majority, and then the primary.
+  for (let seed = 7; seed <= 100 && !isCaught; seed += 8) isCaught = await isIllegal(seed);
+  expect(isCaught).toBe(true);
+});
+
+async function isIllegal(seed: number): Promise<boolean> {
+  return (await runStoreTrial({ seed })).violations.some((text) => /^history: \S+ Illegal/.test(text));
+}

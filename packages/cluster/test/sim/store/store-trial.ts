@@ -10,11 +10,12 @@ import { Cluster, type Machine } from '../../../src/testing/simulate-cluster.js'
 import type { SweptRun } from '../../../src/testing/sweep.js';
 import { History } from '../../porcupine/history.js';
 import { judge } from '../../porcupine/judge.js';
+import { loseMajorityAndPrimary } from './lost-majority.js';
 
 const faultsMs = 8_000;
 /** So small that a node which was away needs a snapshot. */
 const smallLog = {
-  replication: { appendEntries: 30, appendBytes: 4_000 },
+  replication: { appendEntries: 30, appendBytes: 4_000, ringEntries: 16 },
   log: { segmentBytesMax: 16_384, groupBytesMax: 8_192, entryBytesMax: 4_096, retainBytes: 0 },
   checkpointEveryMs: 700,
 };
@@ -22,9 +23,13 @@ const smallLog = {
 type Report = Pick<SweptRun, 'hash' | 'violations' | 'voidBecause' | 'facts' | 'lines'>;
 
 export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; transcript?: number }): Promise<Report> {
+  const losesMajority = seed % 8 === 7;
   const node = { policies: { partitions: 1 + (seed % 2) } };
   const options = { seed, nodes: [3, 3, 3, 4, 5][seed % 5]!, node, transcriptLines: transcript };
-  const cluster = new Cluster({ ...options, stateMachine: () => new Ledger() }, seed % 3 > 0 ? smallLog : {});
+  const cluster = new Cluster(
+    { ...options, stateMachine: () => new Ledger() },
+    seed % 3 > 0 || losesMajority ? smallLog : {},
+  );
   const random = cluster.world.random('store');
   const history = new History(random, () => cluster.nowMs, 2);
   const nemesis = new Nemesis(
@@ -68,12 +73,12 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
 
   async function empty(): Promise<void> {
     const reader = random.pick(cluster.nodes);
-    await cluster.settle(
+    const keys = await cluster.settle(
       reader.within((node) => history.scan(node.store(), '', 30_000)),
       31_000,
     );
     history.end();
-    const removals = [...history.calls.keys()].map((key, at) =>
+    const removals = [...new Set([...history.calls.keys(), ...keys])].map((key, at) =>
       reader.within((node) => (at % 2 ? node.store().delete(key) : node.store().set(key, 1, { ttlMs: 100 }))),
     );
     await cluster.settle(Promise.all(removals));
@@ -92,6 +97,7 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     nemesis.supervise();
     for (const machine of cluster.nodes) void serve(machine);
     if (seed % 4 === 2) await deposePrimaries();
+    else if (losesMajority) await loseMajorityAndPrimary(cluster, random, () => history.giveUp(() => true));
     else {
       const ids = cluster.nodes.map(({ id }) => id);
       nemesis.schedule(faultsOf(random, ids, Math.ceil(cluster.nowMs) + 300));

@@ -81,6 +81,14 @@ test.each([year, -year])('a clock that is off by %i ms neither empties the store
   expect(await cluster.run(15_000, () => keys() === 0, 500)).toBe(true);
 });
 
+test('no replica keeps a key that was deleted beside a larger write', async () => {
+  const { cluster, on, primary, keys } = await formed();
+  await on(primary, (store) => store.set('gone', 1));
+  await on(primary, (store) => Promise.all([store.delete('gone'), store.set('a', 1), store.set('b', 1)]));
+  await cluster.run(2_500);
+  expect(keys()).toBe(3 * 2);
+});
+
 test('a full store refuses what grows, and takes it after a delete', async () => {
   const { on, primary } = await formed(1, { storeBytesMax: 1_000 });
   await on(primary, async (store) => {

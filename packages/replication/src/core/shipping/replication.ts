@@ -441,6 +441,11 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     return copy && progressOf(copy);
   }
 
+  /** `progress(partition)?.primaryIn`, without the cost of the rest. @internal */
+  primaryIn(partition: number): number | undefined {
+    return this.#shared.replicas.get(partition)?.reign?.epoch;
+  }
+
   /** Returns the counters since the start. */
   counters(): CountersSnapshot {
     return this.#shared.counters.snapshot();

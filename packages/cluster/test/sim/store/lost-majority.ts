@@ -1,0 +1,43 @@
+import type { Random } from '@engram/kernel';
+import { missedEpochsMax } from '../../../src/core/recovery-plan.js';
+import type { Ledger } from '../../../src/testing/ledger.js';
+import type { Cluster } from '../../../src/testing/simulate-cluster.js';
+
+/**
+ * One replica outlives all other disks, mostly in the middle of a snapshot, so that its store is ahead of its log. It recovers the
+ * cluster and fills new replicas from that log. Then it loses its disk too, which must cost nothing.
+ *
+ * @param onLoss Called when acknowledged writes may have been lost.
+ */
+export async function loseMajorityAndPrimary(
+  cluster: Cluster<Ledger>,
+  random: Random,
+  onLoss: () => void,
+): Promise<void> {
+  const primary = cluster.primaryOf('')!;
+  const survivor = random.pick(cluster.nodes.filter((each) => each !== primary && each.node!.replica('').isReplica));
+  const others = cluster.nodes.filter((each) => each !== survivor);
+  await cluster.run(random.below(500));
+  survivor.kill();
+  const written = primary.within(async (node) => {
+    for (let round = 0; round < 30; round++) await node.store().set('', 'x'.repeat(2_000), { timeoutMs: 30_000 });
+  });
+  await cluster.settle(written);
+  await cluster.run(1_500);
+  survivor.restart();
+  await cluster.run(5_000, () => (survivor.node?.metrics().store.bytes ?? 0) > 2_000, 0.25);
+  if (random.chance(0.2)) await cluster.run(random.below(100));
+  for (const each of others) each.kill('power');
+  await cluster.run(100);
+  onLoss();
+  for (const each of others) each.restart('empty');
+  survivor.within((node) => node.recover()).catch(() => undefined);
+  const isRefilled = (): boolean =>
+    survivor.node?.driver
+      .map()
+      ?.table.every(({ epoch, followers }) => epoch > missedEpochsMax && followers.length > 1) === true;
+  if (!(await cluster.run(120_000, isRefilled))) throw new Error('the cluster did not recover');
+  await cluster.run(random.below(random.pick([100, 1_000])));
+  survivor.restart('empty');
+  await cluster.run(4_000);
+}
