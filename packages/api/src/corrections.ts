@@ -8,7 +8,7 @@ const ofOneVersion: readonly string[] = [
   metadataKeys.source,
   originKeys.import,
   originKeys.position,
-  originKeys.remembered,
+  originKeys.steps,
 ];
 
 /** A version names this many of those before it. */
@@ -17,12 +17,16 @@ const earlierMax = 50;
 type Metadata<Value = unknown> = Readonly<Record<string, Value>>;
 
 /** The keys of the application, the project, and the earlier versions, so that a chain outlasts one of its links. */
-export function inheritedMetadata<Value>(metadata: Metadata<Value> = {}): Record<string, Value | string | string[]> {
+export function inheritedMetadata<Value>(
+  metadata: Metadata<Value> = {},
+): Record<string, Value | string | string[] | true> {
   const own = Object.entries(metadata).filter(([key]) => !ofOneVersion.includes(key) && !key.startsWith('engram.'));
   const earlier = earlierVersionsOf(metadata).slice(0, earlierMax);
   return {
     ...(earlier.length > 0 && { [originKeys.firstVersion]: earlier.at(-1)! }),
     ...Object.fromEntries(own),
+    // Somebody has stated it, so sessions in the project begin with it, also if it corrects an imported note.
+    ...(originKeys.project in metadata && { [originKeys.remembered]: true }),
     ...(earlier.length > 0 && { [metadataKeys.earlierVersions]: earlier }),
   };
 }

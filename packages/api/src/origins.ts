@@ -13,6 +13,8 @@ export const originKeys = {
   import: 'engram_import',
   /** A number that orders the notes of a file. */
   position: 'engram_position',
+  /** How many steps of an exchange in a chat were read. A reading with fewer does not replace it. */
+  steps: 'engram_steps',
   /** From the third version of a memory on: the id of the first. A filter finds the later ones by it. */
   firstVersion: 'engram_first_version',
 } as const;
@@ -33,3 +35,6 @@ export function projectMetadata(project: Project | undefined): Record<string, st
 export function filePrefixIn(id: string): string | undefined {
   return /^(note\.[\da-f]{8}|turn)\.[\da-f]{16}\./.exec(id)?.[0];
 }
+
+/** Whether an import has stored the memory from a transcript. */
+export const isOfChat = (id: string): boolean => filePrefixIn(id)?.startsWith('turn.') === true;

@@ -1,7 +1,7 @@
 /** Texts that say nearly the same are often two versions of one fact, whose writer has not marked the correction. */
 import { textStart } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
-import { filePrefixIn } from '../origins.js';
+import { filePrefixIn, isOfChat } from '../origins.js';
 import { areOfTwoProjects, textKey, type Copy } from './copies.js';
 import type { Found, Hit, Search } from './search.js';
 
@@ -48,6 +48,7 @@ function mayOutdate(later: Hit, earlier: Hit): boolean {
   return (
     later.memory.whenMs > earlier.memory.whenMs &&
     later.context !== true &&
+    (!isOfChat(later.memory.id) || isOfChat(earlier.memory.id)) &&
     evidenceOf(later) >= evidenceShare * evidenceOf(earlier) &&
     !areOfTwoProjects(later.memory, earlier.memory) &&
     !areOfOneImport(later.memory, earlier.memory) &&
@@ -62,7 +63,7 @@ function areOfOneImport(a: Copy, b: Copy): boolean {
   return (isUndated(a) && isUndated(b)) || (filePrefixIn(a.id) !== undefined && source === other);
 }
 
-const evidenceOf = ({ score }: Hit): number => score / (1 - score);
+const evidenceOf = ({ score, sourceShare = 1 }: Hit): number => score / (1 - score) / sourceShare;
 
 function termsIn(content: string, termsOf: TermsOf): ReadonlySet<string> {
   return new Set(termsOf(textStart(content, comparedCharactersMax)));

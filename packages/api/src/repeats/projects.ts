@@ -3,7 +3,8 @@ import type { Cue } from '@engram/client';
 import { originKeys, type Project } from '../origins.js';
 import { projectIdOf, type Copy } from './copies.js';
 import { mentions } from './mentions.js';
-import type { Found, Hit, Search } from './search.js';
+import { scaled, type Found, type Hit, type Search } from './search.js';
+import { statedFirst } from './stated-first.js';
 
 export type Relation = 'own' | 'unknown' | 'other';
 
@@ -26,9 +27,14 @@ export function filtersOf({ name, ids }: Project): Record<string, string>[] {
   return ids.length === 0 ? [{ [originKeys.projectName]: name }] : ids.map((id) => ({ [originKeys.project]: id }));
 }
 
-/** Lowers the scores of what is not of the project, unless the cue names the other one. Confidences stay. */
+/** Lowers the scores of imported texts, and of what is not of the project. Confidences stay. */
 export function preferring<Answer extends Found>(project: Project | undefined, search: Search<Answer>): Search<Answer> {
-  if (project === undefined) return search;
+  if (project === undefined) return statedFirst(search, () => false);
+  return statedFirst(ownFirst(project, search), (memory) => relationOf(memory, project) === 'other');
+}
+
+/** Another project that the cue names counts in full. */
+function ownFirst<Answer extends Found>(project: Project, search: Search<Answer>): Search<Answer> {
   return async (cue, limit) => {
     const answer = await search(cue, limit);
     const { text } = cue;
@@ -39,8 +45,7 @@ export function preferring<Answer extends Found>(project: Project | undefined, s
       if (!named.has(name))
         named.set(name, typeof name === 'string' && folded(name) !== folded(project.name) && mentions(text, name));
       const share = named.get(name) ? 1 : shares[relationOf(hit.memory, project)];
-      // A score is e / (e + h) for the evidence e.
-      return { ...hit, score: (share * hit.score) / (1 - (1 - share) * hit.score) };
+      return { ...hit, score: scaled(hit.score, share) };
     };
     const hits = new Map(answer.memories.map((hit) => [hit.memory.id, weighted(hit)]));
     const least = answer.memories[limit - 1]?.score ?? 0;

@@ -11,7 +11,12 @@ export interface Hit {
   readonly score: number;
   readonly confidence: number;
   readonly context?: boolean;
+  /** The share of its evidence that `score` has, if that was lowered for the kind of its source. */
+  readonly sourceShare?: number;
 }
+
+/** The score with a share of the evidence. A score is e / (e + h) for the evidence e. */
+export const scaled = (score: number, share: number): number => (share * score) / (1 - (1 - share) * score);
 
 export interface Found {
   readonly memories: readonly Hit[];

@@ -1,7 +1,7 @@
 /** Groups the entries of an input for sending. Holds one chunk in memory. */
 import { assert } from '@engram/kernel';
 import type { EarlierIds } from './earlier-ids.js';
-import { failure, type Draft, type Entry, type Failure, type FileNote } from './entries.js';
+import { failure, type Draft, type Entry, type Exchange, type Failure, type FileNote } from './entries.js';
 
 /** A draft as a line of a batch request. */
 export interface Line extends Draft {
@@ -9,7 +9,7 @@ export interface Line extends Draft {
   readonly json: string;
 }
 
-export type Chunk = readonly (Line | Exclude<Entry, Draft | FileNote>)[];
+export type Chunk = readonly (Line | Exclude<Entry, Draft | FileNote | Exchange>)[];
 
 /** Small enough for a response within a fraction of a second, large enough to need few syncs of the disk. */
 const entriesMax = 512;
@@ -44,7 +44,7 @@ export async function* chunksOf(
 ): AsyncGenerator<Chunk> {
   const chunker = new Chunker<Chunk[number]>();
   for await (const entry of entries) {
-    assert(entry.kind !== 'note', 'the notes of a file are stored with their tree');
+    assert(entry.kind !== 'note' && entry.kind !== 'exchange', 'notes and chats are compared with what is stored');
     const next =
       entry.kind === 'draft' ? lineOf(entry, space, await earlier.idOf(entry, spaceOf(entry, space))) : entry;
     const full = chunker.add(next, next.kind === 'draft' ? next.json.length : 0);

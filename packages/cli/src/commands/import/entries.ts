@@ -49,13 +49,33 @@ export interface FileNote {
   earlierIds(): readonly string[];
 }
 
+/** A request in a conversation, with what came of it. */
+export interface Exchange {
+  readonly kind: 'exchange';
+  readonly place: string;
+  /** Whether it begins its conversation. */
+  readonly isFirst: boolean;
+  /** See `exchangeIdOf`. */
+  readonly id: string;
+  /** The bodies of its memories. A long one has several, and one that says nothing has none. */
+  readonly parts: readonly Fields[];
+  /** See `originKeys.steps`. */
+  readonly steps: number;
+  /** How many were masked. */
+  readonly secrets: number;
+  /** The ids that release 0.3.0 gave its messages. */
+  readonly earlierIds: readonly string[];
+  /** Those of the messages that its text has. */
+  readonly keptEarlierIds: readonly string[];
+}
+
 /** A file of a folder that has no note. */
 export interface EmptyFile {
   readonly kind: 'empty-file';
   readonly place: string;
 }
 
-export type Entry = Draft | Failure | Remark | Expired | FileNote | EmptyFile;
+export type Entry = Draft | Failure | Remark | Expired | FileNote | Exchange | EmptyFile;
 
 export function failure(place: string, reason: string): Failure {
   return { kind: 'failure', place, reason };

@@ -1,9 +1,9 @@
 /** Judges the form of a text from its content, and from its name where the content leaves it open. */
 import { extname } from 'node:path';
 import type { ImportForm } from './import.js';
+import { isTranscript } from './chat-events.js';
 import { csvHeaderOf } from './csv-rows.js';
 import { jsonFormOf } from './read-json.js';
-import { isTranscript } from './read-transcript.js';
 import type { Text } from './text.js';
 import { Unreadable } from './unreadable.js';
 

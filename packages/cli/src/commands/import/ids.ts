@@ -83,7 +83,17 @@ export function noteDetailsOf({ content, tags, metadata }: Fields): string {
 
 const placeKeys: readonly string[] = [metadataKeys.source, ...Object.values(originKeys)];
 
-/** A message is its text at its place in a conversation. The ids of a conversation are in its order. */
+/** An exchange is its request at its place in a conversation, whatever comes of it. The ids of a conversation are in its order. */
+export function exchangeIdOf(conversation: unknown, index: number, request: unknown): string {
+  return `turn.${digest(conversation, 16)}.${String(index).padStart(6, '0')}.${digest(request, 8)}`;
+}
+
+/** The id of one of its memories. A later reading gets a generation, as a note does. */
+export function exchangePartIdOf(exchangeId: string, part: number): string {
+  return `${exchangeId}-${String(part).padStart(4, '0')}`;
+}
+
+/** Release 0.3.0 stored each message by itself, under this id. */
 export function turnIdOf(conversation: unknown, index: number, content: string): string {
   return `turn.${digest(conversation, 16)}.${String(index).padStart(6, '0')}.${digest(plain(content), 12)}`;
 }

@@ -16,6 +16,7 @@ export interface ReadOptions {
   /** Whether a directory is read without what Git ignores. @default true */
   readonly ignore?: boolean;
   readonly force?: boolean;
+  readonly keepSecrets?: boolean;
 }
 
 export interface ImportOptions extends RemoteOptions, ReadOptions {
@@ -35,12 +36,13 @@ export function importCommand(program: Command, cli: Cli, exit: (code: number) =
     .description(
       'store the memories of a file: an export, Markdown notes, CSV, a transcript, or the JSON of mem0 or server-memory',
     )
-    .argument('<file>', 'the file, or a directory of Markdown notes; - reads standard input')
+    .argument('<file>', 'the file, or a directory of notes or transcripts; - reads standard input')
     .option('-s, --space <space>', 'store every memory in this space, whatever the file says')
     .addOption(new Option('--from <format>', 'file format (default: detected from its content)').choices(importForms))
     .option('--encoding <name>', 'of text that is not UTF-8, such as windows-1250 or shift_jis')
     .option('--text-columns <names>', 'of a table: the columns that make the text, such as Title,Author')
     .option('--no-ignore', 'also read the files of a directory that Git ignores')
+    .option('--keep-secrets', 'store the passwords and tokens in a transcript, instead of masking them')
     .option('--sync', 'also remove the stored notes that the Markdown files have lost or changed')
     .option('--force', 'with --sync: also empty a directory, and remove notes whose origin is in doubt')
     .option('--restore', 'store Markdown notes again that were forgotten on purpose')

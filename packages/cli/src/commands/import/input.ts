@@ -11,7 +11,8 @@ import type { Entry } from './entries.js';
 import { formOf } from './form.js';
 import { originOfFile, type NotesTree } from './notes-tree.js';
 import { readJson } from './read-json.js';
-import { readTranscript } from './read-transcript.js';
+import type { ChatFolderOptions } from './read-chat-folder.js';
+import type { FolderOptions } from './read-folder.js';
 import { openText } from './text.js';
 
 export interface Input {
@@ -28,7 +29,14 @@ export interface Input {
 export async function openInput(
   cli: Cli,
   file: string | GivenLines,
-  { from: named, encoding: encodingLabel, textColumns, ignore = true, force = false }: ReadOptions = {},
+  {
+    from: named,
+    encoding: encodingLabel,
+    textColumns,
+    ignore = true,
+    force = false,
+    keepSecrets = false,
+  }: ReadOptions = {},
 ): Promise<Input> {
   if (textColumns !== undefined && (named ??= 'csv') !== 'csv')
     throw new UsageError(`--text-columns is for tables, not for ${named}`, 'Leave out --text-columns or --from.');
@@ -38,18 +46,9 @@ export async function openInput(
   const found = path === undefined ? undefined : await stat(path);
   let bytesRead = 0;
   if (path !== undefined && found?.isDirectory()) {
-    if (named !== undefined && named !== 'markdown')
-      throw new UsageError(`${path} is a directory, not a file`, 'Only Markdown notes are read from a directory.');
-    const { openFolder } = await import('./read-folder.js');
     const onRead = (bytes: number): void => void (bytesRead += bytes);
-    const { entries, trees } = await openFolder(path, {
-      home,
-      encoding,
-      honoursIgnore: ignore,
-      mayBeEmpty: force,
-      onRead,
-    });
-    return { form: 'markdown', entries, trees, bytesTotal: undefined, bytesRead: () => bytesRead };
+    const options = { home, encoding, honoursIgnore: ignore, mayBeEmpty: force, keepsSecrets: keepSecrets, onRead };
+    return { ...(await openDirectory(path, named, options)), bytesTotal: undefined, bytesRead: () => bytesRead };
   }
   async function* counted(): AsyncGenerator<Buffer | string> {
     const given = typeof file === 'object' ? file.lines : cli.stdin;
@@ -64,8 +63,11 @@ export async function openInput(
   const read = { form, bytesTotal: found?.isFile() ? found.size : undefined, bytesRead: () => bytesRead };
   if (form === 'csv')
     return { ...read, trees: [], entries: (await import('./read-csv.js')).readCsv(text, textColumns) };
-  if (form === 'transcript')
-    return { ...read, trees: [], entries: readTranscript(text, found?.isFile() ? resolve(path!) : undefined, home) };
+  if (form === 'transcript') {
+    const { readTranscript } = await import('./read-transcript.js');
+    const given = found?.isFile() && { file: { path: resolve(path!), modifiedMs: found.mtime.getTime() } };
+    return { ...read, trees: [], entries: readTranscript(text, { home, keepsSecrets: keepSecrets, ...given }) };
+  }
   if (form !== 'markdown')
     return { ...read, trees: [], entries: readJson(text, { form, isNamed: named !== undefined }) };
   const { readMarkdown } = await import('./read-markdown.js');
@@ -74,4 +76,29 @@ export async function openInput(
   const notes = readMarkdown(text, { source: origin.source, project: origin.project?.name });
   const files = [{ name: '', path, read: () => notes }];
   return { ...read, trees: [{ ...origin, files, unread: [], leftOut: [] }], entries: [] };
+}
+
+/** A directory is read as notes, unless it has only transcripts. */
+async function openDirectory(
+  path: string,
+  named: ImportForm | undefined,
+  options: FolderOptions & ChatFolderOptions,
+): Promise<Pick<Input, 'form' | 'entries' | 'trees'>> {
+  const chats = async (otherwise: Error) => {
+    const entries = await (await import('./read-chat-folder.js')).openChatFolder(path, options);
+    if (entries === undefined) throw otherwise;
+    return { form: 'transcript', entries, trees: [] } as const;
+  };
+  if (named === 'transcript')
+    return chats(new UsageError(`${path} has no transcripts`, 'Name a directory such as ~/.claude/projects.'));
+  if (named !== undefined && named !== 'markdown')
+    throw new UsageError(`${path} is a directory, not a file`, 'Only notes and transcripts are read from a directory.');
+  const { openFolder, NoNotes } = await import('./read-folder.js');
+  try {
+    const { entries, trees } = await openFolder(path, options);
+    return { form: 'markdown', entries, trees };
+  } catch (error) {
+    if (named === undefined && error instanceof NoNotes) return chats(error);
+    throw error;
+  }
 }

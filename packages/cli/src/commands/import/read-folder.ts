@@ -6,14 +6,13 @@ import { dirname, extname, sep } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { UsageError } from '../output/failures.js';
 import { repositoryOf, type Repository } from '../agents/project.js';
-import { encodingAdvice } from './encodings.js';
 import { failure, remark, type Entry } from './entries.js';
 import { notesExtensions } from './form.js';
 import { isIgnored, rulesAbove, withRules } from './ignore-rules.js';
 import { nameOf, originOf, sourceOf, type NotesFile, type NotesTree } from './notes-tree.js';
 import { readMarkdown } from './read-markdown.js';
 import { openText } from './text.js';
-import { UnknownEncoding, Unreadable } from './unreadable.js';
+import { reasonOf } from './unreadable.js';
 
 /** A folder above these limits was most likely named by mistake, so nothing of it is imported. */
 const filesMax = 10_000;
@@ -22,7 +21,7 @@ const readAtOnceBytesMax = 1_048_576;
 
 const skipped = /\/(node_modules|\.git|\.hg|\.svn|\.?venv|\.obsidian|\.trash|logseq\/(bak|version-files|\.recycle))$/;
 
-interface FolderOptions {
+export interface FolderOptions {
   /** Without links. */
   readonly home: string;
   readonly encoding: string | undefined;
@@ -31,13 +30,15 @@ interface FolderOptions {
   readonly onRead: (bytes: number) => void;
 }
 
+export class NoNotes extends UsageError {}
+
 export interface Folder {
   readonly trees: readonly NotesTree[];
   /** What was left out, and what could not be listed. */
   readonly entries: readonly Entry[];
 }
 
-/** @throws UsageError for a folder without notes, or with far more than notes */
+/** @throws NoNotes, or another UsageError for a folder with far more than notes */
 export async function openFolder(name: string, options: FolderOptions): Promise<Folder> {
   const root = await realpath(name);
   if (root === dirname(root) || root === homedir())
@@ -45,7 +46,7 @@ export async function openFolder(name: string, options: FolderOptions): Promise<
   const walk = new Walk(name, root, options);
   await walk.addTree(root, await repositoryOf(root, options.home));
   if (walk.files === 0 && !options.mayBeEmpty)
-    throw new UsageError(
+    throw new NoNotes(
       `${name} is a directory without Markdown files${walk.hasIgnored ? ', apart from what Git ignores' : ''}`,
       walk.hasIgnored
         ? 'Nothing was changed. --no-ignore reads ignored files too.'
@@ -116,7 +117,11 @@ class Walk implements Folder {
         else if (child.isSymbolicLink()) {
           if (!(await leadsInto(path, this.#root))) leaveOut('a link that leads out of the directory');
         } else if (!child.isDirectory() && !(child.isFile() && isNotes(child.name)))
-          leaveOut('a file that is not Markdown');
+          leaveOut(
+            child.name.endsWith('.jsonl')
+              ? 'a file of JSON Lines, which --from transcript reads if it is a chat,'
+              : 'a file that is not Markdown',
+          );
         else if (isIgnored(rules, path, child.isDirectory())) {
           this.hasIgnored = true;
           leaveOut('what Git ignores');
@@ -174,11 +179,4 @@ function isNotes(name: string): boolean {
 async function leadsInto(link: string, root: string): Promise<boolean> {
   const target = await realpath(link).catch(() => '');
   return `${target}${sep}`.startsWith(`${root}${sep}`);
-}
-
-function reasonOf(error: unknown): string {
-  if (error instanceof UnknownEncoding) return `${error.message}; ${encodingAdvice}`;
-  if (error instanceof Unreadable) return error.message;
-  if (error instanceof Error && 'syscall' in error) return `cannot be read: ${error.message}`;
-  throw error;
 }

@@ -1,133 +1,116 @@
-/** Conversations as Claude Code and Cursor record them: a memory for each message, without tools and thinking. */
-import { isAbsolute } from 'node:path';
+/** A conversation as exchanges: each request together with what came of it. */
+import { basename, extname, isAbsolute } from 'node:path';
+import { shorten } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
-import { projectMetadata, type Project } from '@engram/api/origins';
+import { originKeys, projectMetadata, type Project } from '@engram/api/origins';
+import { maskSecrets } from '@engram/api/secrets';
 import { repositoryOf } from '../agents/project.js';
-import { failure, isObject, isText, remark, type Entry, type Fields } from './entries.js';
-import { turnIdOf } from './ids.js';
-import { encodingEntries, joinLines } from './line-faults.js';
+import { chatEventsOf, type ChatEvent } from './chat-events.js';
+import { isText, remark, type Entry, type Exchange } from './entries.js';
+import { exchangeIdOf, turnIdOf } from './ids.js';
 import { split } from './split-text.js';
 import type { Text } from './text.js';
-import { readTime } from './times.js';
+import { Turn } from './turn.js';
 
-interface Message {
-  readonly kind: 'message';
-  readonly place: string;
-  readonly role: 'user' | 'assistant';
-  /** With what the client has added. */
-  readonly text: string;
-  readonly record?: Fields;
+export interface TranscriptOptions {
+  readonly home: string;
+  readonly keepsSecrets: boolean;
+  /** Undefined for standard input. */
+  readonly file?: { readonly path: string; readonly modifiedMs: number };
+  /** Goes in front of each place, to tell the files of a folder apart. */
+  readonly shown?: string;
 }
 
-/** Cursor's older transcripts are plain text. */
-const plainStart = /^user:\n(?:[^]*\n)?<user_query>/;
-
-/** What Claude Code puts into the turn of the user: notices, and commands with their output. */
-const inserted =
-  /<(system-reminder|(?:local-)?command-[a-z]+|bash-[a-z]+|ide_[a-z_]+|task-notification|user-prompt-submit-hook)>[^]*?(?:<\/\1>|$)|^\[Request interrupted by user.*\]$/g;
-
-export function isTranscript(head: string): boolean {
-  // The head may end inside a long first message.
-  if (plainStart.test(head) || /^\{"(parentUuid":|role":"user","message":\{)/m.test(head)) return true;
-  return head.split('\n', 100).some((line) => line.includes('"message"') && roleOf(recordIn(line)) !== undefined);
+interface OpenExchange {
+  readonly first: ChatEvent;
+  readonly turn: Turn;
+  readonly earlierIds: string[];
 }
 
-export async function* readTranscript(text: Text, source: string | undefined, home: string): AsyncGenerator<Entry> {
-  let conversation: unknown;
-  let project: Project | undefined;
-  let whenMs: number | undefined;
-  let index = 0;
-  for await (const message of plainStart.test(text.head) ? plainMessages(text) : jsonMessages(text)) {
-    if (message.kind !== 'message') {
-      yield message;
+const leftOut =
+  'each request was read with its outcome, without tool calls, thinking and what the agent said on the way';
+/** Each further part of a long exchange begins with this much of the request. */
+const requestCharacters = 120;
+
+export async function* readTranscript(text: Text, options: TranscriptOptions): AsyncGenerator<Entry> {
+  const conversation = new Conversation(options);
+  let open: OpenExchange | undefined;
+  for await (const event of chatEventsOf(text, options.shown === undefined ? '' : `${options.shown}, `)) {
+    if (event.kind !== 'event') {
+      yield event;
       continue;
     }
-    const { place, role, record: { uuid, cwd, timestamp } = {} } = message;
-    const said = (role === 'user' ? typedIn(message.text) : message.text.replaceAll('[REDACTED]', '')).trim();
-    if (said === '') continue;
-    if (conversation === undefined) {
-      // A session that is resumed begins with the same message. Only Claude Code gives that an id.
-      conversation = uuid ?? message.text;
-      if (isText(cwd) && isAbsolute(cwd)) project = await repositoryOf(cwd, home).catch(() => undefined);
+    if (open === undefined || event.steps[0]?.kind === 'request') {
+      if (open !== undefined) yield await conversation.close(open);
+      open = { first: event, turn: new Turn(), earlierIds: [] };
     }
-    const statedMs = msOf(timestamp ?? /^\s*<timestamp>(.*)<\/timestamp>/m.exec(message.text)?.[1]);
-    for (const part of split(said)) {
-      // Recall finds the reply to a message by its time, so each one is later than the last.
-      whenMs = whenMs === undefined ? statedMs : Math.max(whenMs + 1, statedMs ?? 0);
-      const content = `${role === 'user' ? 'User' : 'Assistant'}: ${part}`;
-      const metadata = {
-        [metadataKeys.writtenBy]: role,
-        ...(source !== undefined && { [metadataKeys.source]: source }),
-        ...projectMetadata(project),
-      };
-      const fields = { content, ...(whenMs !== undefined && { when: new Date(whenMs).toISOString() }), metadata };
-      yield { kind: 'draft', place, fields, id: turnIdOf(conversation, index++, content), isDerived: true };
-    }
+    const earlierIds = conversation.earlierIdsOf(event);
+    open.earlierIds.push(...earlierIds);
+    for (const step of event.steps) open.turn.add(step, earlierIds);
   }
-  yield remark('only what the user and the assistant said was read, without tool calls, their output and thinking');
+  if (open !== undefined) yield await conversation.close(open);
+  yield remark(leftOut);
 }
 
-async function* jsonMessages(text: Text): AsyncGenerator<Message | Entry> {
-  for await (const line of text.lines()) {
-    yield* encodingEntries(line);
-    if (line.fault !== undefined) continue;
-    const [place, record] = [`line ${line.number}`, recordIn(line.text)];
-    const role = roleOf(record);
-    if (record === undefined) yield failure(place, 'is not a JSON object');
-    else if (role !== undefined && !isOfClient(record)) {
-      const { content } = record['message'] as Fields;
-      const blocks = Array.isArray(content) ? content.filter(isObject) : [{ type: 'text', text: content }];
-      if (blocks.some(({ type }) => type === 'tool_result')) continue;
-      const texts = blocks.map(({ type, text: said }) => type === 'text' && said).filter(isText);
-      yield { kind: 'message', place, role, text: texts.join('\n\n'), record };
-    }
+class Conversation {
+  readonly #options: TranscriptOptions;
+  #identity: unknown;
+  #project: Project | undefined;
+  #exchanges = 0;
+  #whenMs: number | undefined;
+  #earlierIdentity: unknown;
+  #messages = 0;
+
+  constructor(options: TranscriptOptions) {
+    this.#options = options;
   }
-}
 
-async function* plainMessages(text: Text): AsyncGenerator<Message | Entry> {
-  let line = 1;
-  for (const turn of (yield* joinLines(await text.whole())).split(/^(?=(?:user|assistant|A):$)/m)) {
-    const said = turn.replace(/^.*\n?/, '').replace(/^\[Thinking\].*(\n.+)*/gm, '');
-    const role = turn.startsWith('user:') ? 'user' : 'assistant';
-    yield { kind: 'message', place: `line ${line}`, role, text: said.split(/^\[Tool (?:call|result)\]/m)[0]! };
-    line += turn.split('\n').length - 1;
+  earlierIdsOf({ uuid, message }: ChatEvent): string[] {
+    if (message === undefined || message.said === '') return [];
+    this.#earlierIdentity ??= uuid ?? message.raw;
+    const speaker = message.role === 'user' ? 'User' : 'Assistant';
+    return [...split(message.said)].map((part) =>
+      turnIdOf(this.#earlierIdentity, this.#messages++, `${speaker}: ${part}`),
+    );
   }
-}
 
-function recordIn(line: string): Fields | undefined {
-  try {
-    const value: unknown = JSON.parse(line);
-    return isObject(value) ? value : undefined;
-  } catch {
-    return undefined;
+  async close({ first, turn, earlierIds }: OpenExchange): Promise<Exchange> {
+    const { file, keepsSecrets } = this.#options;
+    if (this.#identity === undefined) await this.#begin(first);
+    const sayings = turn.sayings();
+    const masked = sayings.map(({ text }) => (keepsSecrets ? { text, count: 0 } : maskSecrets(text)));
+    const whole = sayings.map(({ speaker }, at) => `${speaker}: ${masked[at]!.text}`).join('\n\n');
+    const metadata = {
+      [metadataKeys.writtenBy]: 'user and assistant',
+      ...(file && { [metadataKeys.source]: file.path }),
+      ...projectMetadata(this.#project),
+      [originKeys.steps]: turn.steps,
+    };
+    const request = shorten(whole.split('\n', 1)[0]!, requestCharacters);
+    const parts = [...split(whole)].map((part, at) => {
+      // Recall finds the neighbours of a memory by its time, so each one is later than the last.
+      const statedMs = first.whenMs ?? this.#whenMs ?? file?.modifiedMs;
+      this.#whenMs = statedMs && Math.max(statedMs, (this.#whenMs ?? 0) + 1);
+      const when = this.#whenMs && new Date(this.#whenMs).toISOString();
+      return { content: at === 0 ? part : `${request}\n\n… ${part.trimStart()}`, ...(when && { when }), metadata };
+    });
+    return {
+      kind: 'exchange',
+      place: first.place,
+      isFirst: this.#exchanges === 0,
+      id: exchangeIdOf(this.#identity, this.#exchanges++, first.uuid ?? first.message?.raw ?? ''),
+      parts,
+      steps: turn.steps,
+      secrets: masked.reduce((sum, { count }) => sum + count, 0),
+      earlierIds,
+      keptEarlierIds: sayings.flatMap((saying) => saying.earlierIds),
+    };
   }
-}
 
-function roleOf(record: Fields | undefined): Message['role'] | undefined {
-  const role = isObject(record?.['message']) && !('content' in record) && (record['role'] ?? record['type']);
-  return role === 'user' || role === 'assistant' ? role : undefined;
-}
-
-/** Messages of subagents, and those that the client has written in the name of either side. */
-function isOfClient(record: Fields): boolean {
-  const flags = ['isMeta', 'isSidechain', 'isCompactSummary', 'isApiErrorMessage', 'toolUseResult'];
-  return flags.some((flag) => record[flag]) || (record['message'] as Fields)['model'] === '<synthetic>';
-}
-
-/** Cursor wraps what the user typed, and puts attached files around it. */
-function typedIn(text: string): string {
-  const query = /<user_query>([^]*)<\/user_query>/.exec(text)?.[1];
-  return query ?? text.replace(inserted, '').replace(/^<timestamp>.*<\/timestamp>/, '');
-}
-
-/** Cursor writes `Monday, Aug 3, 2026, 9:00 AM (UTC+2)`. */
-function msOf(stated: unknown): number | undefined {
-  if (!isText(stated)) return undefined;
-  const time = readTime(
-    stated.replace(
-      /\(UTC(?:([+-])(\d\d?)(:\d\d)?)?\)$/,
-      (_all, sign = '+', hours = '0', minutes = ':00') => `${sign}${hours.padStart(2, '0')}${minutes}`,
-    ),
-  );
-  return time.kind === 'time' ? Date.parse(time.iso) : undefined;
+  /** A session that is resumed begins with the same message. Only Claude Code gives that an id; Cursor names the file by one. */
+  async #begin({ uuid, cwd, message }: ChatEvent): Promise<void> {
+    const { file, home } = this.#options;
+    this.#identity = uuid ?? [message?.raw, file && basename(file.path, extname(file.path))];
+    if (isText(cwd) && isAbsolute(cwd)) this.#project = await repositoryOf(cwd, home).catch(() => undefined);
+  }
 }

@@ -1,4 +1,5 @@
 /** Counts what became of each memory, and prints failures, remarks and the summary. */
+import { findSecrets } from '@engram/api/secrets';
 import type { BatchLine } from '../connection/api-client.js';
 import { exitCodes, jsonText, print, type Cli } from '../cli.js';
 import type { ImportForm, ImportOptions } from './import.js';
@@ -15,7 +16,10 @@ const emptyFilesShown = 10;
 const storesShown = 5;
 const removalsShown = 100;
 
-const units: Partial<Record<ImportForm, string>> = { markdown: 'note', csv: 'row', transcript: 'message' };
+const secretWarning =
+  'a text seems to have a password or token, which agents can recall; take it out of the file, and sync or forget the text';
+
+const units: Partial<Record<ImportForm, string>> = { markdown: 'note', csv: 'row', transcript: 'exchange' };
 
 export class Report {
   lines = 0;
@@ -23,6 +27,9 @@ export class Report {
   alreadyStored = 0;
   expired = 0;
   forgotten = 0;
+  /** Earlier readings of a transcript. */
+  replaced = 0;
+  masked = 0;
   #removed = 0;
   #failed = 0;
   #remarksNotShown = 0;
@@ -57,6 +64,7 @@ export class Report {
       this.#remark(remark('only the start of a very long memory is searchable; split it to find the rest', line.place));
     if (outcome === 'stored') {
       if (++this.stored <= storesShown) this.#preview(line.json);
+      this.#warnOfSecret(line);
     } else if (outcome === 'already_stored') this.alreadyStored += 1;
     else if (error?.code === 'id_conflict' && line.isDerived) {
       this.alreadyStored += 1;
@@ -80,6 +88,7 @@ export class Report {
       `${this.stored} ${this.#isDryRun ? 'to store' : 'stored'}`,
       (this.alreadyStored > 0 || !this.#isDryRun) && `${this.alreadyStored} stored before`,
       this.#isSync && `${this.#removed} ${this.#isDryRun ? 'to remove' : 'removed'}`,
+      this.replaced > 0 && `${this.replaced} ${this.#isDryRun ? 'to replace' : 'replaced'}`,
       this.forgotten > 0 && `${this.forgotten} forgotten before`,
       this.expired > 0 && `${this.expired} expired`,
       `${this.#failed} failed`,
@@ -101,6 +110,7 @@ export class Report {
       const where = place === undefined ? '' : ` (${place}${count > 1 ? ` and ${count - 1} more` : ''})`;
       return oneLine(text + where, 600);
     });
+    if (this.masked > 0) notes.unshift(`${counted(this.masked, 'secret')} masked; --keep-secrets stores them`);
     if (this.#remarksNotShown > 0) notes.push(`… and ${counted(this.#remarksNotShown, 'more note')}`);
     if (this.#emptyFiles.length > 0)
       notes.push(oneLine(`there is no text to store in ${firstOf(this.#emptyFiles, emptyFilesShown)}`, 2_000));
@@ -111,6 +121,8 @@ export class Report {
       [this.#isDryRun ? 'to_store' : 'stored']: this.stored,
       already_stored: this.alreadyStored,
       ...(this.#isSync && { [this.#isDryRun ? 'to_remove' : 'removed']: this.#removed }),
+      ...(this.replaced > 0 && { [this.#isDryRun ? 'to_replace' : 'replaced']: this.replaced }),
+      ...(this.masked > 0 && { secrets_masked: this.masked }),
       ...(this.forgotten > 0 && { forgotten: this.forgotten }),
       expired: this.expired,
       failed: this.#failed,
@@ -118,6 +130,12 @@ export class Report {
     };
     print(stdout, this.#asJson ? jsonText(summary) : this.counts());
     return this.#failed === 0 ? exitCodes.ok : exitCodes.failed;
+  }
+
+  /** An export is not searched, and a transcript has a secret only on request. */
+  #warnOfSecret({ fields: { content }, place }: Line): void {
+    if (this.#form !== 'engram' && this.#form !== 'transcript' && findSecrets(String(content)).length > 0)
+      this.#remark(remark(secretWarning, place));
   }
 
   #fail({ place, reason }: Failure): void {

@@ -12,6 +12,7 @@ import { Lifetimes } from './lifetimes.js';
 import { Report } from './report.js';
 import { withRetries } from './retry.js';
 import { send, type Destination } from './send.js';
+import { requestsAtOnce } from './tombstones.js';
 
 /**
  * Returns 0, or 1 when a memory could not be stored. Rejects when the remaining ones could not be tried.
@@ -36,7 +37,7 @@ export async function storeInput(
   async function count(line: Line, result: BatchLine): Promise<void> {
     const isForgotten = result.error?.code === 'id_forgotten';
     if (isForgotten && (await lifetimes?.hasExpired(line, line.space, Date.now()))) report.expired += 1;
-    else if (isForgotten && (input.form === 'markdown' || input.form === 'transcript')) report.forgotten += 1;
+    else if (isForgotten && input.form === 'markdown') report.forgotten += 1;
     else report.count(line, result);
   }
 
@@ -78,19 +79,23 @@ export async function storeInput(
     progress?.update(input.bytesRead(), report.counts());
     cli.interrupted.throwIfAborted();
   };
+  const isCompared = input.form === 'transcript' || input.trees.length > 0;
+  const wide = isCompared ? node?.with({ connections: requestsAtOnce }) : undefined;
+  const compared = { cli, node: wide, destination, report, options, onStep };
   try {
-    for await (const chunk of chunksOf(input.entries, space, earlier)) {
-      await store(chunk);
-      onStep();
-    }
-    if (input.trees.length > 0) {
-      const { storeNotes } = await import('./store-notes.js');
-      await storeNotes({ cli, node, destination, report, options, onStep }, input.trees);
-    }
+    if (input.form === 'transcript') await (await import('./store-chats.js')).storeChats(compared, input.entries);
+    else
+      for await (const chunk of chunksOf(input.entries, space, earlier)) {
+        await store(chunk);
+        onStep();
+      }
+    if (input.trees.length > 0) await (await import('./store-notes.js')).storeNotes(compared, input.trees);
   } catch (error) {
     progress?.stop();
     report.stop();
     throw error;
+  } finally {
+    wide?.close();
   }
   progress?.stop();
   if (report.lines === 0 && input.form !== 'engram') report.add(remark('there are no memories in it'));

@@ -16,7 +16,7 @@ import type { Report } from './report.js';
 import { withRetries } from './retry.js';
 import { send, type Destination } from './send.js';
 import { storedNotesOf, type StoredNote } from './stored-notes.js';
-import { requestsAtOnce, Tombstones } from './tombstones.js';
+import { removalsAtOnce, requestsAtOnce, Tombstones } from './tombstones.js';
 import { UnchangedFiles } from './unchanged-files.js';
 
 export interface NotesImport {
@@ -30,8 +30,6 @@ export interface NotesImport {
   readonly onStep: () => void;
 }
 
-const removalsAtOnce = 256;
-
 const remarks: Record<Verdict, string> = {
   outdated: 'a stored note that its file has lost or changed stays; --sync removes it',
   corrected: 'a note that its file has lost stays as the earlier version of its correction, and is not recalled',
@@ -43,12 +41,7 @@ const remarks: Record<Verdict, string> = {
 const forgottenRemark = 'a note that was forgotten or has expired is not stored again; --restore brings it back';
 
 export async function storeNotes(given: NotesImport, trees: readonly NotesTree[]): Promise<void> {
-  const node = given.node?.with({ connections: requestsAtOnce });
-  try {
-    for (const tree of trees) await new TreeImport({ ...given, node }, tree).run();
-  } finally {
-    node?.close();
-  }
+  for (const tree of trees) await new TreeImport(given, tree).run();
 }
 
 class TreeImport {
@@ -91,7 +84,7 @@ class TreeImport {
       const read: FileNote[] = [];
       for await (const entry of file.read()) {
         if (entry.kind === 'note') read.push(entry);
-        else if (entry.kind !== 'draft') report.add(entry);
+        else if (entry.kind !== 'draft' && entry.kind !== 'exchange') report.add(entry);
         if (entry.kind === 'failure') plan.fail(file.name);
       }
       const fresh = plan.add(file.name, read);

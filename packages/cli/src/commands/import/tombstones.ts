@@ -15,6 +15,7 @@ import { send } from './send.js';
 
 /** Requests that are under way at once share a sync of the node's disk. */
 export const requestsAtOnce = 32;
+export const removalsAtOnce = 256;
 
 /** A tombstone needs a memory first. If an import stops in between, this one expires by itself. */
 const placeholder = {
@@ -56,8 +57,8 @@ export class Tombstones {
   }
 
   async isForgottenOnPurpose(id: string): Promise<boolean> {
-    if ((await this.#stateOf(id)) !== 'forgotten') return false;
-    return (await this.#stateOf(withGeneration(id, await this.openGeneration(id, 0)))) === 'forgotten';
+    if ((await this.stateOf(id)) !== 'forgotten') return false;
+    return (await this.stateOf(withGeneration(id, await this.openGeneration(id, 0)))) === 'forgotten';
   }
 
   /** Forgets notes so that they can return. The marks come first: without one, a note would stay away. */
@@ -87,7 +88,7 @@ export class Tombstones {
 
   /** Forgetting succeeds for a tombstone and fails for an unknown id, also on nodes of 0.2.0 and for keys that cannot read. */
   async #isMarked(id: string): Promise<boolean> {
-    return this.#isDryRun ? (await this.#stateOf(markOf(id))) !== 'unknown' : this.#forget(markOf(id));
+    return this.#isDryRun ? (await this.stateOf(markOf(id))) !== 'unknown' : this.#forget(markOf(id));
   }
 
   async #forget(id: string): Promise<boolean> {
@@ -100,7 +101,7 @@ export class Tombstones {
     }
   }
 
-  async #stateOf(id: string): Promise<'stored' | 'forgotten' | 'unknown'> {
+  async stateOf(id: string): Promise<'stored' | 'forgotten' | 'unknown'> {
     const node = this.#node;
     if (node === undefined) return 'unknown';
     try {

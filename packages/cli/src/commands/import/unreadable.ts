@@ -53,3 +53,11 @@ export function refuseOtherBinary(name: string, head: Buffer): void {
   if (2 * damaged.length > lines.length && 50 * start.match(controls)!.length > start.length)
     throw new Unreadable(name, 'is binary data, not text');
 }
+
+/** Why a file of a folder failed. Throws an error that is not the fault of the file. */
+export function reasonOf(error: unknown): string {
+  if (error instanceof UnknownEncoding) return `${error.message}; ${encodingAdvice}`;
+  if (error instanceof Unreadable) return error.message;
+  if (error instanceof Error && 'syscall' in error) return `cannot be read: ${error.message}`;
+  throw error;
+}

@@ -1,0 +1,165 @@
+/**
+ * Stores the exchanges of conversations. A transcript grows, so an exchange replaces an earlier reading of itself, and the
+ * single messages that release 0.3.0 stored of it. It is stored before those are removed.
+ */
+import type { Wire } from '@engram/api/http/types';
+import { inBatches } from '@engram/api/in-batches';
+import { filePrefixIn, originKeys } from '@engram/api/origins';
+import type { BatchLine } from '../connection/api-client.js';
+import { Chunker, lineOf, type Line } from './chunks.js';
+import type { Entry, Exchange, Fields } from './entries.js';
+import { exchangePartIdOf, withGeneration } from './ids.js';
+import { eachWithPrefix } from './prefix-list.js';
+import { withRetries } from './retry.js';
+import { send } from './send.js';
+import type { NotesImport } from './store-notes.js';
+import { removalsAtOnce, requestsAtOnce, Tombstones } from './tombstones.js';
+
+type Stored = Wire<'ListedMemory'>;
+
+interface Part {
+  readonly place: string;
+  readonly fields: Fields;
+  /** Without the generation. */
+  readonly id: string;
+  readonly generation: number;
+}
+
+/** `outdated` are removed once all `parts` are stored. */
+interface Change {
+  readonly parts: readonly Part[];
+  readonly outdated: readonly string[];
+}
+
+export function storeChats(given: NotesImport, entries: AsyncIterable<Entry> | Iterable<Entry>): Promise<void> {
+  return new ChatImport(given).run(entries);
+}
+
+class ChatImport {
+  readonly #import: NotesImport;
+  readonly #space: string;
+  readonly #tombstones: Tombstones;
+  readonly #chunker = new Chunker<Change>();
+  /** What the node has of the present conversation, by the id of the exchange or message. */
+  readonly #stored = new Map<string, Stored[]>();
+  readonly #listed = new Set<string>();
+  /** Whether release 0.3.0 has imported the present conversation. Undefined before its first message. */
+  #hasMessages: boolean | undefined;
+
+  constructor(given: NotesImport) {
+    this.#import = given;
+    this.#space = given.options.space ?? 'default';
+    this.#tombstones = new Tombstones(given.cli, given.node, this.#space, given.options.dryRun === true);
+  }
+
+  async run(entries: AsyncIterable<Entry> | Iterable<Entry>): Promise<void> {
+    const { report, onStep } = this.#import;
+    for await (const entry of entries) {
+      if (entry.kind === 'failure' || entry.kind === 'remark') report.add(entry);
+      if (entry.kind !== 'exchange') continue;
+      if (entry.isFirst) await this.#beginConversation();
+      for (const id of [entry.id, ...entry.earlierIds.slice(0, 1)]) await this.#list(filePrefixIn(id)!);
+      const change = await this.#changeFor(entry);
+      report.lines += entry.parts.length;
+      report.masked += entry.secrets;
+      const characters = change.parts.reduce((sum, { fields }) => sum + String(fields['content']).length, 0);
+      await this.#apply(this.#chunker.add(change, characters));
+      onStep();
+    }
+    await this.#apply(this.#chunker.take());
+  }
+
+  /** The next file may continue the same conversation, so the node has to have this one first. */
+  async #beginConversation(): Promise<void> {
+    await this.#apply(this.#chunker.take());
+    this.#stored.clear();
+    this.#listed.clear();
+    this.#hasMessages = undefined;
+  }
+
+  async #list(prefix: string): Promise<void> {
+    const { cli, node } = this.#import;
+    if (node === undefined || this.#listed.has(prefix)) return;
+    this.#listed.add(prefix);
+    const client = { list: (page: Parameters<typeof node.list>[0]) => withRetries(cli, () => node.list(page)) };
+    await eachWithPrefix(client, { space: this.#space, prefix }, (memory) => {
+      const key = memory.id.split('-')[0]!;
+      if (!this.#stored.get(key)?.push(memory)) this.#stored.set(key, [memory]);
+    });
+  }
+
+  async #changeFor(exchange: Exchange): Promise<Change> {
+    const { report } = this.#import;
+    const { id, place, steps, earlierIds, keptEarlierIds } = exchange;
+    const own = this.#stored.get(id) ?? [];
+    const messages = earlierIds.flatMap((earlier) => this.#stored.get(earlier) ?? []);
+    const isLagging = own.some(({ metadata }) => Number(metadata?.[originKeys.steps]) > steps);
+    const isCorrected = [...own, ...messages].some(({ superseded }) => superseded === true);
+    if (isLagging || isCorrected) {
+      report.alreadyStored += exchange.parts.length;
+      return { parts: [], outdated: [] };
+    }
+    if (own.length === 0 && (await this.#hasForgottenMessage(exchange))) {
+      report.forgotten += exchange.parts.length;
+      return { parts: [], outdated: messages.flatMap(({ id: each }) => (keptEarlierIds.includes(each) ? [] : each)) };
+    }
+    // The directory of the conversation may be gone by now.
+    const before = Object.entries([...own, ...messages][0]?.metadata ?? {});
+    const project = before.filter(([key]) => key === originKeys.project || key === originKeys.projectName);
+    const outdated = new Set([...own, ...messages]);
+    const parts = exchange.parts.flatMap((part, index) => {
+      const partId = exchangePartIdOf(id, index);
+      const readings = own.filter((memory) => memory.id.startsWith(partId));
+      const same = readings.findLast(({ content }) => content === part['content']);
+      if (same !== undefined) {
+        outdated.delete(same);
+        report.alreadyStored += 1;
+        return [];
+      }
+      const generation = Math.max(0, ...readings.map((memory) => Number(memory.id.slice(partId.length + 1)) + 1));
+      const metadata = { ...Object.fromEntries(project), ...(part['metadata'] as Fields) };
+      return { place, fields: { ...part, metadata }, id: partId, generation };
+    });
+    return { parts, outdated: [...outdated].map((memory) => memory.id) };
+  }
+
+  /** The exchange would bring such a message back, so its other messages stay as they are. */
+  async #hasForgottenMessage({ earlierIds: [first], keptEarlierIds }: Exchange): Promise<boolean> {
+    if (first === undefined) return false;
+    this.#hasMessages ??= (await this.#tombstones.stateOf(first)) !== 'unknown';
+    for (const id of this.#hasMessages ? keptEarlierIds : [])
+      if (!this.#stored.has(id) && (await this.#tombstones.isForgottenOnPurpose(id))) return true;
+    return false;
+  }
+
+  async #apply(changes: readonly Change[] = []): Promise<void> {
+    const { cli, destination, report, options } = this.#import;
+    const failed = new Set<string>();
+    let open = changes.flatMap(({ parts }) => parts);
+    while (open.length > 0) {
+      const lines = open.map(({ place, fields, id, generation }) => {
+        const draft = { kind: 'draft', place, fields, id: withGeneration(id, generation), isDerived: true } as const;
+        // A part is far shorter than a line may be.
+        return lineOf(draft, options.space) as Line;
+      });
+      const results = new Map<Line, BatchLine>();
+      await send(cli, destination, lines, results);
+      const next = await inBatches(open, requestsAtOnce, async (part, at) => {
+        const result = results.get(lines[at]!)!;
+        if (result.error?.code !== 'id_forgotten') {
+          if (!report.count(lines[at]!, result)) failed.add(part.id);
+          return [];
+        }
+        const generation = await this.#tombstones.openGeneration(part.id, part.generation);
+        if (generation !== part.generation) return [{ ...part, generation }];
+        report.forgotten += 1;
+        return [];
+      });
+      open = next.flat();
+    }
+    const going = changes.flatMap(({ parts, outdated }) => (parts.some(({ id }) => failed.has(id)) ? [] : outdated));
+    for (let at = 0; at < going.length; at += removalsAtOnce)
+      await this.#tombstones.remove(going.slice(at, at + removalsAtOnce));
+    report.replaced += going.length;
+  }
+}
