@@ -41,3 +41,8 @@ export function Moment({ ms }: { readonly ms: number }) {
 export function counted(count: number, one: string, many = `${one}s`): string {
   return `${count.toLocaleString('en')} ${count === 1 ? one : many}`;
 }
+
+/** Moves the focus to what has just appeared in place of the element that had it. */
+export function focused(element: HTMLElement | null): void {
+  element?.focus();
+}

@@ -1,15 +1,15 @@
 /** Browse, search, add, correct and forget memories. */
-import type { Memory, RecalledMemory, Space, StoredMemory } from '@engram/client';
+import type { Space, StoredMemory } from '@engram/client';
+import { pinnedTag } from '@engram/memory/choices';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { counted, Moment, Problem } from './common.js';
-import { Content } from './content.js';
-import { Correct } from './correct.js';
+import { originKeys, projectMetadata } from '../src/origins.js';
+import { counted, focused, Problem } from './common.js';
 import { Erase } from './erase.js';
+import { Hit } from './hit.js';
 import { memory as node } from './node.js';
-import { EarlierVersions, Origin } from './origin.js';
+import { distinct, findProjects, ProjectChoice, projectOf, type Project } from './projects.js';
 import { Spaces, useSpacePages } from './spaces.js';
 import { errorOf, useLoaded } from './state.js';
-import { Why } from './why.js';
 
 const firstHits = 20;
 const hitsMax = 1_000;
@@ -19,6 +19,7 @@ const typingMs = 200;
 export function Memories() {
   const [space, setSpace] = useState('*');
   const [tag, setTag] = useState<string>();
+  const [project, setProject] = useState<Project>();
   const [typed, setTyped] = useState('');
   const [cue, setCue] = useState('');
   const [limit, setLimit] = useState(firstHits);
@@ -28,22 +29,26 @@ export function Memories() {
   const summary = useRef<HTMLParagraphElement>(null);
 
   const spaces = useSpacePages();
+  const known = useLoaded((signal) => findProjects(space, signal), [space]);
   const found = useLoaded(
     async (signal) => {
-      const filter = tag === undefined ? {} : { tags: [tag] };
+      const filter = {
+        ...(tag !== undefined && { tags: [tag] }),
+        ...(project && { metadata: { [originKeys.project]: project.id } }),
+      };
       // Without a text, the latest memories come first.
       const wanted = cue === '' ? { afterMs: 0, ...filter } : { text: cue, ...filter };
       const answer = await node.recall(wanted, { space, limit, explain: true, signal });
       return { ...answer, cue };
     },
-    [space, tag, cue, limit],
+    [space, tag, project?.id, cue, limit],
   );
 
   useEffect(() => {
     const timer = setTimeout(() => setCue(typed.trim()), typingMs);
     return () => clearTimeout(timer);
   }, [typed]);
-  useEffect(() => setLimit(firstHits), [space, tag, cue]);
+  useEffect(() => setLimit(firstHits), [space, tag, project?.id, cue]);
   useEffect(() => {
     const focusSearch = (event: KeyboardEvent): void => {
       if (event.key !== '/' || event.ctrlKey || event.metaKey || isField(event.target)) return;
@@ -62,7 +67,12 @@ export function Memories() {
     found.reload();
   };
   const { answer } = found;
-  const isEmpty = answer?.memories.length === 0 && cue === '' && tag === undefined;
+  const isEmpty = answer?.memories.length === 0 && cue === '' && (tag ?? project) === undefined;
+  const projects = distinct([
+    ...(known.answer ?? []),
+    ...(answer?.memories ?? []).map(({ memory }) => projectOf(memory)),
+    project,
+  ]);
   return (
     <div class="memories">
       <Spaces pages={spaces} chosen={space} onChoose={setSpace} />
@@ -85,9 +95,20 @@ export function Memories() {
             Add
           </button>
         </form>
+        <p class="filters">
+          <ProjectChoice projects={projects} chosen={project} onChoose={setProject} />
+          <button
+            type="button"
+            aria-pressed={tag === pinnedTag}
+            onClick={() => setTag(tag === pinnedTag ? undefined : pinnedTag)}
+          >
+            Only pinned
+          </button>
+        </p>
         {isAdding && (
           <Add
             space={space === '*' ? 'default' : space}
+            project={project}
             spaces={spaces.answer?.spaces ?? []}
             onAdded={(stored) => (setAdding(false), changed(newsOf(stored)))}
             onCancel={() => setAdding(false)}
@@ -107,7 +128,8 @@ export function Memories() {
             </button>
           )}
         </p>
-        {space !== '*' && cue === '' && (
+        {/* It would also erase the memories of the projects that are not shown. */}
+        {space !== '*' && cue === '' && project === undefined && (
           <Erase
             key={`${space} ${tag}`}
             space={space}
@@ -129,8 +151,9 @@ export function Memories() {
               hit={hit}
               cue={answer.cue}
               onTag={setTag}
-              onCorrected={() => changed('Corrected.')}
-              onForgotten={() => changed('Forgotten.')}
+              projects={projects}
+              onProject={setProject}
+              onChanged={changed}
             />
           ))}
         </ol>
@@ -160,105 +183,15 @@ function summaryOf(count: number, cue: string, limit: number): string {
   return count === 0 ? 'No memories.' : `${memories}, latest first`;
 }
 
-function Hit({
-  hit: { memory, score, parts, matched, context },
-  cue,
-  onTag,
-  onCorrected,
-  onForgotten,
-}: {
-  readonly hit: RecalledMemory;
-  readonly cue: string;
-  readonly onTag: (tag: string) => void;
-  readonly onCorrected: () => void;
-  readonly onForgotten: () => void;
-}) {
-  const [isCorrecting, setCorrecting] = useState(false);
-  const button = useRef<HTMLButtonElement>(null);
-  return (
-    <li class={context && 'context'}>
-      {context && <p class="note">Context: shares nothing with your search, but is from the same time as a match</p>}
-      <Content text={memory.content} words={matched?.words ?? []} />
-      {cue !== '' && parts && <Why score={score} parts={parts} />}
-      <div class="about">
-        <span>{memory.space}</span>
-        <Moment ms={memory.whenMs} />
-        <Origin memory={memory} />
-        {memory.tags.map((tag) => (
-          <button key={tag} type="button" class="chip" aria-label={`Only the tag ${tag}`} onClick={() => onTag(tag)}>
-            {matched?.tags.includes(tag) ? <mark>{tag}</mark> : tag}
-          </button>
-        ))}
-        <button
-          ref={button}
-          type="button"
-          class="link correct"
-          aria-expanded={isCorrecting}
-          onClick={() => setCorrecting(!isCorrecting)}
-        >
-          Correct
-        </button>
-        <Forget memory={memory} onForgotten={onForgotten} />
-      </div>
-      {isCorrecting && (
-        <Correct
-          memory={memory}
-          onCorrected={onCorrected}
-          onCancel={() => (setCorrecting(false), button.current?.focus())}
-        />
-      )}
-      <EarlierVersions memory={memory} />
-    </li>
-  );
-}
-
-function Forget({ memory, onForgotten }: { readonly memory: Memory; readonly onForgotten: () => void }) {
-  const [step, setStep] = useState<'rest' | 'sure' | 'busy'>('rest');
-  const [problem, setProblem] = useState<ReturnType<typeof errorOf>>();
-  const forget = async (): Promise<void> => {
-    setStep('busy');
-    try {
-      await node.forget(memory.id, { space: memory.space });
-      onForgotten();
-    } catch (error) {
-      setProblem(errorOf(error));
-      setStep('rest');
-    }
-  };
-  return (
-    <span class="forget">
-      {step === 'rest' ? (
-        <button type="button" class="link" onClick={() => setStep('sure')}>
-          Forget
-        </button>
-      ) : (
-        <>
-          Forever?{' '}
-          <button type="button" class="danger" disabled={step === 'busy'} ref={focused} onClick={() => void forget()}>
-            Forget it
-          </button>
-          <button type="button" class="link" onClick={() => setStep('rest')}>
-            Keep it
-          </button>
-        </>
-      )}
-      {problem && <Problem error={problem} />}
-    </span>
-  );
-}
-
-/** Moves the focus to what has just appeared in place of the element that had it. */
-function focused(element: HTMLElement | null): void {
-  element?.focus();
-}
-
 function Add({
   space,
+  project,
   spaces,
   onAdded,
   onCancel,
 }: {
   readonly space: string;
+  readonly project: Project | undefined;
   readonly spaces: readonly Space[];
   readonly onAdded: (memory: StoredMemory) => void;
   readonly onCancel: () => void;
@@ -274,7 +207,11 @@ function Add({
         .split(',')
         .map((tag) => tag.trim())
         .filter(Boolean);
-      onAdded(await node.remember(text('content'), { space: text('space'), tags }));
+      const metadata = project && {
+        ...projectMetadata({ name: project.name, ids: [project.id] }),
+        [originKeys.remembered]: true,
+      };
+      onAdded(await node.remember(text('content'), { space: text('space'), tags, ...(metadata && { metadata }) }));
     } catch (error) {
       setProblem(errorOf(error));
       setBusy(false);
@@ -317,7 +254,7 @@ function Add({
       {problem && <Problem error={problem} />}
       <p class="actions">
         <button type="submit" class="primary" disabled={isBusy}>
-          Store
+          {project ? `Store in ${project.name}` : 'Store'}
         </button>
         <button type="button" onClick={onCancel}>
           Cancel

@@ -66,22 +66,24 @@ async function store({ url }: Pick<ServerProcess, 'url'>, memory: object, key?: 
   expect(status).toBe(201);
 }
 
+async function tabTo(page: Page, name: string): Promise<void> {
+  const isThere = () =>
+    page.evaluate<string | null>(
+      `document.activeElement.getAttribute('aria-label') ?? document.activeElement.textContent`,
+    );
+  for (let steps = 0; (await isThere()) !== name; steps++) {
+    if (steps > 40) throw new Error(`the tab key does not lead to ${name}`);
+    await page.keyboard.press('Tab');
+  }
+}
+
 inBrowser(
   'the keyboard alone adds a memory, finds it, shows why, and forgets it',
   { meta: { skipReason: missingBrowser } },
   async () => {
     const page = await visit(open);
     const { keyboard } = page;
-    const reach = async (name: string): Promise<void> => {
-      const isThere = () =>
-        page.evaluate<string | null>(
-          `document.activeElement.getAttribute('aria-label') ?? document.activeElement.textContent`,
-        );
-      for (let steps = 0; (await isThere()) !== name; steps++) {
-        if (steps > 40) throw new Error(`the tab key does not lead to ${name}`);
-        await keyboard.press('Tab');
-      }
-    };
+    const reach = (name: string) => tabTo(page, name);
     await page.getByRole('searchbox').waitFor();
     await reach('Add');
     await keyboard.press('Enter');
@@ -167,6 +169,52 @@ inBrowser(
     await page.getByText('Earlier versions').click();
     await page.getByText('on Monday').waitFor();
     await page.getByText('by ada').waitFor();
+    await page.close();
+  },
+);
+
+inBrowser(
+  'on a telephone, the keyboard selects a project, opens a note in its section, and pins and unpins it',
+  { meta: { skipReason: missingBrowser } },
+  async () => {
+    const of = (name: string) => ({ engram_project: `id-${name}`, engram_project_name: name });
+    for (const [at, text] of ['Ask before a restart', 'Staging listens on 5433', 'Backups run nightly'].entries())
+      await store(open, {
+        id: `note.0123abcd.0123456789abcdef.${9 - at}`,
+        content: `Runbook > Database: ${text}`,
+        when: '2021-05-01T00:00:00Z',
+        metadata: { ...of('billing'), headings: 'Runbook > Database', engram_position: at, source: 'runbook.md' },
+      });
+    // They fill the first page, so no hit names the other project.
+    for (let at = 0; at < 21; at++) await store(open, { content: `Staging listens on ${at}`, metadata: of('mailer') });
+    const page = await visit(open, { viewport: { width: 375, height: 740 } });
+    const press = async (name: string) => (await tabTo(page, name), page.keyboard.press('Enter'));
+    const hits = page.locator('.hits > li');
+    await page.getByRole('option', { name: 'billing' }).waitFor({ state: 'attached' });
+    await tabTo(page, 'Project');
+    await page.keyboard.press('ArrowDown');
+    await page.getByText('3 memories, latest first').waitFor();
+    await page.getByRole('searchbox').fill('backups');
+    await page.getByText('best first').waitFor();
+    await press('Open in its section');
+    await page.locator('.section [aria-current]', { hasText: 'Backups' }).waitFor();
+    expect(await page.locator('.section .content').allTextContents()).toEqual([
+      'Ask before a restart',
+      'Staging listens on 5433',
+      'Backups run nightly',
+    ]);
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(375);
+
+    await page.getByRole('searchbox').focus();
+    await press('Pin');
+    await hits.first().getByRole('button', { name: 'Unpin' }).waitFor();
+    expect(await hits.first().textContent()).toMatch(/Backups run nightly.*billing.*years ago.*runbook.md.*pinned/);
+    await press('Unpin');
+    await hits.first().getByRole('button', { name: 'Pin', exact: true }).waitFor();
+    await press('Forget');
+    await page.getByText('Forever?').waitFor();
+    await page.keyboard.press('Enter');
+    await page.getByText('No memory answers this.').waitFor();
     await page.close();
   },
 );

@@ -1,0 +1,136 @@
+/** One memory in the list, with what can be done to it. */
+import type { Memory, RecalledMemory } from '@engram/client';
+import { pinnedTag } from '@engram/memory/choices';
+import { useRef, useState } from 'preact/hooks';
+import { focused, Moment, Problem } from './common.js';
+import { Content } from './content.js';
+import { Correct } from './correct.js';
+import { EarlierVersions, Origin } from './origin.js';
+import { forgetWithTwins, togglePin } from './pins.js';
+import { labelOf, projectOf, type Project } from './projects.js';
+import { Section } from './section.js';
+import { errorOf } from './state.js';
+import { Why } from './why.js';
+
+export function Hit({
+  hit: { memory, score, parts, matched, context },
+  cue,
+  projects,
+  onTag,
+  onProject,
+  onChanged,
+}: {
+  readonly hit: RecalledMemory;
+  readonly cue: string;
+  readonly projects: readonly Project[];
+  readonly onTag: (tag: string) => void;
+  readonly onProject: (project: Project) => void;
+  readonly onChanged: (news: string) => void;
+}) {
+  const [isCorrecting, setCorrecting] = useState(false);
+  const button = useRef<HTMLButtonElement>(null);
+  const project = projectOf(memory);
+  return (
+    <li class={context && 'context'}>
+      {context && <p class="note">Context: shares nothing with your search, but is from the same time as a match</p>}
+      <Content memory={memory} words={matched?.words ?? []} />
+      {cue !== '' && parts && <Why score={score} parts={parts} />}
+      <div class="about">
+        {project && (
+          <button
+            type="button"
+            class="chip project"
+            aria-label={`Only the project ${labelOf(project, projects)}`}
+            onClick={() => onProject(project)}
+          >
+            {labelOf(project, projects)}
+          </button>
+        )}
+        <span>{memory.space}</span>
+        <Moment ms={memory.whenMs} />
+        <Origin memory={memory} />
+        {memory.tags.map((tag) => (
+          <button key={tag} type="button" class="chip" aria-label={`Only the tag ${tag}`} onClick={() => onTag(tag)}>
+            {matched?.tags.includes(tag) ? <mark>{tag}</mark> : tag}
+          </button>
+        ))}
+        <Pin memory={memory} onChanged={onChanged} />
+        <button
+          ref={button}
+          type="button"
+          class="link"
+          aria-expanded={isCorrecting}
+          onClick={() => setCorrecting(!isCorrecting)}
+        >
+          Correct
+        </button>
+        <Forget memory={memory} onForgotten={() => onChanged('Forgotten.')} />
+      </div>
+      {isCorrecting && (
+        <Correct
+          memory={memory}
+          onCorrected={() => onChanged('Corrected.')}
+          onCancel={() => (setCorrecting(false), button.current?.focus())}
+        />
+      )}
+      <Section memory={memory} />
+      <EarlierVersions memory={memory} />
+    </li>
+  );
+}
+
+function Forget({ memory, onForgotten }: { readonly memory: Memory; readonly onForgotten: () => void }) {
+  const [step, setStep] = useState<'rest' | 'sure' | 'busy'>('rest');
+  const [problem, setProblem] = useState<ReturnType<typeof errorOf>>();
+  const forget = async (): Promise<void> => {
+    setStep('busy');
+    try {
+      await forgetWithTwins(memory);
+      onForgotten();
+    } catch (error) {
+      setProblem(errorOf(error));
+      setStep('rest');
+    }
+  };
+  return (
+    <span class="forget">
+      {step === 'rest' ? (
+        <button type="button" class="link" onClick={() => setStep('sure')}>
+          Forget
+        </button>
+      ) : (
+        <>
+          Forever?{' '}
+          <button type="button" class="danger" disabled={step === 'busy'} ref={focused} onClick={() => void forget()}>
+            Forget it
+          </button>
+          <button type="button" class="link" onClick={() => setStep('rest')}>
+            Keep it
+          </button>
+        </>
+      )}
+      {problem && <Problem error={problem} />}
+    </span>
+  );
+}
+
+function Pin({ memory, onChanged }: { readonly memory: Memory; readonly onChanged: (news: string) => void }) {
+  const [isBusy, setBusy] = useState(false);
+  const [problem, setProblem] = useState<ReturnType<typeof errorOf>>();
+  const isPinned = memory.tags.includes(pinnedTag);
+  const toggle = (): void => {
+    setBusy(true);
+    togglePin(memory).then(
+      () => onChanged(isPinned ? 'Unpinned.' : 'Pinned.'),
+      (error: unknown) => (setProblem(errorOf(error)), setBusy(false)),
+    );
+  };
+  return (
+    <span class="pin">
+      <button type="button" class="link" disabled={isBusy} onClick={toggle}>
+        {isPinned ? 'Unpin' : 'Pin'}
+      </button>
+      {problem && <Problem error={problem} />}
+    </span>
+  );
+}

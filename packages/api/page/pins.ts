@@ -1,0 +1,39 @@
+/** A memory never changes, so pinning or unpinning it stores a version with the same text. */
+import type { Memory } from '@engram/client';
+import { metadataKeys, pinnedTag } from '@engram/memory/choices';
+import { earlierVersionsOf, inheritedMetadata } from '../src/corrections.js';
+import type { Wire } from '../src/http/types.js';
+import { ask, memory as node } from './node.js';
+
+export async function togglePin({ id, space, content, tags, whenMs, metadata = {} }: Memory): Promise<void> {
+  const wasPinned = tags.includes(pinnedTag);
+  const [{ confidence, embedding }, { policy }] = await Promise.all([
+    ask<Wire<'Memory'>>(`/api/v1/memory/${encodeURIComponent(id)}?space=${space}&include=embedding`),
+    ask<Wire<'SpaceAnswer'>>(`/api/v1/spaces/${space}`),
+  ]);
+  const origin = Object.entries(metadata).filter(
+    ([key]) => key === metadataKeys.writtenBy || key === metadataKeys.source,
+  );
+  await node.remember(content, {
+    space,
+    whenMs,
+    confidence,
+    ...(embedding && { embedding }),
+    tags: wasPinned ? tags.filter((tag) => tag !== pinnedTag) : [...tags, pinnedTag],
+    metadata: { ...inheritedMetadata(metadata), ...Object.fromEntries(origin), [metadataKeys.supersedes]: id },
+  });
+  // It would outlive the new version, and come back.
+  if (wasPinned && policy.ttl !== undefined) await node.forget(id, { space });
+}
+
+/** Also forgets the versions right before it that have the same text, which would take its place. */
+export async function forgetWithTwins({ id, space, content, metadata }: Memory): Promise<void> {
+  const going = [id];
+  for (const earlier of earlierVersionsOf(metadata)) {
+    const version = await node.get(earlier, { space });
+    if (version === undefined) continue;
+    if (version.content !== content) break;
+    going.unshift(earlier);
+  }
+  for (const each of going) await node.forget(each, { space });
+}
