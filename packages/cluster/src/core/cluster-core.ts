@@ -333,6 +333,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       failovers: this.#failovers,
       writer: this.#writer,
       mayGetVote: (node) => this.#leaves.mayGetVote(node),
+      isSilent: (node, now) => this.#leaves.isSilent(node, now),
       hasSlowDisk: (node) => this.#hasSlowDisk(node),
       handOver: (map, partition, from, to, now) => this.#handOver(map, partition, from, to, now),
     });

@@ -41,6 +41,7 @@ interface DutyPorts {
   readonly batches: Pick<TableBatches, 'next' | 'chosen'>;
   hasSlowDisk(node: NodeId): boolean;
   mayGetVote(node: NodeId): boolean;
+  isSilent(node: NodeId, now: Instant): boolean;
   handOver(map: ClusterMap, partition: number, from: NodeId, to: NodeId, now: Instant): void;
 }
 
@@ -71,7 +72,7 @@ export class ControllerDuties {
 
   /** The only duty that needs no lease. */
   addFirstVoters(map: ClusterMap, now: Instant): void {
-    const voters = this.controllerOf(map) === this.#ports.id ? this.#nextVoters(map) : undefined;
+    const voters = this.controllerOf(map) === this.#ports.id ? this.#nextVoters(map, now) : undefined;
     if (voters) this.#ports.writer.change(contentOf(map), voters, now);
   }
 
@@ -85,7 +86,7 @@ export class ControllerDuties {
       return failovers.startFor(failing, map, now);
     }
     const isLost = (id: NodeId): boolean => this.#isLost(id, now);
-    const voters = this.#nextVoters(map, isLost);
+    const voters = this.#nextVoters(map, now, isLost);
     if (voters) return writer.change(this.#withUrgentMoves(map, contentOf(map), now), voters, now);
     const failed = failedPrimaries(map, (id) => signs.has(id) || neighbours.isLost(id, now));
     failovers.startFor(failed, map, now);
@@ -100,7 +101,8 @@ export class ControllerDuties {
     const { id: self, batches, writer } = this.#ports;
     const content = batches.next(map, now);
     if (!content) return false;
-    const voters = this.controllerOf(map) === self ? this.#nextVoters(map, (id) => this.#isLost(id, now)) : undefined;
+    const voters =
+      this.controllerOf(map) === self ? this.#nextVoters(map, now, (id) => this.#isLost(id, now)) : undefined;
     writer.change(this.#withUrgentMoves(map, content, now), voters, now, ({ kind }, at) => {
       if (kind === 'completed') batches.chosen(now, at);
     });
@@ -129,7 +131,7 @@ export class ControllerDuties {
   /** Takes no vote from a live node: the controller, which still counts the absent ones, would give it back. */
   #deputize(map: ClusterMap, now: Instant): void {
     const { neighbours, writer } = this.#ports;
-    const voters = this.#nextVoters(map);
+    const voters = this.#nextVoters(map, now);
     if (voters && map.voters.every((voter) => voters.includes(voter) || !neighbours.isCountedOn(voter.id)))
       return writer.change(contentOf(map), voters, now);
     this.#planMoves(map, () => false, now);
@@ -177,17 +179,21 @@ export class ControllerDuties {
   }
 
   /** A node that waits for the first three voters asks for no lease, and so seems cut off. It must be chosen all the same. */
-  #nextVoters(map: ClusterMap, isLost?: (node: NodeId) => boolean): readonly Voter[] | undefined {
+  #nextVoters(map: ClusterMap, now: Instant, isLost?: (node: NodeId) => boolean): readonly Voter[] | undefined {
     const { neighbours } = this.#ports;
     const isFirstStep = map.voters.length === 1;
     // A library node of an earlier release is not ready while five nodes have only three voters.
     const seen = neighbours.lacksTurnLeases ? withoutLocations(map) : map;
-    return nextVoters(
+    const voters = nextVoters(
       seen,
       (id) => (isFirstStep ? neighbours.isCountedOn(id) && this.#ports.mayGetVote(id) : this.#canStore(id)),
       isLost,
       (id) => !neighbours.isCountedOn(id),
     );
+    // A hand-over leaves membership no time to notice a crash, so the step waits until the new voter is heard or suspected.
+    const isDoubtful = ({ id }: Voter): boolean =>
+      !map.voters.some((voter) => voter.id === id) && this.#ports.isSilent(id, now);
+    return !isFirstStep && hasHandOver(map) && voters?.some(isDoubtful) ? undefined : voters;
   }
 
   /** A node that cannot write may be the controller, which needs no disk. It gets neither partitions nor a vote. */

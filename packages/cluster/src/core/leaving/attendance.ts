@@ -73,11 +73,11 @@ export class Attendance {
     );
   }
 
-  /** The nodes that have lately failed without a leave. An orchestrator restarts them within seconds. */
+  /** The nodes that have lately failed without a leave, even if they are being replaced. An orchestrator restarts them within seconds. */
   crashed({ roster }: ClusterMap, now: Instant): readonly NodeId[] {
     const { neighbours } = this.#ports;
     return roster
-      .filter((node) => !markOf(node))
+      .filter((node) => (markOf(node) ?? 'replaced') === 'replaced')
       .map(({ id }) => id)
       .filter((id) => !this.isPresent(id) && !neighbours.hasLeft(id) && !neighbours.isGoneFor(stallMsMax, id, now));
   }

@@ -13,12 +13,11 @@ import {
   withVacatingDecommissioned,
   type LeaveMark,
 } from './leave-marks.js';
+import { heardMs } from './roll-call.js';
 import type { Turnover } from './turnover.js';
 
 /** How long a node that seems dispensable waits for signs of life, before it marks itself as waiting. */
 const rollCallMs = 200;
-/** How long a sign of life counts. */
-const heardMs = 1_500;
 /** How long a node waits before it moves anything, because all nodes may be stopping. */
 const graceMs = 1_000;
 /** The same where an absent node is likely to be back soon, or to get a successor. */

@@ -78,6 +78,10 @@ export class Leaves {
     return !this.isPlanned || this.#attendance.rollCall.hasAnswered(node);
   }
 
+  isSilent(node: NodeId, now: Instant): boolean {
+    return this.#attendance.rollCall.hasFallenSilent(node, now);
+  }
+
   /** Must be called with each tick. */
   watch(map: ClusterMap | undefined, now: Instant): void {
     this.#yields = map !== undefined && this.#mustYield(map, now);

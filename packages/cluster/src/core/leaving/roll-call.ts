@@ -2,6 +2,8 @@ import { msBetween, type Instant, type NodeId } from '@engram/kernel';
 import type { ClusterMap } from '@engram/placement/core';
 
 const askAgainMs = 500;
+/** How long a sign of life counts. */
+export const heardMs = 1_500;
 /** A running node renews its lease with each voter more often than this. */
 const renewsWithinMs = 2_000;
 
@@ -52,6 +54,11 @@ export class RollCall {
 
   hasAnswered(node: NodeId): boolean {
     return node === this.#self || this.#heardAt.get(node) !== undefined;
+  }
+
+  /** Whether the last sign of life of a node is too old. False for one that has given none. */
+  hasFallenSilent(node: NodeId, now: Instant): boolean {
+    return msBetween(this.#heardAt.get(node) ?? this.#heardBeforeRestart.get(node) ?? now, now) > heardMs;
   }
 
   /** The other nodes of the roster that have not answered within this time. */

@@ -23,3 +23,10 @@ test.each([1, 2])('a cluster of %i comes back from the loss of a machine, and it
   const { violations, excuse } = await runPodTrial({ ...setUp, size, plan: { ...setUp.plan, changes } });
   expect({ violations, excuse }).toEqual({ violations: [], excuse: 'crash among fewer than three' });
 });
+
+test.each([
+  ['a node that has just crashed gets no vote in a hand-over', 71300],
+  ['a leave waits for a crashed replica that is being replaced', 71401],
+])('%s', async (_title, seed) => {
+  expect((await runPodTrial(setUpOf(seed))).violations).toEqual([]);
+});
