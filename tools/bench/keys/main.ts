@@ -1,4 +1,4 @@
-/** The write rate of three library nodes with `keys`, as a share of the rate without. The two clusters take turns. */
+/** The write rate of three library nodes with `keys`, as a share of the rate without. The clusters take turns. */
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { generateKey } from '@engram/swim';
-import { interleavedRatio, median } from '../ratio.js';
+import { median, pairedRatio } from '../ratio.js';
 import type { Load } from './node.js';
 
 const { values } = parseArgs({ options: { rounds: { type: 'string', default: '10' } } });
@@ -44,17 +44,20 @@ const stopNodes = (): Promise<unknown> => Promise.all([...running].map((child) =
 console.log('| library | in flight | writes/s | with `keys` | ratio, median | range |\n|---|--:|--:|--:|--:|--:|');
 try {
   for (const library of ['cluster', 'engine']) {
-    const [plain, keyed] = await Promise.all([startCluster(library, []), startCluster(library, [generateKey()])]);
-    for (const warmUp of [plain, keyed]) await warmUp({ inFlight: 16, ms: 600 * rounds });
+    // Processes differ for life by what their compiler has seen, so there are two clusters of each kind, in mirrored order.
+    const keys = [generateKey()];
+    const clusters = await Promise.all([keys, [], [], keys].map((each) => startCluster(library, each)));
+    const measure = async (load: Load): Promise<readonly [withKeys: number, without: number]> => {
+      const rates: number[] = [];
+      for (const write of clusters) rates.push(await write(load));
+      return [(rates[0]! + rates[3]!) / 2, (rates[1]! + rates[2]!) / 2];
+    };
+    for (let left = 4; left > 0; left--) await measure({ inFlight: 16, ms: 3_000 });
     for (const inFlight of [32, 1]) {
-      const load = { inFlight, ms: 700 };
-      const without = [await plain(load)];
-      const withKeys: number[] = [];
-      for (let round = 0; round < rounds; round++) {
-        withKeys.push(await keyed(load));
-        without.push(await plain(load));
-      }
-      const { value, lowest, highest } = interleavedRatio(withKeys, without);
+      const measured: (readonly [number, number])[] = [];
+      for (let round = 0; round < rounds; round++) measured.push(await measure({ inFlight, ms: 500 }));
+      const [withKeys, without] = [measured.map(([rate]) => rate), measured.map(([, rate]) => rate)];
+      const { value, lowest, highest } = pairedRatio(withKeys, without);
       const rates = [without, withKeys].map((each) => Math.round(median(each))).join(' | ');
       const range = `${lowest.toFixed(2)} to ${highest.toFixed(2)}`;
       console.log(`| ${library} | ${3 * inFlight} | ${rates} | ${value.toFixed(2)} | ${range} |`);
