@@ -13,8 +13,13 @@ const config = library(
     'src/testing/internal.ts',
     'src/node/membership/index.ts',
     'src/node/membership/incompatible-release.ts',
+    'src/adapters/express-session.ts',
+    'src/adapters/express-rate-limit.ts',
+    'src/adapters/keyv.ts',
+    'src/adapters/schedule.ts',
   ],
-  ['msgpackr'],
+  // With croner bundled, all nodes of a release find the same ticks.
+  ['msgpackr', 'croner'],
 );
 
 /** Only Linux needs the add-on to lock a directory. */

@@ -17,6 +17,9 @@ const tools = [
   'typescript@5.9.3',
   '@types/node@20',
   'fast-check@4',
+  'express-session@1',
+  '@types/express-session@1',
+  'socket.io-adapter@2',
   '@yarnpkg/cli-dist@4.19.0',
   'deno@2.9.6',
 ];

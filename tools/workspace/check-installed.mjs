@@ -35,12 +35,15 @@ try {
   writeFileSync(join(project, 'package.json'), '{"private":true}');
   writeFileSync(join(project, '.npmrc'), registry.npmrc);
   const [installed, ...others] = await Promise.all([
-    // fast-check is an optional peer of `@engram/conflict/testing`.
+    // Some entry points need an optional peer.
     run(
       'npm',
       [
         ...installArguments('npm', packages),
         'fast-check@4',
+        'express-session@1',
+        '@types/express-session@1',
+        'socket.io-adapter@2',
         '@types/node@20',
         '--prefer-offline',
         '--no-audit',

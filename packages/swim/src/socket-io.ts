@@ -1,0 +1,72 @@
+/**
+ * An adapter for Socket.IO that needs neither a disk nor a majority.
+ *
+ * ```ts
+ * const io = new Server(httpServer, { adapter: socketIoAdapter(swim) });
+ * ```
+ *
+ * @packageDocumentation
+ */
+import { checkOptions, describeValue, OptionsError, wrongArgument } from '@engram/kernel';
+import { partsOf } from '@engram/kernel/internal/node';
+import type { Adapter } from 'socket.io-adapter';
+import { NamespaceAdapter, type Message, type Namespace } from './socket-io/namespace-adapter.js';
+import { Peers, type AdapterSwim } from './socket-io/peers.js';
+
+export type { AdapterSwim };
+
+/** Which servers belong together, and where errors go. */
+export interface SocketIoAdapterOptions {
+  /** The topic of the adapter's requests. A second Socket.IO server on the same node needs another. @default 'socket.io' */
+  readonly topic?: string;
+  /** Is told of messages that were dropped, and of listeners that throw. @default writes to the console */
+  readonly onError?: (error: unknown) => void;
+}
+
+/**
+ * Makes the option `adapter` of one Socket.IO server. What that emits reaches the clients of all reachable members, at most
+ * once and in the order in which it was emitted.
+ *
+ * @param swim A node of `createSwim`, or `node.swim` of a cluster node. Closing the server does not close it.
+ */
+export function socketIoAdapter(
+  swim: AdapterSwim,
+  options: SocketIoAdapterOptions = {},
+): (namespace: object) => Adapter {
+  if (typeof swim?.handle !== 'function')
+    throw wrongArgument(
+      `socketIoAdapter takes the node that createSwim resolves with, or node.swim of a cluster node, not ${describeValue(swim)}`,
+    );
+  checkOptions('socketIoAdapter', options, { topic: true, onError: true });
+  const { topic = 'socket.io', onError = (error) => console.error('The Socket.IO adapter:', error) } = options;
+  if (typeof onError !== 'function')
+    throw new OptionsError('onError', `must be a function, not ${describeValue(onError)}`);
+  const adapters = new Map<string, NamespaceAdapter>();
+  let peers: Peers<Message>;
+
+  // Socket.IO calls this with `new`, so it must not be an arrow function.
+  return function adapterOf(given) {
+    const namespace = given as Namespace;
+    const [other] = adapters.values();
+    if (other && other.nsp.server !== namespace.server)
+      throw wrongArgument('Each Socket.IO server needs its own socketIoAdapter, with another topic');
+    if (!other)
+      peers = new Peers<Message>(
+        swim,
+        topic,
+        (message, reply) => adapters.get(message.namespace)?.receive(message, reply) ?? reply?.(undefined),
+        onError,
+      );
+    const adapter: NamespaceAdapter = new NamespaceAdapter(namespace, {
+      peers,
+      clock: partsOf(swim.host).backgroundClock,
+      async close() {
+        if (adapters.get(namespace.name) !== adapter) return;
+        adapters.delete(namespace.name);
+        if (adapters.size === 0) await peers.close();
+      },
+    });
+    adapters.set(namespace.name, adapter);
+    return adapter;
+  };
+}

@@ -1,0 +1,51 @@
+import { nowMs } from '@engram/kernel';
+import type { HostParts } from '@engram/kernel/internal/node';
+import { queueBytesMax, type Batch } from './batch.js';
+import { newline } from './lines.js';
+
+/** A line may go to thousands of clients, so the event loop gets a turn after this time. */
+const sliceMs = 10;
+
+/** Puts the lines of one member together again, and delivers each once. */
+export class Inbox {
+  readonly #host: HostParts;
+  readonly #deliver: (line: Buffer) => void;
+  #last: Pick<Batch, 'sender' | 'number'> | undefined;
+  /** The beginning of the present line. Undefined if that was missed. */
+  #pieces: Buffer[] | undefined;
+  #bytes = 0;
+  #delivered: Promise<void> = Promise.resolve();
+
+  constructor(host: HostParts, deliver: (line: Buffer) => void) {
+    this.#host = host;
+    this.#deliver = deliver;
+  }
+
+  /** Resolves when the lines that the batch completes are delivered. */
+  take({ sender, number, continues, bytes }: Batch): Promise<void> {
+    const isKnown = sender === this.#last?.sender;
+    if (isKnown && number <= this.#last!.number) return this.#delivered;
+    this.#last = { sender, number };
+    if (!continues || !isKnown) [this.#pieces, this.#bytes] = [continues ? undefined : [], 0];
+    const lines: Buffer[] = [];
+    let start = 0;
+    for (let end; (end = bytes.indexOf(newline, start)) >= 0; start = end + 1) {
+      const piece = bytes.subarray(start, end);
+      if (this.#pieces) lines.push(this.#bytes === 0 ? piece : Buffer.concat([...this.#pieces, piece]));
+      [this.#pieces, this.#bytes] = [[], 0];
+    }
+    if (start < bytes.length) this.#pieces?.push(bytes.subarray(start));
+    if ((this.#bytes += bytes.length - start) > queueBytesMax) this.#pieces = undefined;
+    return (this.#delivered = this.#delivered.then(() => this.#deliverAll(lines)));
+  }
+
+  async #deliverAll(lines: readonly Buffer[]): Promise<void> {
+    let sinceMs = nowMs(this.#host.clock);
+    for (const line of lines) {
+      this.#deliver(line);
+      if (nowMs(this.#host.clock) - sinceMs < sliceMs) continue;
+      await this.#host.nextTurn();
+      sinceMs = nowMs(this.#host.clock);
+    }
+  }
+}

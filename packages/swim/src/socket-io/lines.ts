@@ -1,0 +1,48 @@
+/** Messages as lines of JSON. Like Socket.IO's own parser, this honours `toJSON`, leaves out functions, and keeps binary data. */
+import { types } from 'node:util';
+
+export const newline = 0x0a;
+/** Begins a text that stands for bytes (`b`), or for a text that begins with the mark itself (`t`). */
+const mark = '\0';
+
+class Binary {
+  readonly text: string;
+
+  constructor(data: ArrayBufferView | ArrayBufferLike) {
+    const bytes = ArrayBuffer.isView(data)
+      ? Buffer.from(data.buffer, data.byteOffset, data.byteLength)
+      : Buffer.from(data);
+    this.text = `${mark}b${bytes.toString('base64')}`;
+  }
+}
+
+/** @throws TypeError for what JSON cannot hold, such as a cycle */
+export function encodeLine(message: object): Buffer {
+  return Buffer.from(`${JSON.stringify(message, replace)}\n`);
+}
+
+export function decodeLine(line: Buffer): unknown {
+  const text = line.toString();
+  return text.includes('"\\u0000') ? JSON.parse(text, revive) : JSON.parse(text);
+}
+
+const isBinary = (value: unknown): value is ArrayBufferView | ArrayBufferLike =>
+  typeof value === 'object' && (ArrayBuffer.isView(value) || types.isAnyArrayBuffer(value));
+
+const wrap = (value: unknown): unknown => (isBinary(value) ? new Binary(value) : value);
+
+function replace(_key: string, value: unknown): unknown {
+  if (typeof value === 'string') return value.startsWith(mark) ? `${mark}t${value}` : value;
+  if (typeof value !== 'object' || value === null) return value;
+  if (value instanceof Binary) return value.text;
+  if (isBinary(value)) return new Binary(value).text;
+  // Buffers are replaced from their parent, before their `toJSON` makes a number of each byte.
+  if (Array.isArray(value)) return value.some(isBinary) ? value.map(wrap) : value;
+  if (!Object.values(value).some(isBinary)) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, wrap(each)]));
+}
+
+function revive(_key: string, value: unknown): unknown {
+  if (typeof value !== 'string' || !value.startsWith(mark)) return value;
+  return value[1] === 'b' ? Buffer.from(value.slice(2), 'base64') : value.slice(2);
+}

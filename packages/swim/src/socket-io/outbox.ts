@@ -1,0 +1,119 @@
+import { EngramError, nowMs } from '@engram/kernel';
+import type { HostParts } from '@engram/kernel/internal/node';
+import { sleep } from '@engram/kernel/node';
+import { encodeBatch, queueBytesMax, type Batch } from './batch.js';
+import { newline } from './lines.js';
+
+export interface OutboxPorts {
+  readonly host: HostParts;
+  readonly member: string;
+  request(bytes: Uint8Array, signal: AbortSignal): Promise<unknown>;
+  nextId(): Pick<Batch, 'sender' | 'number'>;
+  /** Nothing takes requests at the member's address. */
+  onAbsent(): void;
+  onError(error: unknown): void;
+}
+
+const batchBytesMax = 128 * 1024;
+const giveUpMs = 30_000;
+const retryMsMax = 500;
+
+/** The lines that wait for one member. One batch is in flight, and is repeated until it has arrived. That keeps their order. */
+export class Outbox {
+  readonly #ports: OutboxPorts;
+  readonly #closing = new AbortController();
+  #lines: Buffer[] = [];
+  #bytes = 0;
+  #batchBytes = batchBytesMax;
+  #continues = false;
+  #hasOverflowed = false;
+  /** Undefined while nothing waits. */
+  sending: Promise<void> | undefined;
+
+  constructor(ports: OutboxPorts) {
+    this.#ports = ports;
+  }
+
+  /** An empty line only finds out whether the member is still there. */
+  push(line: Buffer): void {
+    if (this.#bytes + line.length > queueBytesMax) return this.#overflow();
+    this.#lines.push(line);
+    this.#bytes += line.length;
+    this.sending ??= this.#sendAll();
+  }
+
+  close(): void {
+    this.#closing.abort();
+    this.#discard();
+  }
+
+  async #sendAll(): Promise<void> {
+    // What the program emits in one go shares a batch.
+    await undefined;
+    while (this.#lines.length > 0) await this.#send(this.#cut());
+    this.#hasOverflowed = false;
+    this.sending = undefined;
+  }
+
+  #cut(): Buffer {
+    let [count, size] = [0, 0];
+    while (count < this.#lines.length && size < this.#batchBytes) size += this.#lines[count++]!.length;
+    const taken = this.#lines.splice(0, count);
+    if (size > this.#batchBytes) this.#lines.unshift(taken.at(-1)!.subarray(this.#batchBytes - size));
+    size = Math.min(size, this.#batchBytes);
+    this.#bytes -= size;
+    return Buffer.concat(taken, size);
+  }
+
+  async #send(bytes: Buffer): Promise<void> {
+    const { host, member, request, nextId, onAbsent, onError } = this.#ports;
+    const { signal } = this.#closing;
+    const batch = encodeBatch({ ...nextId(), continues: this.#continues, bytes });
+    const endsAtMs = nowMs(host.clock) + giveUpMs;
+    for (let pauseMs = 10; !signal.aborted; pauseMs = Math.min(2 * pauseMs, retryMsMax)) {
+      try {
+        await request(batch, signal);
+        if (bytes.length > 0) this.#continues = bytes.at(-1) !== newline;
+        return;
+      } catch (error) {
+        if (signal.aborted) return;
+        const { code, details } = error as EngramError;
+        if (code === 'payload_too_large' && bytes.length > 1) return this.#putBack(bytes);
+        const hasNoAdapter = code === 'route_not_found' || code === 'precondition_failed' || code === 'shutting_down';
+        if (hasNoAdapter || (code === 'unavailable' && details['mayHaveRun'] === false)) onAbsent();
+        if (hasNoAdapter) return this.#discard();
+        if (nowMs(host.clock) >= endsAtMs) {
+          this.#discard();
+          return onError(new EngramError(code, `Messages of Socket.IO for ${member} were dropped.`, { cause: error }));
+        }
+        await sleep(host.backgroundClock, pauseMs, signal);
+      }
+    }
+  }
+
+  /** The node was given a lower `messageBytesMax` than a batch needs. */
+  #putBack(bytes: Buffer): void {
+    this.#batchBytes = bytes.length >> 1;
+    this.#lines.unshift(bytes);
+    this.#bytes += bytes.length;
+  }
+
+  #discard(): void {
+    [this.#lines, this.#bytes, this.#continues] = [[], 0, false];
+  }
+
+  #overflow(): void {
+    if (this.#hasOverflowed) return;
+    this.#hasOverflowed = this.sending !== undefined;
+    const { member, onError } = this.#ports;
+    onError(
+      new EngramError(
+        'overloaded',
+        `Messages of Socket.IO for ${member} are dropped: at most 64 MiB can wait for it.`,
+        {
+          hint: 'Emit less at once.',
+        },
+      ),
+    );
+  }
+}
