@@ -4,6 +4,7 @@ import type { Accepted, MapContent } from '@engram/placement/core';
 import type { SwimMember } from '@engram/swim';
 import { EraReservation, meetEra } from '../../core/recovery/eras.js';
 import { hasDisk, type Attempt, type Survey } from '../../core/recovery/survey.js';
+import { answerPeers } from '../calls/peer-calls.js';
 import type { Host } from '../host.js';
 import type { MemberMetadata } from '../membership/member-metadata.js';
 import type { ReplicatingNode } from '../replicating-node.js';
@@ -56,8 +57,8 @@ export class RecoveryMember {
     node.driver.links.admitOnly((peer) => this.#admits(peer));
     node.peers.observe({ onMembers: () => void this.#meetOtherEras() });
     void this.#meetRoster();
-    this.#answer(surveyMethod, () => encodeSurvey(this.#ownSurvey()));
-    this.#answer(reserveMethod, (request) => {
+    answerPeers(node, surveyMethod, () => encodeSurvey(this.#ownSurvey()));
+    answerPeers(node, reserveMethod, (request) => {
       const [by, from, era] = JSON.parse(request.toString());
       return Buffer.of(
         Number(isNodeId(by) && Number.isInteger(era) && era < growingMax && this.#reserve(by, from, era)),
@@ -206,17 +207,6 @@ export class RecoveryMember {
         }),
       ),
     };
-  }
-
-  #answer(method: string, respond: (request: Buffer) => Buffer): void {
-    const { driver, id } = this.parts.node;
-    driver.answerCall(method, async (_, request) => {
-      try {
-        return { outcome: 'answered', response: respond(request), metadata: undefined };
-      } catch (error) {
-        return { outcome: 'failed', error, context: { node: id } };
-      }
-    });
   }
 
   async #call(id: NodeId, method: string, fields: readonly unknown[]): Promise<Buffer> {

@@ -171,9 +171,13 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     this.#nextLsn = start.nextLsn;
     for (const record of start.records)
       this.#shared.replicas.set(record.partition, new PartitionReplica(record.partition, record));
-    for (const { lsn: at, entry } of start.entries) replicaOf(this.#shared, entry.partition).replay(entry, at);
+    let first: Lsn | undefined;
+    for (const { lsn: at, entry } of start.entries) {
+      first ??= at;
+      replicaOf(this.#shared, entry.partition).replay(entry, at);
+    }
     for (const copy of this.#shared.replicas.values()) copy.endReplay();
-    this.#logTrimmed(start.entries[0]?.lsn ?? start.nextLsn);
+    this.#logTrimmed(first ?? start.nextLsn);
     // A crash during a removal or a snapshot leaves partial data in the store. Remove it.
     for (const copy of this.#shared.replicas.values())
       if (copy.isEmpty && copy.offeredAway.length === 0)
