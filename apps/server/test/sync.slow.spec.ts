@@ -134,7 +134,10 @@ test.each(['shop/handbook', 'shop'])('a sync of %s notices that the imported dir
     err: expect.stringContaining('--sync --force removes it (shop/docs/a.md and 2 more)'),
   });
   expect(await sync(path, '--force')).toMatchObject({ removed: 3 });
-  expect(await texts()).toEqual(['a: plain', 'a: port 2', 'a: simple', 'b: mine', 'b: only mine', 'b: plain']);
+  expect(await texts()).toEqual([
+    ...['plain', 'port 2', 'simple'].map((text) => `handbook > a: ${text}`),
+    ...['mine', 'only mine', 'plain'].map((text) => `private > b: ${text}`),
+  ]);
 });
 
 test('the correction of a note holds through a move, a rename and a change of branch', async () => {
@@ -167,7 +170,13 @@ describe('a sync leaves alone', () => {
     await engram('store', 'of an agent', '--metadata', JSON.stringify({ ...metadata, source: 'api/docs/notes.md' }));
     write('work/api/docs/notes.md', '');
     expect(await sync('work/api/docs')).toMatchObject({ removed: 2 });
-    expect(await texts()).toEqual(['hobby/api/docs', 'of an agent', 'shared', 'shared', 'work/api/docs-old']);
+    expect(await texts()).toEqual([
+      'docs-old: shared',
+      'docs-old: work/api/docs-old',
+      'hobby/api/docs',
+      'of an agent',
+      'shared',
+    ]);
   });
 
   test('an ignored or deleted file that was imported by itself, but not one of its own', async () => {

@@ -8,6 +8,8 @@ const ofOneVersion: readonly string[] = [
   metadataKeys.source,
   originKeys.import,
   originKeys.position,
+  originKeys.changed,
+  originKeys.checkout,
   originKeys.steps,
 ];
 

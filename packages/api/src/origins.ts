@@ -13,6 +13,10 @@ export const originKeys = {
   import: 'engram_import',
   /** A number that orders the notes of a file. */
   position: 'engram_position',
+  /** When the file of a note was last changed as the note was stored, in milliseconds. */
+  changed: 'engram_changed_ms',
+  /** The worktree or clone from which a note was stored. */
+  checkout: 'engram_checkout',
   /** How many steps of an exchange in a chat were read. A reading with fewer does not replace it. */
   steps: 'engram_steps',
   /** From the third version of a memory on: the id of the first. A filter finds the later ones by it. */

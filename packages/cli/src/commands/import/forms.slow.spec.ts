@@ -376,7 +376,7 @@ describe('Markdown', () => {
     file('vault/photo.png', '');
     symlinkSync(dirname(file('elsewhere/secret.md', '- no')), join(directory, 'vault/link'), 'junction');
     const { texts, failures, remarks } = await readPath(join(directory, 'vault'));
-    expect(texts).toEqual(['ada: likes tea', 'Bo rows']);
+    expect(texts).toEqual(['ada: likes tea', 'deep: Bo rows']);
     expect(failures).toEqual(['bad.md: the file is compressed with gzip']);
     expect(remarks).toHaveLength(3);
   });
@@ -447,7 +447,7 @@ describe('Markdown', () => {
     const found = async (path: string, more = {}) =>
       (await readPath(join(directory, path), undefined, undefined, more)).texts.join(' ').replaceAll(': x', '');
     expect([await found('repo'), await found('repo/docs')]).toEqual(['a keep.draft', 'a keep.draft']);
-    expect(await found('repo/private')).toBe('d');
+    expect(await found('repo/private')).toBe('private > d');
     expect(await found('repo', { ignore: false })).toBe('a b.draft keep.draft scratch d c');
   });
 });

@@ -13,6 +13,7 @@ export interface MarkdownPart {
 }
 
 const charactersMax = 16_384;
+const alias = /(^|[\s[,])[*&]\S/;
 
 /** A file has one part, except for an export of mem0's plugin, which has front matter for each memory. */
 export function* partsOf(markdown: string): Generator<MarkdownPart> {
@@ -34,13 +35,21 @@ export function* partsOf(markdown: string): Generator<MarkdownPart> {
 function matterOf(yaml: string): Fields | undefined {
   const document = parseDocument(yaml, { schema: 'failsafe', logLevel: 'silent' });
   // Agents and editors write `description: a: b` and `globs: *.ts`, which are not YAML.
-  if (document.errors.length === 0 && !/(^|[\s[,])[*&]\S/.test(yaml)) {
+  if (document.errors.length === 0 && !alias.test(yaml)) {
     const value: unknown = document.toJS();
     return isObject(value) && !/^#.*\n\n/.test(yaml) ? value : undefined;
   }
   const pairs = yaml.split(/\n(?=\S)/).map((entry) => /^([\w-]+):(.*)$/s.exec(entry));
   if (pairs.includes(null)) return undefined;
-  return Object.fromEntries(pairs.map((pair) => [pair![1]!, pair![2]!.trim()]));
+  return Object.fromEntries(pairs.map((pair) => [pair![1]!, valueOf(pair![2]!)]));
+}
+
+/** One entry that is not YAML leaves the lists and quotes of the others as they are. */
+function valueOf(written: string): unknown {
+  const document = parseDocument(`value:${written}`, { schema: 'failsafe', logLevel: 'silent' });
+  const isYaml = /^\s*[\n["']/.test(written) && document.errors.length === 0 && !alias.test(written);
+  const parsed: unknown = isYaml ? document.toJS() : undefined;
+  return isObject(parsed) ? parsed['value'] : written.trim();
 }
 
 function lineEndsIn(text: string): number {

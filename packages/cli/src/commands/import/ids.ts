@@ -81,7 +81,7 @@ export function noteDetailsOf({ content, tags, metadata }: Fields): string {
   return digest([String(content).normalize(), otherTags.toSorted(), sortKeys(Object.fromEntries(shown))], 20);
 }
 
-const placeKeys: readonly string[] = [metadataKeys.source, ...Object.values(originKeys)];
+const placeKeys: readonly string[] = [metadataKeys.source, metadataKeys.supersedes, ...Object.values(originKeys)];
 
 /** An exchange is its request at its place in a conversation, whatever comes of it. The ids of a conversation are in its order. */
 export function exchangeIdOf(conversation: unknown, index: number, request: unknown): string {

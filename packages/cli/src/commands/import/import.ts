@@ -44,7 +44,10 @@ export function importCommand(program: Command, cli: Cli, exit: (code: number) =
     .option('--no-ignore', 'also read the files of a directory that Git ignores')
     .option('--keep-secrets', 'store the passwords and tokens in a transcript, instead of masking them')
     .option('--sync', 'also remove the stored notes that the Markdown files have lost or changed')
-    .option('--force', 'with --sync: also empty a directory, and remove notes whose origin is in doubt')
+    .option(
+      '--force',
+      'with --sync: also empty a directory, remove notes whose origin is in doubt, and overrule a later checkout',
+    )
     .option('--restore', 'store Markdown notes again that were forgotten on purpose')
     .option('--dry-run', 'change nothing; say what would be stored and removed, and show the first memories')
     .addHelpText(

@@ -1,7 +1,7 @@
 /** Opens a file, a folder or standard input, and picks its reader. */
 import { createReadStream } from 'node:fs';
 import { realpath, stat } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import type { Cli } from '../cli.js';
 import { UsageError } from '../output/failures.js';
 import { homeOf } from '../home-paths.js';
@@ -9,7 +9,7 @@ import type { GivenLines, ImportForm, ReadOptions } from './import.js';
 import { encodingOf } from './encodings.js';
 import type { Entry } from './entries.js';
 import { formOf } from './form.js';
-import { originOfFile, type NotesTree } from './notes-tree.js';
+import { foldersOf, originOfFile, type NotesTree } from './notes-tree.js';
 import { readJson } from './read-json.js';
 import type { ChatFolderOptions } from './read-chat-folder.js';
 import type { FolderOptions } from './read-folder.js';
@@ -47,7 +47,15 @@ export async function openInput(
   let bytesRead = 0;
   if (path !== undefined && found?.isDirectory()) {
     const onRead = (bytes: number): void => void (bytesRead += bytes);
-    const options = { home, encoding, honoursIgnore: ignore, mayBeEmpty: force, keepsSecrets: keepSecrets, onRead };
+    const options = {
+      env: cli.env,
+      home,
+      encoding,
+      honoursIgnore: ignore,
+      mayBeEmpty: force,
+      keepsSecrets: keepSecrets,
+      onRead,
+    };
     return { ...(await openDirectory(path, named, options)), bytesTotal: undefined, bytesRead: () => bytesRead };
   }
   async function* counted(): AsyncGenerator<Buffer | string> {
@@ -73,9 +81,15 @@ export async function openInput(
   const { readMarkdown } = await import('./read-markdown.js');
   if (path === undefined || !found?.isFile()) return { ...read, trees: [], entries: readMarkdown(text, {}) };
   const origin = await originOfFile(path, home);
-  const notes = readMarkdown(text, { source: origin.source, project: origin.project?.name });
+  const notes = readMarkdown(text, {
+    source: origin.source,
+    project: origin.project?.name,
+    folders: foldersOf(origin, ''),
+  });
+  const { Checkout } = await import('./checkout.js');
+  const checkout = origin.project && (await Checkout.open(origin.project.root, await realpath(dirname(path)), cli.env));
   const files = [{ name: '', path, read: () => notes }];
-  return { ...read, trees: [{ ...origin, files, unread: [], leftOut: [] }], entries: [] };
+  return { ...read, trees: [{ ...origin, checkout, files, unread: [], leftOut: [] }], entries: [] };
 }
 
 /** A directory is read as notes, unless it has only transcripts. */

@@ -94,3 +94,12 @@ export function withoutBookkeeping(body: string): { readonly body: string; reado
   });
   return { body: kept.map(({ line }) => line).join('\n'), lines: kept.map(({ index }) => index + 1) };
 }
+
+/** The innermost folders that say something, such as `services/billing`. */
+export function folderLabelOf(folders: readonly string[]): string {
+  const telling = folders.filter((name) => !/^(\..*|docs?|documentation|notes|memory|pages|src)$/i.test(name));
+  return telling
+    .slice(-3)
+    .map((name) => subjectOf(name))
+    .join('/');
+}

@@ -6,6 +6,7 @@ import { digest, noteDetailsOf, notesPrefixOf } from './ids.js';
 import { joined, type NotesTree } from './notes-tree.js';
 import { positionsFor } from './positions.js';
 import type { StoredNote, StoredNotes } from './stored-notes.js';
+import { predecessorsOf } from './successors.js';
 
 export interface NewNote {
   /** The name of its file. */
@@ -18,6 +19,10 @@ export interface NewNote {
   readonly generation: number;
   /** The ids that it had under another name of its file, or in an earlier release. It may have been forgotten there. */
   readonly formerIds: readonly string[];
+  /** The time that it had when it was stored before. */
+  readonly formerWhen: string | undefined;
+  /** The note that it is an edit of, if that was corrected or overrules a correction. */
+  readonly predecessor: StoredNote | undefined;
 }
 
 /** What becomes of a stored note that the files do not have in this form. */
@@ -85,13 +90,26 @@ export class NotesPlan {
         [originKeys.import]: source,
       };
       const details = here.length === 0 ? undefined : noteDetailsOf({ ...note.fields, metadata });
-      const corrected = [...here, ...elsewhere].find(({ isCorrected }) => isCorrected);
+      const versions = [...here, ...elsewhere];
+      const overruling = versions.find(({ overrules, isCorrected }) => overrules !== undefined && !isCorrected);
+      const corrected = overruling ? undefined : versions.find(({ isCorrected }) => isCorrected);
       const same = here.findLast(
-        (stored) => stored.isInPlace && (stored.isOwn || !this.#isSync) && stored.details === details,
+        (stored) =>
+          stored.isInPlace &&
+          ((stored.isOwn && !stored.isUndated) || !this.#isSync) &&
+          stored.details === details &&
+          stored === (overruling ?? stored),
       );
       const isEarlier = earlierIds.some((id) => this.#stored.earlierIds.has(id));
-      return { note, metadata, earlierIds, here, elsewhere, corrected, same, isEarlier };
+      return { note, metadata, earlierIds, here, elsewhere, corrected, overruling, same, isEarlier };
     });
+    const inFile = new Set(notes.flatMap(({ here }) => here));
+    const lost = own.filter((stored) => !inFile.has(stored));
+    const overruled = ({ overrules, isCorrected }: StoredNote): boolean => overrules !== undefined && !isCorrected;
+    const predecessors = predecessorsOf(
+      notes.flatMap(({ note, here, corrected }) => (here.length === 0 || corrected ? note : [])),
+      [...lost.filter(overruled), ...lost.filter(({ isCorrected }) => isCorrected)],
+    );
     const positions = positionsFor(notes.map(({ same, corrected }) => (same ?? corrected)?.position));
     const moved = new Set(this.#renamedFrom(notes.flatMap(({ elsewhere }) => elsewhere)));
     const prefix = notesPrefixOf(places[0].project, joined(places[0].top, name));
@@ -99,40 +117,51 @@ export class NotesPlan {
     formerPrefixes.delete(prefix);
     const mayBeEarlier = own.length === 0 ? this.#hasEarlier : own.some((stored) => stored.prefix === undefined);
 
-    return notes.flatMap(({ note, metadata, earlierIds, here, elsewhere, corrected, same, isEarlier }, index) => {
-      for (const stored of [...here, ...elsewhere]) this.#recognised.add(stored);
-      const position = positions[index]!;
-      const kept = corrected ?? (same?.position === position ? same : undefined);
-      if (kept !== undefined) this.#kept.add(kept);
-      const isStored = kept !== undefined || (!this.#isSync && (here.length > 0 || isEarlier));
-      if (isStored && (kept === undefined || kept.isCorrected || !kept.isOwn)) this.unsettled.add(name);
-      if (isStored) return [];
-      // A note that is only stored again keeps its age.
-      const before = here[0] ?? elsewhere.find((stored) => moved.has(stored));
-      const when = note.fields['when'] ?? before?.when;
-      const formerIds = [
-        ...[...formerPrefixes].map((former) => former + note.key),
-        ...(mayBeEarlier ? earlierIds : []),
-      ];
-      return {
-        name,
-        place: note.place,
-        fields: {
-          ...note.fields,
-          ...(when !== undefined && { when }),
-          metadata: { ...metadata, [originKeys.position]: position },
-        },
-        id: prefix + note.key,
-        generation: Math.max(0, ...here.map((stored) => (stored.isInPlace ? stored.generation + 1 : 0))),
-        formerIds: before === undefined ? formerIds : [],
-      };
-    });
+    return notes.flatMap(
+      ({ note, metadata, earlierIds, here, elsewhere, corrected, overruling, same, isEarlier }, index) => {
+        for (const stored of [...here, ...elsewhere]) this.#recognised.add(stored);
+        const position = positions[index]!;
+        const predecessor = overruling ?? predecessors.get(note);
+        // The file has gone back to a corrected text, after an edit to which the correction had yielded.
+        const hasReturned =
+          this.#isSync && corrected !== undefined && predecessor !== undefined && overruled(predecessor);
+        const kept = hasReturned ? undefined : (corrected ?? (same?.position === position ? same : undefined));
+        if (kept !== undefined) this.#kept.add(kept);
+        const isStored = kept !== undefined || (!this.#isSync && (here.length > 0 || isEarlier));
+        if (isStored && (kept === undefined || kept.isCorrected || !kept.isOwn)) this.unsettled.add(name);
+        if (isStored) return [];
+        // A note that is only stored again keeps its age.
+        const before = here[0] ?? elsewhere.find((stored) => moved.has(stored));
+        const formerIds = [
+          ...[...formerPrefixes].map((former) => former + note.key),
+          ...(mayBeEarlier ? earlierIds : []),
+        ];
+        return {
+          name,
+          place: note.place,
+          fields: {
+            ...note.fields,
+            metadata: { ...metadata, [originKeys.position]: position },
+          },
+          id: prefix + note.key,
+          generation: Math.max(0, ...here.map((stored) => (stored.isInPlace ? stored.generation + 1 : 0))),
+          formerIds: before === undefined ? formerIds : [],
+          formerWhen: hasReturned ? undefined : before?.when,
+          predecessor,
+        };
+      },
+    );
+  }
+
+  /** The stored notes of a file stay as they are. */
+  spare(name: string): void {
+    this.#unread.add(name);
+    this.unsettled.add(name);
   }
 
   /** A file could not be read whole, or a note of it was refused. It may be the new name of one that has vanished. */
   fail(name: string): void {
-    this.#unread.add(name);
-    this.unsettled.add(name);
+    this.spare(name);
     this.#hasRefusal = true;
   }
 

@@ -2,6 +2,7 @@
 import { realpath } from 'node:fs/promises';
 import { basename, dirname, join, posix, relative, sep } from 'node:path';
 import { repositoryOf, type Repository } from '../agents/project.js';
+import type { Checkout } from './checkout.js';
 import type { Entry } from './entries.js';
 
 /** A name is the path from the top of the tree, with `/` and composed characters. That of the top is empty. */
@@ -28,6 +29,7 @@ export interface TreeOrigin {
 
 export interface NotesTree extends TreeOrigin {
   readonly files: readonly NotesFile[];
+  readonly checkout?: Checkout | undefined;
   /** Files and directories whose content is not known, so that their notes stay. */
   readonly unread: readonly string[];
   /** Files and directories that exist and are not imported. */
@@ -73,4 +75,9 @@ export function joined(directory: string, name: string): string {
 export function nameBelow(top: string, path: string): string | undefined {
   if (top === '' || path === top) return path.slice(top.length);
   return path.startsWith(`${top}/`) ? path.slice(top.length + 1) : undefined;
+}
+
+/** The directories between a file and its repository, or else the top of its tree. */
+export function foldersOf({ project, places }: TreeOrigin, name: string): string[] {
+  return (project === undefined ? name : joined(places[0].top, name)).split('/').slice(0, -1);
 }

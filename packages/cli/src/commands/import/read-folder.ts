@@ -6,11 +6,13 @@ import { dirname, extname, sep } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { UsageError } from '../output/failures.js';
 import { repositoryOf, type Repository } from '../agents/project.js';
+import type { Cli } from '../cli.js';
+import { Checkout } from './checkout.js';
 import { failure, remark, type Entry } from './entries.js';
 import { notesExtensions } from './form.js';
 import { isIgnored, rulesAbove, withRules } from './ignore-rules.js';
-import { nameOf, originOf, sourceOf, type NotesFile, type NotesTree } from './notes-tree.js';
-import { readMarkdown } from './read-markdown.js';
+import { foldersOf, nameOf, originOf, sourceOf, type NotesFile, type NotesTree } from './notes-tree.js';
+import { readMarkdown, type NotesOrigin } from './read-markdown.js';
 import { openText } from './text.js';
 import { reasonOf } from './unreadable.js';
 
@@ -22,6 +24,7 @@ const readAtOnceBytesMax = 1_048_576;
 const skipped = /\/(node_modules|\.git|\.hg|\.svn|\.?venv|\.obsidian|\.trash|logseq\/(bak|version-files|\.recycle))$/;
 
 export interface FolderOptions {
+  readonly env: Cli['env'];
   /** Without links. */
   readonly home: string;
   readonly encoding: string | undefined;
@@ -73,18 +76,22 @@ class Walk implements Folder {
   }
 
   async addTree(top: string, repository: Repository | undefined): Promise<void> {
-    const { home, honoursIgnore } = this.#options;
+    const { env, home, honoursIgnore } = this.#options;
+    const checkout = repository && (await Checkout.open(repository.root, top, env));
+    const ignored = honoursIgnore ? await checkout?.ignored() : undefined;
+    // Where Git does not answer, its files are read.
+    const readsRules = honoursIgnore && ignored === undefined;
     const origin = originOf(top, repository);
     const [files, unread, leftOut]: [NotesFile[], string[], string[]] = [[], [], []];
     const inTree = (path: string): string => nameOf(path.slice(top.length + 1));
     this.#projects.add(repository?.ids[0]);
-    const folders = [{ folder: top, outer: honoursIgnore ? await rulesAbove(top, repository) : [] }];
+    const folders = [{ folder: top, outer: readsRules ? await rulesAbove(top, repository) : [] }];
     for (const { folder, outer } of folders) {
       let children: Dirent[];
       let rules = outer;
       try {
         children = await readdir(folder, { withFileTypes: true });
-        if (honoursIgnore && children.some(({ name }) => name === '.gitignore')) rules = await withRules(outer, folder);
+        if (readsRules && children.some(({ name }) => name === '.gitignore')) rules = await withRules(outer, folder);
       } catch (error) {
         if (folder === this.#root) throw error;
         this.entries.push(failure(this.#shown(folder), reasonOf(error)));
@@ -122,20 +129,23 @@ class Walk implements Folder {
               ? 'a file of JSON Lines, which --from transcript reads if it is a chat,'
               : 'a file that is not Markdown',
           );
-        else if (isIgnored(rules, path, child.isDirectory())) {
+        else if (ignored?.has(inTree(path)) ?? isIgnored(rules, path, child.isDirectory())) {
           this.hasIgnored = true;
           leaveOut('what Git ignores');
         } else if (child.isDirectory()) folders.push({ folder: path, outer: rules });
         else {
           const name = inTree(path);
           this.files += 1;
-          files.push({ name, path, read: () => this.#read(path, sourceOf(origin, name), repository?.name) });
+          const of = { source: sourceOf(origin, name), project: repository?.name, folders: foldersOf(origin, name) };
+          files.push({ name, path, read: () => this.#read(path, of) });
         }
       }
       this.#checkSize();
     }
+    const present = new Set(files.map(({ name }) => name));
+    for (const name of checkout?.absent ?? []) if (!present.has(name)) unread.push(name);
     // A repository without notes may be a submodule that is not checked out.
-    if (files.length > 0 || top === this.#root) this.trees.push({ ...origin, files, unread, leftOut });
+    if (files.length > 0 || top === this.#root) this.trees.push({ ...origin, checkout, files, unread, leftOut });
   }
 
   #checkSize(): void {
@@ -150,10 +160,10 @@ class Walk implements Folder {
     return path.slice(this.#root.length + 1);
   }
 
-  async *#read(path: string, source: string, project: string | undefined): AsyncGenerator<Entry> {
+  async *#read(path: string, origin: NotesOrigin): AsyncGenerator<Entry> {
     try {
       const text = await openText('the file', this.#bytesOf(path), this.#options.encoding);
-      yield* readMarkdown(text, { source, project, shown: this.#shown(path) });
+      yield* readMarkdown(text, { ...origin, shown: this.#shown(path) });
     } catch (error) {
       yield failure(this.#shown(path), reasonOf(error));
     }

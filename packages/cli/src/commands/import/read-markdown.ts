@@ -1,4 +1,4 @@
-/** Markdown notes. Their file's name, their headings and their status go in front of the text, because recall does not search metadata. */
+/** Markdown notes. Their folders, their file's name, their headings and their status go in front of the text, because recall does not search metadata. */
 import { textStart } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
 import { originKeys } from '@engram/api/origins';
@@ -7,7 +7,15 @@ import { partsOf, type MarkdownPart } from './front-matter.js';
 import { noteIdOf, noteKeyOf } from './ids.js';
 import { joinLines } from './line-faults.js';
 import { notesOf, type Note } from './markdown-notes.js';
-import { dayIn, propertiesText, statusOf, stemOf, subjectOf, withoutBookkeeping } from './note-properties.js';
+import {
+  dayIn,
+  folderLabelOf,
+  propertiesText,
+  statusOf,
+  stemOf,
+  subjectOf,
+  withoutBookkeeping,
+} from './note-properties.js';
 import { split } from './split-text.js';
 import { fittingTags, splitTags } from './tags.js';
 import type { Text } from './text.js';
@@ -18,6 +26,8 @@ export interface NotesOrigin {
   readonly source?: string;
   /** Becomes a tag. */
   readonly project?: string | undefined;
+  /** Those around the file, outermost first. */
+  readonly folders?: readonly string[];
   /** Goes in front of each place, to tell the files of a folder apart. */
   readonly shown?: string;
 }
@@ -42,7 +52,11 @@ export async function* readMarkdown(text: Text, origin: NotesOrigin): AsyncGener
   if (isEmpty && origin.shown !== undefined) yield { kind: 'empty-file', place: origin.shown };
 }
 
-function* readPart(part: MarkdownPart, { source, project }: NotesOrigin, prefix: string): Generator<Entry> {
+function* readPart(
+  part: MarkdownPart,
+  { source, project, folders = [] }: NotesOrigin,
+  prefix: string,
+): Generator<Entry> {
   const { matter, linesBefore } = part;
   const { body, lines } = withoutBookkeeping(part.body);
   const lineOf = (line: number): number => lines?.[line - 1] ?? line;
@@ -62,6 +76,7 @@ function* readPart(part: MarkdownPart, { source, project }: NotesOrigin, prefix:
   const title = [matter['title'], matter['name']].find(isText);
   const heading = /^\s*# +(.+)/.exec(body)?.[1]?.trim();
   const subject = stem && subjectOf(stem, [title, heading].filter(isText).join(' '));
+  const folder = folderLabelOf(folders);
   const status = statusOf(matter, notes);
   const about = [description, part.isExported ? '' : propertiesText(matter)].filter(isText);
   // A file that has only a title or tags still says that its subject exists.
@@ -79,7 +94,7 @@ function* readPart(part: MarkdownPart, { source, project }: NotesOrigin, prefix:
   for (const note of [...about.map((text) => ({ line: 0, context: [], text })), ...notes]) {
     const isAbout = note.line === 0;
     const titles = [subject, title ?? (isAbout ? heading : undefined)].filter((each) => each !== note.text);
-    const headings = headingsOf(titles, note.context);
+    const headings = headingsOf([folder, ...titles], note.context);
     const isMarked = status !== undefined && !note.text.includes(status);
     const label = isMarked ? `${headings} (status: ${status})`.trimStart() : headings;
     const metadata = {

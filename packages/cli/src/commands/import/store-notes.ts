@@ -3,12 +3,15 @@
  * removed, and nothing but the node is trusted, so a sync that stops anywhere loses nothing and the next one completes it.
  */
 import { EngramError } from '@engram/kernel';
+import { metadataKeys } from '@engram/memory/choices';
 import { inBatches } from '@engram/api/in-batches';
+import { filePrefixIn, originKeys } from '@engram/api/origins';
 import type { ApiClient, BatchLine } from '../connection/api-client.js';
 import type { Cli } from '../cli.js';
 import type { ImportOptions } from './import.js';
 import { Chunker, lineOf, type Line } from './chunks.js';
-import { remark, type FileNote } from './entries.js';
+import { remark, type Fields, type FileNote } from './entries.js';
+import { FileAges } from './file-ages.js';
 import { withGeneration } from './ids.js';
 import { NotesPlan, type NewNote, type Verdict } from './notes-plan.js';
 import { sourceOf, type NotesTree } from './notes-tree.js';
@@ -38,6 +41,8 @@ const remarks: Record<Verdict, string> = {
   doubtful:
     'a note that Engram 0.2.0 imported stays, because it may be of another import or of another repository of this name; --sync --force removes it',
 };
+const laggingRemark =
+  'the notes of a file stay as they are, because another checkout has a later state of it; --sync --force replaces them';
 const forgottenRemark = 'a note that was forgotten or has expired is not stored again; --restore brings it back';
 
 export async function storeNotes(given: NotesImport, trees: readonly NotesTree[]): Promise<void> {
@@ -72,6 +77,13 @@ class TreeImport {
       });
     cache?.reconcile(stored.files);
     const plan = new NotesPlan(this.#tree, stored, sync);
+    const ages = new FileAges(this.#tree, stored.files);
+    const spares = async (name: string): Promise<boolean> => {
+      if (force || !(await ages.lags(name))) return false;
+      plan.spare(name);
+      report.add(remark(laggingRemark, sourceOf(this.#tree, name)));
+      return true;
+    };
     const chunker = new Chunker<NewNote>();
     for (const file of this.#tree.files) {
       const [, , notes, forgotten = 0] = cache?.records.get(file.name) ?? [];
@@ -87,14 +99,20 @@ class TreeImport {
         else if (entry.kind !== 'draft' && entry.kind !== 'exchange') report.add(entry);
         if (entry.kind === 'failure') plan.fail(file.name);
       }
-      const fresh = plan.add(file.name, read);
+      const planned = plan.add(file.name, read);
+      const fresh = planned.length > 0 && (await spares(file.name)) ? [] : planned;
       this.#counts.set(file.name, { notes: read.length, forgotten: 0, newIds: [] });
       report.lines += read.length - fresh.length;
       report.alreadyStored += read.length - fresh.length;
-      for (const note of fresh) await this.#store(plan, chunker.add(note, String(note.fields['content']).length));
+      for (const note of fresh) {
+        const dated = await this.#dated(note, (await ages.changedMs(file.name)) ?? Date.now());
+        await this.#store(plan, chunker.add(dated, String(note.fields['content']).length));
+      }
       cli.interrupted.throwIfAborted();
     }
     await this.#store(plan, chunker.take());
+    const outdated = plan.leftovers().flatMap(({ note, verdict }) => (verdict === 'outdated' ? note.name : []));
+    for (const name of new Set(outdated)) await spares(name);
     const removed = new Set(await this.#removeOutdated(plan));
     if (cache === undefined || dryRun || !stored.isReadable) return;
     for (const [name, { notes, forgotten, newIds }] of this.#counts) {
@@ -104,6 +122,31 @@ class TreeImport {
     for (const [name, notes] of stored.files)
       if (notes.some((note) => !removed.has(note) && !this.#counts.has(name))) plan.unsettled.add(name);
     await cache.save(plan.unsettled, this.#changes);
+  }
+
+  /** A note that is only stored again keeps its age. */
+  async #dated(note: NewNote, changedMs: number): Promise<NewNote> {
+    const { fields, formerWhen, predecessor } = note;
+    const whenMs = Math.min(changedMs, formerWhen === undefined ? Infinity : Date.parse(formerWhen));
+    const overruled = predecessor?.isCorrected
+      ? await this.#correctionBefore(predecessor, changedMs)
+      : predecessor?.overrules;
+    const metadata = {
+      ...(fields['metadata'] as Fields),
+      [originKeys.changed]: changedMs,
+      ...(this.#tree.checkout && { [originKeys.checkout]: this.#tree.checkout.id }),
+      ...(overruled !== undefined && { [metadataKeys.supersedes]: overruled }),
+    };
+    return { ...note, fields: { when: new Date(whenMs).toISOString(), ...fields, metadata } };
+  }
+
+  /** The id of the correction that holds for a note, unless it is later than the edit. A commit has whole seconds. */
+  async #correctionBefore({ id }: StoredNote, changedMs: number): Promise<string | undefined> {
+    const { cli, node } = this.#import;
+    const { memories } = await withRetries(cli, () => node!.history(id, this.#space));
+    const [latest] = memories.toSorted((a, b) => Date.parse(b.stored_at) - Date.parse(a.stored_at));
+    const yields = latest && filePrefixIn(latest.id) === undefined && Date.parse(latest.stored_at) < changedMs + 1_000;
+    return yields ? latest.id : undefined;
   }
 
   async #list(page: Parameters<ApiClient['list']>[0]): ReturnType<ApiClient['list']> {

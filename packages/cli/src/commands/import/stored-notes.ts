@@ -37,6 +37,13 @@ export interface StoredNote {
   /** See `noteDetailsOf`. */
   readonly details: string;
   readonly when: string;
+  /** Whether its time is that of its import. */
+  readonly isUndated: boolean;
+  /** See `originKeys`. Release 0.3.0 recorded neither. */
+  readonly changedMs: number | undefined;
+  readonly checkout: unknown;
+  /** The id of the correction that has yielded to it. */
+  readonly overrules: unknown;
   /** When it was first imported. An export keeps this, unless the note has a date of its own. */
   readonly importedMs: number;
 }
@@ -141,6 +148,7 @@ function earlierNoteOf(memory: Wire<'ListedMemory'>, { project, places }: NotesT
 function summaryOf(memory: Wire<'ListedMemory'>) {
   const { id, content, when, stored_at: storedAt, superseded = false, metadata } = memory;
   const position = metadata?.[originKeys.position];
+  const changedMs = metadata?.[originKeys.changed];
   const whenMs = Date.parse(when);
   return {
     id,
@@ -150,6 +158,10 @@ function summaryOf(memory: Wire<'ListedMemory'>) {
     position: typeof position === 'number' ? position : undefined,
     details: noteDetailsOf(memory),
     when,
+    isUndated: when === storedAt && changedMs === undefined,
+    changedMs: typeof changedMs === 'number' ? changedMs : undefined,
+    checkout: metadata?.[originKeys.checkout],
+    overrules: metadata?.[metadataKeys.supersedes],
     // A clock gives milliseconds, and a date in a file does not.
     importedMs: whenMs % 1_000 === 0 ? Date.parse(storedAt) : whenMs,
   };

@@ -16,6 +16,8 @@ import type { NotesTree } from './notes-tree.js';
 
 /** A smaller tree is read in about the time that the program needs to start. */
 const filesMin = 200;
+/** Raised when unchanged files give other notes. */
+const layout = 2;
 /** FAT keeps times to two seconds, so a file that is younger could change again unnoticed. */
 const settledMs = 2_500;
 
@@ -70,7 +72,7 @@ export class UnchangedFiles {
     if (tree.files.length < filesMin) return undefined;
     const { node: nodeId, data_directory: directory } = await node.status();
     const caches = env['XDG_CACHE_HOME'] || env['LOCALAPPDATA'] || join(homeOf(env), '.cache');
-    const name = digest([version, nodeId, directory, space, tree.places, tree.source, settings], 32);
+    const name = digest([layout, version, nodeId, directory, space, tree.places, tree.source, settings], 32);
     const cache = new UnchangedFiles(node, space, join(caches, 'engram', 'imports', `${name}.json`), tree);
     cache.#before = await cache.#counts(idAt(Date.now()));
     if (isUsed) await cache.#load();
