@@ -165,7 +165,7 @@ test('a session of a project with only imported notes begins with the file at it
   lab.write('vault/README.md', '- First\n- Second\n');
   lab.write('vault/templates/trip.md', Array.from({ length: 250 }, (_, at) => `- Field ${at}\n`).join(''));
   await lab.engram(['import', join(lab.home, 'vault'), '--space', 'top']);
-  expect((await reminded('top', 'vault')).slice(0, 3)).toEqual(['First', 'Second', 'trip: Field 0']);
+  expect((await reminded('top', 'vault')).slice(0, 3)).toEqual(['First', 'Second', 'templates > trip: Field 0']);
 });
 
 test('an agent lists the notes of each file in order, with any page size, and reads the section of a hit', async () => {

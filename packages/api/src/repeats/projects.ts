@@ -30,7 +30,11 @@ export function filtersOf({ name, ids }: Project): Record<string, string>[] {
 /** Lowers the scores of imported texts, and of what is not of the project. Confidences stay. */
 export function preferring<Answer extends Found>(project: Project | undefined, search: Search<Answer>): Search<Answer> {
   if (project === undefined) return statedFirst(search, () => false);
-  return statedFirst(ownFirst(project, search), (memory) => relationOf(memory, project) === 'other');
+  return statedFirst(
+    ownFirst(project, search),
+    (memory, text) =>
+      relationOf(memory, project) === 'other' && !mentions(text, String(memory.metadata?.[originKeys.projectName])),
+  );
 }
 
 /** Another project that the cue names counts in full. */
