@@ -448,7 +448,7 @@ describe('Markdown', () => {
       (await readPath(join(directory, path), undefined, undefined, more)).texts.join(' ').replaceAll(': x', '');
     expect([await found('repo'), await found('repo/docs')]).toEqual(['a keep.draft', 'a keep.draft']);
     expect(await found('repo/private')).toBe('private > d');
-    expect(await found('repo', { ignore: false })).toBe('a b.draft keep.draft scratch d c');
+    expect(await found('repo', { ignore: false })).toBe('a b.draft keep.draft scratch private > d vendor > c');
   });
 });
 
