@@ -31,6 +31,8 @@ async function serve(number: number): Promise<void> {
 function supervise(): void {
   mkdirSync('data', { recursive: true });
   if (!existsSync(secretFile)) writeFileSync(secretFile, randomUUID(), { mode: 0o600 });
+  // With round-robin, a connection that is handed to a process as it dies hangs for good.
+  cluster.schedulingPolicy = cluster.SCHED_NONE;
   const workers: Worker[] = [];
   const start = (number: number): void => {
     // One that never got to listen would fail again, for example because a port is taken.
