@@ -69,12 +69,10 @@ async function warmSeries(
   workload: Workload,
 ): Promise<Series> {
   world.progress(`warming up ${label}`);
-  const { rounds, warmUpMs } = world.sizes;
   const warmUp = new Series(searchLoad(label, server, workload), CLIENTS);
-  // Each thread of Engram compiles its code, which takes a number of calls.
-  for (let left = label.includes('Engram') ? rounds : 1; left > 0; left--) {
-    await warmUp.round(warmUpMs);
-    if (warmUp.latency.summary().n >= WARM_SEARCHES) break;
-  }
+  // Each thread of Engram compiles its code, which takes a number of calls, however busy the machine is.
+  const searches = label.includes('Engram') ? WARM_SEARCHES : 1;
+  do await warmUp.round(world.sizes.warmUpMs);
+  while (warmUp.latency.summary().n < searches);
   return new Series(searchLoad(label, server, workload), CLIENTS);
 }
