@@ -23,6 +23,9 @@ export const originKeys = {
   firstVersion: 'engram_first_version',
 } as const;
 
+/** The id of the project whose memories hold in every project, and the tag that puts a new memory there. */
+export const personal = 'personal';
+
 export interface Project {
   readonly name: string;
   /** New memories get the first. Earlier ones may have any. Empty if only the name is known. */

@@ -1,20 +1,24 @@
 /** The tools with which agents use the memories of a node, by the Model Context Protocol. */
 import type { EngramClient, MemoryFilter, RecallAnswer } from '@engram/client';
 import { describeValue, EngramError, isMemoryId, shorten, textStart } from '@engram/kernel';
+import { turnForShortWork } from '@engram/kernel/node';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { McpServer } from '@modelcontextprotocol/server';
 import { z } from 'zod';
 import { earlierVersionsOf, inheritedMetadata, inheritedTags } from '../corrections.js';
 import { dateAsTimestamp, parseTimestamp } from '../http/rfc3339.js';
 import { inBatches } from '../in-batches.js';
-import { originKeys, projectMetadata, type Project } from '../origins.js';
+import { originKeys, type Project } from '../origins.js';
 import { laterFirst } from '../repeats/close-texts.js';
 import { replacedAmong, type Copy } from '../repeats/copies.js';
 import { recallDistinct } from '../repeats/distinct.js';
 import { preferring } from '../repeats/projects.js';
 import { callsAtOnce, copiesOf, latestVersionOf, remembering, type Search } from '../repeats/search.js';
+import { maskSecretsInTurns } from '../secrets/index.js';
 import { version } from '../version.js';
 import { excerptStarts } from './excerpts.js';
+import { lockedTo } from './locked-space.js';
+import { newOrigin } from './new-origin.js';
 import { listInOrder } from './ordered-list.js';
 import { copiesToForget, knownCopies, saysAll, similarMemories, targetOf } from './repeated-writes.js';
 import { count, text, texts, toolArguments } from './tool-arguments.js';
@@ -29,6 +33,8 @@ import {
   sourceMax,
   textsOf,
   timestamp,
+  wholeFields,
+  type Reader,
 } from './tool-results.js';
 import { isUseful } from './useful-hits.js';
 import { warningAbout, warningOfKept } from './write-warnings.js';
@@ -41,6 +47,10 @@ export interface Caller {
   readonly author?: string | undefined;
   /** Finds the project that the agent works in. `roots` asks the client for the URLs of its folders. */
   readonly project?: (roots: () => Promise<readonly string[]>) => Promise<Project | undefined>;
+  /** The only space that the tools can use. */
+  readonly lockedSpace?: string | undefined;
+  /** Whether credentials are stored and shown as they are. @default false */
+  readonly keepsSecrets?: boolean | undefined;
 }
 
 /** A client that has not named its folders by then has none. */
@@ -59,7 +69,6 @@ const listLimit = 20;
 const limitMax = 100;
 
 // Every word below is part of the context of each conversation.
-const space = text().optional().describe('Default: the usual space');
 const tags = texts(64);
 const time = text().describe('2026-05-01 or 2026-05-01T09:00:00Z');
 const filters = { after: time.optional(), before: time.optional(), written_by: text().optional() };
@@ -74,7 +83,14 @@ const fixed = { ttlMs: 3_600_000, cacheScope: 'private' } as const;
  * Texts of memories are only returned as data, and the descriptions say so: whoever may write could otherwise give
  * instructions to every reader.
  */
-export function memoryTools(memories: ToolMemories, { author, project: findProject }: Caller = {}): McpServer {
+export function memoryTools(
+  all: ToolMemories,
+  { author, project: findProject, lockedSpace, keepsSecrets = false }: Caller = {},
+): McpServer {
+  const memories = lockedSpace === undefined ? all : lockedTo(lockedSpace, all);
+  const space = text()
+    .optional()
+    .describe(lockedSpace === undefined ? 'Default: the usual space' : 'Leave it out');
   const server = new McpServer(
     { name: 'engram', title: 'Engram', version },
     {
@@ -96,7 +112,12 @@ export function memoryTools(memories: ToolMemories, { author, project: findProje
     return listed?.roots.map(({ uri }) => uri) ?? [];
   };
   let projectFound: Promise<Project | undefined> | undefined;
-  const ownProject = async (): Promise<Project | undefined> => (projectFound ??= findProject?.(roots));
+  const findReader = async (): Promise<Reader> => ({
+    project: await (projectFound ??= findProject?.(roots)),
+    seesSecrets: keepsSecrets,
+  });
+  const masked = async (text: string) =>
+    keepsSecrets ? { text, count: 0 } : maskSecretsInTurns(text, turnForShortWork);
   const searchIn =
     (where: { readonly space?: string; readonly timeoutMs?: number }): Search<RecallAnswer> =>
     (cue, limit) =>
@@ -121,7 +142,9 @@ export function memoryTools(memories: ToolMemories, { author, project: findProje
         // Where no project is recorded, `engram remind` finds the memories of one by this tag.
         tags: tags
           .optional()
-          .describe('With the name of the project, if it is about one; `pinned` for a lasting rule. Case matters'),
+          .describe(
+            'With the name of the project, if it is about one; `pinned` for a lasting rule; `personal` for all projects. Case matters',
+          ),
         when: time.optional().describe('When it happened, if not now, such as 2026-05-01'),
         source: text(z.string().max(sourceMax)).optional().describe('File or URL that it is from'),
         supersedes: text()
@@ -135,13 +158,17 @@ export function memoryTools(memories: ToolMemories, { author, project: findProje
         stored_at: z.string(),
         expires: z.string().optional(),
         known: z.boolean().optional().describe('The text was already remembered'),
+        masked: z.number().optional(),
         similar: z.array(memory).optional().describe('If yours outdates one, remember yours again with supersedes'),
         warning: z.string().optional(),
       }),
       annotations: { readOnlyHint: false, destructiveHint: false, idempotentHint: false, openWorldHint: false },
     },
-    ({ content, when, source, ...given }) =>
+    ({ when, ...given }) =>
       answered(async () => {
+        const { text: content, count } = await masked(given.content);
+        const source = given.source === undefined ? undefined : await masked(given.source);
+        const secrets = count + (source?.count ?? 0);
         if (content.trim() === '')
           throw new EngramError('invalid_argument', 'content is blank; nothing was stored', {
             hint: 'Send the text that is to be remembered.',
@@ -157,17 +184,20 @@ export function memoryTools(memories: ToolMemories, { author, project: findProje
         const search = remembering(searchIn({ ...where, timeoutMs: copySearchMs }));
         const target = named && (await targetOf(search, named, content, given.tags ?? []));
         const older = target?.older;
-        const project = await ownProject();
+        const reader = await findReader();
         const expires = given.expires === undefined ? undefined : expiryOf(given.expires, given.tags);
         const tags = given.tags?.length ? given.tags : older && inheritedTags(older.tags, expires !== undefined);
-        // A correction stays in the project of what it corrects.
-        const inherited = older === undefined ? projectMetadata(project) : inheritedMetadata(older.metadata);
+        // A correction stays in the project of what it corrects, unless it is made personal.
+        const inherited =
+          older === undefined
+            ? newOrigin(content, given.tags ?? [], reader.project)
+            : { ...inheritedMetadata(older.metadata), ...newOrigin(content, given.tags ?? [], undefined) };
         const metadata = {
           ...inherited,
           ...(originKeys.project in inherited && { [originKeys.remembered]: true }),
           ...textsOf({
             [metadataKeys.writtenBy]: writer(),
-            [metadataKeys.source]: source,
+            [metadataKeys.source]: source?.text,
             [metadataKeys.supersedes]: target?.id,
             [metadataKeys.expiresAt]: expires,
           }),
@@ -180,7 +210,7 @@ export function memoryTools(memories: ToolMemories, { author, project: findProje
         const statement = { content, ...details };
         const known = await knownCopies(search, statement);
         const core = await loadCore();
-        const similar = await similarMemories(search, statement, (text) => core.analyse(text).terms);
+        const similar = await similarMemories(search, statement, reader.project, (text) => core.analyse(text).terms);
         const stored =
           known.find((copy) => saysAll(copy, statement, Date.now())) ??
           (await memories.remember(content, { ...details, ...where }));
@@ -188,8 +218,9 @@ export function memoryTools(memories: ToolMemories, { author, project: findProje
           id: stored.id,
           stored_at: timestamp(stored.storedAtMs),
           ...(known.length > 0 && { known: true }),
-          ...(similar.length > 0 && { similar: similar.map((each) => fields(each, project, similarCharacters)) }),
-          ...textsOf({ expires, warning: warningAbout(stored, known, target, core) }),
+          ...(secrets > 0 && { masked: secrets }),
+          ...(similar.length > 0 && { similar: similar.map((each) => fields(each, reader, similarCharacters)) }),
+          ...textsOf({ expires, warning: warningAbout(stored, known, target, secrets, core) }),
         };
       }),
   );
@@ -227,14 +258,14 @@ export function memoryTools(memories: ToolMemories, { author, project: findProje
           ...only,
         };
         const where = { ...(space !== undefined && { space }) };
-        const project = await ownProject();
-        const search = laterFirst(preferring(project, searchIn(where)), (text) => core.analyse(text).terms);
+        const reader = await findReader();
+        const search = laterFirst(preferring(reader.project, searchIn(where)), (text) => core.analyse(text).terms);
         const { hits, answer, isCrowded } = await recallDistinct(search, cue, { limit, isWanted: isUseful });
         const matches = hits.flatMap((hit) => (hit.context === true ? [] : [hit.memory]));
         const starts = await excerptStarts(matches, cue.text, core, () =>
           memories.recall({ ...cue, superseded: true }, { limit: answer.memories.length, explain: true, ...where }),
         );
-        const shown = fitting(hits.map((hit) => hitFields(hit, project, starts.get(hit.memory.id))));
+        const shown = fitting(hits.map((hit) => hitFields(hit, reader, starts.get(hit.memory.id))));
         const missing = [
           ...answer.missing.map(({ reason }) => reason),
           ...(cue.text.length < query.length ? [`the query after its first ${cue.text.length} characters`] : []),
@@ -312,14 +343,15 @@ export function memoryTools(memories: ToolMemories, { author, project: findProje
     (given) =>
       answered(async () => {
         const { id, around, tag, order, limit, cursor, space, ...filter } = await resolveNames(memories, given);
-        const project = await ownProject();
+        const reader = await findReader();
         if (id !== undefined) {
           const where = { ...(space !== undefined && { space }) };
           const found = await memories.get(idOf('id', id), where);
           if (found === undefined || !passes(found, tag, filterOf(filter))) return { memories: [] };
           const { copies } = await copiesOf(searchIn(where), found.content, found);
           const superseded = copies.some((copy) => copy.memory.id === id && copy.isReplaced);
-          return { memories: [{ ...fields(found, project, Infinity), ...(superseded && { superseded }) }] };
+          const whole = wholeFields(found, reader, (await masked(found.content)).text);
+          return { memories: [{ ...whole, ...(superseded && { superseded }) }] };
         }
         const only = { ...(tag !== undefined && { tag }), ...filterOf(filter), ...(space !== undefined && { space }) };
         // A section has the order of its file.
@@ -334,7 +366,7 @@ export function memoryTools(memories: ToolMemories, { author, project: findProje
         const superseded = new Set([...(page.superseded ?? []), ...replacedAmong(page.memories)]);
         const shown = fitting(
           page.memories.map((each) => ({
-            ...fields(each, project),
+            ...fields(each, reader),
             ...(superseded.has(each.id) && { superseded: true }),
           })),
         );
@@ -363,8 +395,8 @@ export function memoryTools(memories: ToolMemories, { author, project: findProje
         const { memories: versions, missing } = await memories.history(idOf('id', id), {
           ...(space !== undefined && { space }),
         });
-        const project = await ownProject();
-        const shown = fitting(versions.toReversed().map((each) => fields(each, project))).reverse();
+        const reader = await findReader();
+        const shown = fitting(versions.toReversed().map((each) => fields(each, reader))).reverse();
         const left = versions.length - shown.length;
         const reasons = [...missing, ...(left > 0 ? [`${left} earlier versions, for lack of room`] : [])];
         return { memories: shown, ...(reasons.length > 0 && { missing: reasons.join('; ') }) };

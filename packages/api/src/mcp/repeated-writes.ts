@@ -14,6 +14,8 @@ import {
   textKey,
   type Copy,
 } from '../repeats/copies.js';
+import type { Project } from '../origins.js';
+import { relationOf } from '../repeats/projects.js';
 import { recallDistinct } from '../repeats/distinct.js';
 import { copiesOf, cueCharactersMax, latestVersionOf, type Search } from '../repeats/search.js';
 
@@ -38,12 +40,18 @@ export async function knownCopies(search: Search, { content, whenMs, metadata }:
 }
 
 /** The current memories that say nearly the same, and that the statement may outdate. None if the search fails. */
-export async function similarMemories(search: Search, statement: Statement, termsOf: TermsOf): Promise<Copy[]> {
+export async function similarMemories(
+  search: Search,
+  statement: Statement,
+  project: Project | undefined,
+  termsOf: TermsOf,
+): Promise<Copy[]> {
   const { content, metadata } = statement;
   const [isClose, key, replaced] = [closenessTo(content, termsOf), textKey(content), earlierVersionsOf(metadata)];
   const isWanted = ({ memory }: { readonly memory: Copy }): boolean =>
     !replaced.includes(memory.id) &&
-    !areOfTwoProjects(memory, { ...(metadata && { metadata }) }) &&
+    (!areOfTwoProjects(memory, { ...(metadata && { metadata }) }) ||
+      (project !== undefined && relationOf(memory, project) !== 'other')) &&
     isClose(memory.content) &&
     textKey(memory.content) !== key;
   const cue = { text: textStart(content.trim(), cueCharactersMax) };

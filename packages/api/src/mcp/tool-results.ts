@@ -7,6 +7,7 @@ import { originKeys, type Project } from '../origins.js';
 import type { Copy } from '../repeats/copies.js';
 import type { DistinctHit } from '../repeats/distinct.js';
 import { relationOf } from '../repeats/projects.js';
+import { maskedPart } from '../secrets/index.js';
 
 /** Longer texts are cut in lists of memories. One large memory would otherwise fill the context of an agent. */
 export const charactersShown = 2_000;
@@ -15,6 +16,12 @@ const tagsShare = 0.25;
 export const sourceMax = 1_000;
 /** Of the memories in one result. Claude Code refuses a result of more than 25 000 tokens. */
 const resultBytesMax = 40_000;
+
+/** The agent that a result is for. */
+export interface Reader {
+  readonly project: Project | undefined;
+  readonly seesSecrets: boolean;
+}
 
 export const memory = z.object({
   id: z.string(),
@@ -29,11 +36,8 @@ export const memory = z.object({
   other_project: z.string().optional().describe('It is not about the project that you work in'),
 });
 
-export function fields(
-  copy: Copy,
-  project: Project | undefined,
-  charactersMax = charactersShown,
-): z.infer<typeof memory> {
+export function fields(copy: Copy, reader: Reader, charactersMax = charactersShown): z.infer<typeof memory> {
+  const { project } = reader;
   const { id, content, whenMs, tags, metadata } = copy;
   const origin = textsOf({
     written_by: metadata?.[metadataKeys.writtenBy],
@@ -45,12 +49,17 @@ export function fields(
   let room = tagsShare * charactersMax;
   return {
     id,
-    content: content.length > charactersMax ? `${textStart(content, charactersMax)}…` : content,
+    content: partOf(content, 0, charactersMax, reader),
     ...(content.length > charactersMax && { characters: content.length }),
     when: timestamp(whenMs),
     ...(tags.length > 0 && { tags: tags.filter((tag) => (room -= tag.length) >= 0) }),
-    ...Object.fromEntries(Object.entries(origin).map(([key, text]) => [key, textStart(text, sourceMax)])),
+    ...Object.fromEntries(Object.entries(origin).map(([key, text]) => [key, partOf(text, 0, sourceMax, reader)])),
   };
+}
+
+/** @param content The whole text, as the reader may see it. */
+export function wholeFields(copy: Copy, reader: Reader, content: string): z.infer<typeof memory> {
+  return { ...fields({ ...copy, content: '' }, reader, Infinity), content };
 }
 
 export const recalled = memory.extend({
@@ -64,12 +73,15 @@ export const recalled = memory.extend({
 /** @param start Where the excerpt of a long text begins. */
 export function hitFields(
   { memory, copies, confidence, context, correctedBy }: DistinctHit,
-  project: Project | undefined,
+  reader: Reader,
   start = 0,
 ): z.infer<typeof recalled> {
   return {
-    ...fields({ ...memory, tags: [...new Set(copies.flatMap(({ tags }) => tags))] }, project),
-    ...(memory.content.length > charactersShown && { content: partOf(memory.content, start), excerpt: true }),
+    ...fields({ ...memory, tags: [...new Set(copies.flatMap(({ tags }) => tags))] }, reader),
+    ...(memory.content.length > charactersShown && {
+      content: partOf(memory.content, start, charactersShown, reader),
+      excerpt: true,
+    }),
     // Two decimals would show the hits of a long query as 0.
     confidence: Number(confidence.toPrecision(2)),
     ...(context === true && { context }),
@@ -78,10 +90,11 @@ export function hitFields(
   };
 }
 
-function partOf(content: string, start: number): string {
-  const rest = content.slice(textStart(content, start).length);
-  const part = textStart(rest, charactersShown);
-  return `${rest.length < content.length ? '…' : ''}${part}${part.length < rest.length ? '…' : ''}`;
+function partOf(text: string, near: number, length: number, { seesSecrets }: Reader): string {
+  const start = textStart(text, near).length;
+  const end = start + textStart(text.slice(start), length).length;
+  const part = seesSecrets ? text.slice(start, end) : maskedPart(text, start, end);
+  return `${start > 0 ? '…' : ''}${part}${end < text.length ? '…' : ''}`;
 }
 
 /** The first ones that fit into a result, and at least one. */

@@ -2,6 +2,7 @@
 import { shorten } from '@engram/kernel';
 import type * as Core from '@engram/memory/core';
 import { projectIdOf, type Copy } from '../repeats/copies.js';
+import { maskedPart, secretMask } from '../secrets/index.js';
 import type { Target } from './repeated-writes.js';
 
 const namedMax = 10;
@@ -11,6 +12,7 @@ export function warningAbout(
   stored: Copy,
   known: readonly Copy[],
   target: Target | undefined,
+  masked: number,
   { expiryOf, searchableCharacters }: Pick<typeof Core, 'expiryOf' | 'searchableCharacters'>,
 ): string | undefined {
   const { length } = stored.content;
@@ -18,6 +20,8 @@ export function warningAbout(
   const lasting = known.find((copy) => (expiryOf(copy) ?? Infinity) > (expiryOf(stored) ?? Infinity));
   const overtaken = target?.overtaken;
   return sentences(
+    masked > 0 &&
+      `${masked === 1 ? 'A credential was' : `${masked} credentials were`} stored as ${secretMask}. Remember where a secret is kept, not its value.`,
     overtaken !== undefined &&
       `That memory was corrected already, by ${overtaken.id}: ${quoted(overtaken)}. ${overtaken.id === target!.id ? 'Yours replaces that correction; if that is wrong, forget yours.' : 'That correction has other tags, and stays beside yours.'}`,
     searchable < length &&
@@ -43,7 +47,7 @@ export function warningOfKept(
   );
 }
 
-const quoted = ({ content }: Copy): string => JSON.stringify(shorten(content, 300));
+const quoted = ({ content }: Copy): string => JSON.stringify(shorten(maskedPart(content, 0, 1_000), 300));
 
 const sentences = (...all: readonly (string | false)[]): string | undefined =>
   all.filter(Boolean).join(' ') || undefined;

@@ -2,5 +2,5 @@ export { laterFirst } from './close-texts.js';
 export { groupBy, textKey, type Copy } from './copies.js';
 export { recallDistinct } from './distinct.js';
 export { firstMention, mentions } from './mentions.js';
-export { filtersOf, preferring, relationOf } from './projects.js';
+export { filtersOf, isPersonal, preferring, relationOf } from './projects.js';
 export { remembering, type Hit, type Search } from './search.js';

@@ -1,23 +1,33 @@
 /** Which memories are of the project that an agent works in, and a recall that prefers them. */
 import type { Cue } from '@engram/client';
-import { originKeys, type Project } from '../origins.js';
+import { pinnedTag } from '@engram/memory/choices';
+import { originKeys, personal, type Project } from '../origins.js';
 import { projectIdOf, type Copy } from './copies.js';
 import { mentions } from './mentions.js';
 import { scaled, type Found, type Hit, type Search } from './search.js';
 import { statedFirst } from './stated-first.js';
 
-export type Relation = 'own' | 'unknown' | 'other';
+export type Relation = 'own' | 'personal' | 'unknown' | 'other';
 
 /** How much of its evidence a hit keeps. Another project's comes first if it matches three times as well. */
-const shares: Record<Relation, number> = { own: 1, unknown: 0.75, other: 1 / 3 };
+const shares: Record<Relation, number> = { own: 1, personal: 1, unknown: 0.75, other: 1 / 3 };
 
 /** A tag with the name counts too, unless the memory is of another project of that name. */
 export function relationOf(memory: Copy, { name, ids }: Project): Relation {
   const isName = (text: unknown): boolean => typeof text === 'string' && folded(text) === folded(name);
   const id = projectIdOf(memory);
   if (ids.includes(id as string)) return 'own';
-  if (id !== undefined && isName(memory.metadata?.[originKeys.projectName])) return ids.length === 0 ? 'own' : 'other';
-  return memory.tags.some(isName) ? 'own' : id === undefined ? 'unknown' : 'other';
+  if (id !== undefined && id !== personal && isName(memory.metadata?.[originKeys.projectName]))
+    return ids.length === 0 ? 'own' : 'other';
+  if (memory.tags.some(isName)) return 'own';
+  return isPersonal(memory) ? 'personal' : id === undefined ? 'unknown' : 'other';
+}
+
+/** Whether a memory holds in every project. Any other tag of a pinned memory may name the project that it is meant for. */
+export function isPersonal(memory: Copy): boolean {
+  const [id, { tags }] = [projectIdOf(memory), memory];
+  if (id !== undefined) return id === personal;
+  return tags.includes(personal) || (tags.length === 1 && tags[0] === pinnedTag);
 }
 
 const folded = (text: string): string => text.normalize().toLowerCase();
@@ -62,6 +72,7 @@ function ownFirst<Answer extends Found>(project: Project, search: Search<Answer>
 }
 
 function ownCues(cue: Cue, project: Project): Cue[] {
-  const stored = filtersOf(project).map((filter) => ({ ...cue, metadata: { ...cue.metadata, ...filter } }));
+  const filters = [...filtersOf(project), { [originKeys.project]: personal }];
+  const stored = filters.map((filter) => ({ ...cue, metadata: { ...cue.metadata, ...filter } }));
   return [...stored, { ...cue, tags: [...(cue.tags ?? []).slice(0, 63), project.name] }];
 }

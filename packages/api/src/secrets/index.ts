@@ -1,2 +1,2 @@
-export { findSecrets, maskSecrets, secretMask } from './secrets.js';
+export { findSecrets, maskedPart, maskSecrets, maskSecretsInTurns, secretMask } from './secrets.js';
 export type { Secret } from './secret.js';

@@ -15,6 +15,8 @@ const shapes: readonly (readonly [kind: string, pattern: RegExp])[] = [
     'private key',
     /-----BEGIN [A-Z ]{0,20}PRIVATE KEY(?: BLOCK)?-----(?:\s|\\[rn]|(?:Proc-Type|DEK-Info|Version|Comment): [^\r\n\\]{1,80}(?=[\r\n\\])){0,200}[A-Za-z0-9+/=]{16,200}(?:(?:\s|\\[rn]){0,40}[A-Za-z0-9+/=]{16})*[A-Za-z0-9+/=]*(?:(?:[\sA-Za-z0-9+/=]|\\[rn]){0,200}-----END [A-Z ]{0,40}-----)?/dg,
   ],
+  // The end of one, in a text that was split.
+  ['private key', /^(?:[A-Za-z0-9+/=]{1,76}\r?\n){1,60}-----END [A-Z ]{0,20}PRIVATE KEY-----/dgm],
   ['aws key', /\b(?:AKIA|ASIA)(?![A-Z0-9]{9}EXAMPLE)[A-Z0-9]{16}\b/dg],
   ['api key', /(?<![\w-])(?:sk|xai|pplx|tskey)-(?=[\w-]{0,60}[A-Za-z0-9]{16})(?=[\w-]{0,200}[A-Z0-9])[\w-]{20,}/dg],
   ['engram key', /\bengram_[a-z2-9]{8}_[A-Za-z0-9]{49}/dg],

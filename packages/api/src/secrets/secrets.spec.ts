@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { findSecrets, maskSecrets } from './index.js';
+import { findSecrets, maskedPart, maskSecrets, maskSecretsInTurns } from './index.js';
 
 /** The same letters and digits in every run, so that this file holds nothing that looks like a credential. */
 const random = (length: number) =>
@@ -26,6 +26,7 @@ test.each([
   ['§\nis the key', pem(`\n${random(64)}\n${random(64)}\nAb==\n-----END RSA PRIVATE KEY-----`)],
   ['{"key": "§"}', pem(`\\n${random(64)}\\n${random(9)}\\n-----END RSA PRIVATE KEY-----`)],
   ['§ and so on', pem(`\n${random(64)}\n${random(30)}`)],
+  ['§', `${random(64)}\nAb==\n-----END ${'PRIVATE'} KEY-----`],
   ['postgres://app:§@db.example/app', random(20)],
   ['redis://:§@cache:6379', 'p@ss.w0rd'],
   ['curl -H "Authorization: Bearer §" localhost', random(32)],
@@ -78,4 +79,17 @@ test('names the kind and the place of each secret', () => {
     { kind: 'password', start: 4, end: 11 },
     { kind: 'github token', start: 18, end: 58 },
   ]);
+});
+
+test('a part of a text has no piece of a secret that it cuts through', () => {
+  const text = 'one password=hunter2 two password=hunter3 three';
+  expect(maskedPart(text, 15, 37)).toBe('[secret] two password=[secret]');
+  expect(maskedPart(text, 21, 24)).toBe('two');
+});
+
+test('a long text is masked in turns, with the same result', async () => {
+  const text = `see ghp_${random(36)} `.repeat(2_000);
+  let turns = 0;
+  expect(await maskSecretsInTurns(text, async () => void turns++)).toEqual(maskSecrets(text));
+  expect(turns).toBe(2);
 });

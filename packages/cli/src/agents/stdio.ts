@@ -10,7 +10,7 @@ import type { Settings } from './noted-models.js';
 import { remoteFetch } from './pinned-fetch.js';
 import { SharedNode } from './shared-node.js';
 
-export interface StdioOptions {
+export interface StdioOptions extends Pick<Caller, 'lockedSpace' | 'keepsSecrets'> {
   /** A running node; without it, the node of the data directory. */
   readonly remote?:
     | { readonly url: string; readonly key: string | undefined; readonly ca?: string | undefined }
@@ -37,6 +37,8 @@ export async function serveAgent({
   remote,
   dataDirectory,
   space,
+  lockedSpace,
+  keepsSecrets,
   project,
   models,
   settings,
@@ -60,7 +62,7 @@ export async function serveAgent({
     ...(space !== undefined && { space }),
   });
   const lines = new Lines(warn);
-  const connection = serveStdio(() => memoryTools(client, { project }), {
+  const connection = serveStdio(() => memoryTools(client, { project, lockedSpace, keepsSecrets }), {
     transport: lines.transport,
     onerror: ({ message }) => log.warn({}, `a message was ignored: ${shorten(message, 300)}`),
   });

@@ -22,11 +22,12 @@ beforeEach(() => {
 });
 afterAll(() => node.close());
 
-async function call(name: string, given: object) {
+async function call(name: string, given: object, query = '') {
   const headers = { accept: 'application/json, text/event-stream' };
   const payload = { jsonrpc: '2.0', id: 1, method: 'tools/call', params: { name, arguments: given } };
-  const { body } = await node.server.inject({ method: 'POST', url: `/mcp?space=${space}`, headers, payload });
+  const { body } = await node.server.inject({ method: 'POST', url: `/mcp?space=${space}${query}`, headers, payload });
   const { result } = JSON.parse(/^data: (.*)$/m.exec(body)?.[1] ?? body);
+  if (result === undefined) throw new Error(body);
   if (result.isError) throw new Error(result.content[0].text);
   return result.structuredContent;
 }
@@ -73,4 +74,63 @@ test('an agent is told that a recall or a list may lack memories', async () => {
   };
   expect((await call('recall', { query: 'deploys' })).missing).toBe('a node is down');
   expect((await call('list_memories', {})).missing).toContain('latest writes');
+});
+
+test('remember masks and counts credentials, unless the connection keeps them', async () => {
+  const given = { content: 'The password is hunter2', source: 'https://ada:hunter3@wiki.example/vpn' };
+  const { id, masked, warning } = await call('remember', given);
+  expect([masked, warning]).toEqual([2, expect.stringContaining('2 credentials')]);
+  expect(JSON.stringify(await node.engine.get(space, id))).not.toContain('hunter');
+  const kept = await call('remember', given, '&keep_secrets=true');
+  expect((await node.engine.get(space, kept.id)).content).toBe(given.content);
+});
+
+test('no tool shows a stored secret, not even a part of one where it cuts the text', async () => {
+  const id = await store({ content: `${'a '.repeat(986)}The vault password is hunter2hunter2` });
+  const correction = await store({ content: 'The vault password is hunter3', metadata: { 'engram.supersedes': id } });
+  const results = [
+    await call('recall', { query: 'vault' }),
+    await call('list_memories', {}),
+    await call('list_memories', { id }),
+    await call('memory_history', { id }),
+    await call('remember', { content: 'The vault password is in the safe' }),
+    await call('remember', { content: 'The vault is gone', supersedes: id }),
+  ];
+  for (const result of results) expect(JSON.stringify(result)).toMatch(/^(?!.*hunt).*is \[secret\]/);
+  const { memories } = await call('list_memories', { id: correction }, '&keep_secrets=true');
+  expect(memories[0].content).toContain('hunter3');
+});
+
+test('a connection that is locked to a space reaches no other one', async () => {
+  const [id, other] = [await store(), space];
+  space = parseSpaceId('locked');
+  const calls = {
+    remember: { content },
+    recall: { query: content },
+    forget: { id },
+    list_memories: {},
+    memory_history: { id },
+  };
+  for (const [tool, given] of Object.entries(calls)) {
+    for (const named of [other, [other], `["${other}"]`])
+      await expect(call(tool, { ...given, space: named }, '&lock_space=true')).rejects.toThrow('forbidden');
+    for (const named of [undefined, 'null', 'locked'])
+      expect(JSON.stringify(await call(tool, { ...given, space: named }, '&lock_space=true'))).not.toContain(id);
+  }
+  expect((await node.engine.list(other, { limit: 9 })).memories).toHaveLength(1);
+});
+
+test('a lock is refused without a space, and with two', async () => {
+  for (const [query, headers] of [
+    ['', {}],
+    ['&space=one', { 'x-memory-space': 'two' }],
+  ] as const) {
+    const { body } = await node.server.inject({
+      method: 'POST',
+      url: `/mcp?lock_space=true${query}`,
+      headers,
+      payload: {},
+    });
+    expect(body).toContain('exactly one space');
+  }
 });

@@ -2,7 +2,8 @@ import { EngramError } from '@engram/kernel';
 import { turnForShortWork } from '@engram/kernel/node';
 import type { createMcpHandler } from '@modelcontextprotocol/server';
 import type { FastifyRequest } from 'fastify';
-import { Type } from 'typebox';
+import { Type, type Static } from 'typebox';
+import type { Caller } from '../../mcp/memory-tools.js';
 import { noBatches, withObjectArguments } from '../../mcp/messages.js';
 import { wellFormedJson } from '../../well-formed-json.js';
 import { callerOf } from '../caller.js';
@@ -28,6 +29,26 @@ const refusal = (description: string) => ({
   content: { 'application/json': { schema: Type.Union([ref(ErrorAnswer), JsonRpcError]) } },
 });
 
+const McpQuery = Type.Object(
+  {
+    ...SpaceQuery,
+    lock_space: Type.Optional(
+      Type.Boolean({ description: 'The tools refuse every space but the one that this request names.' }),
+    ),
+    keep_secrets: Type.Optional(
+      Type.Boolean({ description: 'The tools store and show passwords and tokens, instead of masking them.' }),
+    ),
+  },
+  { additionalProperties: false },
+);
+
+/** What the URL and the headers decide about the tools. */
+interface Connection extends Pick<Caller, 'lockedSpace' | 'keepsSecrets'> {
+  readonly space: string | undefined;
+}
+
+type HandlerFor = (request: FastifyRequest, connection: Connection, signal: AbortSignal) => McpHandler;
+
 // The tools check what they do themselves.
 export const permissions: RoutePermissions = { mcp: 'read' };
 
@@ -52,9 +73,19 @@ function spaceArgumentOf(message: unknown): string | undefined {
   return typeof space === 'string' && space !== '' ? space : undefined;
 }
 
+function connectionOf(header: string | undefined, query: Static<typeof McpQuery>): Connection {
+  const space = spaceOfRequest({ header, query: query.space });
+  const isLocked = query.lock_space === true;
+  if (isLocked && (space === undefined || space !== (query.space ?? space)))
+    throw new EngramError('invalid_argument', 'lock_space needs exactly one space', {
+      hint: 'Name it in the URL or in the header X-Memory-Space, as in /mcp?space=user-1&lock_space=true.',
+    });
+  return { space, lockedSpace: isLocked ? space : undefined, keepsSecrets: query.keep_secrets };
+}
+
 function mcpRoute(server: HttpServer, context: RouteContext): void {
   // Loaded when the first agent calls, because that takes as long as half of a start.
-  let load: Promise<(request: FastifyRequest, signal: AbortSignal) => McpHandler> | undefined;
+  let load: Promise<HandlerFor> | undefined;
 
   server.post(
     '/mcp',
@@ -68,7 +99,7 @@ function mcpRoute(server: HttpServer, context: RouteContext): void {
         description:
           'The Model Context Protocol over Streamable HTTP, without sessions. A key of the node is sent as a bearer token; it decides which spaces the tools can use. Batches of messages are refused.',
         headers: Type.Object(SpaceHeader),
-        querystring: Type.Object(SpaceQuery, { additionalProperties: false }),
+        querystring: McpQuery,
         body: Type.Unknown(),
         response: {
           200: {
@@ -88,48 +119,44 @@ function mcpRoute(server: HttpServer, context: RouteContext): void {
       const { body, client } = request;
       if (Array.isArray(body)) throw new EngramError('invalid_argument', noBatches.message, { hint: noBatches.hint });
       const parsedBody = await withObjectArguments(body, (json) => readMessage(Buffer.from(json)));
+      const connection = connectionOf(request.headers['x-memory-space'], request.query);
       load ??= handlers(context);
       const gone = new AbortController();
       reply.raw.once('close', () => gone.abort());
       const signal = AbortSignal.any([gone.signal, AbortSignal.timeout(callMsMax)]);
       const handlerFor = await load;
       const run = async (): Promise<string> => {
-        const answer = await handlerFor(request as FastifyRequest, signal).fetch(webRequestOf(request, signal), {
-          parsedBody,
-          ...(client && { authInfo: { clientId: client.name, token: '', scopes: [] } }),
-        });
+        const answer = await handlerFor(request as FastifyRequest, connection, signal).fetch(
+          webRequestOf(request, signal),
+          {
+            parsedBody,
+            ...(client && { authInfo: { clientId: client.name, token: '', scopes: [] } }),
+          },
+        );
         reply.code(answer.status as 200).serializer(String);
         for (const [name, value] of answer.headers) if (name !== 'content-length') void reply.header(name, value);
         return wellFormedJson(await answer.text());
       };
       // The protocol costs more than most operations, so a message is admitted as a whole first.
-      const space =
-        spaceArgumentOf(parsedBody) ?? request.headers['x-memory-space'] ?? request.query.space ?? 'default';
+      const space = connection.lockedSpace ?? spaceArgumentOf(parsedBody) ?? connection.space ?? 'default';
       const caller = callerOf(request as FastifyRequest, signal);
       return context.queues.admit('mcp', { space, items: 1, caller, run: () => turnForShortWork().then(run) });
     },
   );
 }
 
-async function handlers(context: RouteContext): Promise<(request: FastifyRequest, signal: AbortSignal) => McpHandler> {
+async function handlers(context: RouteContext): Promise<HandlerFor> {
   const [{ createMcpHandler }, { memoryTools }, { memoriesOf }] = await Promise.all([
     import('@modelcontextprotocol/server'),
     import('../../mcp/memory-tools.js'),
     import('../../mcp/memories-of.js'),
   ]);
   // The tools announce no changes, so the SDK ends a subscription at once, and each response can be read whole.
-  return (request, signal) =>
+  return (request, { space, ...options }, signal) =>
     createMcpHandler(({ authInfo }) =>
       memoryTools(
-        memoriesOf(
-          context.memoryFor(request, signal),
-          (operation, work) => measured(context, operation, work),
-          spaceOfRequest({
-            header: request.headers['x-memory-space'],
-            query: (request.query as { readonly space?: string }).space,
-          }),
-        ),
-        { author: authInfo?.clientId },
+        memoriesOf(context.memoryFor(request, signal), (operation, work) => measured(context, operation, work), space),
+        { author: authInfo?.clientId, ...options },
       ),
     );
 }

@@ -15,6 +15,8 @@ interface McpOptions extends ModelNames {
   readonly ca?: string;
   readonly dataDir?: string;
   readonly space?: string;
+  readonly lockSpace?: boolean;
+  readonly keepSecrets?: boolean;
 }
 
 export function mcpCommand(program: Command, cli: Cli): void {
@@ -28,6 +30,8 @@ export function mcpCommand(program: Command, cli: Cli): void {
       'data directory; its node is started if none runs (default: the per-user data directory)',
     )
     .option('--space <space>', 'space of calls that name none (default: default)')
+    .option('--lock-space', 'refuse calls that name another space than --space')
+    .option('--keep-secrets', 'store and show passwords and tokens, instead of masking them')
     .addHelpText(
       'after',
       '\nModels that were named once stay in use for the data directory; the model `none` ends that.\n`engram setup` writes this command into the configuration of an agent.',
@@ -39,6 +43,8 @@ export function mcpCommand(program: Command, cli: Cli): void {
         ca = cli.env['ENGRAM_CA'] || undefined,
         dataDir,
         space,
+        lockSpace,
+        keepSecrets,
         embedder,
         reranker,
       }: McpOptions) => {
@@ -47,7 +53,7 @@ export function mcpCommand(program: Command, cli: Cli): void {
           import('../../agents/stdio.js'),
         ]);
         const key = apiKeyFile === undefined ? cli.env['ENGRAM_KEY'] : await readFile(apiKeyFile, 'utf8');
-        if (space !== undefined) parseSpaceId(space);
+        checkSpace(space, lockSpace);
         // Clients show standard error to their users.
         const log = await createLog({ level: 'warn', format: 'pretty' }, { onTerminal: false, colours: false });
         if (url !== undefined && dataDir !== undefined)
@@ -63,6 +69,8 @@ export function mcpCommand(program: Command, cli: Cli): void {
                 },
           dataDirectory: dataDir ?? userDirectory(cli.env),
           space,
+          lockedSpace: lockSpace ? space : undefined,
+          keepsSecrets: keepSecrets,
           project: (roots) =>
             projectOfAgent(cli.env, roots).catch(({ message }: Error) => {
               log.warn({}, `memories are stored without their project: ${message}`);
@@ -75,6 +83,11 @@ export function mcpCommand(program: Command, cli: Cli): void {
         });
       },
     );
+}
+
+export function checkSpace(space: string | undefined, isLocked = false): void {
+  if (space !== undefined) parseSpaceId(space);
+  else if (isLocked) throw new UsageError('--lock-space needs a space', 'Name it with --space.');
 }
 
 /**
