@@ -14,6 +14,15 @@ export function remoteIn(config: string): string | undefined {
   return urls.get('origin') ?? [...urls.values()][0];
 }
 
+/** The URL as Git's setting `insteadOf` rewrites it, or as it is where Git cannot be asked. Nothing is contacted. */
+export async function expanded(url: string, gitDirectory: string, home: string): Promise<string> {
+  const { execFile } = await import('node:child_process');
+  const args = ['--git-dir', gitDirectory, 'ls-remote', '--get-url', '--', url];
+  // Windows would look for the program in the working directory first.
+  const options = { cwd: home, env: { ...process.env, HOME: home }, timeout: 2_000, windowsHide: true };
+  return new Promise((resolve) => execFile('git', args, options, (error, out) => resolve(error ? url : out.trim())));
+}
+
 /** `hosted` is the same over SSH and HTTPS, and has no user, password, port or query. `path` is on this machine. */
 export function addressOf(url: string): { readonly hosted: string } | { readonly path: string } {
   if (url.startsWith('file://')) return { path: pathOf(url) };

@@ -1,11 +1,12 @@
-/** Finds the project that a directory belongs to. It reads the files of Git, and runs no program. */
+/** Finds the project that a directory belongs to. It reads the files of Git, and runs Git only for a remote with a short name. */
 import { createHash } from 'node:crypto';
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { Project } from '@engram/api/origins';
+import { personal, type Project } from '@engram/api/origins';
 import type { Cli } from '../cli.js';
-import { addressOf, remoteIn } from './git-remote.js';
+import { recordedIds, recordIdIfOwn } from './checkout-record.js';
+import { addressOf, expanded, remoteIn } from './git-remote.js';
 import { homeOf } from '../home-paths.js';
 
 export interface Repository extends Project {
@@ -55,8 +56,12 @@ export async function repositoryOf(begin: string, home: string): Promise<Reposit
     if (found === undefined) continue;
     const { name, main, gitDirectory } = found;
     // What was stored before the repository had a remote has the id of its directory.
-    const ids = [await idOfRemote(gitDirectory, main, home, clonesMax), await idOfDirectory(main)];
-    return { name, root, gitDirectory, ids: [...new Set(ids.filter((id) => id !== undefined))] };
+    const present = [...(await idsOfRemote(gitDirectory, main, home, clonesMax)), await idOfDirectory(main)];
+    const recorded = await recordedIds(gitDirectory);
+    if (!recorded.includes(present[0]!)) await recordIdIfOwn(gitDirectory, present[0]!);
+    // New memories get the id of the present remote, so that two projects made from one template part ways.
+    const ids = [...recorded.filter((id) => id === personal), ...present, ...recorded];
+    return { name, root, gitDirectory, ids: [...new Set(ids)] };
   }
   return undefined;
 }
@@ -84,19 +89,24 @@ async function checkoutAt(
   return { name: isInside ? basename(main) : basename(main, '.git'), main, gitDirectory };
 }
 
-async function idOfRemote(gitDirectory: string, main: string, home: string, left: number): Promise<string | undefined> {
+async function idsOfRemote(gitDirectory: string, main: string, home: string, left: number): Promise<string[]> {
   const config = await readFile(join(gitDirectory, 'config'), 'utf8').catch((error: NodeJS.ErrnoException) => {
     // With another error, the repository would be taken for another project.
     if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return '';
     throw error;
   });
   const url = remoteIn(config);
-  if (url === undefined || left === 0) return undefined;
+  if (url === undefined || left === 0) return [];
   const address = addressOf(url);
-  if ('hosted' in address) return idOf(address.hosted);
+  if ('hosted' in address) {
+    const isShort = !/^[^/]*\./.test(address.hosted);
+    const meant = isShort ? addressOf(await expanded(url, gitDirectory, home)) : address;
+    return [meant, address].flatMap((each) => ('hosted' in each ? idOf(each.hosted) : []));
+  }
   const path = resolve(main, address.path).replace(/[\\/]\.git$/, '');
   const other = (await checkoutAt(path, home)) ?? { main: path, gitDirectory: path };
-  return (await idOfRemote(other.gitDirectory, other.main, home, left - 1)) ?? idOfDirectory(other.main);
+  const ids = await idsOfRemote(other.gitDirectory, other.main, home, left - 1);
+  return ids.length > 0 ? ids : [await idOfDirectory(other.main)];
 }
 
 async function idOfDirectory(directory: string): Promise<string> {
