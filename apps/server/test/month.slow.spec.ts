@@ -110,7 +110,7 @@ test('after each day of a month, every project gets its own current answers firs
     }
   }
   for (const project of projects) {
-    const answers = [...written, ...remembered].flatMap((subject) => answerOf(project, subject) ?? []);
+    const answers = remembered.flatMap((subject) => answerOf(project, subject) ?? []);
     expect((await reminded('month', project.checkouts[1]!)).map(valueIn).sort()).toEqual(answers.map(valueIn).sort());
   }
   expect(JSON.stringify(await lab.list('month'))).not.toMatch(/s3cret|git\.example/);
@@ -155,17 +155,74 @@ test('a session begins with pinned memories, then those of agents, and with none
   await lab.engram(['import', join(lab.home, 'work/api/AGENTS.md'), '--space', 'begin']);
   expect(await reminded('begin', 'work/api')).toEqual([
     'Never migrate production',
-    ...[5, 4, 3, 2].map((typo) => `Fixed typo ${typo}`),
+    ...[5, 4, 3, 2, 1].map((typo) => `Fixed typo ${typo}`),
   ]);
   expect(await reminded('begin', 'hobby/api')).toEqual([]);
 });
 
-test('a session of a project with only imported notes begins with the file at its top', async () => {
+test('a session begins with the personal pins, and with all pins or their count, but with no imported filler', async () => {
   lab.repository('vault');
   lab.write('vault/README.md', '- First\n- Second\n');
-  lab.write('vault/templates/trip.md', Array.from({ length: 250 }, (_, at) => `- Field ${at}\n`).join(''));
   await lab.engram(['import', join(lab.home, 'vault'), '--space', 'top']);
-  expect((await reminded('top', 'vault')).slice(0, 3)).toEqual(['First', 'Second', 'templates > trip: Field 0']);
+  expect(await reminded('top', 'vault')).toEqual([]);
+  const [vault, orchard] = [await lab.agent('top', 'vault'), await lab.agent('top', 'orchard')];
+  await orchard.remember('In every project, write in the imperative', { tags: ['pinned'] });
+  await orchard.remember('Use tabs', { tags: ['pinned', 'personal'] });
+  await orchard.remember('Use spaces', { tags: ['pinned'] });
+  await lab.engram(['store', 'Answer in Welsh', '--tag', 'pinned', '--space', 'top']);
+  await lab.engram(['store', 'Answer in Dutch', '--tag', 'pinned', '--tag', 'mill', '--space', 'top']);
+  await vault.remember('Handover: half done');
+  expect(await reminded('top', 'vault')).toEqual([
+    'Answer in Welsh',
+    'Use tabs',
+    'In every project, write in the imperative',
+    'Handover: half done',
+  ]);
+  for (let rule = 0; rule < 12; rule++) await vault.remember(`${rule} ${'word '.repeat(80)}`, { tags: ['pinned'] });
+  const { out } = await lab.engram(['remind', '--space', 'top'], {
+    env: { CLAUDE_PROJECT_DIR: join(lab.home, 'vault') },
+  });
+  expect(out).toMatch(/\(3 more pinned.*all 15\.\)\n.*Handover/);
+});
+
+test('a task gets a fact once in a conversation and again after a compaction, with its source and without its secret', async () => {
+  const content = 'Grafana is behind the proxy, and its password is hunter2';
+  const origin = ['--tag', 'orchard', '--metadata', '{"source":"ops/grafana.md"}', '--when', '2021-03-04T00:00:00Z'];
+  await lab.engram(['store', content, ...origin, '--space', 'once']);
+  const env = { CLAUDE_PROJECT_DIR: join(lab.home, 'orchard') };
+  const hook = async (on: string, session_id: string) => {
+    const stdin = JSON.stringify({ session_id, prompt: 'add a latency panel to grafana' });
+    return (await lab.engram(['remind', '--on', on, '--space', 'once'], { stdin, env })).out;
+  };
+  const shown = /- 2021-03-04.* \(ops\/grafana\.md\): .*its password is \[secret\]/;
+  expect(await hook('prompt', 'one')).toMatch(shown);
+  expect(await hook('prompt', 'one')).toBe('');
+  expect(await hook('prompt', 'two')).toMatch(shown);
+  expect(await hook('session', 'one')).toMatch(shown);
+  expect(await hook('prompt', 'one')).toBe('');
+  for (let n = 0; n < 5; n++) await lab.engram(['store', `Fixed typo ${n}`, '--tag', 'orchard', '--space', 'once']);
+  await hook('session', 'one');
+  expect(await hook('prompt', 'one')).toMatch(shown);
+  const { out } = await lab.engram(['secrets', '--space', 'once']);
+  expect(out).toMatch(/^once \S+ \(password, from ops\/grafana\.md\): .*password is \[secret\]\n$/);
+});
+
+test('a checkout keeps its memories when its remote changes, and a new clone gets them by a merge', async () => {
+  lab.repository('kiln', 'git@git.example:acme/kiln');
+  await (await lab.agent('moved', 'kiln')).remember('Fire slowly');
+  for (const clone of ['kiln', 'new/kiln']) lab.repository(clone, 'git@git.example:pottery/kiln');
+  expect([await reminded('moved', 'kiln'), await reminded('moved', 'new/kiln')]).toEqual([['Fire slowly'], []]);
+  const projects = (...argv: string[]) =>
+    lab.engram(['projects', ...argv, '--space', 'moved'], { env: { CLAUDE_PROJECT_DIR: join(lab.home, 'new/kiln') } });
+  expect((await projects('merge', 'klin')).code).toBe(2);
+  await projects('merge', 'kiln');
+  expect(await reminded('moved', 'new/kiln')).toEqual(['Fire slowly']);
+  expect(JSON.parse((await projects('--json')).out).projects).toMatchObject([
+    { name: 'kiln', memories: 1, here: true },
+  ]);
+  await projects('merge', 'personal');
+  await (await lab.agent('moved', 'new/kiln')).remember('Wear gloves', { tags: ['pinned'] });
+  expect(await reminded('moved', 'orchard')).toEqual(['Wear gloves']);
 });
 
 test('an agent lists the notes of each file in order, with any page size, and reads the section of a hit', async () => {
@@ -219,7 +276,7 @@ test('a prompt gets the current memories of its project that match clearly, as q
   const chores =
     'Rename the billing module, update its imports, sort the columns of the invoice table by amount, translate every label into French, and write short release notes for customers.';
   for (const stdin of [
-    ...['yes', 'port', 'Port this module to Rust', 'Write tests for the login'].map(sent),
+    ...['yes', 'Write tests for the login'].map(sent),
     sent(`The build fails.\nIt began with the new parser of dates. ${chores} Look at the log, and add tests.`),
     '{"pro',
     '',

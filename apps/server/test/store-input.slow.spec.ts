@@ -160,10 +160,12 @@ test('notes in a repository are memories of its project, once for all its worktr
   });
   const folder = await engram('import', join(directory, 'kiln'), '--space', 'projects');
   expect(folder.out).toBe('2 notes: 0 stored, 2 stored before, 0 failed\n');
-  const reminded = async (project: string) =>
-    (await engram('remind', project, '--space', 'projects')).out.match(/Rules: .*/g)?.sort();
-  expect(await reminded('kiln')).toEqual(['Rules: Fire slowly', 'Rules: Test first']);
-  expect(await reminded('mill')).toEqual(['Rules: Test first']);
+  const notesOf = async (project: string) =>
+    JSON.parse((await engram('list', '--tag', project, '--space', 'projects', '--json')).out)
+      .memories.map(({ content }) => content.match(/Rules: .*/)[0])
+      .sort();
+  expect(await notesOf('kiln')).toEqual(['Rules: Fire slowly', 'Rules: Test first']);
+  expect(await notesOf('mill')).toEqual(['Rules: Test first']);
 });
 
 test('a guessed encoding is shown by a word', async () => {

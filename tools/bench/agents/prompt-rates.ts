@@ -1,9 +1,9 @@
 /** Stores the first half of each retrieval set, and gives questions to the hook for prompts. */
 import { notesFor } from '@engram/cli/agents';
-import { parseMemoryId, parseSpaceId, Random } from '@engram/kernel';
-import { SpaceIndex, type Cue } from '@engram/memory/core';
+import { Random } from '@engram/kernel';
 import { table } from '../locomo/report.js';
-import type { RetrievalSet, SetMemory, SetQuestion } from '../retrieval/sets.js';
+import type { RetrievalSet, SetQuestion } from '../retrieval/sets.js';
+import { searchIn } from './search-in.js';
 
 const promptsMax = 150;
 
@@ -48,19 +48,6 @@ async function ratesOf(set: RetrievalSet, sets: readonly RetrievalSet[]): Promis
       false,
     ),
   ];
-}
-
-function searchIn(stored: readonly SetMemory[]): Parameters<typeof notesFor>[0] {
-  const index = new SpaceIndex();
-  const details = { space: parseSpaceId('prompts'), tags: [], confidence: 0.7 };
-  const memories = new Map(
-    stored.map((each) => [each.id, { ...each, ...details, id: parseMemoryId(each.id), storedAtMs: each.whenMs }]),
-  );
-  for (const memory of memories.values()) index.add(memory);
-  return async (cue, limit) => ({
-    partial: false,
-    memories: index.recall(cue as Cue, { limit }).hits.map((hit) => ({ ...hit, memory: memories.get(hit.id)! })),
-  });
 }
 
 const meanOf = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;

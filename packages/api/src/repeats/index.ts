@@ -3,4 +3,4 @@ export { groupBy, textKey, type Copy } from './copies.js';
 export { recallDistinct } from './distinct.js';
 export { firstMention, mentions } from './mentions.js';
 export { filtersOf, isPersonal, preferring, relationOf } from './projects.js';
-export { remembering, type Hit, type Search } from './search.js';
+export { remembering, windows, type Hit, type Search } from './search.js';

@@ -32,6 +32,11 @@ export function userDirectory(env: Cli['env']): string {
   return join(env['XDG_DATA_HOME'] || join(homeOf(env), '.local/share'), 'engram');
 }
 
+/** For files whose loss does no harm. */
+export function cacheDirectory(env: Cli['env']): string {
+  return join(env['XDG_CACHE_HOME'] || env['LOCALAPPDATA'] || join(homeOf(env), '.cache'), 'engram');
+}
+
 export function withHomeExpanded(env: Cli['env']): Cli['env'] {
   const changed = pathVariables.filter((name) => env[name]?.startsWith('~'));
   // On Windows, only `process.env` itself ignores the case of names.

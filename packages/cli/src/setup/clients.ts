@@ -26,6 +26,8 @@ export interface Programs {
   readonly reminder: StartCommand | undefined;
   /** Run for each prompt. Without it, no such hook is written. */
   readonly prompter?: StartCommand | undefined;
+  /** Run when a conversation ends. Without it, no such hook is written. */
+  readonly capturer?: StartCommand | undefined;
 }
 
 export interface Client {
@@ -34,13 +36,15 @@ export interface Client {
   readonly next: string;
   /** Whether a hook can add context to a prompt. That of Cursor can only refuse one. */
   readonly hasPromptHooks?: true;
+  /** Whether a hook gets a transcript that names its project, and that `engram import` reads. */
+  readonly hasTranscripts?: true;
   readonly parts: (machine: Machine, programs: Programs) => readonly Part[];
 }
 
 /** Seconds that a client waits for the hook. It waits eight for a node that starts, and as long for its answer. */
 const timeout = 20;
-/** A resumed session has its notes already. */
-const group = { matcher: 'startup|clear' };
+/** A resumed session has its notes already. A compaction replaces them with a summary. */
+const group = { matcher: 'startup|clear|compact' };
 const sessionStart = ['hooks', 'SessionStart'];
 /** The hook for prompts gives up after a second. This also covers a slow start of Node.js. */
 const promptTimeout = 5;
@@ -52,7 +56,8 @@ export const clients: Readonly<Record<ClientName, Client>> = {
     title: 'Claude Code',
     next: 'start a new session; /mcp shows the server',
     hasPromptHooks: true,
-    parts: (machine, { server, reminder, prompter }) => {
+    hasTranscripts: true,
+    parts: (machine, { server, reminder, prompter, capturer }) => {
       const { home, join } = placesOf(machine);
       const own = machine.env['CLAUDE_CONFIG_DIR'];
       // On Windows it uses Git Bash or PowerShell, and no line suits both. With `args` it uses no shell.
@@ -66,6 +71,7 @@ export const clients: Readonly<Record<ClientName, Client>> = {
           join(own || join(home, '.claude'), 'settings.json'),
           hookEntry(sessionStart, hookOf(reminder), group),
           promptEntry(hookOf(prompter), {}),
+          hookEntry(['hooks', 'SessionEnd'], hookOf(capturer), {}, 'end'),
         ),
       ];
     },

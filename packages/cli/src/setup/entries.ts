@@ -10,8 +10,8 @@ export interface Entry {
   strip(settings: Table, removes: boolean): void;
   /** The options that the server has in these settings. */
   options?(settings: Table): readonly string[] | undefined;
-  /** Whether this is the hook for prompts, and these settings have it. */
-  recallsForPrompts?(settings: Table): boolean;
+  /** Whether this is the hook for the event, and these settings have it. */
+  isHookIn?(settings: Table, event: HookEvent): boolean;
 }
 
 /** The keys that say how a client reaches a server. All others are the user's. */
@@ -19,6 +19,8 @@ const startKeys = ['type', 'command', 'args', 'url'];
 /** Clients refuse these keys for a server that they start. */
 const httpKeys = ['headers', 'http_headers', 'env_http_headers', 'bearer_token_env_var', 'oauth'];
 const hookKeys = ['command', 'args'];
+/** Releases up to 0.3.0 wrote it. Any other is the user's choice. */
+const earlierMatcher = 'startup|clear';
 
 /**
  * The server called `engram`. Servers with other names are the user's, whatever they start.
@@ -58,7 +60,7 @@ export function serverEntry(servers: Path, wanted: Table | undefined): Entry {
 }
 
 /**
- * The hook that runs `engram remind`.
+ * The hook that runs `engram remind`, or `engram capture`.
  *
  * @param list Where the client has the hooks of the event, or groups of them.
  * @param wanted Undefined if there shall be none.
@@ -71,7 +73,7 @@ export function hookEntry(list: Path, wanted: Table | undefined, group?: Table, 
     return path ? removeFrom(syntax, syntax.remove(text, withGroup(settings, list, path)), first) : text;
   };
   return {
-    recallsForPrompts: (settings) => on === 'prompt' && ownHooks(settings, list, on).length > 0,
+    isHookIn: (settings, event) => on === event && ownHooks(settings, list, on).length > 0,
     add(syntax, text) {
       if (wanted === undefined) return this.remove(syntax, text);
       const settings = syntax.read(text);
@@ -79,8 +81,16 @@ export function hookEntry(list: Path, wanted: Table | undefined, group?: Table, 
       const items = valueAt(settings, list);
       if (items !== undefined && !Array.isArray(items)) throw new SyntaxError(`${list.join('.')} is not an array`);
       const [first] = ownHooks(settings, list, on);
-      if (first === undefined) return syntax.append(text, list, group ? { ...group, hooks: [wanted] } : wanted);
-      return update(syntax, removeFrom(syntax, text, 1), first, hookKeys, wanted);
+      const append = (to: string, hook: Table) => syntax.append(to, list, group ? { ...group, hooks: [hook] } : hook);
+      if (first === undefined) return append(text, wanted);
+      const updated = update(syntax, removeFrom(syntax, text, 1), first, hookKeys, wanted);
+      const matcher = [...first.slice(0, -2), 'matcher'];
+      if (group?.['matcher'] === undefined || valueAt(settings, matcher) !== earlierMatcher) return updated;
+      const now = syntax.read(updated);
+      // The user's own hooks in the group keep their events.
+      return withGroup(now, list, first) === first
+        ? append(syntax.remove(updated, first), valueAt(now, first) as Table)
+        : syntax.set(updated, matcher, group['matcher']);
     },
     remove: (syntax, text) => removeFrom(syntax, text, 0),
     strip(settings) {

@@ -1,10 +1,11 @@
 /** Recognises Engram in the configuration of a client by what an entry starts, whoever has written the entry. */
 import { isTable } from './syntax.js';
 
-export type HookEvent = 'session' | 'prompt';
+export type HookEvent = 'session' | 'prompt' | 'end';
 
 const program = /(?:^|[\\/])engram(?:\.(?:js|cmd|exe|ps1|git))?$|^@engram\/server(?:@.*)?$/i;
 const options = /^--(?:url|api-key-file|ca|data-dir|space|embedder|reranker|for|on)$/;
+const flags = ['--lock-space', '--keep-secrets'];
 const word = /(?:'[^']*'|"[^"]*"|\\'|[^\s'"])+/g;
 
 /**
@@ -32,17 +33,20 @@ export function isOwnHook(hook: unknown, on: HookEvent): boolean {
   const line = command.replace(/^& /, '');
   const isScript = /^\w+=|[;&|<>`\n]|\$\(/.test(line.replace(/'[^']*'|"[^"]*"|\\'/g, ''));
   const words = Array.isArray(args) ? [command, ...args.map(String)] : isScript ? [] : wordsOf(line);
+  if (on === 'end') return optionsOf('capture', words) !== undefined;
   const found = optionsOf('remind', words);
   if (found === undefined || (found.length > 0 && !found.includes('--for'))) return false;
   return (found.find((_, at) => found[at - 1] === '--on') ?? 'session') === on;
 }
 
-/** Names and values in turn. Undefined unless the words run this command, with nothing but its options. */
-function optionsOf(name: 'mcp' | 'remind', words: readonly string[]): readonly string[] | undefined {
+/** Names and values in turn, and flags. Undefined unless the words run this command, with nothing but its options. */
+function optionsOf(name: 'mcp' | 'remind' | 'capture', words: readonly string[]): readonly string[] | undefined {
   const at = words.findIndex((one, index) => one === name && program.test(words[index - 1] ?? ''));
   if (at === -1) return undefined;
   const rest = words.slice(at + 1).flatMap((one) => /^(--[\w-]+)=(.*)$/s.exec(one)?.slice(1) ?? [one]);
-  return rest.every((one, index) => index % 2 === 1 || options.test(one)) ? rest : undefined;
+  return rest.filter((one) => !flags.includes(one)).every((one, index) => index % 2 === 1 || options.test(one))
+    ? rest
+    : undefined;
 }
 
 /** The words of a line for sh, cmd or PowerShell, without their quotes. */

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Entry } from './entries.js';
+import type { HookEvent } from './own-commands.js';
 import { lineEndingOf, type Syntax, type Table } from './syntax.js';
 
 /** What Engram has in one configuration file of a client. */
@@ -43,9 +44,9 @@ export function optionsIn(part: Part, given: string | undefined): readonly strin
   return part.entries.map((entry) => entry.options?.(settings)).find((options) => options !== undefined);
 }
 
-export function hasPromptHook(part: Part, given: string | undefined): boolean {
+export function hasHook(part: Part, given: string | undefined, on: HookEvent): boolean {
   const settings = part.syntax.read(textOf(part, given));
-  return part.entries.some((entry) => entry.recallsForPrompts?.(settings));
+  return part.entries.some((entry) => entry.isHookIn?.(settings, on));
 }
 
 function textOf({ syntax }: Part, given = ''): string {

@@ -97,7 +97,7 @@ test('setup and its removal change only the entries of Engram, and keep comments
       const renewed = groups[first]?.map((one) => (one === oldHook ? { ...oldHook, command: hook.command } : one));
       const wanted = renewed
         ? grouped(theirs.with(first, renewed))
-        : [...grouped(theirs), { matcher: 'startup|clear', hooks: [hook] }];
+        : [...grouped(theirs), { matcher: 'startup|clear|compact', hooks: [hook] }];
 
       const after = edited(part!, before, false)!;
       expect(meaning(parse(after))).toEqual(meaning(settingsOf(servers, { ...(ours && added), ...server }, wanted)));

@@ -1,68 +1,91 @@
-/** Chooses the memories with which a session in a project begins. */
+/** Chooses the memories with which a session begins. */
 import type { Cue } from '@engram/client';
-import { metadataKeys, pinnedTag } from '@engram/memory/choices';
+import { pinnedTag } from '@engram/memory/choices';
 import { filePrefixIn, originKeys, type Project } from '@engram/api/origins';
-import { filtersOf, mentions, recallDistinct, relationOf, textKey, type Copy, type Search } from '@engram/api/repeats';
+import {
+  filtersOf,
+  isPersonal,
+  mentions,
+  recallDistinct,
+  relationOf,
+  textKey,
+  type Copy,
+  type Search,
+} from '@engram/api/repeats';
 
 /** `correctedBy` names a correction of its text that was made for other tags. */
 export type Note = Copy & { readonly correctedBy?: string | undefined };
 
-export const notesMax = 5;
+export interface SessionNotes {
+  /** Those of the project and the personal ones, latest first. */
+  readonly pinned: readonly Note[];
+  /** With those that are too many to show. */
+  readonly pinnedCount: number;
+  readonly recent: readonly Note[];
+}
+
+/** Each one takes further recalls, which look for corrections of its copies. */
+const pinnedMax = 40;
+const recentMax = 5;
 /** Imported notes, and memories that have only a part of the name or are of another project, may come first. */
 const candidatesMax = 100;
-/** The most that a node returns. They are the latest, and an import stores the files at the top first. */
-const importedMax = 1_000;
+/** The most that a node returns. */
+const countedMax = 1_000;
 
 /**
- * Its pinned memories, then what was remembered in it or has its name as a tag, latest first, then memories that contain its
- * name. The first notes of imported files come last, because clients read files such as AGENTS.md by themselves.
+ * The pinned memories, then what was remembered in the project or has its name as a tag, latest first, then memories that
+ * contain its name. Imported notes and chats appear only if they are pinned: no task has asked for them yet.
  */
-export async function notesAbout(search: Search, project: Project): Promise<readonly Note[]> {
-  const { name } = project;
-  const isOwn = (memory: Copy): boolean => relationOf(memory, project) === 'own';
-  const isImported = ({ id }: Copy): boolean => filePrefixIn(id) !== undefined;
-  const find = async (cues: readonly Cue[], isWanted: (memory: Copy) => boolean): Promise<Note[]> => {
-    const options = {
-      limit: notesMax,
-      candidates: candidatesMax,
-      isWanted: ({ memory }: { memory: Copy }) => isWanted(memory),
-    };
-    const found = await Promise.all(cues.map((cue) => recallDistinct(search, cue, options)));
-    return found.flatMap(({ hits }) =>
-      hits.flatMap(({ copies, correctedBy }) => {
-        const memory = copies.find(isWanted);
-        return memory === undefined ? [] : { ...memory, correctedBy };
-      }),
-    );
-  };
-  const stored = filtersOf(project);
-  const remembered = stored.map((filter) => ({ metadata: { ...filter, [originKeys.remembered]: true } }));
-  const [pinned, latest, naming] = await Promise.all([
-    find([...stored.map((metadata) => ({ metadata, tags: [pinnedTag] })), { tags: [name, pinnedTag] }], isOwn),
-    find([...remembered, { tags: [name] }], (memory) => isOwn(memory) && !isImported(memory)),
-    // Recall also returns what is only related.
-    find([{ text: name }], (memory) => {
-      const relation = relationOf(memory, project);
-      return relation === 'own' ? !isImported(memory) : relation === 'unknown' && mentions(memory.content, name);
-    }),
+export async function notesAbout(search: Search, project: Project | undefined): Promise<SessionNotes> {
+  const applies = (memory: Copy): boolean =>
+    isPersonal(memory) || (project !== undefined && relationOf(memory, project) === 'own');
+  const ofProject: Cue[] = (project ? filtersOf(project) : []).map((metadata) => ({ metadata, tags: [pinnedTag] }));
+  const cues = [...ofProject, ...(project ? [{ tags: [project.name, pinnedTag] }] : []), { tags: [pinnedTag] }];
+  const [found, recent] = await Promise.all([
+    find(search, cues, pinnedMax, applies),
+    project === undefined ? [] : recentIn(search, project),
   ]);
-  const notes = [
-    ...byTime(pinned),
-    ...byTime(latest),
-    ...naming.filter(({ correctedBy }) => correctedBy === undefined),
-  ];
-  if (withoutCopies(notes).length < notesMax) {
-    const found = await Promise.all(stored.map((metadata) => search({ metadata }, importedMax)));
-    const positionOf = ({ metadata }: Copy): number => Number(metadata?.[originKeys.position]);
-    const depthOf = ({ metadata }: Copy): number => String(metadata?.[metadataKeys.source]).split('/').length;
-    const ofFiles = found.flatMap(({ memories }) => memories.map(({ memory }) => memory));
-    notes.push(
-      ...ofFiles
-        .filter((note) => !Number.isNaN(positionOf(note)))
-        .sort((a, b) => depthOf(a) - depthOf(b) || positionOf(a) - positionOf(b)),
-    );
-  }
-  return withoutCopies(notes);
+  const pinned = withoutCopies(byTime(found));
+  const all = pinned.length < pinnedMax ? [] : await Promise.all(cues.map((cue) => search(cue, countedMax)));
+  const others = all.flatMap(({ memories }) => memories.map(({ memory }) => memory)).filter(applies);
+  return {
+    pinned,
+    pinnedCount: withoutCopies([...pinned, ...others]).length,
+    recent: withoutCopies([...pinned, ...recent])
+      .slice(pinned.length)
+      .slice(0, recentMax),
+  };
+}
+
+async function recentIn(search: Search, project: Project): Promise<Note[]> {
+  const { name } = project;
+  const isWork = (memory: Copy): boolean =>
+    relationOf(memory, project) === 'own' && filePrefixIn(memory.id) === undefined && !memory.tags.includes(pinnedTag);
+  const remembered = filtersOf(project).map((filter) => ({ metadata: { ...filter, [originKeys.remembered]: true } }));
+  // Recall also returns what is only related.
+  const names = (memory: Copy): boolean =>
+    isWork(memory) || (relationOf(memory, project) === 'unknown' && mentions(memory.content, name));
+  const [latest, naming] = await Promise.all([
+    find(search, [...remembered, { tags: [name] }], recentMax, isWork),
+    find(search, [{ text: name }], recentMax, names),
+  ]);
+  return [...byTime(latest), ...naming.filter(({ correctedBy }) => correctedBy === undefined)];
+}
+
+async function find(
+  search: Search,
+  cues: readonly Cue[],
+  limit: number,
+  isWanted: (memory: Copy) => boolean,
+): Promise<Note[]> {
+  const options = { limit, candidates: candidatesMax, isWanted: ({ memory }: { memory: Copy }) => isWanted(memory) };
+  const found = await Promise.all(cues.map((cue) => recallDistinct(search, cue, options)));
+  return found.flatMap(({ hits }) =>
+    hits.flatMap(({ copies, correctedBy }) => {
+      const memory = copies.find(isWanted);
+      return memory === undefined ? [] : { ...memory, correctedBy };
+    }),
+  );
 }
 
 function byTime(notes: readonly Note[]): Note[] {

@@ -97,7 +97,7 @@ const cases: Record<(typeof clientNames)[number], readonly (readonly [file: stri
       [
         '.claude/settings.json',
         '{\n\t"hooks": {\n\t\t"SessionStart": []\n\t}\n}\n',
-        { hooks: { SessionStart: [{ matcher: 'startup|clear', hooks: [hook('claude-code')] }] } },
+        { hooks: { SessionStart: [{ matcher: 'startup|clear|compact', hooks: [hook('claude-code')] }] } },
       ],
     ],
     'claude-desktop': [['.config/Claude/claude_desktop_config.json', '{}', { mcpServers: { engram: started } }]],
@@ -127,7 +127,10 @@ const cases: Record<(typeof clientNames)[number], readonly (readonly [file: stri
         {
           model: 'o',
           mcp_servers: { other: { command: 'x' }, engram: started },
-          hooks: { Stop: [{ hooks: [] }], SessionStart: [{ matcher: 'startup|clear', hooks: [hook('codex')] }] },
+          hooks: {
+            Stop: [{ hooks: [] }],
+            SessionStart: [{ matcher: 'startup|clear|compact', hooks: [hook('codex')] }],
+          },
         },
       ],
     ],
@@ -187,14 +190,14 @@ describe('what others have changed since', () => {
     expect(JSON.parse(read('.claude/settings.json'))).toEqual({
       hooks: {
         SessionStart: [
-          { matcher: 'startup|clear', hooks: [hook('claude-code'), { type: 'command', command: 'date' }] },
+          { matcher: 'startup|clear|compact', hooks: [hook('claude-code'), { type: 'command', command: 'date' }] },
         ],
       },
     });
     await setup(['claude-code', '--remove', '--yes']);
     expect(JSON.parse(read('.claude.json'))).toEqual({ a: 1, b: 2, mcpServers: { other: {} } });
     expect(JSON.parse(read('.claude/settings.json'))).toEqual({
-      hooks: { SessionStart: [{ matcher: 'startup|clear', hooks: [{ type: 'command', command: 'date' }] }] },
+      hooks: { SessionStart: [{ matcher: 'startup|clear|compact', hooks: [{ type: 'command', command: 'date' }] }] },
     });
   });
 
@@ -527,7 +530,7 @@ describe('with models', () => {
     ['codex', '.codex/config.toml'],
     ['vscode', '.copilot/hooks/engram.json'],
   ])('%s is offered the hook for prompts, which then stays until it is turned off', async (client, file) => {
-    const { err } = await setup([client], typing('n\ny\ny\n'));
+    const { err } = await setup([client], typing(client === 'claude-code' ? 'n\ny\n\ny\n' : 'n\ny\ny\n'));
     expect(err).toContain('Recall for each prompt? [y/N] ');
     const { hooks } = (file.endsWith('toml') ? parseToml : JSON.parse)(read(file));
     const hook = {
@@ -542,6 +545,50 @@ describe('with models', () => {
     await setup([client, '--yes', '--prompt-hook']);
     await setup([client, '--yes', '--remove']);
     expect(files()).not.toHaveProperty([file]);
+  });
+
+  test('Claude Code is offered the capture, which is off by default and then stays until it is turned off', async () => {
+    const captures = () => JSON.parse(read('.claude/settings.json')).hooks.SessionEnd;
+    await setup(['claude-code', '--yes']);
+    expect(captures()).toBeUndefined();
+    expect((await setup(['claude-code'], typing('n\n\ny\ny\n'))).err).toContain('Capture each conversation? [y/N] ');
+    await setup(['claude-code', '--yes', '--keep-secrets', ...target]);
+    const command = `${started.command} ${programFile} capture ${target.join(' ')} --keep-secrets`;
+    expect(captures()).toEqual([{ hooks: [{ type: 'command', command, timeout: 20 }] }]);
+    await setup(['claude-code', '--yes', '--no-capture']);
+    expect(captures()).toBeUndefined();
+    expect((await setup(['cursor', '--yes', '--capture'])).code).toBe(2);
+  });
+
+  test('a lock needs a space, and is not dropped without a warning', async () => {
+    expect((await setup(['cursor', '--yes', '--lock-space'])).code).toBe(2);
+    await setup(['cursor', '--yes', '--lock-space', ...target]);
+    expect(serverArgs()).toMatch(/--space work --lock-space$/);
+    expect((await setup(['cursor', '--print', ...target])).out).toContain('was set up with --lock-space');
+  });
+
+  test("an earlier hook gets to run after a compaction, but not the user's own in its group", async () => {
+    const [ours, theirs] = [
+      { ...hook('claude-code'), timeout: 7 },
+      { type: 'command', command: 'make notes' },
+    ];
+    const after = async (matcher: string, ...hooks: object[]) => {
+      write('.claude/settings.json', JSON.stringify({ hooks: { SessionStart: [{ matcher, hooks }] } }));
+      await setup(['claude-code', '--yes', ...target]);
+      return JSON.parse(read('.claude/settings.json')).hooks.SessionStart;
+    };
+    const present = { matcher: 'startup|clear|compact', hooks: [ours] };
+    expect(await after('startup|clear', ours)).toEqual([present]);
+    expect(await after('startup|clear', ours, theirs)).toEqual([
+      { matcher: 'startup|clear', hooks: [theirs] },
+      present,
+    ]);
+    expect(await after('startup', ours)).toEqual([{ matcher: 'startup', hooks: [ours] }]);
+    await setup(['codex', '--yes']);
+    const wanted = read('.codex/config.toml');
+    write('.codex/config.toml', wanted.replace('|compact', ''));
+    await setup(['codex', '--yes']);
+    expect(read('.codex/config.toml')).toBe(wanted);
   });
 
   test("the hook for prompts is refused for a client without one, and is not the user's own", async () => {

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { EngramError, parseSpaceId } from '@engram/kernel';
+import { EngramError } from '@engram/kernel';
 import { Argument, type Command } from 'commander';
 import { anywhere, isKnownName, modelRoles, noModel, type ModelNames } from '@engram/api/models/model-names';
 import { merged, readNote, writeNote } from '../../agents/noted-models.js';
@@ -13,7 +13,7 @@ import { print, type Cli } from '../cli.js';
 import { UsageError } from '../output/failures.js';
 import { choicesFor, withModelOptions } from '../server/fetch-models.js';
 import { userDirectory } from '../home-paths.js';
-import { nodeUrl } from './mcp.js';
+import { checkSpace, nodeUrl } from './mcp.js';
 import { defaultUrl } from '../connection/remote.js';
 
 interface SetupOptions extends ModelNames {
@@ -22,10 +22,13 @@ interface SetupOptions extends ModelNames {
   readonly ca?: string;
   readonly dataDir?: string;
   readonly space?: string;
+  readonly lockSpace?: boolean;
+  readonly keepSecrets?: boolean;
   readonly install?: boolean;
   readonly npx?: boolean;
   readonly hook: boolean;
   readonly promptHook?: boolean;
+  readonly capture?: boolean;
   readonly remove?: boolean;
   readonly print?: boolean;
   readonly yes?: boolean;
@@ -43,6 +46,8 @@ export function setupCommand(program: Command, cli: Cli): void {
     .option('--ca <file>', 'authority that issued its certificate (default: ENGRAM_CA)')
     .option('--data-dir <dir>', 'data directory for the client to use (default: the per-user data directory)')
     .option('--space <space>', 'space of calls that name none (default: default)')
+    .option('--lock-space', 'refuse calls that name another space than --space')
+    .option('--keep-secrets', 'let the tools and the capture keep passwords and tokens, instead of masking them')
     .option(
       '--install',
       'install a copy of Engram for your clients (default: if npx runs this; otherwise they start this program)',
@@ -51,12 +56,14 @@ export function setupCommand(program: Command, cli: Cli): void {
     .option('--no-hook', 'do not remind the agent of its memories when a session begins')
     .option('--prompt-hook', 'add the memories that clearly match a prompt to it (default: as it is set up)')
     .option('--no-prompt-hook', 'add no memories to prompts')
+    .option('--capture', 'store each conversation when it ends (default: as it is set up, or else not)')
+    .option('--no-capture', 'store no conversations')
     .option('--remove', 'remove what setup has written')
     .option('--print', 'only show the changes')
     .option('-y, --yes', 'do not ask')
     .addHelpText(
       'after',
-      '\nShows every change before it is made, and keeps the rest of each file as it is. A copy of a changed file is beside it.\nIn a terminal, offers a model and the hook for prompts, unless they are named or in use.\nModels are fetched and tried first; the model `none` ends the use of one.',
+      '\nShows every change before it is made, and keeps the rest of each file as it is. A copy of a changed file is beside it.\nIn a terminal, offers a model, the hook for prompts and the capture, unless they are named or in use.\nModels are fetched and tried first; the model `none` ends the use of one.',
     )
     .action(async (client: ClientName, options: SetupOptions) => {
       const questions = new (await import('../../setup/questions.js')).Questions(cli);
@@ -72,7 +79,7 @@ async function setup(cli: Cli, questions: Questions, name: ClientName, options: 
     import('../../setup/start-command.js'),
   ]);
   const { programFile } = cli;
-  const [{ describeChange }, { hasPromptHook, optionsIn }] = await Promise.all([
+  const [{ describeChange }, { hasHook, optionsIn }] = await Promise.all([
     import('../../setup/describe-change.js'),
     import('../../setup/part.js'),
   ]);
@@ -85,7 +92,11 @@ async function setup(cli: Cli, questions: Questions, name: ClientName, options: 
       `${client.title} has no hook that can add memories to a prompt`,
       'Leave --prompt-hook out. Its agents have the tool recall.',
     );
+  if (options.capture === true && client.hasTranscripts !== true)
+    throw new UsageError(`the conversations of ${client.title} cannot be captured`, 'Leave --capture out.');
   const target = remove ? [] : targetOf(cli, options);
+  const secrets = options.keepSecrets === true ? ['--keep-secrets'] : [];
+  const serving = [...target, ...(options.lockSpace === true ? ['--lock-space'] : []), ...secrets];
   const dataDirectory = resolve(options.dataDir ?? userDirectory(cli.env));
   const hasOwnNode = !remove && !target.includes('--url');
   const noted = hasOwnNode ? await readNote(dataDirectory, 'models') : {};
@@ -104,26 +115,31 @@ async function setup(cli: Cli, questions: Questions, name: ClientName, options: 
   const copy = install && !remove ? ownCopy(userDirectory(cli.env), resolve(programFile, '../..')) : undefined;
   const missingCopy = copy?.isInstalled === false ? copy : undefined;
   const start = (...args: readonly string[]) => commands.nodeCommand(copy?.script ?? programFile, args);
+  const wanted = { prompt: options.promptHook, end: options.capture };
   /** All files are read before the first one is written. */
-  const plan = async (forPrompts: boolean) => {
+  const plan = async () => {
     const parts = client.parts(
       { platform: process.platform, env: cli.env, exists: existsSync, list: namesIn },
       {
-        server: start('mcp', ...target, ...models.flat()),
+        server: start('mcp', ...serving, ...models.flat()),
         reminder: options.hook ? start('remind', '--for', name, ...target) : undefined,
-        prompter: forPrompts ? start('remind', '--on', 'prompt', '--for', name, ...target) : undefined,
+        prompter: wanted.prompt ? start('remind', '--on', 'prompt', '--for', name, ...target) : undefined,
+        capturer: wanted.end ? start('capture', ...target, ...secrets) : undefined,
       },
     );
     const planned = [];
     for (const part of parts) planned.push({ part, change: await planChange(part, remove) });
     return planned;
   };
-  let plans = await plan(options.promptHook === true);
-  if (options.promptHook === undefined && options.hook && client.hasPromptHooks && !remove) {
-    const isInUse = plans.some(({ part, change }) => hasPromptHook(part, change.before));
-    const mayAsk = options.yes !== true && options.print !== true;
-    if (isInUse || (mayAsk && (await (await import('../../setup/prompt-offer.js')).offerPromptHook(cli, questions))))
-      plans = await plan(true);
+  let plans = await plan();
+  const possible = { prompt: options.hook && client.hasPromptHooks, end: client.hasTranscripts };
+  for (const on of ['prompt', 'end'] as const) {
+    if (wanted[on] !== undefined || !possible[on] || remove) continue;
+    const isInUse = plans.some(({ part, change }) => hasHook(part, change.before, on));
+    const mayAsk = options.hook && options.yes !== true && options.print !== true;
+    wanted[on] =
+      isInUse || (mayAsk && (await (await import('../../setup/hook-offers.js')).offerHook(cli, questions, on)));
+    if (wanted[on]) plans = await plan();
   }
   const open = plans.filter(({ change: { before, after } }) => before !== after);
   for (const { part, change } of open) print(cli.stdout, describeChange(part.file, change));
@@ -132,7 +148,7 @@ async function setup(cli: Cli, questions: Questions, name: ClientName, options: 
       print(cli.stdout, `warning: ${part.file} is read-only. Setup changes it all the same, and leaves it read-only.`);
   if (hasOwnNode && options.dataDir === undefined) await mentionNode(cli);
   const earlier = open.map(({ part, change }) => optionsIn(part, change.before)).find((found) => found !== undefined);
-  const dropped = earlier ? droppedOptions(await withImpliedDirectory(cli, name, earlier), target, options) : [];
+  const dropped = earlier ? droppedOptions(await withImpliedDirectory(cli, name, earlier), serving, options) : [];
   for (const note of remove ? [] : [...dropped, ...missingFiles(options), ...modelNotes(named, noted)])
     print(cli.stdout, note);
   if (missingCopy) print(cli.stdout, `${missingCopy.directory}\n  + a copy of this Engram`);
@@ -177,7 +193,7 @@ function targetOf({ env }: Cli, options: SetupOptions): string[] {
   const { url = env['ENGRAM_URL'] || undefined, apiKeyFile, space } = options;
   const dataDir = options.dataDir ?? (url === undefined ? userDirectory(env) : undefined);
   const ca = options.ca ?? ((url?.startsWith('https:') && env['ENGRAM_CA']) || undefined);
-  if (space !== undefined) parseSpaceId(space);
+  checkSpace(space, options.lockSpace);
   return [
     ...(url === undefined ? [] : ['--url', nodeUrl(url)]),
     ...(apiKeyFile === undefined ? [] : ['--api-key-file', resolve(apiKeyFile)]),
@@ -263,12 +279,14 @@ function droppedOptions(before: readonly string[], now: readonly string[], { dat
     if (name !== '--data-dir') return old !== undefined && value === undefined;
     return old !== undefined && old !== value && dataDir === undefined && !before.includes('--url');
   };
+  const flags = ['--lock-space', '--keep-secrets'].filter((flag) => before.includes(flag) && !now.includes(flag));
   return ['--url', '--data-dir', '--space', '--api-key-file', '--ca']
     .filter(isDropped)
     .map(
       (name) =>
         `warning: without ${name}, the client loses the memories that it has now. To keep them, add ${name} ${valueIn(before, name)}.`,
-    );
+    )
+    .concat(flags.map((flag) => `warning: the client was set up with ${flag}. To keep that, add it.`));
 }
 
 function modelNotes(named: ModelNames, noted: ModelNames): string[] {
