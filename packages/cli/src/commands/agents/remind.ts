@@ -11,7 +11,6 @@ import type { ApiClient } from '../connection/api-client.js';
 import { jsonText, print, type Cli } from '../cli.js';
 import { homeOf, userDirectory } from '../home-paths.js';
 import { readHookInput, type HookInput } from './hook-input.js';
-import { promptText, sessionText } from './hook-text.js';
 import { notesAbout } from './project-notes.js';
 import { directoryOfClient, projectOf } from './project.js';
 import { withClient, type RemoteOptions } from '../connection/remote.js';
@@ -67,7 +66,7 @@ async function forSession(cli: Cli, name: string | undefined, options: RemindOpt
   await shown.clear();
   const notes = await memoriesOf(cli, options, (search) => notesAbout(search, project));
   if (notes === undefined) return '';
-  const said = sessionText(project, notes);
+  const said = (await import('./hook-text.js')).sessionText(project, notes);
   await shown.add(said.shown);
   return said.text;
 }
@@ -80,7 +79,7 @@ async function forPrompt(cli: Cli, name: string | undefined, options: RemindOpti
   const matching = await memoriesOf(cli, options, (search) => notesFor(search, prompt, project));
   const notes = await shown.unseen(matching ?? []);
   await shown.add(notes);
-  return promptText(notes);
+  return notes.length === 0 ? '' : (await import('./hook-text.js')).promptText(notes);
 }
 
 /** A person or a script may run the hook for sessions, and leave its input open. */
