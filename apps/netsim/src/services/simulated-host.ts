@@ -1,12 +1,10 @@
 import type { Host } from '@engram/cluster/internal/node';
-import type { SimulatedMachine } from '@engram/cluster/internal/simulation';
+import { serviceHostOf, type SimulatedMachine } from '@engram/cluster/internal/simulation';
 import { Listeners, simulatedListen } from '@engram/cluster/testing';
 import { EngramError, isUnspecified } from '@engram/kernel';
-import { createHost } from '@engram/kernel/internal/node';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { SimEnv, SimNetwork } from '@engram/kernel/sim';
 import type { SwimMachine } from '@engram/swim';
-import { uuidOf } from './ambient/seeded-random.js';
 import { simulatedDisk } from './simulated-disk.js';
 
 const firstFreePort = 50_051;
@@ -27,18 +25,11 @@ export function simulatedHost(
     onAccept: (accept) => (beginAccepting = () => env.streams.onAccept(accept)),
   });
   const devices = machine.hostOf(env, listeners);
-  const { clock } = env;
-  const [own, libraries] = [env.random.fork('service'), env.random.fork('libraries')];
-  let streams = 0;
-  const parts = {
+  return serviceHostOf(env, {
     ...devices,
     ...simulatedDisk(devices.files),
     ...portsOf(machine, { ...devices.swim!, onHandlerError }, listeners, network, beginAccepting),
-    backgroundClock: clock,
-    newRandom: () => libraries.fork(String(streams++)),
-    nextTurn: () => new Promise<void>((resolve) => clock.soon(resolve)),
-  };
-  return createHost(parts, { random: () => own.float(), randomUUID: () => uuidOf(own) });
+  });
 }
 
 /** A machine has one port for membership, and any number for TCP. */

@@ -7,6 +7,7 @@ export { checkOrchestratorOptions } from './orchestrator/check-options.js';
 export { Orchestrator } from './orchestrator/orchestrator.js';
 export { changeInWords, planOf, type OrchestratorPlan } from './orchestrator/plan.js';
 export { allOf } from './patched.js';
+export { serviceHostOf, uuidOf } from './service-host.js';
 export type { Cluster } from './simulate-cluster.js';
 export { SimulatedMachine, swimAddressOf } from './simulated-machine.js';
 export { Simulation } from './simulation.js';

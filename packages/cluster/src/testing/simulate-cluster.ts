@@ -12,6 +12,7 @@ import type { LockAttempt, TakesTurns, Turn, TurnOptions } from '../node/turns/t
 import { checkOrchestratorOptions } from './orchestrator/check-options.js';
 import { Orchestrator } from './orchestrator/orchestrator.js';
 import { planOf, type OrchestratorOptions } from './orchestrator/plan.js';
+import { serviceHostOf } from './service-host.js';
 import { SimulatedMachine, swimAddressOf } from './simulated-machine.js';
 import { withSignalIn, workIn, type TurnProcess } from './simulated-turns.js';
 import { Simulation } from './simulation.js';
@@ -408,6 +409,7 @@ export class Machine<State extends StateMachine>
     };
     const host = this.hostOf(env);
     const options = {
+      host: serviceHostOf(env),
       ...this.#settings,
       ...this.#program.optionsOf(this),
       id: this.id,

@@ -1,4 +1,5 @@
 import { createCipheriv, randomFillSync, type Cipher } from 'node:crypto';
+import { uuidOf } from '@engram/cluster/internal/simulation';
 import type { Random } from '@engram/kernel';
 import { isRefilling } from './id-pools.js';
 import type { Journal } from './journal.js';
@@ -24,12 +25,6 @@ export class SeededMemory {
       if (Buffer.compare(bytes.subarray(-tailBytes), tail) === 0) randomFillSync(bytes);
     }
   }
-}
-
-export function uuidOf(random: Random): string {
-  return 'xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx'.replaceAll(/[xy]/g, (digit) =>
-    (digit === 'x' ? random.below(16) : 8 + random.below(4)).toString(16),
-  );
 }
 
 interface Surroundings {
