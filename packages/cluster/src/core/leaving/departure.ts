@@ -122,7 +122,7 @@ export class Departure {
     if (reason === undefined) this.#unblockedAt = now;
     const isUnaided =
       obstacle !== undefined &&
-      (!permanent || (map !== undefined && this.#haveVotersLeft(map))) &&
+      (!permanent || (map !== undefined && (this.#haveVotersLeft(map) || (!isHeard && this.#isLeftBehind(map))))) &&
       !(map && this.#attendance.isOneStalled(map, now));
     const isLate = msBetween(this.#since, now) >= timeoutMs;
     const isPointless = isUnaided && !(map && this.#awaitsRestart(map, now));
@@ -256,6 +256,12 @@ export class Departure {
       (node) => (markOf(node) && !this.#attendance.isPresent(node.id)) || this.#ports.neighbours.hasLeft(node.id),
     );
     return 2 * voters.filter((voter) => left.some(({ id }) => id === voter.id)).length >= voters.length;
+  }
+
+  /** Whether all other nodes have left. They may have taken over the votes in a change that this one has missed. */
+  #isLeftBehind({ roster }: ClusterMap): boolean {
+    const { id: self, neighbours } = this.#ports;
+    return roster.length > 1 && roster.every(({ id }) => id === self || neighbours.hasLeft(id));
   }
 
   /** Whether a staying node has crashed during a scale-in. Once it is back, it has no majority without this one. */

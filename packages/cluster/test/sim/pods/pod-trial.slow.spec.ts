@@ -27,6 +27,7 @@ test.each([1, 2])('a cluster of %i comes back from the loss of a machine, and it
 test.each([
   ['a node that has just crashed gets no vote in a hand-over', 71300],
   ['a leave waits for a crashed replica that is being replaced', 71401],
+  ['a node that has missed the last change of the voters stops with the others', 73280],
 ])('%s', async (_title, seed) => {
   expect((await runPodTrial(setUpOf(seed))).violations).toEqual([]);
 });
