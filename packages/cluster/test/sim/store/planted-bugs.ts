@@ -20,6 +20,8 @@ export const storeBugs: Readonly<Record<string, () => () => void>> = {
       if (id.epoch === batch.epoch) results.set(this, ran);
     }
     return allOf(
+      // The repair of forks would hide this bug.
+      admitForks(),
       patched(StoreReplica.prototype, 'accept', () => runAtOnce),
       patched(
         StoreReplica.prototype,

@@ -40,13 +40,18 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
   const violations: string[] = [];
   const areReady = (): boolean => cluster.nodes.every(({ isReady }) => isReady);
   let isOpen = true;
+  let readers: readonly Machine<Ledger>[] = [];
 
   async function serve(machine: Machine<Ledger>): Promise<void> {
     for (; isOpen; await cluster.sleep(random.below(random.pick([5, 300])))) {
       if (!machine.node) continue;
       const timeoutMs = random.pick([300, 3_000, 10_000]);
       const call = machine
-        .within((node) => history.callAtRandom(node.store(), timeoutMs))
+        .within((node) =>
+          readers.includes(machine)
+            ? history.scan(node.store(), '', timeoutMs)
+            : history.callAtRandom(node.store(), timeoutMs),
+        )
         .catch(
           (error: Error) =>
             (error instanceof EngramError && error.retryable) || violations.push(`error: ${error.stack}`),
@@ -55,11 +60,18 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     }
   }
 
-  /** Each former primary keeps batches that no other has, and may become the primary again. */
+  /**
+   * A former primary keeps batches that no other has, and may become the primary again. In every other round it gets only
+   * reads, so that no failed write tells it of the cut.
+   */
   async function deposePrimaries(): Promise<void> {
     for (let round = 0; round < 4; round++) {
       await cluster.run(300 + random.below(700));
+      const isQuiet = round % 2 === 0;
+      readers = isQuiet ? cluster.nodes : [];
+      if (isQuiet) await cluster.run(400);
       const primary = cluster.primaryOf('') ?? random.pick(cluster.nodes);
+      readers = isQuiet ? [primary] : [];
       cluster.partition(
         [primary],
         cluster.nodes.filter((each) => each !== primary),
@@ -68,6 +80,7 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
       for (const machine of cluster.nodes) machine.within((node) => history.scan(node.store())).catch(() => undefined);
       await cluster.run(100);
       cluster.heal();
+      readers = [];
     }
   }
 
