@@ -1,4 +1,4 @@
-import { checkTimeout, EngramError, fieldError, notNodeHint, optionError } from './engram-error.js';
+import { checkTimeout, EngramError, fieldError, notOfNode, optionError } from './engram-error.js';
 import {
   deleteSpace,
   forgetMatching,
@@ -281,9 +281,7 @@ export class EngramClient {
       if (page.next === undefined) return;
       // Pages by id ascend, so they come to an end. A cursor by time has no such order as text.
       if (after !== undefined && (options.order ? page.next === after : page.next <= after))
-        throw new EngramError('internal', `the server returned the page after ${after} again`, {
-          hint: notNodeHint,
-        });
+        throw notOfNode(`the server returned the page after ${after} again`);
       after = page.next;
       page = await this.list({ ...options, limit: 1_000, after });
     }

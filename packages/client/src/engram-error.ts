@@ -45,6 +45,10 @@ export class EngramError extends Error {
 
 export const notNodeHint = 'Check that the URL is that of an Engram node.';
 
+export function notOfNode(message: string, cause?: unknown): EngramError {
+  return new EngramError('internal', message, { hint: notNodeHint, cause });
+}
+
 /** Refuses a time for which `setTimeout` would fire at once. */
 export function checkTimeout(timeoutMs: number, min = 0): void {
   if (timeoutMs >= min && timeoutMs < 2 ** 31) return;

@@ -1,4 +1,4 @@
-import { EngramError, notNodeHint, optionError } from './engram-error.js';
+import { EngramError, notOfNode, optionError } from './engram-error.js';
 import { checkFilter, checkIsObject, inPath, withoutValue } from './filter.js';
 import type { InSpace, MemoryFilter, WithinTime } from './memories.js';
 import type { Requests } from './requests.js';
@@ -66,9 +66,7 @@ export async function forgetMatching(
     onProgress?.(sums);
     if (step.next === undefined) return sums;
     if (cursor !== undefined && step.next <= cursor)
-      throw new EngramError('internal', `the server returned the step after ${cursor} again`, {
-        hint: notNodeHint,
-      });
+      throw notOfNode(`the server returned the step after ${cursor} again`);
     cursor = step.next;
   }
 }

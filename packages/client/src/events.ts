@@ -34,7 +34,7 @@ export async function* readEvents(
         const blocks = hasEnd ? (text + part).split('\n\n') : [text + part];
         text = blocks.pop()!;
         if (text.length > eventMax)
-          throw new EngramError('payload_too_large', 'a cluster event exceeds the size limit', {
+          throw new EngramError('payload_too_large', 'a cluster event is too large', {
             hint: notNodeHint,
           });
         for (const block of blocks) {

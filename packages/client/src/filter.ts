@@ -22,12 +22,10 @@ export function checkFilter(filter: MemoryFilter & { readonly tag?: string }, ow
         hint: `There are ${fields.join(', ')}.`,
         details: { field: name },
       });
-    if (value === null) throw withoutValue(name);
+    if (value === null || (typeof value === 'boolean' && /^(after|before)Ms/.test(name))) throw withoutValue(name);
   }
   const { tag, metadata, match } = filter;
-  if (tag !== undefined && !isScalar(tag))
-    throw fieldError('tag', `tag must be a text, not ${describe(tag)}`, 'A recall takes several, in `tags`.');
-  for (const name of ['afterMs', 'beforeMs'] as const) if (typeof filter[name] === 'boolean') throw withoutValue(name);
+  if (tag !== undefined) checkText('tag', tag, 'A recall takes several, in `tags`.');
   if (metadata !== undefined) checkMetadata(metadata);
   if (match !== undefined) checkMatch(match);
 }
@@ -39,7 +37,7 @@ export function checkIsObject(filter: unknown): void {
 
 /** Encodes a name for a path, where `undefined` would be the name of another memory or space. */
 export function inPath(field: string, name: unknown): string {
-  if (!isScalar(name)) throw fieldError(field, `${field} must be a text, not ${describe(name)}`, 'Pass its value.');
+  checkText(field, name, 'Pass its value.');
   return encodeURIComponent(name as string);
 }
 
@@ -48,29 +46,27 @@ export function withoutValue(name: string): Error {
   return fieldError(name, `${name} of the filter has no value`, 'Give it one, or leave it out.');
 }
 
+function checkText(field: string, value: unknown, hint: string): void {
+  if (!isScalar(value)) throw fieldError(field, `${field} must be a text, not ${describe(value)}`, hint);
+}
+
 function checkMetadata(metadata: object): void {
-  const hint = "Filter by texts, numbers or booleans, such as { user: 'ada' }. Other conditions go into `match`.";
+  const hint = "Filter by texts, numbers or booleans, such as { user: 'ada' }.";
   if (!showsItsKeys(metadata))
-    throw fieldError('metadata', `metadata of the filter must be a plain object, not ${describe(metadata)}`, hint);
+    throw fieldError('metadata', `metadata must be a plain object, not ${describe(metadata)}`, hint);
   for (const [key, value] of Object.entries(metadata)) {
     if (value === undefined || value === null) throw withoutValue(key);
     if (!isScalar(value)) throw fieldError(key, `${key} of the filter is ${describe(value)}`, hint);
-    if (key.includes('='))
-      throw fieldError('metadata', 'a key of the metadata filter contains =', 'Nothing can be filtered by such a key.');
+    if (key.includes('=')) throw fieldError('metadata', 'a key of the metadata filter contains =', 'Use match for it.');
   }
 }
 
-/** The server checks the operators and what they get. */
-function checkMatch(match: object): void {
-  const hint = "Write it like { score: { gte: 3 }, plan: { in: ['pro', 'team'] } }.";
-  if (!showsItsKeys(match)) throw fieldError('match', `match must be a plain object, not ${describe(match)}`, hint);
-  for (const [key, condition] of Object.entries(match) as [string, object][]) {
-    if (!showsItsKeys(condition)) throw fieldError('match', `${key} of match has no operator`, hint);
-    for (const [operator, operand] of Object.entries(condition))
-      for (const value of [operand].flat() as unknown[])
-        if (!isScalar(value) || typeof value === 'bigint')
-          throw fieldError('match', `${key}.${operator} of match is ${describe(value)}`, hint);
-  }
+/** Refuses what JSON would drop or change. The server checks the operators and what they get. */
+function checkMatch(value: object, path = 'match'): void {
+  if (Array.isArray(value) || showsItsKeys(value))
+    for (const [key, each] of Object.entries(value)) checkMatch(each as object, `${path}.${key}`);
+  else if (!isScalar(value) || typeof value === 'bigint')
+    throw fieldError('match', `${path} is ${describe(value)}`, 'Write it like { score: { gte: 3 } }.');
 }
 
 /** False for a Map or a promise, and for an object that has its keys only from its prototype. */

@@ -1,4 +1,4 @@
-import { checkTimeout, EngramError, fieldError, notNodeHint } from './engram-error.js';
+import { checkTimeout, EngramError, fieldError, notOfNode } from './engram-error.js';
 import { indeterminate, isOfTls, isOverload, isTransient, mayHaveArrived, noAnswer, tooLate } from './failures.js';
 import { onAbort } from './on-abort.js';
 import { Pace } from './pace.js';
@@ -202,7 +202,7 @@ export class Requests {
     });
     const { status, body } = response;
     if (status >= 300 || status === 0) throw errorOf(status, await textOf(response), url);
-    if (body === null) throw notOfNode(url, 'an empty body');
+    if (body === null) throw notOfNode(`${url} answered an empty body`);
     return body.getReader();
   }
 
@@ -279,7 +279,7 @@ export function jsonOf(body: unknown): string {
           `Send it as a string: "${value}".`,
         )
       : new EngramError('invalid_argument', `the request cannot be written as JSON: ${String(cause)}`, {
-          hint: 'Send plain data, without circular references.',
+          hint: 'Send plain data, without cycles.',
           cause,
         });
   }
@@ -325,13 +325,6 @@ function parsed(text: string, url: string): unknown {
   try {
     return JSON.parse(text);
   } catch (cause) {
-    throw notOfNode(url, 'something that is not JSON', cause);
+    throw notOfNode(`${url} answered something that is not JSON`, cause);
   }
-}
-
-function notOfNode(url: string, what: string, cause?: unknown): EngramError {
-  return new EngramError('internal', `${url} answered ${what}`, {
-    hint: notNodeHint,
-    cause,
-  });
 }

@@ -1,5 +1,5 @@
 /** Converts between the JSON of the server and the types of this package. */
-import { EngramError, fieldError } from './engram-error.js';
+import { EngramError, fieldError, notNodeHint } from './engram-error.js';
 import type {
   Cue,
   Draft,
@@ -128,7 +128,7 @@ export function filterFields({
     after: timestamp('afterMs', afterMs),
     before: timestamp('beforeMs', beforeMs),
     metadata: Object.entries(metadata).map(([key, value]) => `${key}=${value}`),
-    match: match && JSON.stringify(match),
+    match: JSON.stringify(match),
   };
 }
 
@@ -156,7 +156,7 @@ export function errorOf(status: number, text: string, url: string): EngramError 
     isOverloaded ? 'unavailable' : 'internal',
     `${url} returned ${status}, which is not a response of an Engram node`,
     {
-      hint: 'Check that the URL is that of a node and that no proxy responds in its place.',
+      hint: notNodeHint,
       retryable: isOverloaded,
       // A proxy has passed the request on.
       ...((status === 502 || status === 504) && { details: { indeterminate: true } }),
