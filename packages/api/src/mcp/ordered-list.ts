@@ -2,7 +2,8 @@
  * A list in which the notes of a file are in their order. A node lists by id, which keeps the notes of a file together but
  * does not order them, so each file is read whole and sorted here.
  */
-import { EngramError } from '@engram/kernel';
+// The page bundles this file, and has the client's error already.
+import { EngramError } from '@engram/client';
 import { filePrefixIn, originKeys } from '../origins.js';
 import { groupBy, type Copy } from '../repeats/copies.js';
 
