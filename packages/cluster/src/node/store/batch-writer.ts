@@ -4,6 +4,7 @@ import type { Command, Result } from '../../core/store/commands.js';
 import { never } from '../../core/store/rows.js';
 import { isSame, type Batch, type BatchId, type StoreReplica } from '../../core/store/store-replica.js';
 import { timeAfter } from '../../core/store/store-time.js';
+import { firstVersionsAbove } from '../../core/store/versions.js';
 import { markIndeterminate } from '../calls/indeterminate.js';
 import type { ForkRepair } from './fork-repair.js';
 import type { PeerClocks } from './peer-clocks.js';
@@ -163,7 +164,7 @@ export class BatchWriter {
       now: Math.max(parent.now, this.now),
       zeroAt: this.#zeroAt(),
       roomBytes: bytesMax / partitions - rows.bytes,
-      versionsAbove: branch ? Math.min(Math.floor(host.wallClockMs()) * 1_000, 2 ** 52) : 0,
+      versionsAbove: branch ? firstVersionsAbove(epoch, replica.image, branch, this.#timeOfDayMs()) : 0,
       commands,
       receivedAtMs: nowMs(host.clock),
     };
@@ -184,6 +185,10 @@ export class BatchWriter {
       if (!(error instanceof EngramError) || error.details['indeterminate']) this.#settledIn = undefined;
       throw error;
     }
+  }
+
+  #timeOfDayMs(): number {
+    return this.#ports.clocks.timeOfDay()?.earliest ?? this.#ports.host.wallClockMs();
   }
 
   #zeroAt(): number {

@@ -184,7 +184,7 @@ export class StoreCaller {
     if (node.isClosing) throw new EngramError('shutting_down', 'This node is closed.');
     const map = node.driver.map();
     if (!map)
-      throw new EngramError('not_ready', `This node belongs to no cluster yet: ${node.waitsFor}.`, {
+      throw new EngramError('not_ready', node.failure ?? `This node is not ready; it waits for: ${node.waitsFor}.`, {
         hint: 'Await node.ready().',
       });
     if ((map.format?.number ?? 1) < storeFormat)

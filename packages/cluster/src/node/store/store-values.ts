@@ -73,7 +73,11 @@ function unfit(what: string, property: string): OptionsError {
 }
 
 function tooLarge(): EngramError {
-  return new EngramError('payload_too_large', `A value of the store has at most ${valueBytesMax} bytes.`, {
-    hint: 'Split it over several keys, or store a reference to it.',
-  });
+  return new EngramError(
+    'payload_too_large',
+    `A value of the store has at most ${valueBytesMax} bytes, as MessagePack.`,
+    {
+      hint: 'Split it over several keys, or store a reference to it.',
+    },
+  );
 }

@@ -1,5 +1,6 @@
 import { utf8Encode } from '@engram/kernel';
 import { expect, test } from 'vitest';
+import { versionsPerEpoch } from '../../../src/core/store/versions.js';
 import type { ClusterNodeOptions, Store } from '../../../src/index.js';
 import type { NodeTuning } from '../../../src/node/node-tuning.js';
 import { Ledger } from '../../../src/testing/ledger.js';
@@ -141,6 +142,34 @@ test('a replica that has run writes which a majority has lost takes the state of
   expect(await on(third, scanned)).toEqual(['early', 'late']);
 });
 
+test.each(['recovery', 'restore'])(
+  'after clocks that ran ahead, no version returns that was lost in a %s',
+  async (loss) => {
+    const { cluster, on, primary, follower, third, ready } = await formed();
+    const skewed = loss === 'recovery' ? cluster.nodes : [primary];
+    const write = async (store: Store) => (await store.increment('k'), (await store.getEntry('k'))!.version);
+    for (const machine of skewed) machine.skew(year);
+    const versions = [await on(primary, write)];
+    await cluster.run(100);
+    const restores = cluster.nodes.map((machine) => machine.copyDisk());
+    if (loss === 'recovery') third.kill();
+    // More than a failover skips.
+    await on(primary, (store) => Promise.all(Array.from({ length: 3 * versionsPerEpoch }, () => store.increment('k'))));
+    versions.push(await on(primary, write));
+    for (const machine of skewed) machine.skew(-year);
+    if (loss === 'recovery') {
+      for (const machine of [primary, follower]) machine.kill('power');
+      for (const machine of [primary, follower]) machine.restart('empty');
+    } else for (const restore of restores) restore();
+    for (const machine of loss === 'recovery' ? [third] : cluster.nodes) machine.restart();
+    await cluster.run(1_000);
+    if (loss === 'recovery') await cluster.settle(third.within((node) => node.recover()));
+    await ready();
+    expect(await on(third, (store) => store.get('k'))).toBe(1);
+    expect(await on(third, write)).toBeGreaterThan(Math.max(...versions));
+  },
+);
+
 test('an error says whether the call may have taken effect', async () => {
   const { cluster, on, primary, follower, third } = await formed();
   const failure = () =>
@@ -150,6 +179,14 @@ test('an error says whether the call may have taken effect', async () => {
   expect(await failure()).toBe(true);
   await cluster.run(5_000);
   expect(await failure()).toBeUndefined();
+});
+
+test('a node without a cluster says what its store waits for', async () => {
+  const { cluster, on, primary } = await formed(1);
+  primary.kill();
+  const added = cluster.addNode();
+  await cluster.run(1_000);
+  await expect(on(added, (store) => store.get('k', { timeoutMs: 100 }))).rejects.toThrow('not ready; it waits for: ');
 });
 
 test('the store waits for the end of an upgrade', async () => {
