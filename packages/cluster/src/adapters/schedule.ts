@@ -9,6 +9,7 @@
  */
 import { checkOptions, describeValue, EngramError, nowMs, OptionsError } from '@engram/kernel';
 import { partsOf } from '@engram/kernel/internal/node';
+import { unlessAborted } from '@engram/kernel/node';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
 import type { Turn, TurnOptions } from '../node/turns/turn.js';
 import { checkName, checkNode } from './adapter-store.js';
@@ -42,6 +43,9 @@ const retryMs = 1_000;
 /** A node that is cut off just after its claim still starts the tick if it is back within this time. */
 const claimMs = 300_000;
 
+/** The names of the schedules that each node follows. */
+const followed = new WeakMap<ClusterNodeHandle, Set<string>>();
+
 /**
  * Starts `job` once for each tick of a cron pattern, on one of the nodes that call this with the same name. A tick is recorded
  * before it starts, so a run that crashes or throws is not repeated. Ticks wait for the previous run and for a majority.
@@ -64,12 +68,20 @@ export function schedule(
   const { host } = node.swim;
   const timetable = cronTimetable(pattern, timeZone, host.now());
   const store = node.store<StartedTicks>('engram:schedules');
+  const names = followed.get(node) ?? new Set();
+  // Two jobs of one name would share their ticks, and only one of them would run.
+  if (names.has(name))
+    throw new OptionsError(
+      'name',
+      `${describeValue(name)} has a schedule on this node already; stop that, or use another`,
+    );
+  followed.set(node, names.add(name));
   const [agreed, monotonic] = [AgreedClock.of(node.swim), partsOf(host).clock];
   const beganAtMs = nowMs(monotonic);
 
   /** Returns the tick that this node must start. If there is none yet, it waits for a while. */
   async function claim(signal: AbortSignal): Promise<number | undefined> {
-    const { value: started = [], version = 0 } = (await store.getEntry(name)) ?? {};
+    const { value: started = [], version = 0 } = (await unlessAborted(store.getEntry(name), signal)) ?? {};
     const now = await agreed.now();
     const tick = nextTick(timetable, started, now - (nowMs(monotonic) - beganAtMs), now);
     if (tick > now) await host.sleep(Math.min(Math.ceil(tick - now) + 1, pauseMsMax), { signal });
@@ -90,6 +102,7 @@ export function schedule(
   }
 
   const stopping = new AbortController();
+  stopping.signal.addEventListener('abort', () => names.delete(name));
   void agreed.follow(stopping.signal);
   const ended = node
     .lead(`schedule:${name}`, lead, { signal: stopping.signal, leaseMs })

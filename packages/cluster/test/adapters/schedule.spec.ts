@@ -63,6 +63,29 @@ test('nothing starts without a majority, and the missed ticks follow in order', 
   expectEachOnce();
 });
 
+test('a schedule without a majority gives up its lead at once, and blames no job', async () => {
+  const { cluster, schedules, leader } = await scheduled();
+  const [machine, warnings] = [leader(), []];
+  machine.onWarning = (line) => warnings.push(line);
+  await cluster.run(1_000, () => (cluster.nodes[0].latest.env.wallClockMs() + 100) % 1_000 < 20, 10);
+  for (const other of cluster.nodes) if (other !== machine) other.kill();
+  await cluster.run(5_000);
+  const stoppedAtMs = cluster.nowMs;
+  await cluster.settle(machine.within(() => schedules[cluster.nodes.indexOf(machine)].stop()));
+  expect(cluster.nowMs - stoppedAtMs).toBeLessThan(100);
+  expect(warnings.join()).not.toContain('ignores its signal');
+});
+
+test('a node refuses a second schedule of one name until the first is stopped', async () => {
+  const { cluster, schedules, follow, expectEachOnce } = await scheduled();
+  const [machine] = cluster.nodes;
+  await expect(cluster.settle(follow(machine))).rejects.toThrow('"job" has a schedule on this node already');
+  await cluster.settle(machine.within(() => schedules[0].stop()));
+  await cluster.settle(follow(machine));
+  await cluster.run(3_000);
+  expectEachOnce();
+});
+
 test('a leave, a stop and a job that throws cost no tick', async () => {
   const { cluster, runs, errors, schedules, leader, expectEachOnce } = await scheduled(() => JSON.parse(''));
   leader().stop();
