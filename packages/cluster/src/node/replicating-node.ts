@@ -59,6 +59,8 @@ export interface OpeningNode {
 
 /** A node that is not ready by then says what it waits for. */
 const waitingReportedMs = 10_000;
+/** A seed that is starting too refuses this node for a moment, which needs no warning. */
+const aloneReportedMs = 3_000;
 const startOthersHint =
   'Start the other nodes without waiting for this one. A StatefulSet needs podManagementPolicy: Parallel for that.';
 const removedReason =
@@ -256,8 +258,10 @@ export class ReplicatingNode {
     this.seedsContacted = this.peers
       .contactSeeds()
       .catch((error: unknown) => {
-        if (!this.isClosing)
-          log.warn({ seeds: membership.seeds, err: error }, 'no seed responded; retrying until one does');
+        after(this.#host.clock, aloneReportedMs, () => {
+          if (!this.isClosing && this.peers.swim.members.reachable.length <= 1)
+            log.warn({ seeds: membership.seeds, err: error }, 'no seed responded; retrying until one does');
+        });
       })
       .finally(() => {
         if (!this.isClosing) this.membership.meet();

@@ -41,6 +41,21 @@ test('a failover, a long pause, a leave and a slow start of all nodes cause no w
   expect(warnings.flat()).toEqual([]);
 });
 
+test.each([
+  [1_000, []],
+  [5_000, ['no seed responded; retrying until one does']],
+])('a new node whose seeds are out of reach for %i ms warns %j', async (cutMs, expected) => {
+  const { cluster, machines } = await formed(1);
+  machines[0].kill();
+  const [added, lines] = [cluster.addNode(), [] as string[]];
+  added.onWarning = (line) => void (line.includes('seed') && lines.push(line));
+  await cluster.run(cutMs);
+  machines[0].restart();
+  expect(await cluster.run(60_000, () => added.isReady)).toBe(true);
+  await cluster.run(5_000);
+  expect(lines).toEqual(expected);
+});
+
 test('a node reports lost voters once, stays ready, and says when recover() has ended it', async () => {
   const { cluster, warnings, machines, node } = await formed(3);
   machines[1].kill();
