@@ -2,26 +2,28 @@ import { wrongArgument } from './errors.js';
 import { describeValue } from './describe-value.js';
 import { utf8Encode } from './utf8.js';
 
-const prime1 = 0x9e3779b185ebca87n;
-const prime2 = 0xc2b2ae3d27d4eb4fn;
-const prime3 = 0x165667b19e3779f9n;
-const prime4 = 0x85ebca77c2b2ae63n;
-const prime5 = 0x27d4eb2f165667c5n;
-
 /**
  * The XXH64 hash of bytes or of the UTF-8 encoding of a string, as the xxHash specification defines it. The result is
  * an unsigned 64-bit bigint. It is the same on every machine and in every release, because placement and random streams
  * depend on it. The hash is not cryptographic: do not use it where an attacker gains from a collision.
  */
 export function hash64(input: string | Uint8Array, seed = 0n): bigint {
-  if (seed !== u64(seed))
+  if (seed !== BigInt.asUintN(64, seed))
     throw wrongArgument(`the seed of hash64 is an unsigned 64-bit integer, not ${describeValue(seed)}`);
-  const bytes = typeof input === 'string' ? utf8Encode(input) : input;
+  const isShort = typeof input === 'string' && copiesAscii(input);
+  const bytes = isShort ? shortText : typeof input === 'string' ? utf8Encode(input) : input;
   if (!ArrayBuffer.isView(bytes)) throw wrongArgument(`hash64 takes text or bytes, not ${describeValue(input)}`);
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const stripesEnd = bytes.length - (bytes.length % 32);
-  const start = stripesEnd > 0 ? hashStripes(view, stripesEnd, seed) : u64(seed + prime5);
-  return avalanche(hashTail(view, stripesEnd, u64(start + BigInt(bytes.length))));
+  const length = isShort ? input.length : bytes.length;
+  const stripesEnd = length - (length % 32);
+  halves.setBigInt64(0, seed);
+  if (stripesEnd > 0) hashStripes(bytes, stripesEnd, halves.getInt32(0), halves.getInt32(4));
+  else hash.set(halves.getInt32(0), halves.getInt32(4)).add(prime5);
+  hash.add(other.set(Math.floor(length / 2 ** 32), length | 0));
+  hashTail(bytes, stripesEnd, length);
+  avalanche();
+  halves.setInt32(0, hash.high);
+  halves.setInt32(4, hash.low);
+  return halves.getBigUint64(0);
 }
 
 /**
@@ -35,61 +37,119 @@ export function mix32(value: number): number {
   return (h ^ (h >>> 16)) >>> 0;
 }
 
+/** An integer of 64 bits that changes in place. Each operation on a bigint would allocate. */
+class Word {
+  high = 0;
+  low = 0;
+
+  set(high: number, low: number): this {
+    this.high = high | 0;
+    this.low = low | 0;
+    return this;
+  }
+
+  add({ high, low }: Word): this {
+    const sum = (this.low >>> 0) + (low >>> 0);
+    return this.set(this.high + high + (sum > 0xffffffff ? 1 : 0), sum);
+  }
+
+  xor({ high, low }: Word): this {
+    return this.set(this.high ^ high, this.low ^ low);
+  }
+
+  multiply({ high, low }: Word): this {
+    const a0 = this.low & 0xffff;
+    const a1 = this.low >>> 16;
+    const b0 = low & 0xffff;
+    const b1 = low >>> 16;
+    const first = (Math.imul(a1, b0) + (Math.imul(a0, b0) >>> 16)) | 0;
+    const second = (Math.imul(a0, b1) + (first & 0xffff)) | 0;
+    const carry = Math.imul(a1, b1) + (first >>> 16) + (second >>> 16);
+    return this.set(carry + Math.imul(this.high, low) + Math.imul(this.low, high), Math.imul(this.low, low));
+  }
+
+  /** @param bits From 1 to 31. */
+  rotateLeft(bits: number): this {
+    const { high, low } = this;
+    return this.set((high << bits) | (low >>> (32 - bits)), (low << bits) | (high >>> (32 - bits)));
+  }
+}
+
+const word = (high = 0, low = 0): Word => new Word().set(high, low);
+const prime1 = /* @__PURE__ */ word(0x9e3779b1, 0x85ebca87);
+const prime2 = /* @__PURE__ */ word(0xc2b2ae3d, 0x27d4eb4f);
+const prime3 = /* @__PURE__ */ word(0x165667b1, 0x9e3779f9);
+const prime4 = /* @__PURE__ */ word(0x85ebca77, 0xc2b2ae63);
+const prime5 = /* @__PURE__ */ word(0x27d4eb2f, 0x165667c5);
+const minusPrime1 = /* @__PURE__ */ word(0x61c8864e, 0x7a143579);
+
+// All calls share these, because each runs to its end before the next begins.
+const hash = /* @__PURE__ */ word();
+const other = /* @__PURE__ */ word();
+const lanes = [/* @__PURE__ */ word(), /* @__PURE__ */ word(), /* @__PURE__ */ word(), /* @__PURE__ */ word()] as const;
+const laneRotations = [1, 7, 12, 18] as const;
+const halves = /* @__PURE__ */ new DataView(/* @__PURE__ */ new ArrayBuffer(8));
+const shortText = /* @__PURE__ */ new Uint8Array(512);
+
+/** Whether the text is ASCII, and now at the start of `shortText`. */
+function copiesAscii(text: string): boolean {
+  if (text.length > shortText.length) return false;
+  for (let at = 0; at < text.length; at++) {
+    const unit = text.charCodeAt(at);
+    if (unit >= 0x80) return false;
+    shortText[at] = unit;
+  }
+  return true;
+}
+
 /** Stripes of 32 bytes run through four independent lanes, which are then folded into one. */
-function hashStripes(view: DataView, end: number, seed: bigint): bigint {
-  let lane1 = u64(seed + prime1 + prime2);
-  let lane2 = u64(seed + prime2);
-  let lane3 = seed;
-  let lane4 = u64(seed - prime1);
-  for (let at = 0; at < end; at += 32) {
-    lane1 = round(lane1, view.getBigUint64(at, true));
-    lane2 = round(lane2, view.getBigUint64(at + 8, true));
-    lane3 = round(lane3, view.getBigUint64(at + 16, true));
-    lane4 = round(lane4, view.getBigUint64(at + 24, true));
-  }
-  let hash = u64(rotateLeft(lane1, 1n) + rotateLeft(lane2, 7n) + rotateLeft(lane3, 12n) + rotateLeft(lane4, 18n));
-  for (const lane of [lane1, lane2, lane3, lane4]) {
-    hash = u64((hash ^ round(0n, lane)) * prime1 + prime4);
-  }
-  return hash;
+function hashStripes(bytes: Uint8Array, end: number, seedHigh: number, seedLow: number): void {
+  lanes[0].set(seedHigh, seedLow).add(prime1).add(prime2);
+  lanes[1].set(seedHigh, seedLow).add(prime2);
+  lanes[2].set(seedHigh, seedLow);
+  lanes[3].set(seedHigh, seedLow).add(minusPrime1);
+  for (let at = 0; at < end; at += 8)
+    lanes[(at >>> 3) & 3]!.add(wordAt(bytes, at).multiply(prime2)).rotateLeft(31).multiply(prime1);
+  hash.set(0, 0);
+  for (let at = 0; at < 4; at++) hash.add(other.set(lanes[at]!.high, lanes[at]!.low).rotateLeft(laneRotations[at]!));
+  for (const lane of lanes) hash.xor(round(lane)).multiply(prime1).add(prime4);
 }
 
 /** Hashes what is left after the stripes, at most 31 bytes: 8 bytes at a time, then 4, then single bytes. */
-function hashTail(view: DataView, start: number, initial: bigint): bigint {
-  let hash = initial;
+function hashTail(bytes: Uint8Array, start: number, end: number): void {
   let at = start;
-  for (; at + 8 <= view.byteLength; at += 8) {
-    hash ^= round(0n, view.getBigUint64(at, true));
-    hash = u64(rotateLeft(hash, 27n) * prime1 + prime4);
-  }
-  if (at + 4 <= view.byteLength) {
-    hash ^= u64(BigInt(view.getUint32(at, true)) * prime1);
-    hash = u64(rotateLeft(hash, 23n) * prime2 + prime3);
+  for (; at + 8 <= end; at += 8)
+    hash
+      .xor(round(wordAt(bytes, at)))
+      .rotateLeft(27)
+      .multiply(prime1)
+      .add(prime4);
+  if (at + 4 <= end) {
+    hash
+      .xor(other.set(0, halfAt(bytes, at)).multiply(prime1))
+      .rotateLeft(23)
+      .multiply(prime2)
+      .add(prime3);
     at += 4;
   }
-  for (; at < view.byteLength; at++) {
-    hash ^= u64(BigInt(view.getUint8(at)) * prime5);
-    hash = u64(rotateLeft(hash, 11n) * prime1);
-  }
-  return hash;
+  for (; at < end; at++) hash.xor(other.set(0, bytes[at]!).multiply(prime5)).rotateLeft(11).multiply(prime1);
 }
 
-/** Every input bit ends up affecting every output bit. */
-function avalanche(initial: bigint): bigint {
-  let hash = initial;
-  hash = u64((hash ^ (hash >> 33n)) * prime2);
-  hash = u64((hash ^ (hash >> 29n)) * prime3);
-  return hash ^ (hash >> 32n);
+/** Every input bit ends up affecting every output bit. The shifts are by 33, 29 and 32 bits. */
+function avalanche(): void {
+  hash.xor(other.set(0, hash.high >>> 1)).multiply(prime2);
+  hash.xor(other.set(hash.high >>> 29, (hash.high << 3) | (hash.low >>> 29))).multiply(prime3);
+  hash.xor(other.set(0, hash.high));
 }
 
-function round(lane: bigint, input: bigint): bigint {
-  return u64(rotateLeft(u64(lane + input * prime2), 31n) * prime1);
+function round(input: Word): Word {
+  return input.multiply(prime2).rotateLeft(31).multiply(prime1);
 }
 
-function rotateLeft(value: bigint, bits: bigint): bigint {
-  return u64(value << bits) | (value >> (64n - bits));
+function wordAt(bytes: Uint8Array, at: number): Word {
+  return other.set(halfAt(bytes, at + 4), halfAt(bytes, at));
 }
 
-function u64(value: bigint): bigint {
-  return BigInt.asUintN(64, value);
+function halfAt(bytes: Uint8Array, at: number): number {
+  return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
 }

@@ -6,7 +6,8 @@ const space = parseSpaceId('travel');
 
 test('the same request always gets the same id, in the format of a ULID', () => {
   const id = idOfRequest(space, 'key-1', 'print');
-  expect(id).toBe(idOfRequest(space, 'key-1', 'print'));
+  // Nodes of other releases derive this id too.
+  expect(id).toBe('66MNQCWW92TZ0738GZR824CW8H');
   expect(id).toMatch(/^[0-7][0-9A-HJKMNP-TV-Z]{25}$/);
 });
 
