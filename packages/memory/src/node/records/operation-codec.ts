@@ -20,7 +20,7 @@ import {
   unpackArray,
 } from './memory-fields.js';
 import type { ConflictDecision, ConflictOperation, IdempotencyMark, Operation, SpacePolicy } from './operation.js';
-import { plainLoggedMemory } from './plain-record.js';
+import { plainLoggedStore } from './plain-record.js';
 
 /**
  * ```text
@@ -91,8 +91,8 @@ function fieldsOf(operation: Operation): unknown[] {
  * `invalid_argument` if this release does not know their format. Never throws any other error.
  */
 export function decodeOperation(bytes: Uint8Array): Operation {
-  const memory = Buffer.isBuffer(bytes) ? plainLoggedMemory(bytes) : undefined;
-  if (memory !== undefined) return { kind: 'store', memory };
+  const plain = Buffer.isBuffer(bytes) ? plainLoggedStore(bytes) : undefined;
+  if (plain !== undefined) return plain;
   const [version, kind, ...fields] = unpackArray(bytes, what);
   if (version === 1) return toOperation(version, kind, fields);
   if (version !== 2) throw unknownVersion(version);

@@ -4,7 +4,7 @@ import { cases } from '../../../../../test-tier.js';
 import { memoryWith } from '../../../test/memory-fixtures.js';
 import { fromMemoryFields, pack, toMemoryFields, unpackArray } from './memory-fields.js';
 import { decodeOperation, encodeOperation } from './operation-codec.js';
-import { loggedFields, plainLoggedMemory, plainMemory } from './plain-record.js';
+import { loggedFields, plainLoggedStore, plainMemory } from './plain-record.js';
 import { memoryRecord } from './record-codec.js';
 
 const text = fc.oneof(
@@ -13,6 +13,8 @@ const text = fc.oneof(
   fc.constantFrom('\ufeffmark', 'half \ud800'),
 );
 const time = fc.oneof(fc.integer({ min: -200, max: 200 }), fc.integer({ min: 2 ** 40, max: 2 ** 41 }));
+const usualMark = { key: `default/${'k'.repeat(36)}#7`, fingerprint: 'f'.repeat(32), expiresAtMs: 2 ** 40 };
+const mark = fc.oneof(fc.constant(usualMark), fc.record({ key: text, fingerprint: text, expiresAtMs: time }));
 const embeddingOf = (length: number) => Float32Array.from({ length }, (_, at) => Math.sin(at));
 const memory = fc
   .record({
@@ -53,7 +55,10 @@ test('what the decoder of plain records returns, the general one returns too', (
 test('a usual memory is plain, one with metadata or of another version is not', () => {
   const usual = memoryWith('m1', 'Tea at five. '.repeat(30), { tags: ['home'], whenMs: 2 ** 40, storedAtMs: 2 ** 41 });
   expect(plainMemory(pack([1, ...toMemoryFields(usual)]), 0, 1, usual)).toEqual(usual);
-  expect(plainLoggedMemory(encodeOperation({ kind: 'store', memory: usual }))).toEqual(usual);
+  for (const mark of [{}, { idempotency: usualMark }]) {
+    const operation = { kind: 'store', memory: usual, ...mark };
+    expect(plainLoggedStore(encodeOperation(operation))).toEqual(operation);
+  }
   const embedded = { ...usual, embedding: embeddingOf(384) };
   expect(plainMemory(pack([1, ...toMemoryFields(embedded)]), 0, 1, usual)).toEqual(embedded);
   expect(plainMemory(pack([2, ...toMemoryFields(usual)]), 0, 1, usual)).toBeUndefined();
@@ -71,13 +76,19 @@ const store = fc.tuple(memory, name, name, fc.nat(5)).map(([stored, space, id, v
 
 test('what the decoder of plain stores returns, the general one returns too', () => {
   fc.assert(
-    fc.property(store, fc.option(damage, { freq: 2 }), (operation, damaged) => {
-      const bytes = Buffer.from(encodeOperation(operation));
-      if (damaged !== null) bytes[damaged.at % bytes.length] = damaged.byte;
-      const plain = plainLoggedMemory(bytes);
-      if (plain === undefined) return;
-      expect({ kind: 'store', memory: plain }).toStrictEqual(decodeOperation(new Uint8Array(bytes)));
-    }),
+    fc.property(
+      store,
+      fc.option(mark, { freq: 2 }),
+      fc.option(damage, { freq: 2 }),
+      (operation, idempotency, damaged) => {
+        const bytes = Buffer.from(encodeOperation({ ...operation, ...(idempotency && { idempotency }) }));
+        const at = (damaged?.at ?? 0) % bytes.length;
+        if (damaged !== null) bytes[damaged.cuts ? bytes.length - 1 - at : at] = damaged.byte;
+        const plain = plainLoggedStore(bytes);
+        if (plain === undefined) return;
+        expect(plain).toStrictEqual(decodeOperation(new Uint8Array(bytes)));
+      },
+    ),
     { numRuns: cases(2_000) },
   );
 });
@@ -94,13 +105,11 @@ test('a record that is copied from a logged store equals the one that is encoded
 });
 
 test('the same holds with any idempotency mark, and a usual one does not prevent the copy', () => {
-  const usual = { key: `default/${'k'.repeat(36)}#7`, fingerprint: 'f'.repeat(32), expiresAtMs: 2 ** 40 };
-  const mark = fc.oneof(fc.constant(usual), fc.record({ key: text, fingerprint: text, expiresAtMs: time }));
   fc.assert(
     fc.property(store, mark, ({ memory }, idempotency) => {
       const operation = { kind: 'store', memory, idempotency } as const;
       const fields = loggedFields(operation, encodeOperation(operation));
-      if (fields || idempotency === usual)
+      if (fields || idempotency === usualMark)
         expect(Buffer.compare(memoryRecord.ofFields(fields!), memoryRecord.encode(memory))).toBe(0);
     }),
     { numRuns: cases(1_000) },

@@ -13,18 +13,33 @@ export function plainMemory(
   version: number,
   { space, id }: Pick<Memory, 'space' | 'id'>,
 ): Memory | undefined {
-  if (bytes[from] !== shortArray + 8 || bytes[from + 1] !== version) return undefined;
+  if (bytes[from] !== shortArray + 8 || bytes[from + 1] !== version || bytes[bytes.length - 1] !== nil)
+    return undefined;
   at = from + 2;
-  return readMemory(bytes, bytes.length, space, id);
+  const memory = readMemory(bytes, space, id);
+  return at === bytes.length ? memory : undefined;
 }
 
-/** The same for the usual logged operation, which each follower decodes: a store in format 1 without an idempotency key. */
-export function plainLoggedMemory(bytes: Buffer): Memory | undefined {
-  if (!isLoggedStore(bytes) || bytes[bytes.length - 1] !== nil || bytes[bytes.length - 2] !== nil) return undefined;
+/** The same for the usual logged operation, which each follower decodes: a store in format 1. */
+export function plainLoggedStore(bytes: Buffer): StoreOperation | undefined {
+  const isKeyed = bytes[bytes.length - 1] !== nil || bytes[bytes.length - 2] !== nil;
+  if (!isLoggedStore(bytes) || (isKeyed && bytes[bytes.length - 9] !== float64)) return undefined;
   at = 3;
   const space = readSpace(bytes);
   const id = readText(bytes);
-  return space !== undefined && isMemoryId(id) ? readMemory(bytes, bytes.length - 1, space, id) : undefined;
+  const memory = space !== undefined && isMemoryId(id) ? readMemory(bytes, space, id) : undefined;
+  if (memory === undefined) return undefined;
+  if (bytes[at] === nil) return at + 1 === bytes.length ? { kind: 'store', memory } : undefined;
+  const idempotency = readMark(bytes);
+  return idempotency && at === bytes.length ? { kind: 'store', memory, idempotency } : undefined;
+}
+
+function readMark(bytes: Buffer): IdempotencyMark | undefined {
+  if (bytes[at++] !== shortArray + 3) return undefined;
+  const key = readText(bytes);
+  const fingerprint = key === undefined ? undefined : readText(bytes);
+  const expiresAtMs = readNumber(bytes);
+  return fingerprint !== undefined && isTime(expiresAtMs) ? { key: key!, fingerprint, expiresAtMs } : undefined;
 }
 
 /**
@@ -59,8 +74,7 @@ function afterName(bytes: Uint8Array, from: number): number {
   return kind >= shortText && kind < nil ? from + 1 + kind - shortText : NaN;
 }
 
-function readMemory(bytes: Buffer, end: number, space: SpaceId, id: MemoryId): Memory | undefined {
-  if (bytes[end - 1] !== nil) return undefined;
+function readMemory(bytes: Buffer, space: SpaceId, id: MemoryId): Memory | undefined {
   const content = readText(bytes);
   const tagCount = (bytes[at++] ?? 0) - shortArray;
   if (content === undefined || tagCount < 0 || tagCount > 15) return undefined;
@@ -74,9 +88,12 @@ function readMemory(bytes: Buffer, end: number, space: SpaceId, id: MemoryId): M
   const whenMs = readNumber(bytes);
   const storedAtMs = readNumber(bytes);
   if (!Number.isFinite(confidence) || !isTime(whenMs) || !isTime(storedAtMs)) return undefined;
-  if (bytes[at] === nil && at + 2 === end) return { id, space, content, tags, confidence, whenMs, storedAtMs };
+  if (bytes[at] === nil && bytes[at + 1] === nil) {
+    at += 2;
+    return { id, space, content, tags, confidence, whenMs, storedAtMs };
+  }
   const embedding = readFloats(bytes);
-  if (embedding === undefined || at + 1 !== end) return undefined;
+  if (embedding === undefined || bytes[at++] !== nil) return undefined;
   return { id, space, content, tags, confidence, whenMs, storedAtMs, embedding };
 }
 
