@@ -19,7 +19,7 @@ const config = library(
     'src/adapters/schedule.ts',
   ],
   // With croner bundled, all nodes of a release find the same ticks.
-  ['msgpackr', 'croner'],
+  ['croner'],
 );
 
 /** Only Linux needs the add-on to lock a directory. */

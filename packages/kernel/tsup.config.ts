@@ -1,11 +1,15 @@
 import { library } from '../../tsup.library.mjs';
 
-export default library([
-  'src/index.ts',
-  'src/node/index.ts',
-  'src/sim/index.ts',
-  'src/realms.ts',
-  'src/msgpack-texts.ts',
-  'src/node/internal.ts',
-  'src/node/run-world.ts',
-]);
+export default library(
+  [
+    'src/index.ts',
+    'src/node/index.ts',
+    'src/sim/index.ts',
+    'src/realms.ts',
+    'src/msgpack-texts.ts',
+    'src/packr.ts',
+    'src/node/internal.ts',
+    'src/node/run-world.ts',
+  ],
+  ['msgpackr'],
+);

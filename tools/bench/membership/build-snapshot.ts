@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
+import { cpSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 const root = resolve(import.meta.dirname, '../../..');
@@ -20,7 +20,6 @@ export function snapshotBuild(directory: string): string {
     for (const part of ['package.json', 'dist'])
       cpSync(join(root, 'packages', name, part), join(target, part), { recursive: true });
   }
-  symlinkSync(join(root, 'node_modules', 'msgpackr'), join(modules, 'msgpackr'));
   const script = join(directory, 'swim-node.mjs');
   cpSync(join(import.meta.dirname, 'swim-node.mjs'), script);
   return script;

@@ -1,9 +1,7 @@
 import { isPlainArray } from '@engram/kernel';
 import { withByteOrderMarks } from '@engram/kernel/internal/msgpack-texts';
 import { isBytes } from '@engram/kernel/internal/realms';
-import type { Packr as TypedPackr } from 'msgpackr';
-// The entry point without the native addon. Its types come from the main entry point.
-import { Packr } from 'msgpackr/pack';
+import { Packr } from '@engram/kernel/internal/packr';
 import { fanOut, type TreeNode } from './fingerprint-tree.js';
 
 /**
@@ -39,7 +37,7 @@ export type Part =
 /** Must be raised when fingerprints or messages change. Peers with another version are reported, and not compared. */
 export const gossipVersion = 1;
 
-const packr: TypedPackr = new Packr({ useRecords: false });
+const packr = new Packr({ useRecords: false });
 /** A part, its list of records, and one record. */
 const depthMax = 3;
 const kinds = ['root', 'equal', 'children', 'fingerprints', 'records'] as const;
@@ -53,11 +51,11 @@ export function encodePart(part: Part): Uint8Array {
   switch (part.kind) {
     case 'root':
     case 'equal':
-      return packr.pack([number, tree, part.root]) as Uint8Array;
+      return packr.pack([number, tree, part.root]);
     case 'children':
-      return packr.pack([number, tree, ...nodeItems(part.node), bytesOf(part.digests)]) as Uint8Array;
+      return packr.pack([number, tree, ...nodeItems(part.node), bytesOf(part.digests)]);
     case 'fingerprints':
-      return packr.pack([number, tree, ...nodeItems(part.node), bytesOf(part.fingerprints)]) as Uint8Array;
+      return packr.pack([number, tree, ...nodeItems(part.node), bytesOf(part.fingerprints)]);
     case 'records':
       return packr.pack([
         number,
@@ -70,7 +68,7 @@ export function encodePart(part: Part): Uint8Array {
 
 /** Puts encoded parts into one message. */
 export function encodeMessage(parts: readonly Uint8Array[]): Uint8Array {
-  return packr.pack([gossipVersion, ...parts]) as Uint8Array;
+  return packr.pack([gossipVersion, ...parts]);
 }
 
 /** What came of decoding a message of another process. */

@@ -1,21 +1,18 @@
 import { isPlainArray } from '@engram/kernel';
 import { withByteOrderMarks } from '@engram/kernel/internal/msgpack-texts';
-import type { Packr as TypedPackr } from 'msgpackr';
-// This entry point loads no native addon, which would gain almost nothing for messages this short. The type
-// declarations of the entry point cannot be resolved, so the types come from the main one.
-import { Packr } from 'msgpackr/pack';
+import { Packr } from '@engram/kernel/internal/packr';
 
 /**
  * Writes only arrays, numbers, text, bytes and nil. Every msgpack library can read these, and `unpackPlain` accepts
  * nothing else.
  */
-const packr: TypedPackr = new Packr({ useRecords: false });
+const packr = new Packr({ useRecords: false });
 
 export type PlainItem = number | string | Uint8Array | null | readonly PlainItem[];
 
 /** Encodes an item. Integers must be below 2^32. */
 export function packPlain(item: PlainItem): Uint8Array {
-  return Uint8Array.from(packr.pack(item) as Uint8Array);
+  return Uint8Array.from(packr.pack(item));
 }
 
 /**

@@ -1,9 +1,6 @@
 import { hash64, isClusterId, isNodeId, isPlainArray, unreachable, utf8Length, type ClusterId } from '@engram/kernel';
 import { isBytes } from '@engram/kernel/internal/realms';
-import type { Packr as TypedPackr } from 'msgpackr';
-// The entry point without the native addon, which gains next to nothing on such short messages. It has no usable
-// type declarations, so the type comes from the main entry point.
-import { Packr } from 'msgpackr/pack';
+import { Packr } from '@engram/kernel/internal/packr';
 import { generationMax, incarnationMax, isAddress, type Identity, type MemberState } from './member.js';
 import type { Rejection } from './messages.js';
 import { bucketCount } from './digest.js';
@@ -78,7 +75,7 @@ export interface DecodeLimits {
 export type DecodeOutcome =
   { readonly kind: 'packet'; readonly packet: Packet } | { readonly kind: 'rejected'; readonly reason: Rejection };
 
-const packr: TypedPackr = new Packr({ useRecords: false });
+const packr = new Packr({ useRecords: false });
 const numberOf = {
   ping: 0,
   ack: 1,
@@ -103,7 +100,7 @@ const states: readonly MemberState[] = ['alive', 'suspect', 'dead', 'left'];
 
 /** Encodes one message as it appears in a packet. */
 export function encodeMessage(message: WireMessage): Uint8Array {
-  return packr.pack(fieldsOf(message)) as Uint8Array;
+  return packr.pack(fieldsOf(message));
 }
 
 /** Encodes the three items at the start of every packet of one sender. */

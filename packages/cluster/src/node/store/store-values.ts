@@ -1,9 +1,7 @@
 /** Values of the store as MessagePack. What would not come back as it was given is refused. */
 import { types } from 'node:util';
 import { describeValue, EngramError, OptionsError } from '@engram/kernel';
-import type { Packr as TypedPackr } from 'msgpackr';
-// The entry point without the native addon. Its types come from the main entry point.
-import { Packr } from 'msgpackr/pack';
+import { Packr } from '@engram/kernel/internal/packr';
 import { packNumber } from '../../core/store/commands.js';
 import type { Binary } from '../../core/store/rows.js';
 
@@ -14,8 +12,8 @@ const escapedValue = '\xc1';
 /** Texts that msgpackr changes, as values or as property names. They are stored as `\0` and their JSON. */
 const fragileText = /^\ufeff|^(?:__proto__|constructor)$|\p{Surrogate}/u;
 
-let packr: TypedPackr | undefined;
-const codec = (): TypedPackr => (packr ??= new Packr({ moreTypes: true, copyBuffers: true }));
+let packr: Packr | undefined;
+const codec = (): Packr => (packr ??= new Packr({ moreTypes: true, copyBuffers: true }));
 
 /** @throws EngramError `invalid_options`, `payload_too_large` */
 export function packValue(value: unknown): Binary {

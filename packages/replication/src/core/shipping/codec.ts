@@ -1,9 +1,6 @@
 import { hlcFromBigInt, isClusterId, isNodeId, isPlainArray, unreachable, type Hlc } from '@engram/kernel';
 import { inThisRealm, isBytes } from '@engram/kernel/internal/realms';
-import type { Packr as TypedPackr } from 'msgpackr';
-// This entry point loads no native addon, which would gain almost nothing for messages this short. The types come
-// from the main entry point, because those of this one do not resolve.
-import { Packr, RESERVE_START_SPACE } from 'msgpackr/pack';
+import { Packr, reserveStartSpace } from '@engram/kernel/internal/packr';
 import { addAliases, currentMessage, type LegacyWireMessage } from './deprecated-messages.js';
 import { epochHistoryProblem, epochStartsMax, type EpochStart } from './epoch-history.js';
 import { reappendedRangesMax, type ReappendedRange } from './diverged-entries.js';
@@ -43,7 +40,7 @@ export const itemsMax = 65_536;
 export const storageIdBytesMax = 64;
 export const cursorBytesMax = 256;
 
-const packr: TypedPackr = new Packr({ useRecords: false });
+const packr = new Packr({ useRecords: false });
 const numberOf = {
   hello: 0,
   goodbye: 1,
@@ -75,7 +72,7 @@ const snapshotOutcomes = ['ok', 'corrupt', 'unexpected'] as const;
 
 /** Encodes a message, version first. */
 export function encodeMessage(message: WireMessage | LegacyWireMessage): Uint8Array {
-  const packed = packr.pack(fieldsOf(currentMessage(message)), RESERVE_START_SPACE + headerBytes);
+  const packed = packr.pack(fieldsOf(currentMessage(message)), reserveStartSpace + headerBytes);
   const bytes = new Uint8Array(packed.buffer, packed.byteOffset, packed.length);
   [bytes[0], bytes[1], bytes[2]] = [magic[0], magic[1], protocolVersion];
   return bytes;

@@ -1,7 +1,6 @@
 import { isClusterId, isNodeId, isPlainArray, type NodeId } from '@engram/kernel';
 import { isBytes } from '@engram/kernel/internal/realms';
-import type { Packr as TypedPackr } from 'msgpackr';
-import { Packr } from 'msgpackr/pack';
+import { Packr } from '@engram/kernel/internal/packr';
 import { isTopic } from '../codec.js';
 
 /** Why a member did not answer a request. The position in this list is sent. */
@@ -56,11 +55,11 @@ export interface CallFrame {
   readonly message: CallMessage;
 }
 
-const packr: TypedPackr = new Packr({ useRecords: false });
+const packr = new Packr({ useRecords: false });
 const numberOf = { welcome: 0, request: 1, message: 2, cancel: 3, answer: 4, failure: 5, credit: 6 } as const;
 
 export function encodeCallFrame({ tag, credit, message }: CallFrame): Uint8Array {
-  return packr.pack([tag, credit, numberOf[message.kind], ...fieldsOf(message)]) as Uint8Array;
+  return packr.pack([tag, credit, numberOf[message.kind], ...fieldsOf(message)]);
 }
 
 /** Decodes untrusted bytes. Never throws. A payload shares its memory with `bytes`. */
