@@ -10,7 +10,8 @@ export class MeasuredProcess {
 
   constructor(argv: readonly string[], env: NodeJS.ProcessEnv = process.env) {
     const probe = `--import=${new URL('probe.mjs', import.meta.url).href}`;
-    this.#child = spawn(process.execPath, ['--expose-gc', probe, ...argv], {
+    // V8 would shrink the heap once after each load, which is no cost of being idle.
+    this.#child = spawn(process.execPath, ['--expose-gc', '--no-memory-reducer', probe, ...argv], {
       env,
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     });
