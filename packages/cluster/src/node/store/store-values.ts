@@ -27,7 +27,7 @@ export function packValue(value: unknown): Binary {
   });
   const bytes = codec().pack(plain);
   if (bytes.length > valueBytesMax) throw tooLarge();
-  return prefix + bytes.toString('latin1');
+  return prefix + (bytes as Buffer).toString('latin1');
 }
 
 export function unpackValue(packed: Binary): unknown {
