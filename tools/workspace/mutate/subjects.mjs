@@ -19,6 +19,10 @@ export const subjects = {
     'gossip/src/node/map-file.ts',
     'cluster/src/node/storage/{checkpointed-state,durable-file,state-store}.ts',
   ],
+  restarts: [
+    'cluster/src/core/{restart-check,vote-check}.ts',
+    'replication/src/core/{log/resumption,shipping/entry-comparison}.ts',
+  ],
   merges: [
     'conflict/src/core/{counter,dots,observed-map,observed-set,register,version-vector}.ts',
     'gossip/src/core/{creations,map-core,map-records,stored-actor}.ts',
@@ -43,10 +47,11 @@ export const subjects = {
   access: [
     'api/src/access/{access,api-key,client,guarded-operations,key-admin,local-access,roles,space-pattern}.ts',
     'api/src/http/{authorize,cross-origin,known-hosts}.ts',
-    'rpc/src/{peer-identity,peer-keys}.ts',
+    'rpc/src/{peer-encryption,peer-identity,peer-keys}.ts',
     'kernel/src/node/keyring.ts',
     'swim/src/node/{frame-guard,replay-*,seal}.ts',
     'gossip/src/node/message-seal.ts',
-    'cluster/src/node/tls/{node-name,peer-tls,revocation-list}.ts',
+    'cluster/src/node/tls/{key-tls,node-name,peer-tls,revocation-list}.ts',
+    'replication/src/node/log/sockets.ts',
   ],
 };
