@@ -7,6 +7,7 @@ import { openLog } from '@engram/replication';
 import { callPeer, PeerKeys } from '@engram/rpc';
 import { createSwim, generateKey } from '@engram/swim';
 import { expect, onTestFinished, test } from 'vitest';
+import { someOf } from '../../../test-tier.js';
 import { ClusterKeyring, Keyring, startClusterNode } from '../src/index.js';
 import { connectTcp, listenTcp } from '../src/node/transport/tcp.js';
 
@@ -103,6 +104,30 @@ test('a new cluster refuses plain text, also when a node restarts without a majo
   await Promise.all(nodes.map((node) => node.close()));
   await start('a', { listenPeers });
   await expect.poll(plainCall, { timeout: 30_000 }).toContain('b does not encrypt');
+});
+
+test.each(
+  someOf([
+    ['another key', { keys: [old] }, { keys: [next] }, 'has another cluster key'],
+    ['no key', {}, { keys: [next] }, 'has a cluster key, unlike this node'],
+    ['a key that they lack', { keys: [old] }, {}, 'has no cluster key'],
+  ]),
+)('new nodes form no second cluster while a seed runs with %s, and both say why', async (_, ofSeed, own, seedSays) => {
+  const { home } = await setUp();
+  const start = async (id: string, more: object) => {
+    const warnings: string[] = [];
+    const log = { debug() {}, info() {}, error() {}, warn: (_: object, text: string) => void warnings.push(text) };
+    const options = { id, dataDirectory: join(home, id), preset: 'fast', policies: { partitions: 2 }, log } as const;
+    return { node: await closing(startClusterNode({ ...options, ...more }, noState)), said: () => warnings.join() };
+  };
+  const seed = await start('a', ofSeed);
+  await seed.node.ready();
+  const added = await start('b', { ...own, expect: 1, join: [seed.node.address, '127.0.0.1:1'] });
+  await expect.poll(added.said, { timeout: 30_000 }).toContain('forms no new cluster');
+  expect(added.node.waitsFor).toBeDefined();
+  expect(seed.said()).toContain(seedSays);
+  await seed.node.close();
+  await added.node.ready();
 });
 
 test.each([

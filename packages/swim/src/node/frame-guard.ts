@@ -20,6 +20,8 @@ export interface FrameGuard {
 export interface FrameGuards {
   /** Bytes that the protection adds to each frame. */
   readonly overheadBytes: number;
+  /** The frame that tells an opener that its key is unknown here. */
+  readonly refusal?: Uint8Array;
   open(): FrameGuard;
   accept(): FrameGuard;
 }
@@ -41,7 +43,7 @@ const plainConversation: FrameGuard = {
   open: (frame) => (isSealed(frame) ? { kind: 'rejected', reason: 'sealed' } : { kind: 'opened', bytes: frame }),
 };
 
-const challengeBytes = 16;
+export const challengeBytes = 16;
 
 /**
  * Encrypted frames. The accepting side starts with a random challenge. Every frame is bound to the challenge, to its
@@ -58,6 +60,7 @@ const challengeBytes = 16;
 export function sealedFrames(seal: Seal, challenge: () => Uint8Array = () => randomBytes(challengeBytes)): FrameGuards {
   return {
     overheadBytes: sealOverheadBytes,
+    refusal: seal.refusal(),
     open: () => new SealedConversation(seal, 'opener', undefined),
     accept: () => new SealedConversation(seal, 'acceptor', challenge()),
   };

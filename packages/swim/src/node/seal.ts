@@ -28,6 +28,9 @@ export const sealTagBytes = 16;
 /** Bytes that sealing adds to a packet. */
 export const sealOverheadBytes = sealHeaderBytes + sealTagBytes;
 
+/** The shortest packet that a node without a keyring rejects as `sealed`. */
+export const knock = Uint8Array.from(magic);
+
 /** Why a received packet could not be opened. */
 export type SealRejection =
   /** Not encrypted, and this node accepts only encrypted packets. */
@@ -82,6 +85,13 @@ export class Seal {
     cipher.final();
     sealed.set(cipher.getAuthTag(), sealed.length - sealTagBytes);
     return sealed;
+  }
+
+  /** A packet of this cluster under no key. Every release rejects it as `unknown-key`. */
+  refusal(): Uint8Array {
+    const packet = new Uint8Array(sealOverheadBytes);
+    packet.set([...magic, sealVersion, ...this.#clusterTag]);
+    return packet;
   }
 
   /** True if this node itself sealed the packet, which was then sent back. */

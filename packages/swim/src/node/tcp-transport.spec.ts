@@ -6,7 +6,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import type { Address } from '../core/index.js';
 import { plainFrames, sealedFrames } from './frame-guard.js';
 import { framed } from './frame-reader.js';
-import { Seal } from './seal.js';
+import { knock, Seal } from './seal.js';
 import { TcpTransport, type TcpOptions } from './tcp-transport.js';
 
 const open: { close(): Promise<void> }[] = [];
@@ -74,6 +74,54 @@ test.each([
   },
 );
 const key = generateKey();
+
+const sealedWith = (material: string, cluster = 'test') => ({
+  conversations: sealedFrames(new Seal(new Keyring(material), parseClusterId(cluster))),
+});
+
+test.each([
+  ['another key', 'test', ['rejected: unknown-key', 'closed 1: unknown-key']],
+  ['another cluster name', 'other', ['closed 1: ended by the other side']],
+])('an opener with %s is told so only within its cluster', async (_what, cluster, lines) => {
+  const a = await transportOf(sealedWith(generateKey(), cluster));
+  const b = await transportOf(sealedWith(key));
+  dial(a.transport, 1, b.transport.port, 'question');
+  await a.logs(lines.at(-1)!);
+  expect(a.log).toEqual(lines);
+});
+
+test('both ends learn it when the opener has a key and the other has none', async () => {
+  const a = await transportOf({ ...sealedWith(key), greetingMs: 0, lingerMs: 60_000 });
+  const b = await transportOf();
+  dial(a.transport, 1, b.transport.port, 'question');
+  // The later connection shows that the first one stands.
+  await rawClient(b.transport.port);
+  a.transport.end(1);
+  await Promise.all([a.logs('rejected: not-sealed'), b.logs('rejected: sealed')]);
+});
+
+test.each([0, 0xff])(
+  'an opener without a key learns that the other has one, from a challenge of bytes %i',
+  async (byte) => {
+    // Its first bytes pass for the length of a frame, or do not.
+    const challenge = () => Uint8Array.from({ length: 16 }, (_, at) => (at === 3 ? 100 : byte));
+    const a = await transportOf();
+    const b = await transportOf({
+      conversations: sealedFrames(new Seal(new Keyring(key), parseClusterId('test')), challenge),
+    });
+    dial(a.transport, 1, b.transport.port, 'question');
+    await a.logs('closed 1: sealed');
+    expect(a.log).toEqual(['rejected: sealed', 'closed 1: sealed']);
+  },
+);
+
+test('a node whose greeting came late does not blame the opener for its knock', async () => {
+  const b = await transportOf(sealedWith(key));
+  const { socket, closed } = await rawClient(b.transport.port);
+  socket.write(framed(knock));
+  await closed;
+  expect(b.log).toEqual(['closed -1: ended by the other side']);
+});
 
 test('a refused connection is reported as closed', async () => {
   const a = await transportOf();

@@ -2,10 +2,10 @@ import { connect, createServer, type AddressInfo, type Server, type Socket } fro
 import { firstCallStream } from '../core/calls/caller.js';
 import { windowBytes } from '../core/calls/connection.js';
 import type { Address, StreamId } from '../core/index.js';
-import type { FrameGuard, FrameGuards } from './frame-guard.js';
+import { challengeBytes, type FrameGuard, type FrameGuards } from './frame-guard.js';
 import { addressOf, canonicalHost } from './endpoint.js';
 import { framed, FrameReader } from './frame-reader.js';
-import type { SealRejection } from './seal.js';
+import { isSealed, knock, type SealRejection } from './seal.js';
 import { bindError, codeOf } from './udp-transport.js';
 
 /** Why the transport dropped a stream or its input. */
@@ -27,6 +27,8 @@ export interface TcpOptions {
   readonly lifetimeMs?: number;
   /** How long a stream that this node closes may take to send its last bytes. @default 2_000 */
   readonly lingerMs?: number;
+  /** A peer that has sent no greeting in this time may have no keyring. @default 1_500 */
+  readonly greetingMs?: number;
   readonly onFrame: (stream: StreamId, from: Address, bytes: Uint8Array) => void;
   readonly onClosed: (stream: StreamId, reason: string) => void;
   readonly onRejected: (reason: StreamRejection, from: Address) => void;
@@ -62,6 +64,8 @@ interface Stream {
   /** It carries calls. Their core limits the number, the lifetime and the unsent bytes of such streams. */
   kept: boolean;
   lifetime?: NodeJS.Timeout;
+  /** When this node's connection was accepted, by `performance.now()`. */
+  connectedAtMs?: number;
 }
 
 /**
@@ -90,7 +94,14 @@ export class TcpTransport {
   }
 
   private constructor(options: TcpOptions) {
-    this.#options = { inboundMax: 128, idleMs: 10_000, lifetimeMs: 60_000, lingerMs: 2_000, ...options };
+    this.#options = {
+      inboundMax: 128,
+      idleMs: 10_000,
+      lifetimeMs: 60_000,
+      lingerMs: 2_000,
+      greetingMs: 1_500,
+      ...options,
+    };
     this.#server = createServer({ noDelay: true }, (socket) => this.#accept(socket));
   }
 
@@ -114,6 +125,7 @@ export class TcpTransport {
     const conversation = this.#options.conversations.open();
     const stream = this.#start(id, to, socket, conversation);
     stream.greeted = conversation.greetingBytes === 0;
+    socket.once('connect', () => (stream.connectedAtMs = performance.now()));
     this.#write(stream, frame);
   }
 
@@ -137,9 +149,10 @@ export class TcpTransport {
     const stream = this.#streams.get(id);
     if (!stream) return;
     this.#forget(stream);
-    if (!stream.greeted) return void stream.socket.destroy();
-    stream.socket.end();
-    const { socket } = stream;
+    const { socket, connectedAtMs = Infinity } = stream;
+    if (stream.greeted) socket.end();
+    else if (performance.now() - connectedAtMs >= this.#options.greetingMs) this.#knock(stream);
+    else return void socket.destroy();
     const linger = setTimeout(() => socket.destroy(), this.#options.lingerMs);
     socket.once('close', () => clearTimeout(linger));
     // Discard further input. Without reading, the socket would never see that the peer has closed its side.
@@ -157,6 +170,15 @@ export class TcpTransport {
     for (const stream of this.#streams.values()) this.#forget(stream);
     for (const socket of this.#sockets) socket.destroy();
     return new Promise((resolve) => this.#server.close(() => resolve()));
+  }
+
+  /** A peer without a keyring waits for the first frame, and closes the stream at this one. A stalled peer greets first. */
+  #knock({ socket, from }: Stream): void {
+    socket.write(framed(knock));
+    socket.once('data', () => socket.destroy());
+    socket.once('end', () => {
+      if (socket.bytesRead === 0) this.#options.onRejected('not-sealed', from);
+    });
   }
 
   async #listen(): Promise<void> {
@@ -226,7 +248,7 @@ export class TcpTransport {
     let failure = 'ended by the other side';
     socket.on('error', (error) => (failure = codeOf(error)));
     socket.on('data', (bytes) => this.#read(stream, bytes));
-    socket.on('end', () => this.#over(stream, failure));
+    socket.on('end', () => (hasGotChallenge(stream) ? this.#reject(stream, 'sealed') : this.#over(stream, failure)));
     socket.on('close', () => {
       this.#sockets.delete(socket);
       this.#over(stream, failure);
@@ -245,10 +267,10 @@ export class TcpTransport {
       rest = new Uint8Array(0);
     }
     const read = stream.reader.read(rest);
-    if (read.kind === 'too-large') return this.#reject(stream, 'frame-too-large');
+    if (read.kind === 'too-large') return this.#reject(stream, hasGotChallenge(stream) ? 'sealed' : 'frame-too-large');
     for (const frame of read.frames) {
       const opened = stream.conversation.open(frame);
-      if (opened.kind === 'rejected') return this.#reject(stream, opened.reason);
+      if (opened.kind === 'rejected') return this.#rejectFrame(stream, frame, opened.reason);
       stream.proven = true;
       this.#options.onFrame(stream.id, stream.from, opened.bytes);
       // The receiver of the frame may close the stream.
@@ -281,6 +303,15 @@ export class TcpTransport {
     stream.socket.write(bytes);
   }
 
+  #rejectFrame(stream: Stream, frame: Uint8Array, reason: SealRejection): void {
+    const { refusal } = this.#options.conversations;
+    // The greeting of this node came late, which is no fault of the opener.
+    if (refusal && frame.length === knock.length && isSealed(frame))
+      return this.#cut(stream, 'ended by the other side');
+    if (refusal && reason === 'unknown-key' && stream.id < 0 && !stream.proven) this.#put(stream, framed(refusal));
+    this.#reject(stream, reason);
+  }
+
   /** The input cannot come from a correct member of this cluster. */
   #reject(stream: Stream, reason: StreamRejection): void {
     this.#options.onRejected(reason, stream.from);
@@ -311,4 +342,9 @@ export class TcpTransport {
     this.#streams.delete(stream.id);
     if (stream.id < 0 && !stream.kept) this.#inbound -= 1;
   }
+}
+
+/** Whether a node without a keyring has opened a stream to one that has, and got its challenge in place of a frame. */
+function hasGotChallenge({ id, conversation, proven, over, socket }: Stream): boolean {
+  return id > 0 && conversation.greetingBytes === 0 && !proven && !over && socket.bytesRead === challengeBytes;
 }

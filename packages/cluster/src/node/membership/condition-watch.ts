@@ -2,24 +2,17 @@
 import { beatMs, inStep, nowMs, type Clock, type Log, type NodeId } from '@engram/kernel';
 import type { RejectedEvent, SwimMetrics } from '@engram/swim';
 import type { DiskCondition } from '../../core/disk-watch.js';
+import { refusalLastsMs, refusedKeys } from './key-refusals.js';
 import type { NodeCondition } from './member-metadata.js';
 
 /** The checks come with a beat, so they do not wake the process. */
 const checkEveryMs = 3 * beatMs;
 /** So many probes in a row were answered over TCP and none over UDP. Loss alone does not explain that. */
 const streamProbesLeast = 8;
-/** A refused node tries again at least every 30 s. */
-const refusalLastsMs = 60_000;
 /** Syncs that take this long delay every write, whatever the other nodes do. */
 const slowSyncMs = 1_000;
 /** Other nodes drop a longer text. */
 const textLengthMax = 255;
-
-const refusedKeys: Partial<Record<RejectedEvent['reason'], string>> = {
-  'unknown-key': 'has another cluster key',
-  'not-sealed': 'has no cluster key',
-  sealed: 'has a cluster key, unlike this node',
-};
 
 export interface ConditionPorts {
   readonly clock: Clock;

@@ -9,7 +9,7 @@ import { createDiscovery, type Discovery } from '@engram/discovery';
 import { EngramError, nowMs, type Clock, type ClusterId, type Log, type NodeId, type Random } from '@engram/kernel';
 import { abortAfter, CloseStack, sleep } from '@engram/kernel/node';
 import type { PeerKeys } from '@engram/rpc';
-import { createSwim, Keyring, type SwimMember, type SwimNode } from '@engram/swim';
+import { createSwim, Keyring, type Joined, type SwimMember, type SwimNode } from '@engram/swim';
 import type { FormationRecord, JoinedHow } from '../../core/index.js';
 import type { ClusterDriver } from '../cluster-driver.js';
 import { ClusterMembership, startedAt, type ClusterMembershipOptions } from './cluster-membership.js';
@@ -20,6 +20,7 @@ import type { MembershipSettings } from '../node-settings.js';
 import { FormationFile } from '../storage/formation-file.js';
 import { ConditionWatch } from './condition-watch.js';
 import { DiscoveryLog } from './discovery-log.js';
+import { KeyRefusals } from './key-refusals.js';
 import { KnownPeersFile, withKnownPeers } from './known-peers-file.js';
 
 export interface MembershipParts {
@@ -79,6 +80,7 @@ export class NodeMembership {
   readonly #log: Log;
   readonly #peers: KnownPeersFile | undefined;
   readonly #conditions: ConditionWatch;
+  readonly #refusals: KeyRefusals;
   #hasAskedSeeds = false;
   readonly #observers: MembershipObserver[] = [];
   readonly #stopFollowingKeys: (() => void) | undefined;
@@ -149,7 +151,11 @@ export class NodeMembership {
         for (const observer of this.#observers) observer.onCheck?.();
       },
     });
-    swim.on('rejected', (event) => this.#conditions.rejected(event));
+    this.#refusals = new KeyRefusals(host.clock, log);
+    swim.on('rejected', (event) => {
+      this.#conditions.rejected(event);
+      this.#refusals.rejected(event);
+    });
     this.cluster = new ClusterMembership({
       mayForm: () => this.#hasAskedSeeds || settings.mayOutnumberFounders !== true,
       condition: () => this.#conditions.condition,
@@ -233,15 +239,16 @@ export class NodeMembership {
     return joined.finally(() => void this.#retrySeeds());
   }
 
-  /** A seed that neither answers nor refuses may be a busy member of an existing cluster. */
+  /** A seed that neither answers nor refuses may be a busy member of an existing cluster. So may one with other keys. */
   async #awaitSilentSeeds(first: ReturnType<SwimNode['join']>): Promise<void> {
     const { signal } = this.#stopping;
     const endsAtMs = nowMs(this.clock) + silentSeedsMs;
-    const isDue = (): boolean =>
-      !signal.aborted && this.cluster.formation().state === 'forming' && nowMs(this.clock) < endsAtMs;
+    const isForming = (): boolean => !signal.aborted && this.cluster.formation().state === 'forming';
     for (let attempt = first; ; attempt = this.swim.join({ signal })) {
-      const reasons = await attempt.then(({ failed }) => failed.map(({ reason }) => reason).join(), String);
-      if (!reasons.includes('no response') || !isDue()) break;
+      const failed = await attempt.then((joined) => joined.failed, failedSeedsOf);
+      if (!isForming()) break;
+      if (this.#refusals.keepFromForming(failed)) await sleep(this.clock, retrySeedsMsMax, signal);
+      else if (!failed.some(({ reason }) => reason.includes('no response')) || nowMs(this.clock) >= endsAtMs) break;
     }
     this.#hasAskedSeeds = true;
     if (!signal.aborted) this.cluster.meet();
@@ -317,6 +324,10 @@ export class NodeMembership {
     // Nodes that left are saved as well: when the whole cluster is stopped, every node leaves.
     this.#peers?.save(others.toSorted((a, b) => isGone(a) - isGone(b)).map(({ address }) => address));
   }
+}
+
+function failedSeedsOf(error: unknown): Joined['failed'] {
+  return (error instanceof EngramError && (error.details.failed as Joined['failed'] | undefined)) || [];
 }
 
 /** Undefined without sources. The node then contacts its seeds, or waits until another node contacts it. */
