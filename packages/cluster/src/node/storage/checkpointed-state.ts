@@ -175,11 +175,9 @@ export class CheckpointedState implements ReplicatedState {
 
   async #write(partition: number, parts: readonly Uint8Array[]): Promise<void> {
     const lsn = this.#applied;
-    const body = join32(parts);
-    const bytes = Buffer.allocUnsafe(headerBytes + body.length);
+    const bytes = join32(parts, headerBytes);
     bytes.writeUInt8(version, 0);
     bytes.writeBigUInt64LE(BigInt(lsn), 5);
-    bytes.set(body, headerBytes);
     bytes.writeUInt32LE(crc32(bytes.subarray(5)), 1);
     await createWhole(this.#files, this.#directory, join(this.#directory, String(partition)), bytes);
     this.#checkpoints.set(partition, { lsn, bytes: bytes.length });

@@ -106,10 +106,10 @@ export function partOf(part: unknown): Uint8Array {
   throw new TypeError(`snapshot must return an iterable of byte arrays, but one part is ${describeValue(part)}`);
 }
 
-/** Concatenates parts, each after its length. */
-export function join32(parts: readonly Uint8Array[]): Uint8Array {
-  const bytes = Buffer.allocUnsafe(parts.reduce((sum, { length }) => sum + 4 + length, 0));
-  let at = 0;
+/** Concatenates parts, each after its length. The caller fills the first `headerBytes`. */
+export function join32(parts: readonly Uint8Array[], headerBytes = 0): Buffer {
+  const bytes = Buffer.allocUnsafe(parts.reduce((sum, { length }) => sum + 4 + length, headerBytes));
+  let at = headerBytes;
   for (const part of parts) {
     at = bytes.writeUInt32LE(part.length, at);
     bytes.set(part, at);
