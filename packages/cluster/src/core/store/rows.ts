@@ -1,5 +1,6 @@
-/** Bytes as a string with one character each, which takes far less RAM than an array. */
-export type Binary = string;
+import { ValueColumn, type Binary } from './value-column.js';
+
+export type { Binary };
 
 /** A time that never comes. Unlike `Infinity`, it survives JSON. */
 export const never = 2 ** 53;
@@ -13,13 +14,16 @@ export interface Row {
   readonly expiresAt: number;
 }
 
+/** A row whose value may be a view of its bytes. */
+export type RowView = Omit<Row, 'value'> & { readonly value: Binary | Uint8Array };
+
 const blockRows = 256;
 
 /** The keys of one partition. They are kept in columns, because an object for each would double their RAM. */
 export class Rows {
   readonly #indexOf = new Map<Binary, number>();
   readonly #keys: Binary[] = [];
-  readonly #values: Binary[] = [];
+  readonly #values = new ValueColumn();
   readonly #versions: number[] = [];
   readonly #expiries: number[] = [];
   /** For each block of rows, a time before which none of them expires. */
@@ -41,14 +45,15 @@ export class Rows {
     return this.#firstExpiry;
   }
 
-  /** The row of `keys[index]`. */
-  at(index: number): Row {
-    return { value: this.#values[index]!, version: this.#versions[index]!, expiresAt: this.#expiries[index]! };
+  /** The row of `keys[index]`, until the next change. */
+  at(index: number): RowView {
+    return { value: this.#values.viewOf(index), version: this.#versions[index]!, expiresAt: this.#expiries[index]! };
   }
 
   get(key: Binary, now: number): Row | undefined {
     const index = this.#indexOf.get(key);
-    return index === undefined || this.#expiries[index]! <= now ? undefined : this.at(index);
+    if (index === undefined || this.#expiries[index]! <= now) return undefined;
+    return { value: this.#values.get(index), version: this.#versions[index]!, expiresAt: this.#expiries[index]! };
   }
 
   set(key: Binary, row: Row): void {
@@ -56,20 +61,22 @@ export class Rows {
     if (index === undefined) {
       this.#indexOf.set(key, (index = this.#keys.push(key) - 1));
       this.#bytes += rowOverheadBytes + key.length;
-    } else this.#bytes -= this.#values[index]!.length;
+    } else this.#bytes -= this.#values.lengthOf(index);
     this.#bytes += row.value.length;
-    this.#put(index, row);
+    this.#values.set(index, row.value);
+    this.#put(index, row.version, row.expiresAt);
   }
 
   delete(key: Binary): void {
     const index = this.#indexOf.get(key);
     if (index === undefined) return;
     const last = this.#keys.length - 1;
-    this.#bytes -= rowOverheadBytes + key.length + this.#values[index]!.length;
-    this.#put(index, this.at(last));
+    this.#bytes -= rowOverheadBytes + key.length + this.#values.lengthOf(index);
+    this.#values.remove(index);
+    this.#put(index, this.#versions[last]!, this.#expiries[last]!);
     this.#indexOf.set((this.#keys[index] = this.#keys[last]!), index);
     this.#indexOf.delete(key);
-    this.#keys.length = this.#values.length = this.#versions.length = this.#expiries.length = last;
+    this.#keys.length = this.#versions.length = this.#expiries.length = last;
     if (last % blockRows === 0) this.#blockExpiries.pop();
   }
 
@@ -100,8 +107,7 @@ export class Rows {
     return found.sort().slice(0, count);
   }
 
-  #put(index: number, { value, version, expiresAt }: Row): void {
-    this.#values[index] = value;
+  #put(index: number, version: number, expiresAt: number): void {
     this.#versions[index] = version;
     this.#expiries[index] = expiresAt;
     const block = Math.floor(index / blockRows);

@@ -15,7 +15,7 @@
 import { EngramError } from '@engram/kernel';
 import { outcomes, verbs, type Command, type Result } from '../../core/store/commands.js';
 import { Receipts } from '../../core/store/receipts.js';
-import { Rows, type Binary, type Row } from '../../core/store/rows.js';
+import { Rows, type Binary, type Row, type RowView } from '../../core/store/rows.js';
 import { isSame, type Batch, type BatchId, type Image, type Link } from '../../core/store/store-replica.js';
 
 /** Tells the store's entries and snapshot parts from those of the program. No release has logged a payload that begins with 0xc1. */
@@ -47,9 +47,11 @@ class Writer {
     return this;
   }
 
-  text(text: Binary): this {
+  text(text: Binary | Uint8Array): this {
     this.#at = this.bytes.writeUInt32LE(text.length, this.#at);
-    if (text !== '') this.#at += this.bytes.write(text, this.#at, 'latin1');
+    if (typeof text !== 'string') this.bytes.set(text, this.#at);
+    else if (text !== '') this.bytes.write(text, this.#at, 'latin1');
+    this.#at += text.length;
     return this;
   }
 
@@ -62,7 +64,7 @@ class Writer {
     return this.number(caller).number(number).number(lowestOpen).number(beganAt).text(key).text(value);
   }
 
-  row(key: Binary, { version, expiresAt, value }: Row): this {
+  row(key: Binary, { version, expiresAt, value }: RowView): this {
     return this.number(version).number(expiresAt).text(key).text(value);
   }
 }
@@ -136,7 +138,7 @@ function unreadable(why: string): never {
 }
 
 export const commandBytes = ({ key, value }: Pick<Command, 'key' | 'value'>): number => 57 + key.length + value.length;
-const rowBytes = (key: Binary, { value }: Row): number => 24 + key.length + value.length;
+const rowBytes = (key: Binary, { value }: RowView): number => 24 + key.length + value.length;
 
 const isMarked = (bytes: Uint8Array): boolean => bytes[0] === mark[0] && mark.every((byte, at) => byte === bytes[at]);
 
