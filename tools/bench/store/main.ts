@@ -103,7 +103,7 @@ async function compareSizes(world: BenchContext): Promise<void> {
   const many = await measure(large, { ...sets, keys: manyKeys, calls });
   const last = await measure(small, { ...sets, calls: calls / 4 });
   console.log(
-    '| keys | sets per second | CPU of a set in µs | longest delay of the event loop in ms |\n|--:|--:|--:|--:|',
+    '| keys | sets per second | CPU of a set in µs | CPU of the longest turn in ms | longest delay of the event loop in ms |\n|--:|--:|--:|--:|--:|',
   );
   for (const [keys, run] of [
     [fewKeys, first],
@@ -111,12 +111,12 @@ async function compareSizes(world: BenchContext): Promise<void> {
     [fewKeys, last],
   ] as const)
     console.log(
-      `| ${[keys, run.perSecond, (1_000 * run.cpuMs) / run.calls, run.longestDelayMs].map(Math.round).join(' | ')} |`,
+      `| ${[keys, run.perSecond, (1_000 * run.cpuMs) / run.calls, run.longestTurnMs, run.longestDelayMs].map(Math.round).join(' | ')} |`,
     );
   console.log(
     `sets with ${manyKeys} keys ÷ with ${fewKeys}: ${((2 * many.perSecond) / (first.perSecond + last.perSecond)).toFixed(2)}`,
   );
-  console.log(`heap per key, beyond its bytes: ${overhead.toFixed(0)} bytes`);
+  console.log(`RAM per key, beyond its bytes: ${overhead.toFixed(0)} bytes`);
 }
 
 /** The first round warms up. */
@@ -137,6 +137,7 @@ async function measure(service: Service, load: Load): Promise<Measured> {
     perSecond: sum('perSecond'),
     p50Ms: all[0]!.p50Ms,
     longestDelayMs: Math.max(...all.map(({ longestDelayMs }) => longestDelayMs)),
+    longestTurnMs: Math.max(...all.map(({ longestTurnMs }) => longestTurnMs)),
   };
 }
 

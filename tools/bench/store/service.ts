@@ -1,4 +1,5 @@
 /** One of the three processes of a service. It runs the loads that it is sent. */
+import { readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { connect, value, type Caller } from './clients.js';
 
@@ -18,11 +19,15 @@ export interface Measured {
   readonly perSecond: number;
   readonly p50Ms: number;
   readonly longestDelayMs: number;
+  /** The most CPU time of the main thread between two runs of a timer. A delay also counts the wait for a core. */
+  readonly longestTurnMs: number;
 }
 
 process.on('disconnect', () => process.exit());
 const own = Number(process.argv[2]);
 const callerOf = await connect(JSON.parse(process.argv[3]!));
+
+const mainThreadMs = (): number => Number.parseInt(readFileSync('/proc/thread-self/schedstat', 'latin1'), 10) / 1e6;
 
 async function measure({ verb, callers, keys, seconds, calls }: Load): Promise<Measured> {
   const [delay, tookMs, beganAt] = [monitorEventLoopDelay({ resolution: 5 }), [] as number[], performance.now()];
@@ -40,9 +45,12 @@ async function measure({ verb, callers, keys, seconds, calls }: Load): Promise<M
     }
   };
   const cpuBefore = process.cpuUsage();
+  let [usedMs, longestTurnMs] = [mainThreadMs(), 0];
+  const timer = setInterval(() => (longestTurnMs = Math.max(longestTurnMs, -usedMs + (usedMs = mainThreadMs()))), 5);
   delay.enable();
   await Promise.all([...Array(callers).keys()].filter((caller) => caller % 3 === own).map(run));
   delay.disable();
+  clearInterval(timer);
   const perSecond = (1_000 * tookMs.length) / (performance.now() - beganAt);
   const { user, system } = process.cpuUsage(cpuBefore);
   return {
@@ -51,12 +59,16 @@ async function measure({ verb, callers, keys, seconds, calls }: Load): Promise<M
     perSecond,
     p50Ms: tookMs.sort((a, b) => a - b)[tookMs.length >> 1] ?? 0,
     longestDelayMs: delay.max / 1e6,
+    longestTurnMs,
   };
 }
 
 function heapBytes(): number {
+  // The second collection waits until the first has freed its buffers.
   globalThis.gc!();
-  return process.memoryUsage().heapUsed;
+  globalThis.gc!();
+  const { heapUsed, arrayBuffers } = process.memoryUsage();
+  return heapUsed + arrayBuffers;
 }
 
 process.on('message', async (load: Load | 'heap') =>
