@@ -17,6 +17,7 @@ export const server: Subject = {
   usualSize: 10_000,
   unit: 'memories',
   growsBecause: {
+    'an idle minute': 'the hourly scrub reads all records at a fixed pace, so it lasts longer',
     RAM: 'the recall index is in RAM',
     'recall by text': ranksMatches,
     'recall as a stream': ranksMatches,

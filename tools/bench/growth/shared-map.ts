@@ -8,7 +8,11 @@ import { eventually, inOwnProcess, type Subject, type Workload } from './subject
 export const sharedMap: Subject = {
   usualSize: 5_000,
   unit: 'keys',
-  growsBecause: { RAM: 'a map holds its keys in RAM', 'list the keys': 'it returns all of them' },
+  growsBecause: {
+    RAM: 'a map holds its keys in RAM',
+    get: "a lookup misses the CPU's cache more often, as in a plain Map",
+    'list the keys': 'it returns all of them',
+  },
   start: inOwnProcess(import.meta.url),
 };
 
