@@ -27,6 +27,7 @@ import { settingsOfOptions, type NodeSettings } from './node-settings.js';
 import type { NodeTuning } from './node-tuning.js';
 import { NodeEvents, type NodeHandleEvents } from './node-events.js';
 import { OpenCalls } from './calls/open-calls.js';
+import { inLibraryWords } from './library-words.js';
 import { Readiness } from './readiness.js';
 import type { ReplicatedState } from './replicas/replicated-state.js';
 import { ReplicatedValues, type ValueHandle, type ValueOptions } from './turns/replicated-value.js';
@@ -88,6 +89,7 @@ export class ReplicatingNode {
   /** Resolves when the seeds have answered or failed for the first time. @internal */
   seedsContacted: Promise<unknown> | undefined;
   readonly #host: Host;
+  #isLibrary = false;
   readonly #settings: NodeSettings;
   readonly #events: NodeEvents;
   readonly #readiness: Readiness;
@@ -119,6 +121,7 @@ export class ReplicatingNode {
       const node = await opening.bind(directory, log.recovery.nextLsn > 1);
       node.peers.observe({ onJoined: (clusterId) => options.log.info({ clusterId }, 'joined cluster') });
       node.#listenPeers = options.listenPeers;
+      node.#isLibrary = true;
       return node;
     });
   }
@@ -220,7 +223,8 @@ export class ReplicatingNode {
 
   /** What the node waits for until it is ready. Undefined when it is. */
   get waitsFor(): string | undefined {
-    return this.#readiness.waitsFor();
+    const missing = this.#readiness.waitsFor();
+    return missing && this.#isLibrary ? inLibraryWords(missing) : missing;
   }
 
   /** Whether the node has begun to close. */
@@ -281,7 +285,8 @@ export class ReplicatingNode {
     checkSignal(signal);
     this.#checkOpen();
     for (;;) {
-      if (this.failure !== undefined) throw new EngramError('not_ready', this.failure);
+      if (this.failure !== undefined)
+        throw new EngramError('not_ready', this.failure, { hint: 'Remove the cause, and start the node again.' });
       if (this.waitsFor === undefined) return;
       await this.#nextChange(signal);
     }

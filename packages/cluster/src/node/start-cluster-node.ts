@@ -20,6 +20,7 @@ import { checkReadable, decodeRead, encodeRead, readAsPrimary, readMethod } from
 import { hostOf, type Host } from './host.js';
 import { markIndeterminate } from './calls/indeterminate.js';
 import type { Durability } from './replicas/replicated-log.js';
+import { rethrowInLibraryWords } from './library-words.js';
 import { NodeHandle } from './node-handle.js';
 import type { NodeTuning } from './node-tuning.js';
 import { checkTimeout } from './calls/open-calls.js';
@@ -53,7 +54,7 @@ import { RequestStreams } from './transport/request-streams.js';
 export async function startClusterNode(options: ClusterNodeOptions, state?: StateMachine): Promise<ClusterNodeHandle> {
   const host = hostOf(options?.host);
   if (host.swim && options.tls) throw new OptionsError('tls', 'must be left out on a simulated host, which has no TLS');
-  return startClusterNodeOn(host, options, state);
+  return startClusterNodeOn(host, options, state).catch(rethrowInLibraryWords);
 }
 
 /** The same on another host, such as a simulated one, with a node that shows its driver. */

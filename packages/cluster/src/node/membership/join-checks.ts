@@ -108,6 +108,6 @@ export function mapMismatch(map: ClusterMap, formats: ReadableFormats, partition
   // It would look for spaces, and store them, in the wrong partitions.
   return new EngramError(
     'invalid_config',
-    `cluster.placement.partitions is ${partitions}, but the cluster was formed with ${map.partitions}: set it to that`,
+    `it has ${partitions} partitions, but the cluster was formed with ${map.partitions}: set policies.partitions to that, or cluster.placement.partitions in a server`,
   );
 }
