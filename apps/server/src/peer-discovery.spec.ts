@@ -19,6 +19,32 @@ test('static seeds are used in addition to the listed sources', () => {
   expect(sources.sort()).toEqual(['multicast', 'static']);
 });
 
+test('each source accepts all of its keys at once', () => {
+  const settings = {
+    SOURCES: 'static,dns,consul,etcd,kubernetes,aws,multicast',
+    STATIC_SEEDS: '127.0.0.1:7946',
+    DNS_NAME: 'engram-headless',
+    DNS_RESOLVER: '127.0.0.1:53',
+    CONSUL_ADDRESS: '127.0.0.1:8500',
+    CONSUL_TAG: 'blue',
+    CONSUL_TOKEN: 'token',
+    CONSUL_DATACENTER: 'east',
+    ETCD_ENDPOINTS: 'http://127.0.0.1:2379',
+    ETCD_USERNAME: 'engram',
+    ETCD_PASSWORD: 'password',
+    KUBERNETES_NAMESPACE: 'default',
+    KUBERNETES_PORT_NAME: 'swim',
+    KUBERNETES_KUBECONFIG: 'kubeconfig.yaml',
+    AWS_REGION: 'eu-central-1',
+    AWS_TAG_VALUE: 'prod',
+    MULTICAST_INTERFACE: '127.0.0.1',
+  };
+  const env = Object.fromEntries(
+    Object.entries(settings).map(([key, value]) => [`ENGRAM_CLUSTER_DISCOVERY_${key}`, value]),
+  );
+  expect(discoveryFrom(env)).toEqual(settings.SOURCES.split(','));
+});
+
 test('a source that does not work on this machine is refused, and the error names its configuration key', () => {
   const asked = {
     ENGRAM_CLUSTER_DISCOVERY_SOURCES: 'multicast',

@@ -90,9 +90,9 @@ const makers = {
   kubernetes: ({ kubernetes }: Discoveries) =>
     kubernetesSource({
       labelSelector: kubernetes.label_selector,
-      port: kubernetes.port,
+      ...(kubernetes.port_name === undefined ? { port: kubernetes.port } : { portName: kubernetes.port_name }),
       resource: kubernetes.resource,
-      ...given({ namespace: kubernetes.namespace, portName: kubernetes.port_name, kubeconfig: kubernetes.kubeconfig }),
+      ...given({ namespace: kubernetes.namespace, kubeconfig: kubernetes.kubeconfig }),
       ...timing(kubernetes),
     }),
   aws: ({ aws }: Discoveries) =>

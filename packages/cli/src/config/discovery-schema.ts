@@ -111,7 +111,7 @@ export const discovery = z.object({
     port_name: optionalName({
       like: 'swim',
       most: 15,
-      description: 'Named port that overrides `port`, where declared.',
+      description: 'Name of the SWIM port, in place of `port`. A peer without a port of that name is left out.',
     }),
     resource: choice({
       default: 'pods',
