@@ -572,7 +572,8 @@ export const tableTitles: Readonly<Record<string, string>> = {
   ...discoveryTitles,
   'cluster.coordination':
     'The [etcd](operations/etcd.md) that keeps the cluster map when `cluster.coordinator` is `etcd`. Its files are read once, at the start.',
-  'cluster.tls': 'Mutual TLS between nodes. `cluster.swim.keys` encrypts membership traffic.',
+  'cluster.tls':
+    'Mutual TLS between nodes, which gives each its own identity. Membership is encrypted by `cluster.swim.keys`.',
   'cluster.swim': 'Membership and failure detection. Unset keys follow the preset.',
   'cluster.replication': '`factor` and `ack` apply when the cluster is formed.',
   'cluster.placement': 'Placement of replicas.',
