@@ -18,7 +18,7 @@ export interface BuiltInCoordinatorPorts extends CoordinatorPorts {
   send(to: NodeId, message: ControlMessage): void;
   /** Whether this node knows a node with this id and this disk. */
   knows(voter: Voter): boolean;
-  isRunning(node: NodeId): boolean;
+  isRunning(node: NodeId): boolean | undefined;
   members(): readonly Voter[];
   isDiskFull(): boolean;
   /** A node requests a lease under that version of the map. */

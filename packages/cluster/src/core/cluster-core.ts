@@ -173,7 +173,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
           ...ports,
           send: (to, message) => this.#outbox.send(to, message),
           knows: (voter) => this.#neighbours.knows(voter),
-          isRunning: (node) => this.#neighbours.others.includes(node) && !this.#neighbours.isSuspect(node),
+          isRunning: (node) => this.#neighbours.isRunning(node),
           members: () => this.#neighbours.cards,
           isDiskFull: () => this.#room.cannotWrite(this.#id),
           heardOfVersion: (from, version, now) => this.#source.heardOfVersion(from, version, now),

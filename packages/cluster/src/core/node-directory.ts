@@ -179,6 +179,12 @@ export class NodeDirectory {
     return isVacating(this.#roster.get(id));
   }
 
+  /** Whether membership takes the node for alive, without a doubt. Undefined if it has not heard of the node. @internal */
+  isRunning(id: NodeId): boolean | undefined {
+    const seen = this.#seen.get(id);
+    return seen && seen.alive && seen.suspect !== true;
+  }
+
   isSuspect(id: NodeId): boolean {
     return this.#seen.get(id)?.suspect === true;
   }

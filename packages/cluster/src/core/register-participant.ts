@@ -33,7 +33,7 @@ export interface RegisterPorts {
   accepted(version: number): void;
   /** Whether this node knows a node with this id and this disk. */
   knows(voter: Voter): boolean;
-  isRunning(node: NodeId): boolean;
+  isRunning(node: NodeId): boolean | undefined;
   members(): readonly Voter[];
   isDiskFull(): boolean;
   /** Another node has sent an impossible claim. */
@@ -342,7 +342,7 @@ export class RegisterParticipant {
       const { kind, ballot } = message.request;
       if (kind !== 'read' || ballot.round !== queryRound)
         return this.#check.hold(from, ballot.proposer, (at) => this.#deliver(from, message, at), now);
-      this.#check.heardFrom(from, now);
+      this.#check.askedBy(from, now);
     }
     if (message.to === 'acceptor')
       return this.#vote(this.#acceptor.handle({ kind: 'request-received', from, request: message.request }, now), now);

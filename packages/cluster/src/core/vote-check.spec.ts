@@ -3,17 +3,24 @@ import { expect, test } from 'vitest';
 import { VoteCheck } from './vote-check.js';
 
 test.each([
-  [false, 500],
-  [true, 2_500],
-])('a restarted voter waits for a silent one (running: %s) for %i ms', (isRunning, waitMs) => {
-  const voters = ['a', 'b', 'c'].map((id) => ({ id, storageId: id }));
-  const ports = { send() {}, adopt() {}, isRunning: () => isRunning };
-  const check = new VoteCheck(voters[0], { state: { voters } }, ports);
-  let now = 0;
-  check.answered('b', { kind: 'refused' }, now);
-  while (check.isHolding) check.wake((now = check.nextWake));
-  expect(now).toBe(plusMs(0, waitMs));
-});
+  [false, false, 500],
+  [false, true, 500],
+  [undefined, false, 500],
+  [undefined, true, 2_500],
+  [true, false, 2_500],
+])(
+  'a restarted voter waits for a silent one (running: %s, after an outage: %s) for %i ms',
+  (isRunning, isOutage, waitMs) => {
+    const voters = ['a', 'b', 'c'].map((id) => ({ id, storageId: id }));
+    const ports = { send() {}, adopt() {}, isRunning: () => isRunning };
+    const check = new VoteCheck(voters[0], { state: { voters } }, ports);
+    let now = 0;
+    if (isOutage) check.askedBy('b', now);
+    check.answered('b', { kind: 'refused' }, now);
+    while (check.isHolding) check.wake((now = check.nextWake));
+    expect(now).toBe(plusMs(0, waitMs));
+  },
+);
 
 test('a voter whose disk is from before its first vote adopts that of the others', () => {
   const voters = ['a', 'b', 'c'].map((id) => ({ id, storageId: id }));

@@ -17,15 +17,15 @@ export const queryRound = 0;
 const askAgainMs = 200;
 /** How long the other voters have to answer, from the first message of any node. */
 const graceMs = 500;
-/** How often that time is granted again while membership sees a silent voter run. It may be starting on a slow disk. */
+/** How often that time is granted again while a silent voter may be starting on a slow disk. */
 const extensionsMax = 4;
 /** Further requests are dropped, and their senders repeat them. */
 const heldMax = 4_096;
 
 interface VoteCheckPorts {
   send(to: NodeId, request: RegisterRequest<MapContent>): void;
-  /** Whether membership takes a node for alive, without a doubt. */
-  isRunning(node: NodeId): boolean;
+  /** Whether membership takes a node for alive, without a doubt. Undefined if it has not heard of the node. */
+  isRunning(node: NodeId): boolean | undefined;
   /** The other live nodes. A voter whose disk has no vote asks them, until one has shown who the voters are. */
   members(): readonly Voter[];
   /** Whether this node may store a vote that another voter has shown. */
@@ -51,6 +51,8 @@ export class VoteCheck {
   #askAt: Instant | undefined;
   #presumeAt: Instant | undefined;
   #extensions = 0;
+  /** Another voter is starting too, as after an outage. So may be one that membership has not heard of yet. */
+  #isJointStart = false;
 
   constructor(self: Voter, stored: Accepted<MapContent> | undefined, ports: VoteCheckPorts) {
     this.#self = self;
@@ -71,10 +73,16 @@ export class VoteCheck {
   /** Puts off the answer to a request. It replaces an earlier one of the same sender and subject. */
   hold(from: NodeId, subject: string, answer: (now: Instant) => void, now: Instant): void {
     if (this.#held.size < heldMax) this.#held.set(`${from} ${subject}`, answer);
-    this.heardFrom(from, now);
+    this.#heardFrom(from, now);
   }
 
-  heardFrom(from: NodeId, now: Instant): void {
+  /** The check of another voter has asked for this one's vote. */
+  askedBy(from: NodeId, now: Instant): void {
+    this.#isJointStart = true;
+    this.#heardFrom(from, now);
+  }
+
+  #heardFrom(from: NodeId, now: Instant): void {
     if (!this.isHolding) return;
     if (from !== this.#self.id && this.#phase === 'asking') this.#presumeAt ??= plusMs(now, graceMs);
     const isBack = !this.#heard.has(from) && this.#silent.some(({ id }) => id === from);
@@ -92,13 +100,13 @@ export class VoteCheck {
       if (!this.#newest || compareBallots(accepted.ballot, this.#newest.ballot) > 0) this.#newest = accepted;
     }
     if (this.#isConclusive) this.#release('over', now);
-    else this.heardFrom(from, now);
+    else this.#heardFrom(from, now);
   }
 
   wake(now: Instant): void {
     if (now < (this.nextWake ?? Infinity)) return;
     if (now >= (this.#presumeAt ?? Infinity)) {
-      const isOneRunning = this.#silent.some(({ id }) => this.#ports.isRunning(id));
+      const isOneRunning = this.#silent.some(({ id }) => this.#ports.isRunning(id) ?? this.#isJointStart);
       if (!isOneRunning || this.#extensions++ >= extensionsMax) return this.#release('presumed', now);
       this.#presumeAt = plusMs(now, graceMs);
     }
