@@ -2,7 +2,7 @@
 import { textStart } from '@engram/kernel';
 import { analyse } from '@engram/memory/core';
 import { filePrefixIn } from '@engram/api/origins';
-import type { Hit } from '@engram/api/repeats';
+import { textKey, type Hit } from '@engram/api/repeats';
 import { everydayWords } from './everyday-words.js';
 
 type Terms = ReadonlySet<string>;
@@ -12,21 +12,21 @@ export const charactersMax = 4_000;
 
 /** A word counts fully if this few memories have it, and less and less up to `common`. */
 const holders = { rare: 8, common: 400 };
-const weights = { least: 0.4, everyday: 0.1, everydayInLength: 0.25 };
-const factScoreMin = 0.09;
+const weights = { least: 0.4, everyday: 0.1, everydayInFact: 0.5, everydayInLength: 0.25 };
+const factScoreMin = 0.065;
 /** A longer prompt has half of the words of many a short memory by chance. */
 const shortPromptTermsMax = 20;
 const confidenceMin = 0.32;
 /** Two words that are fairly rare, or more common ones. */
 const closeWeightMin = 1.9;
-/** Each sentence of a long prompt is a further chance to match. */
-const sentenceWeightMin = 3.5;
 
 const problem = /^(?:why|how)\b|\b(?:errors?|fail(?:s|ed|ing)?|crash(?:es|ed)?|broken|exception|panic|times? out)\b/i;
 
 export const termsOf = (text: string): readonly string[] => analyse(text).terms;
 
 const everyday: Terms = new Set(termsOf(everydayWords));
+/** A small number or a single letter is mostly that of an item in a list. */
+const isSubject = (term: string): boolean => !everyday.has(term) && !/^(?:\d\d?|[a-z])$/.test(term);
 const termsIn = (text: string): Terms => new Set(termsOf(textStart(text, charactersMax)));
 
 export class PromptMatch {
@@ -38,7 +38,7 @@ export class PromptMatch {
   readonly #inFacts: ReadonlyMap<string, number>;
 
   static hasSubject(prompt: string): boolean {
-    return termsOf(prompt).some((term) => !everyday.has(term));
+    return termsOf(prompt).some(isSubject);
   }
 
   constructor(prompt: string, sample: readonly Hit[], facts: readonly Hit[]) {
@@ -48,34 +48,39 @@ export class PromptMatch {
     this.#inFacts = this.#holdersAmong(facts);
   }
 
-  /** From 1 on, a fact is worth adding. One rare word does that for a short prompt, unless many facts have it. */
+  /**
+   * From 1 on, a fact is worth adding. One rare word does that for a short prompt, unless many facts have it. A fact names its
+   * subject first and its reasons later, so its first words count most.
+   */
   strengthOfFact(hit: Hit): number {
+    const own = [...this.#termsOf(hit)];
     const shared = this.#shared(this.#termsOf(hit));
-    if (shared.every((term) => everyday.has(term))) return 0;
-    const weight = sum(shared, (term) => this.#weightOf(term) / (this.#inFacts.get(term) ?? 1) ** 0.3);
+    if (!shared.some(isSubject)) return 0;
+    const weight = sum(shared, (term) => this.#weightInFact(term) / (1 + own.indexOf(term)) ** 0.25);
     const length = sum([...this.#asked], (term) => (everyday.has(term) ? weights.everydayInLength : 1));
     // In a small space, the words that no memory has outweigh all others in the confidence.
-    const confidence = Math.max(hit.confidence, (0.4 * weight) / length);
-    return (weight * Math.sqrt(confidence)) / (length + 2) ** 0.75 / factScoreMin;
+    const confidence = Math.max(hit.confidence, (0.7 * sum(shared, (term) => this.#weightOf(term))) / length);
+    return (weight * confidence) / Math.sqrt(length + 5) / factScoreMin;
   }
 
   /**
-   * The memory has most words of the prompt, a short prompt has half of those of the memory, or the memory and one sentence
-   * share half of their words. Confidence alone does not tell: it is high for one rare word of a short prompt, and low
-   * for every hit of a long one.
+   * The memory has most words of the prompt, a short prompt has half of those of the memory, or a memory that is not
+   * imported and one sentence share half of their words. Confidence alone does not tell: it is high for one rare word of a
+   * short prompt, and low for every hit of a long one.
    */
   isClose(hit: Hit): boolean {
     const own = this.#termsOf(hit);
     // The documents of a project have its common words in every combination.
     const isImported = filePrefixIn(hit.memory.id) !== undefined;
-    const sharesEnough = (terms: Terms, least: number, weightMin = closeWeightMin): boolean => {
+    const sharesEnough = (terms: Terms, least: number): boolean => {
       const shared = [...own].filter((term) => terms.has(term));
-      return shared.length >= least && sum(shared, (term) => this.#weightOf(term)) >= (isImported ? weightMin : 1);
+      return shared.length >= least && sum(shared, (term) => this.#weightOf(term)) >= (isImported ? closeWeightMin : 1);
     };
     const half = Math.max(3, own.size / 2);
     if (this.#asked.size <= shortPromptTermsMax && sharesEnough(this.#asked, half)) return true;
-    const matches = (sentence: Terms) => sharesEnough(sentence, Math.max(half, sentence.size / 2), sentenceWeightMin);
-    if (this.#sentences.some(matches)) return true;
+    const matches = (sentence: Terms) => sharesEnough(sentence, Math.max(half, sentence.size / 2));
+    // Among thousands of notes, one matches some sentence of a pasted plan or log.
+    if (!isImported && this.#sentences.some(matches)) return true;
     // A long memory has any two words by chance.
     const least = Math.max(own.size <= 10 ? 2 : 3, 0.6 * this.#asked.size);
     return hit.confidence >= confidenceMin && sharesEnough(this.#asked, least);
@@ -97,6 +102,11 @@ export class PromptMatch {
     return Math.max(weights.least, Math.min(1, rarity));
   }
 
+  #weightInFact(term: string): number {
+    const commonness = Math.max(1, (this.#inSample.get(term) ?? 1) / holders.rare) ** 0.25;
+    return (isSubject(term) ? 1 : weights.everydayInFact) / commonness / Math.sqrt(this.#inFacts.get(term) ?? 1);
+  }
+
   #shared(own: Terms): string[] {
     return [...own].filter((term) => this.#asked.has(term));
   }
@@ -108,7 +118,8 @@ export class PromptMatch {
 
   #holdersAmong(hits: readonly Hit[]): Map<string, number> {
     const counts = new Map<string, number>();
-    for (const hit of hits)
+    // A text that was remembered many times is no more common for that.
+    for (const hit of new Map(hits.map((each) => [textKey(each.memory.content), each])).values())
       for (const term of this.#shared(this.#termsOf(hit))) counts.set(term, (counts.get(term) ?? 0) + 1);
     return counts;
   }

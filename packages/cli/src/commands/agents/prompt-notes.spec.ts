@@ -1,0 +1,51 @@
+import { parseMemoryId, parseSpaceId } from '@engram/kernel';
+import { SpaceIndex, type Cue, type Memory } from '@engram/memory/core';
+import { expect, test } from 'vitest';
+import { originKeys } from '@engram/api/origins';
+import type { Search } from '@engram/api/repeats';
+import { notesFor } from './prompt-notes.js';
+
+const dayMs = 86_400_000;
+
+async function addedTo(prompt: string, facts: readonly string[], notes: readonly string[] = []): Promise<string[]> {
+  const index = new SpaceIndex();
+  const memories = new Map<string, Memory>();
+  for (const [at, content] of [...facts, ...notes].entries()) {
+    const isFact = at < facts.length;
+    const id = parseMemoryId(isFact ? `fact-${at}` : `note.${'0'.repeat(8)}.${'0'.repeat(16)}.${at}`);
+    const times = { whenMs: at * dayMs + 1, storedAtMs: at * dayMs + 1 };
+    const metadata = { [originKeys.remembered]: isFact };
+    memories.set(id, { id, content, metadata, space: parseSpaceId('prompts'), tags: [], confidence: 0.7, ...times });
+    index.add(memories.get(id)!);
+  }
+  const search: Search = async (cue, limit) => ({
+    partial: false,
+    memories: index.recall(cue as Cue, { limit }).hits.map((hit) => ({ ...hit, memory: memories.get(hit.id)! })),
+  });
+  return (await notesFor(search, prompt, undefined)).map(({ content }) => content);
+}
+
+const react = 'React stays at release 18, because the data grid crashes in any later one and its vendor has no patch';
+const others = ['Deploys need the VPN', 'Plan B has 4 phases', 'Prices are integers in cents'];
+
+test('the subject of a fact brings it up, and one word of its reasons does not', async () => {
+  expect(await addedTo('upgrade react for the new sidebar', [react, ...others])).toEqual([react]);
+  expect(await addedTo('write a patch for the new sidebar', [react, ...others])).toEqual([]);
+});
+
+test('a fact that was remembered many times still comes, once', async () => {
+  const facts = [...Array.from({ length: 12 }, () => react), ...others];
+  expect(await addedTo('upgrade react for the new sidebar', facts)).toEqual([react]);
+});
+
+test.each(['take option B', 'yes, fix 4'])('the choice %j from a list gets nothing', async (prompt) => {
+  expect(await addedTo(prompt, others)).toEqual([]);
+});
+
+test('an imported note answers a question, but not one line of a pasted plan', async () => {
+  const note = 'The scheduler retries webhook deliveries hourly';
+  const plan =
+    'Rename the billing module, sort the columns of the invoice table by amount, translate every label into French, and write release notes for customers. Archive the legacy reports, compress the thumbnails and rotate the certificates.';
+  expect(await addedTo('when does the scheduler retry webhook deliveries?', others, [note])).toEqual([note]);
+  expect(await addedTo(`${plan}\nThe scheduler retries webhook deliveries.`, others, [note])).toEqual([]);
+});
