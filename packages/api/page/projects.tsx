@@ -1,6 +1,6 @@
 /** The projects that memories belong to, and the choice of one. */
 import { EngramError, type Cue, type Memory } from '@engram/client';
-import { originKeys } from '../src/origins.js';
+import { originKeys, personal } from '../src/origins.js';
 import { memory as node } from './node.js';
 
 export interface Project {
@@ -21,7 +21,7 @@ const kinds: readonly NonNullable<Cue['match']>[] = [
 export function projectOf({ metadata = {} }: Memory): Project | undefined {
   const { [originKeys.project]: id, [originKeys.projectName]: name } = metadata;
   if (typeof id !== 'string') return undefined;
-  return { id, name: typeof name === 'string' && id !== 'personal' ? name : id };
+  return { id, name: typeof name === 'string' && id !== personal ? name : id };
 }
 
 /** A node keeps no list of projects. Each round asks for the latest memories that are of none of those found so far. */
