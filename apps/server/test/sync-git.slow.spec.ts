@@ -71,6 +71,50 @@ test('a lagging worktree or clone and a sparse checkout undo nothing, but their 
   expect(await texts()).toEqual(['rules > freeze: December', 'ship: by hand']);
 });
 
+test.each(['main', 'clone'])(
+  'a lagging clone brings back no deleted file or line, which %s had stored',
+  async (first) => {
+    const { at, git, write, commit, sync, texts } = newRepository(`deleted-${first}`);
+    write('ship.md', '- kept\n- line');
+    write('gone.md', '- file');
+    commit(2021);
+    git('clone', '.', at('clone'));
+    write('gone.md', '- file\n- more');
+    commit(2022);
+    await sync(first);
+    write('ship.md', '- kept');
+    rmSync(at('main/gone.md'));
+    commit(2023);
+    await sync();
+    expect((await sync('clone', '--dry-run')).err).toContain('another checkout');
+    expect((await sync('clone')).err).toContain('another checkout');
+    expect(await texts()).toEqual(['ship: kept']);
+
+    // The checkout that has removed a text may undo that, and so may a later commit or --force in any other.
+    const all = ['gone: file', 'gone: more', 'ship: kept', 'ship: line'];
+    const after = async (path: string, ...args: string[]) => (git('-C', at(path), ...args), await sync(path), texts());
+    expect(await after('main', 'checkout', 'HEAD~')).toEqual(all);
+    expect(await after('main', 'checkout', '-')).toEqual(['ship: kept']);
+    await sync('clone', '--force');
+    expect(await texts()).toEqual(['gone: file', 'ship: kept', 'ship: line']);
+    expect(await after('clone', 'pull')).toEqual(['ship: kept']);
+    expect(await after('clone', 'revert', '--no-edit', 'HEAD')).toEqual(all);
+  },
+);
+
+test('a remote with a short name is the project that insteadOf makes of it', async () => {
+  const { at, git, write, commit, sync, texts } = newRepository('short');
+  write('ship.md', 'rsync');
+  commit(2021);
+  git('clone', '.', at('clone'));
+  git('remote', 'add', 'origin', 'https://git.example/team/ship.git');
+  git('-C', at('clone'), 'remote', 'set-url', 'origin', 'team:ship');
+  git('config', '--global', 'url.git@git.example:team/.insteadOf', 'team:');
+  await sync();
+  await sync('clone');
+  expect(await texts()).toEqual(['ship: rsync']);
+});
+
 test('a correction yields to a later edit of its text, and to no other', async () => {
   const { write, sync, current, texts } = newRepository('yield');
   const after = async (port: number, other: string) => {

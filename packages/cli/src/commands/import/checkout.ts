@@ -15,6 +15,9 @@ const ofOneRepository = /^GIT_(DIR|WORK_TREE|INDEX_FILE|COMMON_DIR|PREFIX|OBJECT
 /** Undefined if Git fails. */
 type Git = (...args: string[]) => Promise<string | undefined>;
 
+/** By file, the times of its commits, the latest first. */
+type Commits = ReadonlyMap<string, readonly number[]>;
+
 export class Checkout {
   /** Tells this worktree or clone from the others of its project. */
   readonly id: string;
@@ -23,7 +26,7 @@ export class Checkout {
   readonly #git: Git;
   #edited: Promise<ReadonlySet<string>> | undefined;
   #behind: Promise<ReadonlySet<string>> | undefined;
-  #committed: ReadonlyMap<string, number> | undefined;
+  #committed: Commits | undefined;
   #asked = 0;
 
   private constructor(id: string, absent: readonly string[], git: Git) {
@@ -79,16 +82,23 @@ export class Checkout {
       const seconds = await this.#git('log', '-1', '--format=%at', '--', `:(literal)${name}`);
       return seconds ? 1_000 * Number(seconds) : undefined;
     }
-    this.#committed ??= await this.#lastCommits();
-    return this.#committed.get(name);
+    this.#committed ??= await this.#commits(notes);
+    return this.#committed.get(name)?.[0];
   }
 
-  async #lastCommits(): Promise<Map<string, number>> {
+  /** The result may have further files. */
+  async commitsTo(names: readonly string[]): Promise<Commits> {
+    const files = names.length <= askedSinglyMax ? names.map((name) => `:(literal)${name}`) : notes;
+    return this.#committed ?? this.#commits(files);
+  }
+
+  async #commits(files: readonly string[]): Promise<Commits> {
     const format = ['--format=%x01%at', '-z', '-c', '--name-only', '--no-renames', '--relative'];
-    const times = new Map<string, number>();
-    for (const commit of ((await this.#git('log', ...format, '--', ...notes)) ?? '').split('\x01')) {
+    const times = new Map<string, number[]>();
+    for (const commit of ((await this.#git('log', ...format, '--', ...files)) ?? '').split('\x01')) {
       const [seconds, ...names] = commit.split(/[\0\n]+/);
-      for (const name of names) if (!times.has(name)) times.set(name, 1_000 * Number(seconds));
+      const ms = 1_000 * Number(seconds);
+      for (const name of names) if (!times.get(name)?.push(ms)) times.set(name, [ms]);
     }
     return times;
   }

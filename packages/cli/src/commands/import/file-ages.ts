@@ -27,17 +27,17 @@ export class FileAges {
   /** A checkout may undo what it has stored itself, as after a change of branch. */
   async lags(name: string): Promise<boolean> {
     if (!this.#isShared) return false;
-    if (await this.#tree.checkout!.isBehind(this.#inGit(name))) return true;
+    if (await this.#tree.checkout!.isBehind(this.inGit(name))) return true;
     const others = this.#stored.get(name)?.filter((note) => this.#isOfOther(note)) ?? [];
     if (others.length === 0) return false;
     const ownMs = (await this.changedMs(name)) ?? -Infinity;
-    return others.some(({ changedMs = -Infinity }) => changedMs >= ownMs);
+    return others.some(({ changedMs = -Infinity }) => changedMs > ownMs);
   }
 
   async #find(name: string): Promise<number | undefined> {
     const [{ checkout }, path] = [this.#tree, this.#paths.get(name)];
-    const isEdited = await checkout?.isEdited(this.#inGit(name));
-    const committedMs = isEdited === false ? await checkout!.committedMs(this.#inGit(name)) : undefined;
+    const isEdited = await checkout?.isEdited(this.inGit(name));
+    const committedMs = isEdited === false ? await checkout!.committedMs(this.inGit(name)) : undefined;
     const fileMs = path === undefined ? undefined : statSync(path, { throwIfNoEntry: false })?.mtime.getTime();
     const ms = committedMs ?? fileMs ?? (isEdited ? Date.now() : undefined);
     if (ms === undefined) return undefined;
@@ -51,7 +51,7 @@ export class FileAges {
   }
 
   /** A file that is imported by itself has no name in its tree. */
-  #inGit(name: string): string {
+  inGit(name: string): string {
     return name || basename(this.#paths.get(name)!).normalize();
   }
 }

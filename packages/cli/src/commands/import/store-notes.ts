@@ -10,6 +10,7 @@ import type { ApiClient, BatchLine } from '../connection/api-client.js';
 import type { Cli } from '../cli.js';
 import type { ImportOptions } from './import.js';
 import { Chunker, lineOf, type Line } from './chunks.js';
+import { Deletions } from './deletions.js';
 import { remark, type Fields, type FileNote } from './entries.js';
 import { FileAges } from './file-ages.js';
 import { withGeneration } from './ids.js';
@@ -43,6 +44,8 @@ const remarks: Record<Verdict, string> = {
 };
 const laggingRemark =
   'the notes of a file stay as they are, because another checkout has a later state of it; --sync --force replaces them';
+const deletedRemark =
+  'a note is not stored again, because another checkout has a later state of its file; --sync --force brings it back';
 const forgottenRemark = 'a note that was forgotten or has expired is not stored again; --restore brings it back';
 
 export async function storeNotes(given: NotesImport, trees: readonly NotesTree[]): Promise<void> {
@@ -54,6 +57,8 @@ class TreeImport {
   readonly #tree: NotesTree;
   readonly #space: string;
   readonly #tombstones: Tombstones;
+  /** Undefined outside of Git, and until the stored notes are read. */
+  #deletions: Deletions | undefined;
   /** By the name of each file that was read. */
   readonly #counts = new Map<string, { notes: number; forgotten: number; newIds: string[] }>();
   /** How this import has changed the counts of the space. */
@@ -78,6 +83,7 @@ class TreeImport {
     cache?.reconcile(stored.files);
     const plan = new NotesPlan(this.#tree, stored, sync);
     const ages = new FileAges(this.#tree, stored.files);
+    this.#deletions = this.#tree.checkout && new Deletions(this.#tree.checkout, ages, this.#tombstones);
     const spares = async (name: string): Promise<boolean> => {
       if (force || !(await ages.lags(name))) return false;
       plan.spare(name);
@@ -194,7 +200,7 @@ class TreeImport {
           else plan.fail(note.name);
         }
       }
-      open = await this.#underFreeIds(taken);
+      open = await this.#underFreeIds(plan, taken);
     }
     onStep();
   }
@@ -219,12 +225,19 @@ class TreeImport {
   }
 
   /** Of notes whose ids are forgotten, those that may return, each with its next generation. */
-  async #underFreeIds(notes: readonly NewNote[]): Promise<NewNote[]> {
+  async #underFreeIds(plan: NotesPlan, notes: readonly NewNote[]): Promise<NewNote[]> {
     const generations = new Map<NewNote, number>();
     await inBatches(notes, requestsAtOnce, async (note) =>
       generations.set(note, await this.#tombstones.openGeneration(note.id, note.generation)),
     );
     const onPurpose = notes.filter((note) => generations.get(note) === note.generation);
+    await inBatches(notes, requestsAtOnce, async (note) => {
+      const generation = generations.get(note)!;
+      if (generation === note.generation || this.#import.options.force === true) return;
+      if (!(await this.#deletions?.isLater(withGeneration(note.id, generation - 1), note.name))) return;
+      generations.set(note, note.generation);
+      this.#countDeleted(plan, note);
+    });
     if (this.#import.options.restore === true) {
       await this.#tombstones.remove(onPurpose.map(({ id, generation }) => withGeneration(id, generation)));
       this.#changes.forgotten += onPurpose.length;
@@ -242,20 +255,33 @@ class TreeImport {
     this.#counts.get(name)!.forgotten += 1;
   }
 
+  #countDeleted(plan: NotesPlan, { name, place }: NewNote): void {
+    plan.spare(name);
+    this.#import.report.forgotten += 1;
+    this.#import.report.add(remark(deletedRemark, place));
+  }
+
   async #removeOutdated(plan: NotesPlan): Promise<readonly StoredNote[]> {
     const { report, options, onStep } = this.#import;
     const going: StoredNote[] = [];
+    const deleted: StoredNote[] = [];
     for (const { note, verdict, isRecognised } of plan.leftovers()) {
       const mayGo =
         verdict === 'outdated' || ((verdict === 'doubtful' || verdict === 'moved') && options.force === true);
-      if (mayGo && options.sync === true) going.push(note);
-      else {
+      if (mayGo && options.sync === true) {
+        going.push(note);
+        // A note that its file still has was only stored again.
+        if (note.isInPlace && !(isRecognised && this.#counts.has(note.name))) deleted.push(note);
+      } else {
         plan.unsettled.add(note.name);
         // Without a sync, a note of release 0.2.0 whose text is unchanged is no news.
         const isNews = options.sync === true || !(isRecognised && note.prefix === undefined);
         if (isNews) report.add(remark(remarks[verdict], sourceOf(this.#tree, note.name)));
       }
     }
+    const marks = (await this.#deletions?.marksFor(deleted)) ?? [];
+    for (let at = 0; at < marks.length; at += removalsAtOnce)
+      this.#changes.forgotten += await this.#tombstones.bury(marks.slice(at, at + removalsAtOnce));
     for (let at = 0; at < going.length; at += removalsAtOnce) {
       const notes = going.slice(at, at + removalsAtOnce);
       await this.#tombstones.remove(notes.map(({ id }) => id));

@@ -47,10 +47,10 @@ export class Tombstones {
   async openGeneration(id: string, first: number): Promise<number> {
     // Generations are removed in order, so their marks have no gaps.
     let [marked, open] = [first - 1, first];
-    while (await this.#isMarked(withGeneration(id, open))) [marked, open] = [open, 2 * open - first + 1];
+    while (await this.hasMark(markOf(withGeneration(id, open)))) [marked, open] = [open, 2 * open - first + 1];
     while (open - marked > 1) {
       const middle = Math.floor((marked + open) / 2);
-      if (await this.#isMarked(withGeneration(id, middle))) marked = middle;
+      if (await this.hasMark(markOf(withGeneration(id, middle)))) marked = middle;
       else open = middle;
     }
     return open;
@@ -67,9 +67,9 @@ export class Tombstones {
     if (!this.#isDryRun) await inBatches(ids, requestsAtOnce, (id) => this.#forget(id));
   }
 
-  /** Leaves a tombstone under each id that has no memory. */
-  async bury(ids: readonly string[]): Promise<void> {
-    if (this.#node === undefined || this.#isDryRun) return;
+  /** Leaves a tombstone under each id that has no memory, and returns how many are new. */
+  async bury(ids: readonly string[]): Promise<number> {
+    if (this.#node === undefined || this.#isDryRun) return 0;
     const space = this.#space;
     const lines = ids.map((id): Line => {
       const json = JSON.stringify({ ...placeholder, id, memory_space: space });
@@ -84,11 +84,12 @@ export class Tombstones {
           ...(error.hint && { hint: error.hint }),
         });
     });
+    return [...results.values()].filter(({ error }) => error === undefined).length;
   }
 
   /** Forgetting succeeds for a tombstone and fails for an unknown id, also on nodes of 0.2.0 and for keys that cannot read. */
-  async #isMarked(id: string): Promise<boolean> {
-    return this.#isDryRun ? (await this.stateOf(markOf(id))) !== 'unknown' : this.#forget(markOf(id));
+  async hasMark(mark: string): Promise<boolean> {
+    return this.#isDryRun ? (await this.stateOf(mark)) !== 'unknown' : this.#forget(mark);
   }
 
   async #forget(id: string): Promise<boolean> {
