@@ -64,12 +64,6 @@ export function filterOf(table: MemoryTable, cue: Cue): Filter {
   return admitsMembers;
 }
 
-/** No more memories pass the tags and fields of a cue. It costs a few lookups. */
-export function passingMost(table: MemoryTable, cue: Cue): number {
-  const counts = requiredTerms(table, cue).map((term) => (term === undefined ? 0 : table.postings.count(term)));
-  return Math.min(table.size, ...counts);
-}
-
 function membersOf(table: MemoryTable, postings: Uint32Array, test: Filter): Filter {
   members.begin(table.ordinalsEnd, postings.length);
   for (let at = 0; at < postings.length; at++) {

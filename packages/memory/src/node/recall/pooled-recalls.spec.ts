@@ -61,23 +61,6 @@ describe('in virtual time', () => {
     expect(seen.jobs).toBe(1);
   });
 
-  test('recalls among the few memories of one user stay on the main thread, also when they overlap', async () => {
-    const { seen, store, until } = await withThread({ sharesWork: true });
-    const memories = many(400).map(({ memory }, at) => ({
-      ...memory,
-      id: parseMemoryId(`owned-${at}`),
-      content: 'tea',
-      metadata: { user: at < 5 ? 'ada' : 'bo' },
-    }));
-    store.merge(memories.map((memory) => ({ kind: 'store', memory })));
-    const thrice = (user: string) =>
-      until(Promise.all([1, 2, 3].map(() => recalled(store, { text: 'tea', metadata: { user } }))));
-    expect((await thrice('ada')).map(({ hits }) => hits.length)).toEqual([5, 5, 5]);
-    expect(seen.jobs).toBe(0);
-    await thrice('bo');
-    expect(seen.jobs).toBeGreaterThan(0);
-  });
-
   test('soon after recalls overlapped, the first of a turn goes to a thread too', async () => {
     const { clock, seen, store, until } = await withThread({ sharesWork: true });
     await until(Promise.all([1, 2, 3].map(() => recalled(store, { text: 'tea' }))));

@@ -1,12 +1,10 @@
 import { EngramError, every, nowMs, type Clock } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/node';
-import { passingMost } from '../../core/filters.js';
 import type { GuardedTable } from '../../core/guarded-table.js';
-import type { Cue, RecallOptions, RecallResult } from '../../core/index.js';
+import type { RecallOptions, RecallResult } from '../../core/index.js';
 import type { RecallThread, RecallThreadEvents, VectorAccess } from '../../core/pool/messages.js';
 import type { PoolThread } from '../../core/pool/pool-worker.js';
 import { RecallPool, tickMs } from '../../core/pool/recall-pool.js';
-import { shortCueCharactersMax } from '../../core/ranking/cue-words.js';
 import { scratchAreas } from '../../core/vectors/scratch-areas.js';
 import type { RamKeeper } from './recall-indexes.js';
 import type { Search } from './recall-spaces.js';
@@ -17,7 +15,7 @@ export interface RecallThreads {
   readonly count: number;
   /** The main thread answers for a space with fewer memories. */
   readonly memoriesMin: number;
-  /** Whether the main thread, while it has no writes, answers a recall that comes alone or finds all threads busy, and always a narrow one. */
+  /** Whether the main thread, while it has no writes, answers a recall that comes alone or finds all threads busy. */
   readonly sharesWork: boolean;
   /** @internal */
   start(events: RecallThreadEvents, vectors?: VectorAccess): RecallThread;
@@ -29,8 +27,6 @@ export interface RecallThreads {
 const busyMs = 20;
 /** For so long after two recalls overlapped, one that finds the threads idle is probably the first of several. */
 const crowdedMs = 20;
-/** A search among so few memories takes less time than the messages to a thread and back. */
-const narrowMax = 256;
 /** A thread takes about a sixth of this. */
 const ramOfThreadBytes = 256 * 2 ** 20;
 
@@ -90,8 +86,7 @@ export class PooledRecalls {
   ): Promise<RecallResult | undefined> | undefined {
     if (this.#threads.count === 0 || index.size < this.#threads.memoriesMin) return undefined;
     const table = index.ownTable();
-    const staysHere =
-      this.#isNarrow(table, cue) || this.#isLone() || (cue.embedding !== undefined && !this.#sharesVectors(table));
+    const staysHere = this.#isLone() || (cue.embedding !== undefined && !this.#sharesVectors(table));
     if (staysHere && table.applied === table.accepted) return undefined;
     // A message would copy the whole buffer of which the vector is a view.
     const sent = cue.embedding === undefined ? cue : { ...cue, embedding: cue.embedding.slice() };
@@ -130,12 +125,6 @@ export class PooledRecalls {
 
   #sharesVectors(table: GuardedTable): boolean {
     return this.#file !== undefined && this.#fileClosers === 0 && table.asApplied.vectors.suitThreads;
-  }
-
-  #isNarrow(table: GuardedTable, cue: Cue): boolean {
-    const isPlain = (cue.embedding ?? cue.match) === undefined && (cue.text?.length ?? 0) <= shortCueCharactersMax;
-    const isFiltered = cue.metadata !== undefined || (cue.tags?.length ?? 0) > 0;
-    return this.#threads.sharesWork && isPlain && isFiltered && passingMost(table.asApplied, cue) <= narrowMax;
   }
 
   #isLone(): boolean {
