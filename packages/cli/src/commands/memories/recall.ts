@@ -43,11 +43,16 @@ export function recallCommand(program: Command, cli: Cli, exit: (code: number) =
 /** @returns the exit code */
 export async function recall(cli: Cli, client: ApiClient, cue: string, options: RecallOptions): Promise<number> {
   const explain = options.explain === true;
-  const answer = await client.recall(requestOf(cue, options), {
-    // The words that matched come with the explanation.
-    explain: explain || options.json !== true,
-    patterns: options.patterns === true,
-  });
+  const ask = (request: Wire<'RecallBody'>) =>
+    client.recall(request, {
+      // The words that matched come with the explanation.
+      explain: explain || options.json !== true,
+      patterns: options.patterns === true,
+    });
+  // Scripts, explanations and patterns are about the node's own ranking.
+  const isVerbatim = options.json === true || explain || options.patterns === true;
+  const request = requestOf(cue, options);
+  const answer = await (isVerbatim ? ask(request) : (await import('./facts-first.js')).factsFirst(ask, request));
   if (answer.memories.length === 0) refuseComparisons(options.where);
   if (options.json === true) {
     print(cli.stdout, jsonText(answer));
