@@ -35,7 +35,7 @@ export interface ClusterNodeOptions {
   readonly listenPeers?: string;
   /**
    * `listen` addresses of other nodes. A new cluster of several nodes is formed when each of them lists all of them,
-   * itself included. A node that does not list itself joins an existing cluster and never forms one.
+   * itself included. A node that does not list itself forms none, unless you set `expect`.
    * @default []
    */
   readonly join?: readonly string[];
