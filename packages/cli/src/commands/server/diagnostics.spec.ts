@@ -47,3 +47,23 @@ test('a node that does not answer is asked once, named, and makes the result par
     },
   });
 });
+
+test('the report names neither the space nor the id of a damaged memory', async () => {
+  const documents: Record<string, unknown> = {
+    'system/health': {
+      reasons: ['2 memories are damaged on the disk of this node: ann/tea, bob/rent; the disk is full'],
+    },
+    'cluster/backup/snapshots': [{ error: 'The memory tea in space ann is damaged, and no replica has it.' }],
+  };
+  const client = {
+    members: async () => ({ members: [{ id: 'one', self: true }] }),
+    metrics: async () => '',
+    document: async (path: string) => documents[path],
+  } as unknown as ApiClient;
+  const cli = fakeCli();
+  await diagnostics(cli, client, { timeout: 1, json: true });
+  expect(JSON.parse(cli.printed.out).nodes.one.documents).toEqual({
+    'system/health': { reasons: ['2 memories are damaged on the disk of this node: …; the disk is full'] },
+    'cluster/backup/snapshots': [{ error: 'The memory … is damaged, and no replica has it.' }],
+  });
+});

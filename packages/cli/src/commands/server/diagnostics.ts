@@ -122,8 +122,12 @@ function failed({ code, message }: EngramError): Failed {
   return { error: { code, message } };
 }
 
-/** Replaces lists of spaces by their lengths, because names can say whose memories they are. */
+/** How the health of a node and the error of a backup name damaged memories. */
+const damagedMemories = /(?<=damaged on the disk of this node: )[^;]+|(?<=The memory )\S+ in space \S+/g;
+
+/** Replaces lists of spaces by their lengths, and hides the names in texts, because they can say whose memories they are. */
 function withoutSpaces(value: unknown): unknown {
+  if (typeof value === 'string') return value.replace(damagedMemories, '…');
   if (Array.isArray(value)) return value.map(withoutSpaces);
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(
