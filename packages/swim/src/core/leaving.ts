@@ -5,7 +5,10 @@ import type { PacketWriter } from './packet-writer.js';
 import type { VersionedMembers } from './versioned-members.js';
 import type { SwimContext } from './swim-context.js';
 
-/** The departure in progress: pings a few members until they acknowledge it or the timeout expires. */
+/** The first pings go to so many members. Those that confirm may be leaving too, and the news would end with them. */
+const toldFirstMax = 32;
+
+/** The departure in progress: pings members until a few have acknowledged it or the timeout expires. */
 export class Leaving {
   readonly request: RequestId;
   readonly #context: SwimContext;
@@ -44,7 +47,8 @@ export class Leaving {
   sayGoodbye(now: Instant): void {
     const { options, random } = this.#context;
     const missing = this.#confirmationsPossible() - this.#confirmed.size;
-    for (const id of this.#roster.table.reachable.pick(missing, random, (peer) => !this.#confirmed.has(peer))) {
+    const count = this.#asked.size === 0 ? Math.max(missing, toldFirstMax) : missing;
+    for (const id of this.#roster.table.reachable.pick(count, random, (peer) => !this.#confirmed.has(peer))) {
       const peer = this.#roster.known(id).member;
       const seq = random.uint32();
       this.#asked.set(seq, id);

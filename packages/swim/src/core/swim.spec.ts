@@ -679,11 +679,11 @@ describe('the view', () => {
 });
 
 describe('leaving', () => {
-  test('completes when three peers have acknowledged it', () => {
+  test('is sent to all five peers, and completes when three have acknowledged it', () => {
     const bench = CoreHarness.joined(others, quiet);
     const goodbye = bench.dispatch({ kind: 'leave', request: 9 });
     const asked = sentMessages(goodbye, 'ping');
-    expect(asked).toHaveLength(3);
+    expect(asked).toHaveLength(5);
     expect(sentMessages(goodbye, 'claim').map(({ message }) => message)).toContainEqual(claim('a', 'left'));
     for (const { message } of asked.slice(0, 2))
       expect(bench.datagram(identity(message.target), { kind: 'ack', seq: message.seq, unknownSender: false })).toEqual(

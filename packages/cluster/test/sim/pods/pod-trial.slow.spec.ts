@@ -28,6 +28,7 @@ test.each([
   ['a node that has just crashed gets no vote in a hand-over', 71300],
   ['a leave waits for a crashed replica that is being replaced', 71401],
   ['a node that has missed the last change of the voters stops with the others', 73280],
+  ['a node that has missed the last map hears that the others have left', 85049],
 ])('%s', async (_title, seed) => {
   expect((await runPodTrial(setUpOf(seed))).violations).toEqual([]);
 });
