@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startServerProcess, type ServerOptions, type ServerProcess } from '../e2e/harness/server-process.js';
 import type { Corpus } from './corpus.js';
-import { startEcho, type EchoProcess } from './echo-process.js';
 import { fillNode, type FilledNode } from './filled-node.js';
 import { keptData } from './kept-data.js';
 
@@ -86,11 +85,6 @@ export class BenchContext {
       environment: { NODE_ENV: 'production', NODE_OPTIONS: '', ENGRAM_LOG_LEVEL: 'warn', ...environment },
     });
     return this.#keep(server, () => server.kill('SIGKILL'));
-  }
-
-  async startEcho(): Promise<EchoProcess> {
-    const echo = await startEcho(join(this.directory(), 'synced'));
-    return this.#keep(echo, () => echo.stop());
   }
 
   /**

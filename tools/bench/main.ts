@@ -23,7 +23,6 @@ import { measureLongestTurn } from './figures/longest-turn.js';
 import { measurePurge } from './figures/purge.js';
 import { measureRamLimit } from './figures/ram-limit.js';
 import { measureRamPlan } from './figures/ram-plan.js';
-import { measureRecall } from './figures/recall.js';
 import { measureScatter } from './figures/scatter.js';
 import { measureSearch, searchParts } from './figures/search.js';
 import { measureSearchLibrary } from './figures/search-libraries.js';
@@ -42,7 +41,6 @@ import { fullSizes, quickSizes, shortSizes, withMemories, BenchContext, type Siz
 const measurements: Readonly<Record<string, (world: BenchContext, parts: readonly string[]) => Promise<Figure>>> = {
   batch: measureBatch,
   mixed: measureMixed,
-  recall: measureRecall,
   start: measureStart,
   agents: measureAgents,
   bytes: measureBytes,
@@ -111,10 +109,10 @@ etcd and PostgreSQL must be on the path. A system that is absent is left out, wi
 --install            installs the npm packages of those systems into .cache/bench-peers, and ends
 --cache DIR          keeps filled systems for later runs; Engram is filled again when its build has changed
 --chart FILE         draws overload:stores and overload:etcd as SVG
---only batch,recall  the same as naming the figures
+--only batch,mixed   the same as naming the figures
 --short              fewer and shorter rounds
 --quick              the same with few memories: shows that it works, not how well
---memories 300000    another size of the space for the searches, mixed, recall, start and bytes
+--memories 300000    another size of the space for the searches, mixed, start and bytes
 --json               one document for programs
 --seed TEXT          other generated memories
 --embeddings FILE    real embeddings for vectors and hnswlib, from tools/bench/minilm/embed.py --floats

@@ -2,13 +2,12 @@
 import type { BenchContext } from '../bench-context.js';
 import { liveStoreBody } from '../corpus.js';
 import type { Figure } from '../figure.js';
-import { copyOfFilled } from '../filled-node.js';
+import { copyOfFilled, FILLED_SPACE } from '../filled-node.js';
 import type { Requests } from '../http-connection.js';
 import { httpCallers } from '../http-load.js';
 import { expectMemories } from '../node-api.js';
 import { usedSeconds } from '../node-cost.js';
 import { inTurns, ratioOf, Series } from '../rounds.js';
-import { cueBodies, expectHits } from './recall.js';
 
 /** Stores fill another space than recalls read, so that all rounds recall among the same memories. */
 const WRITTEN = 'written';
@@ -58,4 +57,14 @@ export async function measureMixed(world: BenchContext): Promise<Figure> {
     ],
     notes: ['The load shares the cores with the node.'],
   };
+}
+
+function cueBodies({ corpus, sizes }: BenchContext): Buffer[] {
+  return Array.from({ length: sizes.cues }, (_, index) =>
+    Buffer.from(JSON.stringify({ cue: { text: corpus.cue(index).text }, spaces: [FILLED_SPACE], limit: 10 })),
+  );
+}
+
+function expectHits(body: Buffer): void {
+  if (!body.includes('"score"')) throw new Error(`a recall found nothing: ${body.toString().slice(0, 500)}`);
 }
