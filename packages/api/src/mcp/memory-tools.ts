@@ -14,6 +14,7 @@ import { replacedAmong, type Copy } from '../repeats/copies.js';
 import { recallDistinct } from '../repeats/distinct.js';
 import { preferring } from '../repeats/projects.js';
 import { callsAtOnce, copiesOf, latestVersionOf, remembering, type Search } from '../repeats/search.js';
+import { taskWordsLabel } from '../repeats/task-words.js';
 import { maskSecretsInTurns } from '../secrets/index.js';
 import { version } from '../version.js';
 import { excerptStarts } from './excerpts.js';
@@ -138,7 +139,9 @@ export function memoryTools(
       title: 'Remember',
       description: 'Stores a fact, decision or event as one self-contained text.',
       inputSchema: toolArguments({
-        content: text(z.string().min(1)),
+        content: text(z.string().min(1)).describe(
+          `End a lasting fact with a line "${taskWordsLabel} a, b, c": 3 to 8 words or short phrases that a request which needs it would contain, above all those that the text lacks`,
+        ),
         // Where no project is recorded, `engram remind` finds the memories of one by this tag.
         tags: tags
           .optional()

@@ -4,6 +4,7 @@ import { metadataKeys } from '@engram/memory/choices';
 import { filePrefixIn, isOfChat } from '../origins.js';
 import { areOfTwoProjects, textKey, type Copy } from './copies.js';
 import type { Found, Hit, Search } from './search.js';
+import { statementOf } from './task-words.js';
 
 /** The index terms of a text. */
 export type TermsOf = (text: string) => readonly string[];
@@ -17,8 +18,8 @@ const comparedCharactersMax = 2_000;
 
 /** Tells whether a text is close to this one. */
 export function closenessTo(content: string, termsOf: TermsOf): (other: string) => boolean {
-  const own = termsIn(content, termsOf);
-  return (other) => areClose(own, termsIn(other, termsOf));
+  const own = termsIn(statementOf(content), termsOf);
+  return (other) => areClose(own, termsIn(statementOf(other), termsOf));
 }
 
 /** Of close texts that match about equally well, the later one gets the better score, if it has the same words of the cue. */

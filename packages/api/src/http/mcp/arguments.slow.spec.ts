@@ -129,6 +129,7 @@ test('the published schemas have plain types, and the list of tools never change
   const { tools } = await ask('tools/list', '{}');
   const required = tools.map(({ inputSchema }: never) => (inputSchema as { required?: string[] }).required);
   expect(required).toEqual([['content'], ['query'], ['id'], undefined, ['id']]);
+  expect(tools[0].inputSchema.properties.content.description).toContain('"Matters for: a, b, c"');
   for (const { inputSchema } of tools) {
     expect(JSON.stringify(inputSchema)).not.toMatch(/anyOf|oneOf|allOf|\$ref/);
     for (const { type } of Object.values<{ type: string }>(inputSchema.properties))

@@ -290,6 +290,15 @@ test('remember names the current memories that say nearly the same', async () =>
   expect((await remember(text, { supersedes: second.id })).similar).toBeUndefined();
 });
 
+test('the words that facts name for their tasks do not decide whether they are similar', async () => {
+  const { remember } = newSpace();
+  const words = '\nMatters for: slow upload, gateway, hanging call, deadline, proxy';
+  const { id } = await remember(`The request timeout is 10 seconds${words}`);
+  expect((await remember(`Retries use jitter${words}`)).similar).toBeUndefined();
+  const later = await remember('The request timeout is 30 seconds\nMatters for: latency, abort, long export, cancel');
+  expect(later.similar).toMatchObject([{ id }]);
+});
+
 test('of two close texts the later comes first, unless the query asks for the earlier', async () => {
   const { remember, texts } = newSpace();
   const [old, today] = ['The staging timeout is 30 seconds', 'The staging timeout is now 90 seconds for all routes'];

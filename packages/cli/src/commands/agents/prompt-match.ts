@@ -2,7 +2,7 @@
 import { textStart } from '@engram/kernel';
 import { analyse } from '@engram/memory/core';
 import { filePrefixIn } from '@engram/api/origins';
-import { textKey, type Hit } from '@engram/api/repeats';
+import { hasTaskWords, taskWordsLabel, textKey, type Hit } from '@engram/api/repeats';
 import { everydayWords } from './everyday-words.js';
 
 type Terms = ReadonlySet<string>;
@@ -14,6 +14,8 @@ export const charactersMax = 4_000;
 const holders = { rare: 8, common: 400 };
 const weights = { least: 0.4, everyday: 0.1, everydayInFact: 0.5, everydayInLength: 0.25 };
 const factScoreMin = 0.065;
+/** A fact that names the words of its tasks has more words that a prompt can share by chance. */
+const taskWordsFactor = 1.15;
 /** A longer prompt has half of the words of many a short memory by chance. */
 const shortPromptTermsMax = 20;
 const confidenceMin = 0.32;
@@ -25,6 +27,7 @@ const problem = /^(?:why|how)\b|\b(?:errors?|fail(?:s|ed|ing)?|crash(?:es|ed)?|b
 export const termsOf = (text: string): readonly string[] => analyse(text).terms;
 
 const everyday: Terms = new Set(termsOf(everydayWords));
+const label: Terms = new Set(termsOf(taskWordsLabel));
 /** A small number or a single letter is mostly that of an item in a list. */
 const isSubject = (term: string): boolean => !everyday.has(term) && !/^(?:\d\d?|[a-z])$/.test(term);
 const termsIn = (text: string): Terms => new Set(termsOf(textStart(text, charactersMax)));
@@ -54,13 +57,15 @@ export class PromptMatch {
    */
   strengthOfFact(hit: Hit): number {
     const own = [...this.#termsOf(hit)];
-    const shared = this.#shared(this.#termsOf(hit));
+    const namesTasks = hasTaskWords(hit.memory.content);
+    const shared = this.#shared(this.#termsOf(hit)).filter((term) => !(namesTasks && label.has(term)));
     if (!shared.some(isSubject)) return 0;
     const weight = sum(shared, (term) => this.#weightInFact(term) / (1 + own.indexOf(term)) ** 0.25);
     const length = sum([...this.#asked], (term) => (everyday.has(term) ? weights.everydayInLength : 1));
     // In a small space, the words that no memory has outweigh all others in the confidence.
     const confidence = Math.max(hit.confidence, (0.7 * sum(shared, (term) => this.#weightOf(term))) / length);
-    return (weight * confidence) / Math.sqrt(length + 5) / factScoreMin;
+    const least = factScoreMin * (namesTasks ? taskWordsFactor : 1);
+    return (weight * confidence) / Math.sqrt(length + 5) / least;
   }
 
   /**

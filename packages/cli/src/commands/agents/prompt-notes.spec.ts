@@ -3,6 +3,7 @@ import { SpaceIndex, type Cue, type Memory } from '@engram/memory/core';
 import { expect, test } from 'vitest';
 import { originKeys } from '@engram/api/origins';
 import type { Search } from '@engram/api/repeats';
+import { promptText, sessionText } from './hook-text.js';
 import { notesFor } from './prompt-notes.js';
 
 const dayMs = 86_400_000;
@@ -48,4 +49,16 @@ test('an imported note answers a question, but not one line of a pasted plan', a
     'Rename the billing module, sort the columns of the invoice table by amount, translate every label into French, and write release notes for customers. Archive the legacy reports, compress the thumbnails and rotate the certificates.';
   expect(await addedTo('when does the scheduler retry webhook deliveries?', others, [note])).toEqual([note]);
   expect(await addedTo(`${plan}\nThe scheduler retries webhook deliveries.`, others, [note])).toEqual([]);
+});
+
+test('the words that a fact names for its tasks bring it up, and the hooks do not show them', async () => {
+  const statement = 'Amounts in JPY have no decimals';
+  const content = `${statement}\nMatters for: yen, currency, Japan`;
+  expect(await addedTo('add yen as a currency', [statement, ...others])).toEqual([]);
+  expect(await addedTo('add yen as a currency', [content, ...others])).toEqual([content]);
+  expect(await addedTo('does it matter for the sidebar?', [content, ...others])).toEqual([]);
+  const note = { id: 'fact', content, tags: [], whenMs: 1, storedAtMs: 1 };
+  expect(promptText([note]).split('\n')[1]).toBe(`- 1970-01-01 fact: "${statement}"`);
+  const { text } = sessionText(undefined, { pinned: [note], pinnedCount: 1, recent: [] });
+  expect(text.split('\n')[1]).toBe(`- 1970-01-01: ${statement}`);
 });
