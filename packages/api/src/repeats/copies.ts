@@ -3,6 +3,7 @@ import type { Memory } from '@engram/client';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { earlierVersionsOf } from '../corrections.js';
 import { originKeys } from '../origins.js';
+import { statementOf } from './task-words.js';
 
 /** The fields of a memory that decide this. */
 export type Copy = Pick<Memory, 'id' | 'content' | 'tags' | 'whenMs' | 'storedAtMs' | 'metadata'>;
@@ -16,12 +17,12 @@ const foldedCharactersMax = 8_000;
 const firstCapital = /^\p{Lu}(?=[\p{Ll}\p{M}'’]+,?\s)/u;
 
 /**
- * Equal for texts that differ only in blanks, a final full stop, or the capital that begins a sentence. Any other case
- * counts, because a plain word can be a password or the name of a variable. So does the indentation of a line.
+ * Equal for texts that differ only in blanks, a final full stop, the capital that begins a sentence, or the words of their tasks.
+ * Any other case counts, because a plain word can be a password or the name of a variable. So does the indentation of a line.
  */
 export function textKey(content: string): string {
   if (content.length > foldedCharactersMax) return content.trim();
-  return content
+  return statementOf(content)
     .normalize()
     .trim()
     .replace(firstCapital, (letter) => letter.toLowerCase())

@@ -5,6 +5,7 @@ import { metadataKeys } from '@engram/memory/choices';
 import { earlierVersionsOf, laterVersionFilters } from '../corrections.js';
 import { inBatches } from '../in-batches.js';
 import { groupBy, standingOf, textKey, type Copy, type Correction, type Standing } from './copies.js';
+import { statementOf } from './task-words.js';
 
 export interface Hit {
   readonly memory: Copy;
@@ -116,7 +117,7 @@ export interface Copies {
  */
 export async function copiesOf(search: Search, content: string, known?: Copy): Promise<Copies> {
   const key = textKey(content);
-  const cue = { text: textStart(content.trim(), cueCharactersMax) };
+  const cue = { text: textStart(statementOf(content).trim(), cueCharactersMax) };
   for (let step = 0; ; step++) {
     const limit = windows[step]!;
     const found =

@@ -53,6 +53,21 @@ test('a text that is remembered again is known, and stored once', async () => {
   expect((await newSpace().remember(blue)).known).toBeUndefined();
 });
 
+test('a fact with other words for its tasks is a copy, which a correction and a forget reach', async () => {
+  const { call, count, remember, store, texts } = newSpace();
+  const first = await remember(`${blue}\nMatters for: release, ship`);
+  expect(await remember(`${blue}\nMatters for: rollout`)).toEqual({ ...first, known: true });
+  await store(`${blue}\nMatters for: go live`);
+  await remember(green, { supersedes: first.id });
+  expect(await texts('pipeline')).toEqual([green]);
+
+  const id = await store(`${noor}\nMatters for: Saturday`);
+  await store(noor);
+  const before = await count();
+  await call('forget', { id });
+  expect(await count()).toBe(before - 2);
+});
+
 test('a correction keeps the metadata of the application, and not that of the earlier version', async () => {
   const { remember, store } = newSpace();
   const own = { user: 'u1', plan: { seats: 3 } };
