@@ -90,7 +90,7 @@ export class Departure {
     this.#turnover = turnover;
     this.#ports = ports;
     this.#since = this.#unblockedAt = now;
-    attendance.rollCall.restart();
+    attendance.rollCall.restart(now);
   }
 
   /** Undefined while the node must go on working. */
@@ -238,12 +238,16 @@ export class Departure {
       (this.#plan.permanent
         ? isPatient || !this.#turnover.isGoneSinceStart(node.id) || neighbours.isAlive(node.id)
         : isPatient && markOf(node) === 'replaced' && !neighbours.hasLeft(node.id));
-    const isSucceeded = (id: NodeId): boolean =>
-      !isPatient && this.#attendance.rollCall.hasSuccessor(id) && !this.#attendance.isPresent(id);
+    const { rollCall } = this.#attendance;
+    // A scale-in removes the pods that are down before any other, so such a one is not meant to stay.
+    const isGivenUp = (id: NodeId): boolean =>
+      !isPatient &&
+      (rollCall.hasSuccessor(id) || (this.#plan.permanent && rollCall.wasDownAtRestart(id))) &&
+      !this.#attendance.isPresent(id);
     const goes = (node: RosterNode): boolean =>
       markOf(node) === 'retiring' ||
       ((markOf(node) !== undefined || neighbours.hasLeft(node.id)) && !isAwaited(node)) ||
-      (markOf(node) !== 'away' && isSucceeded(node.id));
+      (markOf(node) !== 'away' && isGivenUp(node.id));
     return (
       map.roster.every((node) => node.id === self || goes(node)) &&
       neighbours.others.every((id) => neighbours.storages.has(id) && neighbours.isAlive(id))

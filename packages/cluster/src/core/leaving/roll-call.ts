@@ -16,6 +16,8 @@ export class RollCall {
   #heardBeforeRestart = new Map<NodeId, Instant | undefined>();
   #askedAt: Instant | undefined;
   readonly #succeeded = new Set<NodeId>();
+  #downAtRestart = new Set<NodeId>();
+  #isVoter = false;
 
   constructor(self: NodeId, ask: (node: NodeId) => void) {
     this.#self = self;
@@ -26,7 +28,8 @@ export class RollCall {
     const hasNewcomer = roster.some(({ id }) => !this.#heardAt.has(id));
     this.#heardAt = new Map(roster.map(({ id }) => [id, this.#heardAt.get(id)]));
     for (const node of this.#succeeded) if (!this.#heardAt.has(node)) this.#succeeded.delete(node);
-    if (!hasNewcomer || !voters.some(({ id }) => id === this.#self)) return;
+    this.#isVoter = voters.some(({ id }) => id === this.#self);
+    if (!hasNewcomer || !this.#isVoter) return;
     for (const [node, at] of this.#heardAt)
       if (msBetween(at ?? this.#heardBeforeRestart.get(node) ?? now, now) > renewsWithinMs) this.#succeeded.add(node);
   }
@@ -36,8 +39,15 @@ export class RollCall {
     return this.#succeeded.has(node);
   }
 
+  /** Whether a node has been silent since well before the last `restart`. Only a voter can tell. */
+  wasDownAtRestart(node: NodeId): boolean {
+    return this.#downAtRestart.has(node) && !this.hasAnswered(node);
+  }
+
   /** Forgets all answers. */
-  restart(): void {
+  restart(now: Instant): void {
+    const down = [...this.#heardAt].filter(([, at]) => this.#isVoter && msBetween(at ?? now, now) > renewsWithinMs);
+    this.#downAtRestart = new Set(down.map(([node]) => node));
     this.#heardBeforeRestart = new Map(this.#heardAt);
     for (const node of this.#heardAt.keys()) this.#heardAt.set(node, undefined);
     this.#askedAt = undefined;
