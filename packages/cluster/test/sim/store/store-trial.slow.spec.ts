@@ -9,8 +9,9 @@ test.each([1, 2, 3, 4, 5, 7])('each key is linearizable under the faults of seed
 test.each(Object.entries(storeBugs))('Porcupine notices if %s', async (_, plant) => {
   onTestFinished(plant());
   let isCaught = false;
-  // These seeds cut off one primary after the other.
-  for (let seed = 2; seed <= 100 && !isCaught; seed += 4) isCaught = await isIllegal(seed);
+  // The even seeds cut off one primary after the other. The odd ones also kill processes, after which calls are repeated.
+  for (let seed = 2; seed <= 100 && !isCaught; seed += 4)
+    isCaught = (await isIllegal(seed)) || (await isIllegal(seed + 1));
   expect(isCaught).toBe(true);
 });
 
