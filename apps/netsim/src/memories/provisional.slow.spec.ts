@@ -166,7 +166,11 @@ test('a decommissioned node takes no provisional writes, and is not removed whil
   expect(stateOf(leaver)).toBe('decommissioning');
   cluster.world.network.partition([[leaver.id], cluster.running.slice(0, 3).map(({ id }) => id)]);
   await cluster.run(8_000);
-  await expect(store(cluster, leaver, 'late')).rejects.toMatchObject({ code: 'deadline_exceeded' });
+  // The code depends on whether the node has noticed by then that the primary is out of reach.
+  await expect(store(cluster, leaver, 'late')).rejects.toMatchObject({
+    code: expect.stringMatching(/^(deadline_exceeded|unavailable)$/),
+  });
+  expect([waiting(cluster), contentsOf(leaver)]).toEqual([0, []]);
   await cluster.run(30_000);
   expect(stateOf(other)).toBe('decommissioning');
   cluster.world.network.heal();
