@@ -19,6 +19,7 @@ import { measureOverload, overloadParts } from './figures/overload.js';
 import { measurePeers, peerParts } from './figures/peers.js';
 import { measurePatterns } from './figures/patterns.js';
 import { measurePatternsRestart } from './figures/patterns-restart.js';
+import { measureIdempotency } from './figures/idempotency.js';
 import { measureLongestTurn } from './figures/longest-turn.js';
 import { measurePurge } from './figures/purge.js';
 import { measureRamLimit } from './figures/ram-limit.js';
@@ -40,6 +41,7 @@ import { fullSizes, quickSizes, shortSizes, withMemories, BenchContext, type Siz
 
 const measurements: Readonly<Record<string, (world: BenchContext, parts: readonly string[]) => Promise<Figure>>> = {
   batch: measureBatch,
+  idempotency: measureIdempotency,
   mixed: measureMixed,
   start: measureStart,
   agents: measureAgents,

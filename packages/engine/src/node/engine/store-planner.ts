@@ -93,7 +93,8 @@ export class StorePlanner {
     let idempotency: StoreOperation['idempotency'];
     if (keyed) {
       const { fingerprint } = keyed;
-      const key = `${draft.space}/${keyed.key}`;
+      // A template would leave the parts linked, and the key is read several times.
+      const key = [draft.space, keyed.key].join('/');
       const pending = this.#parts.locks.whenReleased(idempotencyLock(key));
       if (pending) return { kind: 'wait', until: pending };
       locks.push(idempotencyLock(key));

@@ -50,3 +50,29 @@ test('the table equals a Map after any keys, commits and restarts, with and with
     { numRuns: cases(300) },
   );
 });
+
+test('batches that fill whole blocks are found and removed before, during and after a commit', () => {
+  const batch = fc.record({ size: fc.integer({ min: 1, max: 200 }), extendsOne: fc.boolean() });
+  const steps = fc.array(fc.oneof(batch, fc.constantFrom(...(['beginCommit', 'endCommit', 'restart'] as const))));
+  fc.assert(
+    fc.property(fc.integer({ min: 50, max: 300 }), steps, (keysMax, all) => {
+      const keys = new KeyTable(keysMax);
+      const results: string[][] = [];
+      const note = (key: number, id: string) => {
+        keys.note(keyed(`key ${key}`, id, 'f', 1_000), 0);
+        (results[key] ??= []).push(id);
+      };
+      for (const next of all) {
+        if (typeof next === 'string') keys[next]();
+        else {
+          for (let left = next.size; left > 0; left--) note(results.length, `m${results.length}`);
+          if (next.extendsOne) note(Math.max(0, results.length - 50), `further${results.length}`);
+        }
+        expect(results.map((_, key) => keys.table.find(`key ${key}`, 0)?.results.map(({ id }) => id))).toEqual(
+          results.map((ids, key) => (key < results.length - keysMax ? undefined : ids)),
+        );
+      }
+    }),
+    { numRuns: cases(200) },
+  );
+});

@@ -17,7 +17,8 @@ import { hashOfBytes, type Slot } from './key-slots.js';
 
 export const blocksFormat = 4;
 
-const places = 64;
+/** The orders of one block. */
+export const places = 64;
 const checksumBytes = 4;
 const [kindAt, generationAt, expiryAt, endsAt, textsAt] = [1, 2, 6, 14, 22];
 const entryBytesMax = 1_024;
