@@ -153,11 +153,16 @@ function refusePrototypeKeys(value: unknown): void {
 /** Only a number of 16 digits can have been rounded. Searching the text of a vector for one takes half as long as parsing it. */
 function hasLongNumber(value: unknown): boolean {
   const pending: object[] = [[value]];
-  for (let next = pending.pop(); next !== undefined; next = pending.pop())
-    for (const item of Array.isArray(next) ? next : Object.values(next))
+  for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
+    const items: readonly unknown[] = Array.isArray(next) ? next : Object.values(next);
+    // An iterator would allocate each component of a vector.
+    for (let at = 0; at < items.length; at++) {
+      const item = items[at];
       if (typeof item === 'number') {
         if (Math.abs(item) >= 1e15) return true;
       } else if (typeof item === 'object' && item !== null) pending.push(item);
+    }
+  }
   return false;
 }
 

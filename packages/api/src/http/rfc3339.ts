@@ -22,21 +22,16 @@ export function dateAsTimestamp(text: string): string {
 }
 
 const dayMs = 86_400_000;
-/** `toISOString` is slow, and a recall has two times for each hit. Most of them share their day with another. */
-const days = new Map<number, string>();
-const daysMax = 4_096;
+const reused = new Date(0);
 const twoDigits = Array.from({ length: 100 }, (_, number) => String(number).padStart(2, '0'));
 
-/** Formats an instant as RFC 3339 text in UTC with milliseconds. */
+/** Formats an instant as RFC 3339 text in UTC with milliseconds. `toISOString` is slow, and a recall has two times for each hit. */
 export function formatTimestamp(ms: number): string {
-  if (!Number.isInteger(ms)) return new Date(ms).toISOString();
-  const day = Math.floor(ms / dayMs);
-  let date = days.get(day);
-  if (date === undefined) {
-    if (days.size === daysMax) days.clear();
-    days.set(day, (date = new Date(ms).toISOString().slice(0, -'00:00:00.000Z'.length)));
-  }
-  const ofDay = (ms - day * dayMs) | 0;
+  reused.setTime(ms);
+  const year = reused.getUTCFullYear();
+  if (!Number.isInteger(ms) || !(year >= 1_000 && year <= 9_999)) return reused.toISOString();
+  const date = `${year}-${twoDigits[reused.getUTCMonth() + 1]}-${twoDigits[reused.getUTCDate()]}T`;
+  const ofDay = (ms - Math.floor(ms / dayMs) * dayMs) | 0;
   const seconds = (ofDay / 1_000) | 0;
   const time = `${twoDigits[(seconds / 3_600) | 0]}:${twoDigits[((seconds / 60) | 0) % 60]}:${twoDigits[seconds % 60]}`;
   return `${date}${time}.${twoDigits[((ofDay % 1_000) / 10) | 0]}${ofDay % 10}Z`;

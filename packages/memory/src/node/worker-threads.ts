@@ -54,10 +54,11 @@ function start(events: RecallThreadEvents, vectors?: VectorAccess): RecallThread
   const fail = (error: unknown): void => {
     if (!isEnded) events.failed(error);
   };
-  worker.on('message', (message: JobAnswer | 'ready') => {
+  worker.on('message', (message: readonly JobAnswer[] | 'ready') => {
     if (isEnded) return;
-    if (message === 'ready') events.ready();
-    else events.answered(message);
+    if (message === 'ready') return events.ready();
+    // One answer may make the pool end this thread.
+    for (const answer of message) if (!isEnded) events.answered(answer);
   });
   worker.on('error', fail).on('messageerror', fail);
   worker.on('exit', (code) => fail(new Error(`it exited with ${code}`)));

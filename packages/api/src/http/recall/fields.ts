@@ -8,7 +8,7 @@ export function cueOf(cue: Wire<'Cue'>): Cue {
   const { text, embedding, tags, superseded } = cue;
   return {
     ...(text === undefined ? {} : { text }),
-    ...(embedding === undefined ? {} : { embedding: Float32Array.from(embedding) }),
+    ...(embedding === undefined ? {} : { embedding: new Float32Array(embedding) }),
     ...(tags === undefined ? {} : { tags }),
     ...(superseded === undefined ? {} : { superseded }),
     ...filterOf(cue),

@@ -18,6 +18,9 @@ const month = monthNames.join('|');
 const day = '(\\d{1,2})(?:st|nd|rd|th)?';
 const year = '((?:19|20)\\d{2})';
 
+/** Every format has one, and most cues have none. */
+const partOfDate = new RegExp(`${year}|${month}`, 'i');
+
 /** Date formats, the most exact first. Text that one pattern has matched is not matched again by the next. */
 const patterns: readonly { readonly written: RegExp; readonly fields: readonly ('year' | 'month' | 'day')[] }[] = [
   { written: new RegExp(`\\b${year}-(\\d{2})-(\\d{2})\\b`, 'gi'), fields: ['year', 'month', 'day'] },
@@ -35,6 +38,7 @@ const patterns: readonly { readonly written: RegExp; readonly fields: readonly (
  */
 export function namedRanges(text: string, firstMs: number, lastMs: number): NamedRange[] {
   let unread = text.slice(0, dateLimits.textCharactersMax);
+  if (!partOfDate.test(unread)) return [];
   const ranges: NamedRange[] = [];
   for (const { written, fields } of patterns) {
     unread = unread.replace(written, (...found: unknown[]) => {

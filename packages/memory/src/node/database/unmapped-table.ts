@@ -3,6 +3,8 @@ import { latestMeta, nodeFlags, nodeHeaderBytes, pageKinds, Pages, type Tree } f
 
 /** Branch pages that are kept: enough for 100 000 records with vectors. */
 const keptPages = 2_039;
+/** More than lmdb allows. */
+const keyBytesMax = 4_096;
 const noPages = new Pages(Buffer.alloc(0));
 
 /**
@@ -27,6 +29,9 @@ export class UnmappedTable {
   /** The branch pages, each in the place that its number gives it, and the leaf that was read last. */
   #pages = noPages;
   readonly #numbers = new Float64Array(keptPages + 1);
+  /** The key of the last search, as bytes, which are compared four at a time. */
+  readonly #sought = new Pages(Buffer.alloc(keyBytesMax));
+  #soughtBytes = 0;
   /** Where the leaf of the last search ends: the key of the next one, or undefined for the last. */
   #nextLeafKey: string | undefined;
   /** Whether the key that was found last is followed by one that is not higher, so that its record may be another's. */
@@ -100,9 +105,10 @@ export class UnmappedTable {
     if (tree === undefined) throw new RangeError('the table is not known');
     if (tree.root === undefined) return [[], undefined];
     const leaf = this.#leafOf(tree, from, true);
+    const first = this.#firstFrom(leaf, 0);
     if (this.#onDisorder && !this.#isInOrder(leaf)) this.#onDisorder(from);
     const records = [];
-    for (let index = this.#firstFrom(leaf, 0, from); index < this.#pages.countOf(leaf); index++) {
+    for (let index = first; index < this.#pages.countOf(leaf); index++) {
       const node = this.#pages.nodeAt(leaf, index);
       const key = this.#pages.keyOf(node);
       if (key >= end) return [records, undefined];
@@ -145,23 +151,24 @@ export class UnmappedTable {
   #find(tree: Tree, key: string): number | undefined {
     if (tree.root === undefined) return undefined;
     const leaf = this.#leafOf(tree, key, false);
-    const index = this.#firstFrom(leaf, 0, key);
+    const index = this.#firstFrom(leaf, 0);
     const node = index < this.#pages.countOf(leaf) ? this.#pages.nodeAt(leaf, index) : undefined;
-    if (node === undefined || this.#compare(node, key) !== 0) return undefined;
+    if (node === undefined || this.#compare(node) !== 0) return undefined;
     const isLast = index + 1 === this.#pages.countOf(leaf);
-    this.#isKeyRepeated = !isLast && this.#compare(this.#pages.nodeAt(leaf, index + 1), key) <= 0;
+    this.#isKeyRepeated = !isLast && this.#compare(this.#pages.nodeAt(leaf, index + 1)) <= 0;
     return node;
   }
 
   #leafOf({ root, depth }: Tree, key: string, notesNext: boolean): number {
+    this.#soughtBytes = this.#sought.bytes.write(key, 'latin1');
     let number = root!;
     this.#nextLeafKey = undefined;
     for (let level = 1; level < depth; level++) {
       const page = this.#page(number, number % keptPages, pageKinds.branch);
       // The first node of a branch has no key.
-      let next = this.#firstFrom(page, 1, key);
+      let next = this.#firstFrom(page, 1);
       const count = this.#pages.countOf(page);
-      if (next < count && this.#compare(this.#pages.nodeAt(page, next), key) === 0) next++;
+      if (next < count && this.#compare(this.#pages.nodeAt(page, next)) === 0) next++;
       if (notesNext && next < count) this.#nextLeafKey = this.#pages.keyOf(this.#pages.nodeAt(page, next));
       number = this.#pages.childOf(this.#pages.nodeAt(page, next - 1));
     }
@@ -181,24 +188,30 @@ export class UnmappedTable {
     return at;
   }
 
-  /** The index of the first node from `low` on whose key is not below this one. */
-  #firstFrom(page: number, low: number, key: string): number {
+  /** The index of the first node from `low` on whose key is not below the sought one. */
+  #firstFrom(page: number, low: number): number {
     for (let high = this.#pages.countOf(page); low < high; ) {
       const middle = (low + high) >> 1;
-      if (this.#compare(this.#pages.nodeAt(page, middle), key) < 0) low = middle + 1;
+      if (this.#compare(this.#pages.nodeAt(page, middle)) < 0) low = middle + 1;
       else high = middle;
     }
     return low;
   }
 
-  #compare(node: number, key: string): number {
-    const { bytes } = this.#pages;
-    const length = this.#pages.dataOf(node) - node - nodeHeaderBytes;
-    for (let i = 0; i < length && i < key.length; i++) {
-      const difference = bytes[node + nodeHeaderBytes + i]! - key.charCodeAt(i);
+  /** Below 0 if the key of the node precedes the sought one. */
+  #compare(node: number): number {
+    const { view } = this.#pages;
+    const sought = this.#sought.view;
+    const from = node + nodeHeaderBytes;
+    const length = this.#pages.dataOf(node) - from;
+    const shared = Math.min(length, this.#soughtBytes);
+    let at = 0;
+    while (at + 4 <= shared && view.getInt32(from + at, true) === sought.getInt32(at, true)) at += 4;
+    for (; at < shared; at++) {
+      const difference = view.getUint8(from + at) - sought.getUint8(at);
       if (difference !== 0) return difference;
     }
-    return length - key.length;
+    return length - this.#soughtBytes;
   }
 
   #valueOf(node: number): Buffer {

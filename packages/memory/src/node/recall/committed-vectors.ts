@@ -13,7 +13,7 @@ export function committedVectors(file: string): (space: SpaceId) => StoredVector
     memories.catchUp();
     return (id) => {
       const bytes = memories.get(`${space}\0${id}`);
-      return bytes && memoryRecord.decode(bytes, { space, id }).embedding;
+      return bytes && memoryRecord.uncheckedEmbedding(bytes, { space, id });
     };
   };
 }

@@ -4,7 +4,7 @@ import { cases } from '../../../../../test-tier.js';
 import { memoryWith } from '../../../test/memory-fixtures.js';
 import { fromMemoryFields, pack, toMemoryFields, unpackArray } from './memory-fields.js';
 import { decodeOperation, encodeOperation } from './operation-codec.js';
-import { loggedFields, plainLoggedStore, plainMemory } from './plain-record.js';
+import { loggedFields, plainEmbedding, plainLoggedStore, plainMemory } from './plain-record.js';
 import { memoryRecord } from './record-codec.js';
 
 const text = fc.oneof(
@@ -24,9 +24,14 @@ const memory = fc
     whenMs: time,
     storedAtMs: time,
     dimension: fc.constantFrom(0, 0, 63, 64),
+    metadata: fc.constantFrom(undefined, undefined, {}, { user: 7, é: [null] }, { long: 'x'.repeat(300) }),
   })
-  .map(({ content, dimension, ...fields }) =>
-    memoryWith('m1', content, { ...fields, ...(dimension > 0 && { embedding: embeddingOf(dimension) }) }),
+  .map(({ content, dimension, metadata, ...fields }) =>
+    memoryWith('m1', content, {
+      ...fields,
+      ...(metadata && { metadata }),
+      ...(dimension > 0 && { embedding: embeddingOf(dimension) }),
+    }),
   );
 /** Counted from the end or from before an embedding, where most of the structure is. */
 const damage = fc.record({
@@ -52,7 +57,7 @@ test('what the decoder of plain records returns, the general one returns too', (
   );
 });
 
-test('a usual memory is plain, one with metadata or of another version is not', () => {
+test('a usual memory is plain, one of another version is not', () => {
   const usual = memoryWith('m1', 'Tea at five. '.repeat(30), { tags: ['home'], whenMs: 2 ** 40, storedAtMs: 2 ** 41 });
   expect(plainMemory(pack([1, ...toMemoryFields(usual)]), 0, 1, usual)).toEqual(usual);
   for (const mark of [{}, { idempotency: usualMark }]) {
@@ -62,7 +67,19 @@ test('a usual memory is plain, one with metadata or of another version is not', 
   const embedded = { ...usual, embedding: embeddingOf(384) };
   expect(plainMemory(pack([1, ...toMemoryFields(embedded)]), 0, 1, usual)).toEqual(embedded);
   expect(plainMemory(pack([2, ...toMemoryFields(usual)]), 0, 1, usual)).toBeUndefined();
-  expect(plainMemory(pack([1, ...toMemoryFields({ ...usual, metadata: {} })]), 0, 1, usual)).toBeUndefined();
+  const owned = { ...embedded, metadata: { user: 'ada' } };
+  expect(plainMemory(pack([1, ...toMemoryFields(owned)]), 0, 1, usual)).toEqual(owned);
+  expect(plainLoggedStore(encodeOperation({ kind: 'store', memory: owned }))?.memory).toEqual(owned);
+  expect(plainEmbedding(pack([1, ...toMemoryFields(owned)]), 0)).toEqual(owned.embedding);
+});
+
+test('an embedding that is read alone is that of the memory', () => {
+  fc.assert(
+    fc.property(memory, (stored) => {
+      expect(memoryRecord.uncheckedEmbedding(memoryRecord.encode(stored), stored)).toEqual(stored.embedding);
+    }),
+    { numRuns: cases(2_000) },
+  );
 });
 
 const name = fc.constantFrom('abc', 'abd', 'abcd', 'n'.repeat(31), 'n'.repeat(32), 'n'.repeat(64));

@@ -3,7 +3,7 @@ import { memoryLimits, type Memory } from '../../core/index.js';
 import type { IdempotencyMark, StoreOperation } from './operation.js';
 
 /**
- * Decodes the msgpack array of the usual stored memory: one without metadata. A start reads each record, and
+ * Decodes the msgpack array of the usual stored memory. A start reads each record, and
  * the general decoder takes twice as long. This only saves time: it returns undefined for anything else, also for
  * damaged bytes, and the general decoder decides.
  */
@@ -13,8 +13,7 @@ export function plainMemory(
   version: number,
   { space, id }: Pick<Memory, 'space' | 'id'>,
 ): Memory | undefined {
-  if (bytes[from] !== shortArray + 8 || bytes[from + 1] !== version || bytes[bytes.length - 1] !== nil)
-    return undefined;
+  if (bytes[from] !== shortArray + 8 || bytes[from + 1] !== version) return undefined;
   at = from + 2;
   const memory = readMemory(bytes, space, id);
   return at === bytes.length ? memory : undefined;
@@ -22,8 +21,7 @@ export function plainMemory(
 
 /** The same for the usual logged operation, which each follower decodes: a store in format 1. */
 export function plainLoggedStore(bytes: Buffer): StoreOperation | undefined {
-  const isKeyed = bytes[bytes.length - 1] !== nil || bytes[bytes.length - 2] !== nil;
-  if (!isLoggedStore(bytes) || (isKeyed && bytes[bytes.length - 9] !== float64)) return undefined;
+  if (!isLoggedStore(bytes)) return undefined;
   at = 3;
   const space = readSpace(bytes);
   const id = readText(bytes);
@@ -33,6 +31,26 @@ export function plainLoggedStore(bytes: Buffer): StoreOperation | undefined {
   const idempotency = readMark(bytes);
   return idempotency && at === bytes.length ? { kind: 'store', memory, idempotency } : undefined;
 }
+
+/**
+ * Only the embedding of such a memory, which the next call overwrites. The rest of the record is skipped unchecked, so the
+ * caller must be able to tell a wrong vector.
+ */
+export function plainEmbedding(bytes: Buffer, from: number): Float32Array | undefined {
+  at = from + 2;
+  skipText(bytes);
+  const tagCount = (bytes[at++] ?? 0) - shortArray;
+  if (tagCount < 0 || tagCount > 15) return undefined;
+  for (let index = 0; index < tagCount; index++) skipText(bytes);
+  const areNumbers = !Number.isNaN(readNumber(bytes) + readNumber(bytes) + readNumber(bytes));
+  const length = areNumbers ? lengthOfFloats(bytes) : 0;
+  if (length === 0) return undefined;
+  if (lastEmbedding.byteLength !== length) lastEmbedding = new Float32Array(length / 4);
+  bytes.copy(new Uint8Array(lastEmbedding.buffer), 0, at, at + length);
+  return lastEmbedding;
+}
+
+let lastEmbedding = new Float32Array(0);
 
 function readMark(bytes: Buffer): IdempotencyMark | undefined {
   if (bytes[at++] !== shortArray + 3) return undefined;
@@ -88,13 +106,24 @@ function readMemory(bytes: Buffer, space: SpaceId, id: MemoryId): Memory | undef
   const whenMs = readNumber(bytes);
   const storedAtMs = readNumber(bytes);
   if (!Number.isFinite(confidence) || !isTime(whenMs) || !isTime(storedAtMs)) return undefined;
-  if (bytes[at] === nil && bytes[at + 1] === nil) {
-    at += 2;
-    return { id, space, content, tags, confidence, whenMs, storedAtMs };
+  const embedding = skipsNil(bytes) ? null : readFloats(bytes);
+  const metadata = skipsNil(bytes) ? null : readMetadata(bytes);
+  if (embedding === undefined || metadata === undefined) return undefined;
+  const memory: Writable<Memory> = { id, space, content, tags, confidence, whenMs, storedAtMs };
+  if (embedding !== null) memory.embedding = embedding;
+  if (metadata !== null) memory.metadata = metadata;
+  return memory;
+}
+
+type Writable<Fields> = { -readonly [Field in keyof Fields]: Fields[Field] };
+
+function readMetadata(bytes: Buffer): Memory['metadata'] {
+  const json = readText(bytes);
+  try {
+    return json?.[0] === '{' ? (JSON.parse(json) as Memory['metadata']) : undefined;
+  } catch {
+    return undefined;
   }
-  const embedding = readFloats(bytes);
-  if (embedding === undefined || bytes[at++] !== nil) return undefined;
-  return { id, space, content, tags, confidence, whenMs, storedAtMs, embedding };
 }
 
 /** First bytes of msgpack values. The short ones have their length added. */
@@ -126,22 +155,43 @@ function skips(bytes: Buffer, text: string): boolean {
   return true;
 }
 
-function readText(bytes: Buffer): string | undefined {
+function skipsNil(bytes: Buffer): boolean {
+  if (bytes[at] !== nil) return false;
+  at++;
+  return true;
+}
+
+/** Moves to the first byte of a text. NaN for anything else. */
+function lengthOfText(bytes: Buffer): number {
   const kind = bytes[at++] ?? nil;
-  let length = NaN;
-  if (kind >= shortText && kind < nil) length = kind - shortText;
-  else if (kind === text8) length = bytes[at++]!;
-  else if (kind === text16) length = 256 * bytes[at++]! + bytes[at++]!;
+  if (kind >= shortText && kind < nil) return kind - shortText;
+  if (kind === text8) return bytes[at++]!;
+  return kind === text16 ? 256 * bytes[at++]! + bytes[at++]! : NaN;
+}
+
+/** Moves to the end of the bytes if no text comes next. */
+function skipText(bytes: Buffer): void {
+  const length = lengthOfText(bytes);
+  at = length >= 0 ? at + length : bytes.length;
+}
+
+function readText(bytes: Buffer): string | undefined {
+  const length = lengthOfText(bytes);
   if (!(at + length <= bytes.length)) return undefined;
   const text = bytes.toString(undefined, at, (at += length));
   // Decoders differ in what they make of bytes that are not UTF-8.
   return text.includes('\ufffd') ? undefined : text;
 }
 
-/** Undefined for anything but 64 to 16 383 of them. */
-function readFloats(bytes: Buffer): Float32Array | undefined {
+/** Moves to the first float, and returns the bytes of all. 0 for anything but 64 to 16 383 of them. */
+function lengthOfFloats(bytes: Buffer): number {
   const length = bytes[at++] === binary16 ? 256 * bytes[at++]! + bytes[at++]! : NaN;
-  if (!(length > 0 && length % 4 === 0 && at + length <= bytes.length)) return undefined;
+  return length % 4 === 0 && at + length <= bytes.length ? length : 0;
+}
+
+function readFloats(bytes: Buffer): Float32Array | undefined {
+  const length = lengthOfFloats(bytes);
+  if (length === 0) return undefined;
   return new Float32Array(bytes.buffer.slice(bytes.byteOffset + at, bytes.byteOffset + (at += length)));
 }
 

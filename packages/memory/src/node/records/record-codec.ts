@@ -14,7 +14,7 @@ import {
   unpackArray,
 } from './memory-fields.js';
 import type { ConflictOperation, SpacePolicy } from './operation.js';
-import { plainMemory } from './plain-record.js';
+import { plainEmbedding, plainMemory } from './plain-record.js';
 import type { SpaceDeletion } from '../erasure/space-deletions.js';
 
 /**
@@ -74,6 +74,9 @@ export const memoryRecord = {
     const what = `the stored memory ${key.space}/${key.id}`;
     return fromMemoryFields(open(bytes, 1 + memoryFieldsLength, what).slice(1), key, what);
   },
+  /** For a reader that checks the vector itself. The next call may overwrite the result. */
+  uncheckedEmbedding: (bytes: Buffer, key: Pick<Memory, 'space' | 'id'>): Float32Array | undefined =>
+    plainEmbedding(bytes, checksumBytes) ?? memoryRecord.decode(bytes, key).embedding,
 };
 
 /** The stored data of an id in conflict, see `ConflictOperation`. */
