@@ -4,7 +4,7 @@ import { request } from 'undici';
 import type { BenchContext } from '../bench-context.js';
 import type { Figure, Finding } from '../figure.js';
 import { residentBytes, schedulerSeconds } from '../process-facts.js';
-import { inTurns, ratioOf, untilIdle } from '../rounds.js';
+import { ratioOf, untilIdle } from '../rounds.js';
 import { expectAllStored } from './batch.js';
 
 const AIM = { atMost: 1.3 };
@@ -38,15 +38,15 @@ export async function measureIdempotency(world: BenchContext): Promise<Figure> {
   const nodes = [await world.startNode(world.directory()), await world.startNode(world.directory())];
   const sides = nodes.map(({ url, pid }, at): Side => ({ url, pid, isKeyed: at === 0 }));
   world.progress(`storing ${FILLS * world.sizes.memories} memories on each node`);
-  await Promise.all(sides.map((side) => cpuMicros(world, side, { ...shortest, share: FILLS })));
+  await Promise.all(sides.map((side) => cpuMicros(world, [side], { ...shortest, share: FILLS })));
   const [keyedMb, plainMb] = sides.map(({ pid }) => [(residentBytes(pid).anonymous ?? NaN) / 1e6]);
   const findings: Finding[] = [ratioOf('anonymous RAM, keyed ÷ plain', keyedMb!, plainMb!, 'MB', AIM)];
   for (const kind of kinds) {
-    const [keyed, plain]: [number[], number[]] = [[], []];
-    await inTurns(world, sides, world.sizes.rounds, async (side) =>
-      (side.isKeyed ? keyed : plain).push(await cpuMicros(world, side, kind)),
-    );
-    findings.push(ratioOf(`${kind.label}, CPU keyed ÷ plain`, keyed, plain, 'µs', AIM));
+    world.progress(kind.label);
+    const rounds: number[][] = [];
+    while (rounds.length < world.sizes.rounds) rounds.push(await cpuMicros(world, sides, kind));
+    const [keyed, plain] = sides.map((_, at) => rounds.map((round) => round[at]!));
+    findings.push(ratioOf(`${kind.label}, CPU keyed ÷ plain`, keyed!, plain!, 'µs', AIM));
   }
   await Promise.all(nodes.map((node) => node.kill('SIGKILL')));
   return {
@@ -58,18 +58,21 @@ export async function measureIdempotency(world: BenchContext): Promise<Figure> {
   };
 }
 
-async function cpuMicros({ corpus, sizes }: BenchContext, side: Side, stores: Stores): Promise<number> {
+/** Each request goes to one side after the other, so that both meet the same speed of the machine. */
+async function cpuMicros({ corpus, sizes }: BenchContext, sides: readonly Side[], stores: Stores): Promise<number[]> {
   const texts = Array.from({ length: TEXTS }, (_, at) => corpus.memory(at).content.split(' ', stores.words).join(' '));
-  const cpuSeconds = (): number => schedulerSeconds(side.pid).running;
-  const before = cpuSeconds();
+  const seconds = (): number[] => sides.map(({ pid }) => schedulerSeconds(pid).running);
+  const before = seconds();
   let sent = 0;
-  const draft = (): object => ({ content: texts[sent++ % texts.length] });
   const call = async (): Promise<void> => {
-    while (sent < stores.share * sizes.memories) await store(side, Array.from({ length: stores.perRequest }, draft));
+    while (sent < stores.share * sizes.memories) {
+      const drafts = Array.from({ length: stores.perRequest }, () => ({ content: texts[sent++ % texts.length] }));
+      for (const side of sides) await store(side, drafts);
+    }
   };
   await Promise.all(Array.from({ length: stores.callers }, call));
-  await untilIdle({ cpuSeconds });
-  return ((cpuSeconds() - before) * 1e6) / sent;
+  await untilIdle({ cpuSeconds: () => seconds().reduce((sum, each) => sum + each) });
+  return seconds().map((after, at) => ((after - before[at]!) * 1e6) / sent);
 }
 
 async function store({ url, isKeyed }: Side, drafts: readonly object[]): Promise<void> {

@@ -56,7 +56,7 @@ export interface StorePlannerParts {
   readonly deletions: Pick<RecentDeletions, 'isWithin'>;
   readonly clock: HybridClock;
   readonly wallClockMs: () => number;
-  readonly keyTimeMs: () => number;
+  readonly keyTimeMs: (nowMs: number) => number;
   readonly random: Random;
 }
 
@@ -98,7 +98,7 @@ export class StorePlanner {
       const pending = this.#parts.locks.whenReleased(idempotencyLock(key));
       if (pending) return { kind: 'wait', until: pending };
       locks.push(idempotencyLock(key));
-      const keyTimeMs = this.#parts.keyTimeMs();
+      const keyTimeMs = this.#parts.keyTimeMs(nowMs);
       idempotency = { key, fingerprint, expiresAtMs: keyTimeMs + idempotencyMs };
       const earlier = this.#parts.store.findIdempotencyRecord(key, keyTimeMs);
       const known = earlier && this.#storedBefore(draft, id, fingerprint, earlier);

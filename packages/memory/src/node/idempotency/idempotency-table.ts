@@ -214,7 +214,8 @@ export class IdempotencyTable {
     const { expiresAtMs, generation = 0 } = record;
     if (space !== this.#lastSpace.space) this.#lastSpace = { space, hash: this.#hashOf(space) };
     const spaceHash = this.#lastSpace.hash;
-    this.#slots.add({ order, expiresAtMs, generation, keyHash, spaceHash, resultHash: hashOfText(spaceHash, id) });
+    const slot = { order, expiresAtMs, generation, keyHash, spaceHash, resultHash: hashOfText(spaceHash, id) };
+    this.#slots.add(slot, record.results.length > 1);
   }
 
   #sweep(nowMs: number): void {
