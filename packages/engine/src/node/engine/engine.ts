@@ -198,7 +198,7 @@ export class Engine {
     this.#deletions = new RecentDeletions({ store, clock: this.#time, wallClockMs: options.wallClockMs });
     this.#planner = new StorePlanner({
       deletions: this.#deletions,
-      keyTimeMs: (nowMs) => this.wallClock.keyTimeMs(nowMs),
+      keyTimeMs: () => this.wallClock.keyTimeMs(),
       hides: (space, id) => this.unconfirmed.hides(space, id),
       store,
       locks: this.#locks,

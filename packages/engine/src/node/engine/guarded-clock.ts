@@ -69,11 +69,9 @@ export class GuardedClock {
   /**
    * The time by which idempotency keys expire. In a cluster, a write with a time far ahead would remove the keys of all replicas.
    * A node that runs alone has more likely been asleep.
-   *
-   * @param nowMs What `nowMs()` has just returned.
    */
-  keyTimeMs(nowMs?: number): number {
-    return this.#ask === undefined ? (nowMs ?? this.nowMs()) : this.#judge.believedMs(this.#read());
+  keyTimeMs(): number {
+    return this.#ask === undefined ? this.nowMs() : this.#judge.believedMs(this.#read());
   }
 
   /** Until the other nodes have answered, a clock that has jumped ahead stamps its new time. */

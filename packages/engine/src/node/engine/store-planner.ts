@@ -56,7 +56,7 @@ export interface StorePlannerParts {
   readonly deletions: Pick<RecentDeletions, 'isWithin'>;
   readonly clock: HybridClock;
   readonly wallClockMs: () => number;
-  readonly keyTimeMs: (nowMs: number) => number;
+  readonly keyTimeMs: () => number;
   readonly random: Random;
 }
 
@@ -93,12 +93,11 @@ export class StorePlanner {
     let idempotency: StoreOperation['idempotency'];
     if (keyed) {
       const { fingerprint } = keyed;
-      // A template would leave the parts linked, and the key is read several times.
-      const key = [draft.space, keyed.key].join('/');
+      const key = `${draft.space}/${keyed.key}`;
       const pending = this.#parts.locks.whenReleased(idempotencyLock(key));
       if (pending) return { kind: 'wait', until: pending };
       locks.push(idempotencyLock(key));
-      const keyTimeMs = this.#parts.keyTimeMs(nowMs);
+      const keyTimeMs = this.#parts.keyTimeMs();
       idempotency = { key, fingerprint, expiresAtMs: keyTimeMs + idempotencyMs };
       const earlier = this.#parts.store.findIdempotencyRecord(key, keyTimeMs);
       const known = earlier && this.#storedBefore(draft, id, fingerprint, earlier);

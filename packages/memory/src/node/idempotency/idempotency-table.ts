@@ -214,8 +214,7 @@ export class IdempotencyTable {
     const { expiresAtMs, generation = 0 } = record;
     if (space !== this.#lastSpace.space) this.#lastSpace = { space, hash: this.#hashOf(space) };
     const spaceHash = this.#lastSpace.hash;
-    const slot = { order, expiresAtMs, generation, keyHash, spaceHash, resultHash: hashOfText(spaceHash, id) };
-    this.#slots.add(slot, record.results.length > 1);
+    this.#slots.add({ order, expiresAtMs, generation, keyHash, spaceHash, resultHash: hashOfText(spaceHash, id) });
   }
 
   #sweep(nowMs: number): void {

@@ -17,8 +17,7 @@ import { hashOfBytes, type Slot } from './key-slots.js';
 
 export const blocksFormat = 4;
 
-/** The orders of one block. */
-export const places = 64;
+const places = 64;
 const checksumBytes = 4;
 const [kindAt, generationAt, expiryAt, endsAt, textsAt] = [1, 2, 6, 14, 22];
 const entryBytesMax = 1_024;

@@ -24,8 +24,6 @@ export class KeySlots {
   #orders = new Float64Array(0);
   #expiries = new Float64Array(0);
   #generations = new Int32Array(0);
-  /** The orders of the records that have several slots. Nearly all have one, which is removed without a search. */
-  readonly #withSeveral = new Set<number>();
   #oldest = 0;
   #end = 0;
   #size = 0;
@@ -48,8 +46,7 @@ export class KeySlots {
     return this.#generations[slot] === (generation | 0);
   }
 
-  add({ order, expiresAtMs, generation, keyHash, spaceHash, resultHash }: Slot, isOneOfSeveral = false): void {
-    if (isOneOfSeveral) this.#withSeveral.add(order);
+  add({ order, expiresAtMs, generation, keyHash, spaceHash, resultHash }: Slot): void {
     if (this.#end === this.#orders.length) this.#makeRoom();
     const slot = this.#end++;
     this.#size++;
@@ -69,11 +66,8 @@ export class KeySlots {
 
   /** Removes a slot, and the others of its record. */
   removeRecord(slot: number): void {
-    const order = this.#orders[slot]!;
-    const { key } = this.#hashes;
-    for (const other of this.#withSeveral.delete(order)
-      ? key.find(key.values[slot]!, this.#oldest, this.#end)
-      : [slot]) {
+    const [order, { key }] = [this.#orders[slot], this.#hashes];
+    for (const other of key.find(key.values[slot]!, this.#oldest, this.#end)) {
       if (this.#orders[other] !== order) continue;
       this.#orders[other] = NaN;
       this.#size--;

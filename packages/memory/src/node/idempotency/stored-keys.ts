@@ -1,6 +1,6 @@
 import { damaged } from '../records/memory-fields.js';
 import { idempotencyRecord, isIntact, open, seal, type IdempotencyRecord } from '../records/record-codec.js';
-import { blockRowOf, headBytesMax, isBlockRow, KeyBlock, KeyBlockWriter, places, slotsInHead } from './key-block.js';
+import { blockRowOf, headBytesMax, isBlockRow, KeyBlock, KeyBlockWriter, slotsInHead } from './key-block.js';
 import type { Slot } from './key-slots.js';
 
 /** The committed rows of the table of idempotency keys. A row has a block, or the one record whose order is its number. */
@@ -10,11 +10,8 @@ export interface KeyRows {
   all(bytesMax: number): Iterable<readonly [row: number, bytes: Uint8Array]>;
 }
 
-/** By order. Undefined marks a removed record. */
-type Changes = Map<number, IdempotencyRecord | undefined>;
-
-/** Undefined marks a removed row. */
-type ChangedRows = Map<number, Uint8Array | undefined>;
+/** By the row of their block, and by order. Undefined marks a removed record. */
+type Changes = Map<number, Map<number, IdempotencyRecord | undefined>>;
 
 /** Has the seed of the hashes in the blocks. */
 const seedRow = 0.25;
@@ -26,10 +23,8 @@ export class StoredKeys {
   #isSeedStored: boolean;
   readonly #rows: KeyRows;
   readonly #mayWriteBlocks: () => boolean;
-  /** By the row of their block. They are newer than `#encoded`, and that is newer than `#committing`. */
-  readonly #changes = new Map<number, Changes>();
-  #encoded: ChangedRows = new Map();
-  #committing: ChangedRows = new Map();
+  #changes: Changes = new Map();
+  #committing: Changes = new Map();
   /** The one that was read last. Retries of a batch and snapshots ask for neighbours. */
   #block: KeyBlock | undefined;
 
@@ -60,9 +55,9 @@ export class StoredKeys {
   /** Undefined also if the disk has damaged it. */
   get(order: number): IdempotencyRecord | undefined {
     const row = blockRowOf(order);
-    const changes = this.#changes.get(row);
-    if (changes?.has(order) === true) return changes.get(order);
-    return this.#blockIn(row)?.record(order) ?? intactRecord(this.#bytesIn(order));
+    for (const changes of [this.#changes.get(row), this.#committing.get(row)])
+      if (changes?.has(order) === true) return changes.get(order);
+    return this.#blockIn(row)?.record(order) ?? intactRecord(this.#rows.get(order));
   }
 
   /** A record may be replaced only by one with further results. Undefined removes it. */
@@ -70,53 +65,41 @@ export class StoredKeys {
     const row = blockRowOf(order);
     let changes = this.#changes.get(row);
     if (changes === undefined) this.#changes.set(row, (changes = new Map()));
-    // Records that waited for the commit as objects would be copied by each garbage collection.
-    if (changes.set(order, record).size === places && this.#mayWriteBlocks()) this.#encode(row, changes);
+    changes.set(order, record);
   }
 
   /** Adds the rows that have changed to a commit that begins. The commit before it must be durable. */
-  committing(rows: ChangedRows): void {
-    for (const [row, changes] of this.#changes) this.#encode(row, changes);
-    [this.#committing, this.#encoded] = [this.#encoded, new Map()];
-    for (const [row, bytes] of this.#committing) rows.set(row, bytes);
+  committing(rows: Map<number, Uint8Array | undefined>): void {
+    [this.#committing, this.#changes, this.#block] = [this.#changes, new Map(), undefined];
+    const writesBlocks = this.#committing.size > 0 && this.#mayWriteBlocks();
+    if (writesBlocks && !this.#isSeedStored) rows.set(seedRow, seal([1, this.seed]));
+    this.#isSeedStored ||= writesBlocks;
+    for (const [row, changes] of this.#committing) {
+      const before = this.#rows.get(row);
+      const [block, writer, taken] = [before && KeyBlock.of(row, before), new KeyBlockWriter(), new Set<number>()];
+      for (const entry of block?.entries() ?? []) {
+        const order = block!.orderOf(entry);
+        if (changes.has(order)) taken.add(order);
+        else writer.copy(block!.bytesOf(entry));
+      }
+      changes.forEach((record, order) => {
+        const isInBlock = record === undefined ? taken.has(order) : writesBlocks && writer.add(order, record);
+        if (!isInBlock) rows.set(order, record && idempotencyRecord.encode(record));
+      });
+      const bytes = writer.finish(this.seed);
+      if (bytes !== undefined || before !== undefined) rows.set(row, bytes);
+    }
   }
 
   /** The rows of the last `committing` are durable. */
   committed(): void {
-    this.#committing = new Map();
+    this.#committing.clear();
     this.#block = undefined;
-  }
-
-  #encode(row: number, changes: Changes): void {
-    const rows = this.#encoded;
-    const writesBlocks = this.#mayWriteBlocks();
-    if (writesBlocks && !this.#isSeedStored) rows.set(seedRow, seal([1, this.seed]));
-    this.#isSeedStored ||= writesBlocks;
-    const before = this.#bytesIn(row);
-    const [block, writer, taken] = [before && KeyBlock.of(row, before), new KeyBlockWriter(), new Set<number>()];
-    for (const entry of block?.entries() ?? []) {
-      const order = block!.orderOf(entry);
-      if (changes.has(order)) taken.add(order);
-      else writer.copy(block!.bytesOf(entry));
-    }
-    changes.forEach((record, order) => {
-      const isInBlock = record === undefined ? taken.has(order) : writesBlocks && writer.add(order, record);
-      if (!isInBlock) rows.set(order, record && idempotencyRecord.encode(record));
-    });
-    const bytes = writer.finish(this.seed);
-    if (bytes !== undefined || before !== undefined) rows.set(row, bytes);
-    this.#changes.delete(row);
-    this.#block = undefined;
-  }
-
-  #bytesIn(row: number): Uint8Array | undefined {
-    if (this.#encoded.has(row)) return this.#encoded.get(row);
-    return this.#committing.has(row) ? this.#committing.get(row) : this.#rows.get(row);
   }
 
   #blockIn(row: number): KeyBlock | undefined {
     if (this.#block?.row === row) return this.#block;
-    const bytes = this.#bytesIn(row);
+    const bytes = this.#rows.get(row);
     return (this.#block = bytes && KeyBlock.of(row, bytes));
   }
 }
