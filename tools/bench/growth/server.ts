@@ -81,7 +81,7 @@ async function workload(size: number, base: string): Promise<Workload> {
 
   await eventually(() => get('/readyz'));
   await call('PUT', 'spaces/default', { ttl: '30d' });
-  await store(size, (at) => ({ ...corpus.memory(at), id: `m${1e8 + at}`, metadata: { user: userOf(at) } }));
+  await store(size, (at) => ({ ...corpus.memory(at), id: `m${1e8 + at}`, metadata: { user: userOf(at), rank: at } }));
   await store(size / 10, (at) => ({ ...corpus.memory(at), memory_space: 'vectors', embedding: vectorOf(at) }));
   await store(size / 100, (at) => ({ ...corpus.memory(at), memory_space: `small-${at}` }));
   return {
@@ -114,6 +114,10 @@ async function workload(size: number, base: string): Promise<Workload> {
       'list a user': [100, () => list(`metadata=user=${userOf(some())}`)],
       'recall by text': [100, () => get(`recall?${cue()}`)],
       'recall of a user': [100, () => get(`recall?${cue()}&metadata=user=${userOf(some())}`)],
+      'recall of a user, in a range': [
+        100,
+        () => get(`recall?${cue()}&match=user=${userOf(some())}&match=rank>=${size / 2}`),
+      ],
       'recall as a stream': [50, () => get(`recall/stream?${cue()}`)],
       'recall by vector': [100, () => call('POST', 'recall?space=vectors', { cue: { embedding: vectorOf(some()) } })],
       'recall in all spaces': [10, () => get(`recall?${cue()}&spaces=*`)],

@@ -1,10 +1,11 @@
 import type { Cue, MemoryFilter } from './cue.js';
-import { holdersOf } from './match/holders.js';
+import type { FieldsInRange } from './match/field-magnitudes.js';
 import { meets, testsOf } from './match/match.js';
 import type { Memory } from './memory.js';
 import { fieldsOf } from './metadata.js';
 import type { MemoryTable } from './memory-table.js';
 import { OrdinalSet } from './ordinal-set.js';
+import { holdsAny } from './postings/holders.js';
 import { ordinalIn } from './postings/postings.js';
 
 /** Whether a memory passes. */
@@ -29,48 +30,102 @@ const admitsMembers: Filter = Object.assign((ordinal: number) => members.has(ord
 
 /**
  * A memory passes if it has every tag and field of the cue, meets its `match`, its time is in `[afterMs, beforeMs)`, and none supersedes it.
- * A posting list, a condition or a narrow range of time supplies the members, and the other conditions test them. Valid until the next call.
+ * The narrowest condition supplies the members, and the others test only those. Valid until the next call.
  */
 export function filterOf(table: MemoryTable, cue: Cue): Filter {
-  const { superseded, postings } = table;
-  const isCurrent: Filter =
-    superseded.areNone || cue.superseded === true ? admitsAll : (ordinal) => !superseded.has(ordinal);
-  const isInTime = timeFilter(table, cue);
-  let test = both(isInTime, isCurrent);
-  let fewest: Uint32Array | undefined;
-  for (const part of cue.match === undefined ? [] : testsOf(cue.match)) {
-    const holders = holdersOf(table, part);
-    const isWanted = part.kind !== 'none';
-    test = both((ordinal) => holders.has(ordinal) === isWanted, test);
-    if (isWanted && holders.ordinals.length <= (fewest?.length ?? metShare * table.size)) fewest = holders.ordinals;
+  const { superseded, comparableFields } = table;
+  const conditions = conditionsOf(table, cue);
+  const source = enumerate(table, cue, conditions);
+  const among = source && members;
+  let test = timeFilter(table, cue);
+  if (!superseded.areNone && cue.superseded !== true) test = both(test, (ordinal) => !superseded.has(ordinal));
+  for (const terms of conditions.wanted) if (terms !== source) test = both(holdsAny(table, terms, among), test);
+  if (conditions.excluded.length > 0) {
+    const isExcluded = holdsAny(table, conditions.excluded, among);
+    test = both(test, (ordinal) => !isExcluded(ordinal));
   }
-  const lists: number[] = [];
-  for (const term of requiredTerms(table, cue)) {
-    if (term === undefined || postings.count(term) === 0) return membersOf(table, postings.of(undefined), test);
-    const column = postings.column(term);
-    if (column === undefined) lists.push(term);
-    else test = both((ordinal) => column.count(ordinal) !== 0, test);
-  }
-  if (lists.length > 0) {
-    const [rarest, ...others] = lists.sort((a, b) => postings.count(a) - postings.count(b));
-    membersOf(table, postings.of(rarest), test);
-    for (const term of others) membersOf(table, postings.among(term, members), admitsAll);
-    return admitsMembers;
-  }
-  const count = isInTime === admitsAll ? Infinity : countInTime(table, cue);
-  if (fewest === undefined && count > narrowShare * table.size) return test;
-  members.begin(table.ordinalsEnd, fewest?.length ?? count);
-  for (const ordinal of fewest ?? inTime(table, cue)) if (test(ordinal)) members.add(ordinal);
+  for (const range of conditions.ranges)
+    if (range !== source) test = both(test, (ordinal) => comparableFields.some(ordinal, range.includes));
+  if (source === undefined) return test;
+  if (test !== admitsAll) members.keep(test);
   return admitsMembers;
 }
 
-function membersOf(table: MemoryTable, postings: Uint32Array, test: Filter): Filter {
-  members.begin(table.ordinalsEnd, postings.length);
-  for (let at = 0; at < postings.length; at++) {
-    const ordinal = ordinalIn(postings[at]!);
-    if (test === admitsAll || test(ordinal)) members.add(ordinal);
+type Terms = readonly number[];
+
+/** What a cue asks of tags and fields, in the terms of one table. */
+interface Conditions {
+  /** A memory needs one term of each. */
+  readonly wanted: Terms[];
+  readonly excluded: number[];
+  readonly ranges: FieldsInRange[];
+}
+
+function conditionsOf({ vocabulary }: MemoryTable, { tags = [], metadata, match }: Cue): Conditions {
+  const termsOf = (kind: 'tag' | 'field', texts: readonly string[]): Terms =>
+    texts.map((text) => vocabulary.find(kind, text)).filter((term) => term !== undefined);
+  const conditions: Conditions = { wanted: [], excluded: [], ranges: [] };
+  for (const tag of tags) conditions.wanted.push(termsOf('tag', [tag]));
+  for (const field of fieldsOf(metadata)) conditions.wanted.push(termsOf('field', [field]));
+  for (const test of match === undefined ? [] : testsOf(match)) {
+    if (test.kind === 'range') conditions.ranges.push(vocabulary.magnitudes.inRange(test.key, test.range));
+    else if (test.kind === 'any') conditions.wanted.push(termsOf('field', test.fields));
+    else conditions.excluded.push(...termsOf('field', test.fields));
   }
-  return admitsMembers;
+  return conditions;
+}
+
+/** Makes members of the memories that meet one condition, and returns that one. Undefined if too many meet each. */
+function enumerate(table: MemoryTable, cue: Cue, conditions: Conditions): Terms | FieldsInRange | 'time' | undefined {
+  const isFew = (terms: Terms): boolean =>
+    terms.length === 1
+      ? table.postings.column(terms[0]!) === undefined
+      : postingsOf(table, terms) <= metShare * table.size;
+  const [fewest] = conditions.wanted.filter(isFew).sort((a, b) => postingsOf(table, a) - postingsOf(table, b));
+  const count = (cue.afterMs ?? cue.beforeMs) === undefined ? Infinity : countInTime(table, cue);
+  if (count <= narrowShare * table.size && (fewest === undefined || count < postingsOf(table, fewest))) {
+    members.begin(table.ordinalsEnd, count);
+    for (const ordinal of inTime(table, cue)) members.add(ordinal);
+    return 'time';
+  }
+  if (fewest !== undefined) {
+    enumerateHolders(table, fewest);
+    return fewest;
+  }
+  // Last, because finding the terms of a range is a pass over the vocabulary.
+  for (const range of conditions.ranges) {
+    const terms = termsIn(table, range);
+    if (terms === undefined) continue;
+    enumerateHolders(table, terms);
+    return range;
+  }
+  return undefined;
+}
+
+function enumerateHolders(table: MemoryTable, terms: Terms): void {
+  members.begin(table.ordinalsEnd, postingsOf(table, terms));
+  for (const term of terms) {
+    if (table.postings.column(term) === undefined) table.postings.eachRun(term, addMembers);
+    else addMembers(table.postings.of(term), 0, table.postings.count(term));
+  }
+}
+
+function addMembers(postings: Uint32Array, from: number, to: number): void {
+  for (let at = from; at < to; at++) if (!members.has(ordinalIn(postings[at]!))) members.add(ordinalIn(postings[at]!));
+}
+
+/** Undefined if too many memories have them. */
+function termsIn({ postings, size }: MemoryTable, range: FieldsInRange): Terms | undefined {
+  const terms: number[] = [];
+  for (let term = range.next(0), total = 0; term >= 0; term = range.next(term + 1)) {
+    if ((total += postings.count(term)) > metShare * size) return undefined;
+    terms.push(term);
+  }
+  return terms;
+}
+
+function postingsOf({ postings }: MemoryTable, terms: Terms): number {
+  return terms.reduce((total, term) => total + postings.count(term), 0);
 }
 
 /** The same for a memory that is at hand, as in a list. */
@@ -89,14 +144,6 @@ export function fieldsFilter({ metadata, match }: MemoryFilter): (fields: readon
 function both(a: Filter, b: Filter): Filter {
   if (a === admitsAll || b === admitsAll) return a === admitsAll ? b : a;
   return (ordinal) => a(ordinal) && b(ordinal);
-}
-
-/** The numbers of the tags and fields that a cue asks for. Undefined for one that no memory has. */
-function requiredTerms({ vocabulary }: MemoryTable, { tags = [], metadata }: Cue): readonly (number | undefined)[] {
-  return [
-    ...[...new Set(tags)].map((tag) => vocabulary.find('tag', tag)),
-    ...fieldsOf(metadata).map((field) => vocabulary.find('field', field)),
-  ];
 }
 
 export function timeFilter(table: MemoryTable, { afterMs = -Infinity, beforeMs = Infinity }: Cue): Filter {

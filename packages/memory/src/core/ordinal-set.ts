@@ -25,6 +25,17 @@ export class OrdinalSet {
     this.#ordinals[this.#size++] = ordinal;
   }
 
+  /** Removes the memories that fail the test. */
+  keep(test: (ordinal: number) => boolean): void {
+    let kept = 0;
+    for (let at = 0; at < this.#size; at++) {
+      const ordinal = this.#ordinals[at]!;
+      if (test(ordinal)) this.#ordinals[kept++] = ordinal;
+      else this.bits[ordinal >>> 5]! &= ~(1 << ordinal);
+    }
+    this.#size = kept;
+  }
+
   has(ordinal: number): boolean {
     return (this.bits[ordinal >>> 5]! & (1 << ordinal)) !== 0;
   }

@@ -83,7 +83,7 @@ export function recall(
     let shares = words.slice(0, cueWordsMax).map(({ share }) => share);
     if (words.length === 0 && !hasTerms(text)) shares = matchStopWords(table, tuning, text, evidence);
     else if (byWords === undefined) matchWords(table, tuning, words, evidence, admits.members);
-    const weights = weightsOf(table, tuning, cue);
+    const weights = weightsOf(table, tuning, cue, admits.members);
     const late =
       embedding === undefined
         ? (byWords ?? noLateMatches)

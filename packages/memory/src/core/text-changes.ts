@@ -16,6 +16,8 @@ export interface TextIndex {
   /** Precedes the terms of a memory. */
   adding(ordinal: number, terms: MemoryTerms): void;
   added(ordinal: number, terms: MemoryTerms, tags: Text['tags'], repetitions: number): void;
+  /** Follows each term of a memory that has fields. */
+  termAdded(term: number, ordinal: number): void;
   removeTerm(term: number, ordinal: number): void;
   /** The memory is in no postings any more. */
   removed(ordinal: number): void;
@@ -126,7 +128,7 @@ export class TextChanges {
   }
 
   /** Returns what is to be done for each term. */
-  #begin({ kind, ordinal }: Change, terms: MemoryTerms): (term: number, count: number) => void {
+  #begin({ kind, ordinal, fields }: Change, terms: MemoryTerms): (term: number, count: number) => void {
     const index = this.#index;
     if (kind === 'remove') return (term) => index.removeTerm(term, ordinal);
     const { postings } = index;
@@ -136,6 +138,7 @@ export class TextChanges {
     return (term, count) => {
       this.#repetitions += count - 1;
       postings.append(term, packPosting(ordinal, count), words);
+      if (fields.length > 0) index.termAdded(term, ordinal);
     };
   }
 

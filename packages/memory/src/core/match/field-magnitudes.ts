@@ -1,43 +1,79 @@
+import { mix32 } from '@engram/kernel';
 import { grown } from '../growable.js';
+import type { StringTable } from '../postings/string-table.js';
 import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
-import { textIn } from './fields.js';
-import { magnitudeOf, type Range } from './magnitude.js';
+import { keyIn, textIn } from './fields.js';
+import { isWithin, magnitudeOf, type Magnitude, type Range } from './magnitude.js';
+
+/** The fields of one key whose values are in a range. Valid until the vocabulary changes. */
+export interface FieldsInRange {
+  readonly includes: (term: number) => boolean;
+  /** The first of their terms from this number on, or -1. */
+  readonly next: (from: number) => number;
+}
 
 /** The numbers and times in the fields of a vocabulary, by term, so that a range parses no text. Empty while there is none. */
 export class FieldMagnitudes implements ImagePart {
-  /** 0 for any other term. */
-  #scales = new Uint8Array(0);
+  readonly #terms: StringTable;
+  /** See `markOf`. 0 for any other term. */
+  #marks = new Uint16Array(0);
   #sizes = new Float64Array(0);
+
+  constructor(terms: StringTable) {
+    this.#terms = terms;
+  }
 
   added(term: number, field: string): void {
     const magnitude = magnitudeOf(textIn(field));
     if (magnitude === undefined) return;
     this.#sizes = grown(this.#sizes, term + 1);
-    this.#scales = grown(this.#scales, term + 1);
-    this.#scales[term] = magnitude.scale;
+    this.#marks = grown(this.#marks, term + 1);
+    this.#marks[term] = markOf(keyIn(field), magnitude.scale);
     this.#sizes[term] = magnitude.size;
   }
 
   removed(term: number): void {
-    if (term < this.#scales.length) this.#scales[term] = this.#sizes[term] = 0;
+    if (this.has(term)) this.#marks[term] = this.#sizes[term] = 0;
   }
 
-  /** Visits the terms in a range, whatever their keys. */
-  eachIn(range: Range, visit: (term: number) => void): void {
-    const [scales, sizes] = [this.#scales, this.#sizes];
-    for (let term = 0; term < scales.length; term++)
-      if (scales[term] === range.scale && range.includes(sizes[term]!)) visit(term);
+  has(term: number): boolean {
+    return term < this.#marks.length && this.#marks[term] !== 0;
+  }
+
+  inRange(key: string, range: Range): FieldsInRange {
+    const [marks, sizes, mark] = [this.#marks, this.#sizes, markOf(key, range.scale)];
+    const beginning = `${key}=`;
+    const includes = (term: number): boolean =>
+      marks[term] === mark && isWithin(range, sizes[term]!) && this.#beginsWith(term, beginning);
+    const next = (from: number): number => {
+      for (let term = from; term < marks.length; term++) if (includes(term)) return term;
+      return -1;
+    };
+    return { includes, next };
   }
 
   get bytes(): number {
-    return this.#scales.byteLength + this.#sizes.byteLength;
+    return this.#marks.byteLength + this.#sizes.byteLength;
   }
 
   writeTo(image: ImageWriter): void {
-    image.addArrays(this.#scales, this.#sizes);
+    image.addArrays(this.#marks, this.#sizes);
   }
 
   readFrom(image: ImageReader): void {
-    [this.#scales, this.#sizes] = [image.array(this.#scales), image.array(this.#sizes)];
+    [this.#marks, this.#sizes] = [image.array(this.#marks), image.array(this.#sizes)];
   }
+
+  #beginsWith(term: number, text: string): boolean {
+    const letters = this.#terms.letters(term);
+    for (let at = 0; at < text.length; at++) if (letters.charCodeAt(at) !== text.charCodeAt(at)) return false;
+    return true;
+  }
+}
+
+/** The scale in two bits, below a hash of the key. So a range seldom reads the text of a field of another key. */
+function markOf(key: string, scale: Magnitude['scale']): number {
+  let hash = 0;
+  for (let at = 0; at < key.length; at++) hash = mix32(hash ^ key.charCodeAt(at));
+  return (hash & 0xfffc) | scale;
 }

@@ -14,5 +14,7 @@ export const unseenKeyField = (key: string): string => `${key}=?`;
 /** Marks a memory with more keys than filters see. */
 export const unseenKeysField = '=!';
 
+export const keyIn = (field: string): string => field.slice(0, field.indexOf('='));
+
 /** The value or member in a field. Empty for a mark. */
 export const textIn = (field: string): string => field.slice(field.indexOf('=') + 2);

@@ -9,9 +9,13 @@ export interface Magnitude {
   readonly size: number;
 }
 
-export interface Range {
+/** A bound that was not given is infinite. */
+export interface Range extends Readonly<Record<'gt' | 'gte' | 'lt' | 'lte', number>> {
   readonly scale: Magnitude['scale'];
-  includes(size: number): boolean;
+}
+
+export function isWithin({ gt, gte, lt, lte }: Range, size: number): boolean {
+  return size > gt && size >= gte && size < lt && size <= lte;
 }
 
 const decimal = /^-?\d+(\.\d+)?(e[+-]\d+)?$/;

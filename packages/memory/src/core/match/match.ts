@@ -1,7 +1,7 @@
 import { describeValue, EngramError } from '@engram/kernel';
 import { complaintAbout, metadataFilterLimits } from '../metadata.js';
-import { memberField, textIn, unseenKeyField, unseenKeysField, valueField } from './fields.js';
-import { magnitudeOf, type Range } from './magnitude.js';
+import { keyIn, memberField, textIn, unseenKeyField, unseenKeysField, valueField } from './fields.js';
+import { isWithin, magnitudeOf, type Range } from './magnitude.js';
 
 /**
  * What the value under one key must meet. All given operators apply together. Values are compared as texts, so `3` equals `"3"`,
@@ -32,7 +32,7 @@ export type Match = Readonly<Record<string, Condition>>;
 /** A part of a match, in the fields of the index. */
 export type FieldTest =
   | { readonly kind: 'any' | 'none'; readonly fields: readonly string[] }
-  | { readonly kind: 'range'; readonly prefixes: readonly string[]; readonly range: Range };
+  | { readonly kind: 'range'; readonly key: string; readonly range: Range };
 
 const bounds = ['gt', 'gte', 'lt', 'lte'] as const;
 const operators: readonly string[] = ['eq', 'ne', 'in', 'nin', ...bounds];
@@ -49,7 +49,7 @@ export function testsOf(match: Match = {}): readonly FieldTest[] {
     const tests: FieldTest[] = [];
     if (eq !== undefined) tests.push({ kind: 'any', fields: spelled([eq]) });
     if (oneOf !== undefined) tests.push({ kind: 'any', fields: spelled(oneOf) });
-    if (range !== undefined) tests.push({ kind: 'range', prefixes: spelled(['']), range });
+    if (range !== undefined) tests.push({ kind: 'range', key, range });
     // What filters do not see may be an excluded value, and a forget would erase its memory.
     if (excluded.length > 0)
       tests.push({ kind: 'none', fields: [...spelled(excluded), unseenKeyField(key), unseenKeysField] });
@@ -61,8 +61,8 @@ export function testsOf(match: Match = {}): readonly FieldTest[] {
 export function meets(test: FieldTest, fields: readonly string[]): boolean {
   if (test.kind !== 'range') return fields.some((field) => test.fields.includes(field)) === (test.kind === 'any');
   return fields.some((field) => {
-    const magnitude = test.prefixes.some((prefix) => field.startsWith(prefix)) ? magnitudeOf(textIn(field)) : undefined;
-    return magnitude?.scale === test.range.scale && test.range.includes(magnitude.size);
+    const magnitude = keyIn(field) === test.key ? magnitudeOf(textIn(field)) : undefined;
+    return magnitude?.scale === test.range.scale && isWithin(test.range, magnitude.size);
   });
 }
 
@@ -71,7 +71,7 @@ function rangeOf(condition: Condition): Range | undefined {
   const scale = given.find((bound) => bound !== undefined)?.scale;
   if (scale === undefined) return undefined;
   const [gt = -Infinity, gte = -Infinity, lt = Infinity, lte = Infinity] = given.map((bound) => bound?.size);
-  return { scale, includes: (size) => size > gt && size >= gte && size < lt && size <= lte };
+  return { scale, gt, gte, lt, lte };
 }
 
 /** Throws EngramError `invalid_argument` for whatever in a match would be ignored or misread. */

@@ -1,6 +1,5 @@
 import { LookAlikes } from './look-alikes.js';
 import { FieldMagnitudes } from '../match/field-magnitudes.js';
-import type { Range } from '../match/magnitude.js';
 import { stringLengthMax, StringTable } from './string-table.js';
 import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
 import type { Word } from '../text/words.js';
@@ -23,7 +22,7 @@ export const vocabularyMax = 2 ** 24 - 1;
 export class Vocabulary implements ImagePart {
   readonly #terms = new StringTable();
   readonly lookAlikes = new LookAlikes(this.#terms, codes.word);
-  readonly #magnitudes = new FieldMagnitudes();
+  readonly magnitudes = new FieldMagnitudes(this.#terms);
   /** Unique among all vocabularies. A new one for each number that is released, because words may remember it. */
   #edition = ++editions;
 
@@ -45,20 +44,6 @@ export class Vocabulary implements ImagePart {
     return this.#terms.find(codes[kind], text);
   }
 
-  /** The fields that begin with one of these texts, and whose value is in the range. */
-  fieldsIn(beginnings: readonly string[], range: Range): number[] {
-    const found: number[] = [];
-    this.#magnitudes.eachIn(range, (term) => {
-      const letters = this.#terms.letters(term);
-      for (const beginning of beginnings) {
-        let at = 0;
-        while (at < beginning.length && letters.charCodeAt(at) === beginning.charCodeAt(at)) at++;
-        if (at === beginning.length) found.push(term);
-      }
-    });
-    return found;
-  }
-
   /** See `StringTable.findMost`. */
   findMostWords(terms: readonly string[]): Int32Array {
     return this.#terms.findMost(codes.word, terms);
@@ -70,7 +55,7 @@ export class Vocabulary implements ImagePart {
     if (known !== undefined || this.size >= vocabularyMax || text.length > stringLengthMax) return known;
     const number = this.#terms.add(codes[kind], text);
     if (kind === 'word') this.lookAlikes.added(number, text);
-    else if (kind === 'field') this.#magnitudes.added(number, text);
+    else if (kind === 'field') this.magnitudes.added(number, text);
     return number;
   }
 
@@ -91,7 +76,7 @@ export class Vocabulary implements ImagePart {
 
   release(number: number): void {
     if (this.#terms.kind(number) === codes.word) this.lookAlikes.removed(number);
-    else this.#magnitudes.removed(number);
+    else this.magnitudes.removed(number);
     this.#terms.remove(number);
     this.#edition = ++editions;
   }
@@ -109,19 +94,19 @@ export class Vocabulary implements ImagePart {
   }
 
   get bytes(): number {
-    return this.#terms.bytes + this.lookAlikes.bytes + this.#magnitudes.bytes;
+    return this.#terms.bytes + this.lookAlikes.bytes + this.magnitudes.bytes;
   }
 
   writeTo(image: ImageWriter): void {
     this.#terms.writeTo(image);
     this.lookAlikes.writeTo(image);
-    this.#magnitudes.writeTo(image);
+    this.magnitudes.writeTo(image);
   }
 
   readFrom(image: ImageReader): void {
     this.#terms.readFrom(image);
     this.lookAlikes.readFrom(image);
-    this.#magnitudes.readFrom(image);
+    this.magnitudes.readFrom(image);
     this.#edition = ++editions;
   }
 }

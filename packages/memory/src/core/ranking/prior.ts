@@ -3,7 +3,8 @@ import { stopWords } from '../text/english.js';
 import { withLastResult } from '../last-result.js';
 import { traits, type MemoryTable } from '../memory-table.js';
 import type { ResolvedRecallTuning } from '../options.js';
-import { ordinalIn } from '../postings/postings.js';
+import type { OrdinalSet } from '../ordinal-set.js';
+import { holdsAny } from '../postings/holders.js';
 
 /** The factor for the evidence of a memory, in [0,1], by the kind of the memory. */
 export type Prior = (ordinal: number) => number;
@@ -16,13 +17,20 @@ export const noPrior: Prior = () => 1;
  * 2002). The answer to a question is rarely a question, and in a conversation it often states when something happened. If a cue names a
  * tag ("What did Anna paint?" and the tag "anna"), memories that have only other tags are rarely the answer. A memory
  * without tags is not reduced for that.
+ *
+ * @param members Those of the filter. The prior of any other memory may be wrong.
  */
-export function priorOf(table: MemoryTable, tuning: ResolvedRecallTuning, text: string | undefined): Prior {
+export function priorOf(
+  table: MemoryTable,
+  tuning: ResolvedRecallTuning,
+  text: string | undefined,
+  members?: OrdinalSet,
+): Prior {
   if (text === undefined) return noPrior;
   const asks = isQuestion(text);
   const question = asks ? tuning.questionShare : 1;
   const undated = asks ? 1 - (1 - tuning.undatedShare) * table.conversationShare : 1;
-  const hasNamedTag = namedTagsOf(table, text);
+  const hasNamedTag = namedTagsOf(table, text, members);
   if (!asks && hasNamedTag === undefined) return noPrior;
   return (ordinal) => {
     const kind = table.traits(ordinal);
@@ -45,14 +53,13 @@ const writtenWords = withLastResult((text) => {
  * Whether a memory has a tag that the text names, as written or in lower case; undefined if the text names no tag.
  * Stop words do not name tags: "Will it rain?" names neither "will" nor "it".
  */
-function namedTagsOf(table: MemoryTable, text: string): ((ordinal: number) => boolean) | undefined {
+function namedTagsOf(
+  table: MemoryTable,
+  text: string,
+  members?: OrdinalSet,
+): ((ordinal: number) => boolean) | undefined {
   const tags = writtenWords(text)
     .filter((word) => table.vocabulary.find('tag', word) !== undefined && !stopWords.includes(word))
     .map((word) => table.vocabulary.find('tag', word)!);
-  if (tags.length === 0) return undefined;
-  const columns = tags.flatMap((tag) => table.postings.column(tag) ?? []);
-  const others = tags.filter((tag) => table.postings.column(tag) === undefined);
-  const holders = new Uint8Array(others.length === 0 ? 0 : table.ordinalsEnd);
-  for (const tag of others) for (const posting of table.postings.of(tag)) holders[ordinalIn(posting)] = 1;
-  return (ordinal) => holders[ordinal] === 1 || columns.some((column) => column.count(ordinal) > 0);
+  return tags.length === 0 ? undefined : holdsAny(table, tags, members);
 }

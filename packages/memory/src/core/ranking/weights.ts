@@ -1,6 +1,7 @@
 import type { Cue } from '../cue.js';
 import type { MemoryTable } from '../memory-table.js';
 import type { ResolvedRecallTuning } from '../options.js';
+import type { OrdinalSet } from '../ordinal-set.js';
 import { priorOf, type Prior } from './prior.js';
 
 /** How much each kind of evidence counts in one recall. */
@@ -13,13 +14,13 @@ export interface Weights {
   readonly reachedShare: number;
 }
 
-export function weightsOf(table: MemoryTable, tuning: ResolvedRecallTuning, cue: Cue): Weights {
+export function weightsOf(table: MemoryTable, tuning: ResolvedRecallTuning, cue: Cue, members?: OrdinalSet): Weights {
   const vector = vectorShareOf(table, tuning, cue);
   return {
     lexical: 1 - vector,
     vector,
     time: tuning.timeWeight,
-    prior: priorOf(table, tuning, cue.text),
+    prior: priorOf(table, tuning, cue.text, members),
     halfScore: tuning.halfScore,
     reachedShare: tuning.reachedShare,
   };
