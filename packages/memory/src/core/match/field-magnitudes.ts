@@ -46,8 +46,9 @@ export class FieldMagnitudes implements ImagePart {
     const includes = (term: number): boolean =>
       marks[term] === mark && isWithin(range, sizes[term]!) && this.#beginsWith(term, beginning);
     const next = (from: number): number => {
-      for (let term = from; term < marks.length; term++) if (includes(term)) return term;
-      return -1;
+      let term = nextWithin(marks, sizes, mark, range, from);
+      while (term >= 0 && !this.#beginsWith(term, beginning)) term = nextWithin(marks, sizes, mark, range, term + 1);
+      return term;
     };
     return { includes, next };
   }
@@ -69,6 +70,13 @@ export class FieldMagnitudes implements ImagePart {
     for (let at = 0; at < text.length; at++) if (letters.charCodeAt(at) !== text.charCodeAt(at)) return false;
     return true;
   }
+}
+
+/** A loop outside of a closure is several times as fast. */
+function nextWithin(marks: Uint16Array, sizes: Float64Array, mark: number, range: Range, from: number): number {
+  for (let term = from; term < marks.length; term++)
+    if (marks[term] === mark && isWithin(range, sizes[term]!)) return term;
+  return -1;
 }
 
 /** The scale in two bits, below a hash of the key. So a range seldom reads the text of a field of another key. */
