@@ -201,15 +201,17 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
       `must be a whole number from 0 to ${tokensAboveMax}, not ${describeValue(tokensAbove)}`,
     );
   const host = listen.slice(0, listen.lastIndexOf(':'));
-  if (
-    keys.length === 0 &&
-    !keyring &&
-    options.allowUnauthenticated !== true &&
-    !/^(127\.[\d.]+|localhost|\[::1\])$/.test(host)
-  )
+  const isUnguarded = keys.length === 0 && !keyring && options.allowUnauthenticated !== true;
+  if (isUnguarded && !isOnLoopback(listen))
     throw new OptionsError(
       'keys',
       `must have a key, because ${listen} can be reached from other machines; set allowUnauthenticated if only trusted nodes can reach it`,
+    );
+  // Released programs may do this, so it is not refused.
+  if (isUnguarded && tls === undefined && !isOnLoopback(listenPeers ?? listen))
+    process.emitWarning(
+      `Every process that reaches listenPeers ${listenPeers} can read and write. Set keys, or allowUnauthenticated if only trusted nodes can reach it.`,
+      { code: 'ENGRAM_UNAUTHENTICATED' },
     );
   return {
     id: parseNodeId(options.id),
@@ -236,6 +238,10 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
 export function storeBytesMaxOf({ storeBytesMax = 256 * 1024 * 1024 }: ClusterNodeOptions): number {
   if (Number.isSafeInteger(storeBytesMax) && storeBytesMax > 0) return storeBytesMax;
   throw new OptionsError('storeBytesMax', `must be a positive whole number, not ${describeValue(storeBytesMax)}`);
+}
+
+function isOnLoopback(address: string): boolean {
+  return /^(127\.[\d.]+|localhost|\[::1\]):\d+$/.test(address);
 }
 
 function checkText(option: string, value: unknown): void {

@@ -138,3 +138,20 @@ test('calls are counted and traced, and the function of a lock runs in the store
   expect(calls).toMatchObject({ append: { open: 0, resolved: 1, rejected: 0 }, read: { rejected: 1 } });
   expect(calls.append.seconds).toBeGreaterThan(0);
 });
+
+test('the traces of a store have none of its keys, also those of a scan', async () => {
+  const { cluster, machines } = await formed(1);
+  const [channel, ended, found] = [tracingChannel('engram.cluster.call'), [], []];
+  const subscribers = { asyncEnd: (call) => ended.push(call) };
+  channel.subscribe(subscribers);
+  onTestFinished(() => channel.unsubscribe(subscribers));
+  await cluster.settle(
+    machines[0].within(async (node) => {
+      await node.store('sessions').set('secret', 1);
+      for await (const row of node.store('sessions').scan()) found.push(row);
+    }),
+  );
+  expect(found).toEqual([['secret', 1]]);
+  expect(ended.at(-1)).toMatchObject({ method: 'store.scan', key: 'sessions' });
+  expect(JSON.stringify(ended)).not.toContain('secret');
+});

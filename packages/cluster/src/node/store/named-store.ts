@@ -133,7 +133,10 @@ export class NamedStore<Value> implements Store<Value> {
         if (outcome === 'full') cursors.push({ partition, last: rows.at(-1)!.key });
         return rows;
       });
-      for (const { key, value } of (await this.#watched('store.scan', () => Promise.all(pages))).flat())
+      const read = Promise.all(pages);
+      // A trace gets the result, and the rows have keys.
+      await this.#watched('store.scan', async () => void (await read));
+      for (const { key, value } of (await read).flat())
         yield [Buffer.from(key.slice(this.#prefix.length), 'latin1').toString(), unpackValue(value) as Value];
     }
   }
