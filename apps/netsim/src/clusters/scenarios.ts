@@ -112,7 +112,7 @@ export const clusterScenarios: readonly ClusterScenario[] = [
   },
   {
     name: 'storm',
-    summary: 'Random faults of every kind but a lost disk for forty seconds, as the seed has it.',
+    summary: 'Forty seconds of random kills, power cuts, stops, pauses, network cuts, and slow or full disks.',
     schedule: (nodes, random) =>
       randomFaults(random, {
         nodes,

@@ -20,7 +20,7 @@ export interface DurableLogStatus {
   readonly committed: number;
   /** The last position on the disk of this replica. */
   readonly last: number;
-  /** Why this replica cannot write or read its files. */
+  /** Why this replica cannot write or read its files, or that it has lost entries. */
   readonly problem: string | undefined;
   /** The other replicas. */
   readonly peers: readonly {
