@@ -1,6 +1,5 @@
 import {
   assert,
-  isPlausibleNext,
   msBetween,
   unreachable,
   wake,
@@ -13,7 +12,6 @@ import {
 } from '@engram/kernel';
 import {
   clusterMapOf,
-  replicasOf,
   LeaseHolder,
   mapChanges,
   type Accepted,
@@ -27,8 +25,6 @@ import {
   type Checksum,
   type PartitionStatus,
   type ReplicaProgress,
-  type ReplicationEffect,
-  type ReplicationEvent,
   type ReplicationStatus,
   type CountersSnapshot,
   type Lsn,
@@ -42,32 +38,28 @@ import type { Coordinator, CoordinatorPorts } from './coordinator.js';
 import { currentEvent, currentReplicationInput } from './deprecated-events.js';
 import { ExternalCoordinator, type ExternalProblem } from './external-coordinator.js';
 import { AdminCommandQueue } from './admin-command-queue.js';
-import { isRemoved, withoutDecommissioned, type AdminCommand, type AdminAnswer } from './admin-commands.js';
-import { earlyShippingFormat, formatStatus, newestFormat, type FormatStatus } from './cluster-formats.js';
+import { isRemoved, type AdminCommand, type AdminAnswer } from './admin-commands.js';
+import { formatStatus, newestFormat, type FormatStatus } from './cluster-formats.js';
 import { withNodeRegistered } from './controller.js';
-import { Assignments } from './assignments.js';
-import { ReplicaReconciler } from './replica-reconciler.js';
 import { FailureSigns } from './failure-signs.js';
-import { Failovers } from './failovers.js';
 import { MapSource, saysMore } from './map-source.js';
-import { describeClaim, RefusedClaims } from './refused-claims.js';
+import { RefusedClaims } from './refused-claims.js';
 import { isRoutine, isRoutineMessage, Ticks } from './rest.js';
-import { Unheard, unheardMs } from './unheard.js';
 import { resolveCoreOptions, type ClusterCoreOptions, type ClusterCoreStart } from './cluster-options.js';
 import { Outbox } from './outbox.js';
 import { firstMap } from './first-map.js';
-import { FencedEpochs } from './fenced-epochs.js';
 import { NodeLease } from './node-lease.js';
 import { MapWriter } from './map-writer.js';
 import { SteppingDown } from './stepping-down.js';
-import { DiskWatch, type DiskCondition } from './disk-watch.js';
+import type { DiskCondition } from './disk-watch.js';
 import { TableBatches } from './leaving/table-batches.js';
 import { Leaves } from './leaving/leaves.js';
 import { ControllerDuties } from './controller-duties.js';
 import { AdminDispatcher } from './admin-dispatcher.js';
 import { MoveTargets, type StalledTarget } from './move-targets.js';
-import { queryEpoch, RestartCheck } from './restart-check.js';
 import { RoomDirectory } from './room-directory.js';
+import { LocalReplicas, type ReplicaPorts } from './local-replicas.js';
+import { Succession } from './succession.js';
 import { Turns } from './turns/turns.js';
 
 /** Replicas on a node that has sent nothing for this long do not count as live. */
@@ -97,7 +89,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   /** The same one, if it is an engine outside of the cluster. */
   readonly #external: ExternalCoordinator | undefined;
   readonly #lease: NodeLease;
-  #replication: ReplicationCore | undefined;
+  readonly #replicas: LocalReplicas;
+  readonly #succession: Succession;
   #card: NodeInfo;
   readonly #outbox = new Outbox();
 
@@ -111,19 +104,11 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   /** Maps below this version belong to a register that a recovery has replaced. */
   #firstVersion = 0;
   readonly #ticks: Ticks;
-  readonly #hasUnsent: (() => boolean) | undefined;
   readonly #steppingDown: SteppingDown;
-  readonly #disk: DiskWatch;
   readonly #batches: TableBatches;
   readonly #leaves: Leaves;
-  readonly #assignments: Assignments;
-  readonly #restart: RestartCheck;
-  readonly #fencedEpochs = new FencedEpochs();
-  readonly #failovers: Failovers;
-  readonly #reconciler: ReplicaReconciler;
   readonly #commands: AdminCommandQueue;
   readonly #admin: AdminDispatcher;
-  readonly #unheard: Unheard;
   readonly #source: MapSource;
   readonly #signs: FailureSigns;
   readonly #refused = new RefusedClaims(this.#outbox);
@@ -191,30 +176,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       neighbours: this.#neighbours,
       outbox: this.#outbox,
       mapOutdated: (version, now) => this.#source.outdatedBy(version, now),
-      validUntil: (validUntil, now) => this.#replicate({ kind: 'lease', validUntil }, now),
-    });
-    this.#restart = new RestartCheck({
-      id: this.#id,
-      outbox: this.#outbox,
-      replica: (partition) => this.partition(partition),
-      streamTo: (node) => this.#replication?.streamTo(node),
-      ask: (node, partition) =>
-        this.#replicate({ kind: 'fence-replicas', partition, epoch: queryEpoch, nodes: [node] }, this.#now),
-      isGivenUp: (node) =>
-        this.#neighbours.hasOtherDisk(node, this.#now) ||
-        (this.#neighbours.isLeavingForGood(node) && !this.#neighbours.mayReturn(node, this.#options.lostMs, this.#now)),
-      hasFailed: (node) => this.#neighbours.isLost(node, this.#now),
-      canLead: (node) => !this.#room.cannotWrite(node) && !this.#signs.declines(node),
-      suspendVote: () => this.#coordinator.suspendVote?.(this.#now) ?? [],
-      setStale: (partition, isStale) => this.#replication?.setStale(partition, isStale),
-      hasRoomForEpoch: (map) => !this.#room.cannotWrite(this.#id) && this.#room.mayChange(map),
-    });
-    this.#assignments = new Assignments(this.#id, {
-      isUnconfirmed: (partition) => this.#restart.holds(partition),
-      storages: () => this.#neighbours.storages,
-      hasReplica: (partition) => this.#replication?.partition(partition) !== undefined,
-      haveLeasesExpired: (deposed, now) => this.#lease.haveExpired(deposed, now),
-      assign: (entries, now) => this.#replicate({ kind: 'assignments-changed', entries }, now),
+      validUntil: (validUntil, now) => this.#replicas.handle({ kind: 'lease', validUntil }, now),
     });
     this.#writer = new MapWriter(random, {
       id: this.#id,
@@ -226,74 +188,64 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       isUrgent: () => this.#steppingDown.isHandingOver,
       ticks: this.#ticks,
     });
-    this.#failovers = new Failovers({
-      inquire: (to, request, now) => this.#coordinator.askLease(to, request, now),
-      fence: (copy, partition, epoch, now) => {
-        // A follower whose disk is no better is no successor for this node: it would hand the partition back.
-        const isUnfit = this.#room.cannotWrite(copy) || (this.#hasSlowDisk(copy) && !this.#room.cannotWrite(this.#id));
-        if (isUnfit && this.#map?.table[partition]?.primary === this.#id) return;
-        this.#replicate({ kind: 'fence-replicas', partition, epoch, nodes: [copy] }, now);
-      },
-      change: (expectedVersion, content, then, now) =>
-        this.#writer.changeForFailover(expectedVersion, content, then, now),
-      isSettled: (deposed, now) => this.#lease.haveExpired(deposed, now),
-      notice: (level, what, details) => this.#outbox.report(level, what, details),
+    this.#signs = new FailureSigns({
+      id: this.#id,
+      coordinator: this.#coordinator,
+      neighbours: this.#neighbours,
+      holdsLease: (now) => this.#lease.isHeld(now),
+      cannotWrite: (node) => this.#room.cannotWrite(node),
+      hasLost: (node) => this.#replicas.core?.hasLost(node) === true,
     });
-    const canStore = (node: NodeId): boolean => !this.#signs.declines(node) && this.#room.lackOf(node) === undefined;
-    this.#reconciler = new ReplicaReconciler(this.#id, {
-      leads: (partition) => !this.#room.cannotWrite(this.#id) && this.#isCurrentPrimary(partition, this.#now),
-      isAlive: (node) => this.#room.canWrite(node) && this.#neighbours.isCountedOn(node),
-      lackOfRoom: (node) => this.#room.lackOf(node),
-      progressOf: (node, partition) => this.#replication?.progressOf(partition, node) ?? 0,
-      follows: (node, partition) =>
-        this.#replication?.hasFollower(partition, node) === true &&
-        !this.#signs.declines(node) &&
-        !this.#room.cannotWrite(node) &&
-        !this.#replication.unheardFor(unheardMs, this.#now).has(node),
-      isStoreAhead: (node, partition) => this.isStoreAhead(partition, node),
-      hasUnconfirmed: (partition) => this.#replication?.hasUnconfirmed(partition) === true,
-      hasRecovered: (partition) => this.#replication?.hasRecovered(partition) === true,
-      hasOtherDisk: (node) => this.#neighbours.hasOtherDisk(node, this.#now),
-      storageOf: (node) => this.#neighbours.storages.get(node),
-      isActive: (node) => this.#neighbours.isActive(node) && !this.#signs.declines(node),
-      isDecommissioning: (node) => this.#neighbours.isLeavingForGood(node),
-      mayReturn: (node) => this.#neighbours.mayReturn(node, this.#options.lostMs, this.#now),
-      hasReplacementNode: (placement) => this.#neighbours.hasHeirBeside(replicasOf(placement), canStore),
-      haveLeasesExpired: (deposed) => this.#lease.haveExpired(deposed, this.#now),
-      confirm: (request, partition, level) =>
-        this.#replicate({ kind: 'confirm', request, partition, level }, this.#now),
-      fence: (partition, epoch, nodes) =>
-        this.#replicate({ kind: 'fence-replicas', partition, epoch, nodes }, this.#now),
+    this.#batches = new TableBatches({
+      id: this.#id,
+      collector: (map) => (this.#neighbours.lacksLeaveMarks ? undefined : this.#duties.controllerOf(map)),
+      isAlive: (node) => this.#neighbours.isAlive(node),
+      send: (to, value) => this.#outbox.send(to, { kind: 'table-steps', state: { ...this.#state!, value } }),
     });
-    this.#hasUnsent = start.hasUnsent;
+    const parts: ReplicaPorts = {
+      id: this.#id,
+      outbox: this.#outbox,
+      ticks: this.#ticks,
+      coordinator: this.#coordinator,
+      lease: this.#lease,
+      neighbours: this.#neighbours,
+      room: this.#room,
+      signs: this.#signs,
+      refused: this.#refused,
+      map: () => this.#map,
+      now: () => this.#now,
+    };
+    this.#replicas = new LocalReplicas(this.#options.lostMs, {
+      ...parts,
+      found: (finding, now) => this.#succession.found(finding, now),
+    });
+    this.#succession = new Succession(this.#options, {
+      ...parts,
+      replicas: this.#replicas,
+      writer: this.#writer,
+      batches: this.#batches,
+    });
     this.#steppingDown = new SteppingDown(start.minorityMode === true, {
       lease: this.#lease,
-      reconciler: this.#reconciler,
+      reconciler: this.#succession.reconciler,
       writer: this.#writer,
       outbox: this.#outbox,
       ticks: this.#ticks,
     });
-    this.#disk = new DiskWatch({
-      id: this.#id,
-      outbox: this.#outbox,
-      canLead: (node) => this.#room.canWrite(node),
-      syncMsOf: (node) => this.#neighbours.syncMsOf(node),
-    });
     this.#leaves = new Leaves(this.#options.absentNodes, start.fresh, {
       id: this.#id,
       neighbours: this.#neighbours,
-      hasLost: (node) => this.#replication?.hasLost(node) === true,
-      canStore,
+      hasLost: (node) => this.#replicas.core?.hasLost(node) === true,
+      canStore: (node) => this.#succession.canStore(node),
       isChangingMap: () => this.#writer.isChanging,
       holdsLease: (now) => this.#lease.isHeld(now),
-      hasTimedOut: (node) => this.#replication?.hasTimedOut(node) === true,
+      hasTimedOut: (node) => this.#replicas.core?.hasTimedOut(node) === true,
       hasDiskTrouble: (map) => this.#room.cannotWrite(this.#id) || this.#hasLostVote || !this.#room.mayChange(map),
       ping: (node) => this.#outbox.send(node, { kind: 'map-request', epoch: 0 }),
       areVotersSettled: () => this.#state?.previousVoters === undefined,
-      hasUnsent: (now) => this.#hasWritesToPassOn(now),
+      hasUnsent: (now) => this.#replicas.hasEntriesSetAside(now) || start.hasUnsent?.() === true,
       isInCharge: (map) => this.#duties.isInCharge(map),
     });
-    this.#unheard = new Unheard(this.#id);
     this.#source = new MapSource(
       {
         coordinator: this.#coordinator,
@@ -309,20 +261,6 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       },
       random,
     );
-    this.#signs = new FailureSigns({
-      id: this.#id,
-      coordinator: this.#coordinator,
-      neighbours: this.#neighbours,
-      holdsLease: (now) => this.#lease.isHeld(now),
-      cannotWrite: (node) => this.#room.cannotWrite(node),
-      hasLost: (node) => this.#replication?.hasLost(node) === true,
-    });
-    this.#batches = new TableBatches({
-      id: this.#id,
-      collector: (map) => (this.#neighbours.lacksLeaveMarks ? undefined : this.#duties.controllerOf(map)),
-      isAlive: (node) => this.#neighbours.isAlive(node),
-      send: (to, value) => this.#outbox.send(to, { kind: 'table-steps', state: { ...this.#state!, value } }),
-    });
     this.#duties = new ControllerDuties(this.#options, {
       batches: this.#batches,
       id: this.#id,
@@ -330,12 +268,14 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       signs: this.#signs,
       room: this.#room,
       targets: this.#targets,
-      failovers: this.#failovers,
+      failovers: this.#succession.failovers,
       writer: this.#writer,
+      outbox: this.#outbox,
+      ticks: this.#ticks,
       mayGetVote: (node) => this.#leaves.mayGetVote(node),
       isSilent: (node, now) => this.#leaves.isSilent(node, now),
-      hasSlowDisk: (node) => this.#hasSlowDisk(node),
-      handOver: (map, partition, from, to, now) => this.#handOver(map, partition, from, to, now),
+      hasSlowDisk: (node) => this.#succession.hasSlowDisk(node),
+      handOver: (map, partition, from, to, now) => this.#succession.handOver(map, partition, from, to, now),
     });
     this.#turns = new Turns(random.fork('turns'), lease, {
       id: this.#id,
@@ -345,7 +285,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       writer: this.#writer,
       outbox: this.#outbox,
       ticks: this.#ticks,
-      hasLost: (node) => this.#replication?.hasLost(node) === true,
+      hasLost: (node) => this.#replicas.core?.hasLost(node) === true,
     });
     const answer = (request: number, answer: AdminAnswer): void =>
       this.#outbox.push({ kind: 'admin-answered', request, answer });
@@ -356,8 +296,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       isAlive: (node) => this.#neighbours.isAlive(node),
       declines: (node) => this.#signs.declines(node) || this.#room.cannotWrite(node),
       newestFormatOf: (node) => this.#newestFormatOf(node),
-      handOver: (map, partition, from, to, now) => this.#handOver(map, partition, from, to, now),
-      planMoves: (now) => this.#askForPlan(now),
+      handOver: (map, partition, from, to, now) => this.#succession.handOver(map, partition, from, to, now),
+      planMoves: (now) => this.#duties.askForPlan(this.#map as ClusterMap, now),
       learn: (state, now) => this.#learn(state, now),
       answer,
       ticks: this.#ticks,
@@ -393,7 +333,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   }
   /** Whether a node was heard from within `ms`. Membership answers for a node that shares no partition with this one. */
   hasHeard(node: NodeId, ms: number, now: Instant): boolean {
-    const silentMs = this.#replication?.silentForMs(node, now);
+    const silentMs = this.#replicas.core?.silentForMs(node, now);
     return silentMs === undefined ? this.#neighbours.isAlive(node) : silentMs < ms;
   }
   /** The current controller, as this node sees it. */
@@ -418,7 +358,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   }
   /** Whether replication hears from a node, or has no reason to. Membership may reach a node on another port. */
   hears(node: NodeId, now: Instant): boolean {
-    return this.#replication?.isSilent(node, silentPeerMs, now) !== true;
+    return this.#replicas.core?.isSilent(node, silentPeerMs, now) !== true;
   }
   /** Why a live node has no room, as it says. Undefined while it has. */
   lackOfRoomOf(node: NodeId): LackOfRoom | undefined {
@@ -435,7 +375,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   }
   /** What this node knows about its own disk. @internal */
   get disk(): DiskCondition {
-    return this.#disk.condition;
+    return this.#replicas.disk.condition;
   }
   /** Whether this node was decommissioned. It has no duties left and can be stopped. */
   get isRemoved(): boolean {
@@ -459,35 +399,35 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   }
   /** State of one partition on this node. Undefined if the node knows nothing about the partition. */
   partition(partition: number): PartitionStatus | undefined {
-    return this.#replication?.partition(partition);
+    return this.#replicas.core?.partition(partition);
   }
   /** Whether this node has applied the position in a session token. The event `await-position` waits for that. */
   hasApplied(token: SessionToken): boolean {
-    return this.#replication?.hasApplied(token) === true;
+    return this.#replicas.core?.hasApplied(token) === true;
   }
   /** How far the entries of a partition are known to have got. @internal */
   progress(partition: number): ReplicaProgress | undefined {
-    return this.#replication?.progress(partition);
+    return this.#replicas.core?.progress(partition);
   }
   /** Whether a follower has committed entries that only a comparison can bring to this provisional primary. @internal */
   isStoreAhead(partition: number, node: NodeId): boolean {
-    return this.#replication?.isStoreAhead(partition, node) === true;
+    return this.#replicas.core?.isStoreAhead(partition, node) === true;
   }
   /** State of replication on this node. Visits all partitions. */
   replicationStatus(now: Instant): ReplicationStatus | undefined {
-    return this.#replication?.status(now);
+    return this.#replicas.core?.status(now);
   }
   /** Counters of replication since the start. */
   replicationCounters(): CountersSnapshot | undefined {
-    return this.#replication?.counters();
+    return this.#replicas.core?.counters();
   }
   /** What a purge and the store ask of the replicas of this node. @internal */
   get replicas(): Pick<ReplicationCore, 'hasData' | 'slowestFollower' | 'primaryIn'> | undefined {
-    return this.#replication;
+    return this.#replicas.core;
   }
   /** The log positions from which entries are still needed. */
   retainFrom(): { readonly needed: Lsn; readonly mustKeep: Lsn } | undefined {
-    return this.#replication?.retainFrom();
+    return this.#replicas.core?.retainFrom();
   }
   /**
    * Sizes of the collections that this core keeps in addition to replication. Each is bounded by the number of
@@ -501,24 +441,21 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   > {
     return {
       seen: this.#neighbours.size,
-      heldBack: this.#assignments.held,
-      fencedByEpoch: this.#fencedEpochs.held,
-      takeovers: this.#failovers.held,
-      unheard: this.#unheard.held,
-      keeper: this.#reconciler.held,
+      heldBack: this.#replicas.assignments.held,
+      ...this.#succession.sizes(),
       verbs: this.#commands.held,
       registerRequests: this.#coordinator.pending,
     };
   }
   /** The records of all replicas. They must be durable before the log is truncated. */
   replicationRecords(): ReturnType<ReplicationCore['records']> {
-    return this.#replication?.records() ?? [];
+    return this.#replicas.core?.records() ?? [];
   }
 
   /** Whether this node accepts writes to the partition at `now`. Call it immediately before the write. */
   acceptsWrites(partition: number, now: Instant): boolean {
-    if (this.#steppingDown.refusesWrites || this.#reconciler.isHandingOver(partition)) return false;
-    return this.#isCurrentPrimary(partition, now);
+    if (this.#steppingDown.refusesWrites || this.#succession.reconciler.isHandingOver(partition)) return false;
+    return this.#replicas.isCurrentPrimary(partition, now);
   }
 
   /** Whether a turn of this node is in force at `now`. Call it immediately before each use. */
@@ -540,7 +477,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#now = now;
     const effects = this.#outbox.open();
     this.#absorb(event, now);
-    if (this.#map && this.#restart.advance(this.#map, this.#lease.isHeld(now), now)) this.#ticks.dueAt(now);
+    if (this.#map && this.#replicas.restart.advance(this.#map, this.#lease.isHeld(now), now)) this.#ticks.dueAt(now);
     if (!isRoutine(event, effects)) this.#ticks.stir(now);
     if (now >= this.#ticks.next) {
       const before = effects.length;
@@ -558,8 +495,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     for (const at of [
       this.#coordinator.nextWake,
       this.#lease.nextWake,
-      this.#replication?.nextWake(),
-      this.#failovers.nextWake,
+      this.#replicas.core?.nextWake(),
+      this.#succession.failovers.nextWake,
       this.#turns.nextWake,
     ]) {
       if (at !== undefined && (next === undefined || at < next)) next = at;
@@ -575,7 +512,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         return this.#join(event.clusterId, event.bootstraps, now);
       case 'room-changed':
         this.#room.update(this.#id, event.lack, now);
-        if (event.lack) this.#replication?.earlyShipping.liftFences();
+        if (event.lack) this.#replicas.core?.earlyShipping.liftFences();
         return this.#ticks.dueAt(now);
       case 'members-changed':
         this.#room.updateMembers(event.nodes, now);
@@ -598,7 +535,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       case 'external-answered':
         return this.#external?.answered(event.request, event.answer, now);
       case 'replication':
-        return this.#replicate(currentReplicationInput(event.event), now);
+        return this.#replicas.handle(currentReplicationInput(event.event), now);
       case 'admin-command':
         return this.#commandReceived(event.request, event.verb, now);
       case 'recovery-planned':
@@ -631,18 +568,17 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
 
   #leaseAnswered(from: Voter, reply: Extract<ControlMessage, { kind: 'lease-reply' }>['reply'], now: Instant): void {
     this.#lease.handle({ kind: 'reply-received', from, reply }, now);
-    this.#failovers.leaseAnswered(from, reply, now);
+    this.#succession.failovers.leaseAnswered(from, reply, now);
     this.#turns.leaseAnswered(from, reply, now);
-    if (this.#map) this.#assignments.activateHeldBack(this.#map, now);
+    if (this.#map) this.#replicas.assignments.activateHeldBack(this.#map, now);
   }
 
   #wake(now: Instant): void {
     this.#coordinator.wake(wake, now);
     if ((this.#lease.nextWake ?? Infinity) <= now) this.#lease.handle(wake, now);
-    this.#failovers.wake(now);
+    this.#succession.failovers.wake(now);
     this.#turns.wake(now);
-    if (this.#replication && (this.#replication.nextWake() ?? Infinity) <= now)
-      this.#perform(this.#replication.handle(wake, now), now);
+    this.#replicas.wake(now);
   }
 
   // ── Joining ──────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -657,20 +593,14 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#founds = founded;
     this.#neighbours.joined(now);
     this.#ticks.dueAt(now);
-    this.#replication = new ReplicationCore(
+    const replication = new ReplicationCore(
       { clusterId, nodeId: this.#id, storageId: this.#storageId },
       this.#random.fork('replication'),
       this.#checksum,
       this.#start.replication,
       { ...this.#options.replication, partitions: this.#options.founding.partitions },
     );
-    this.#replication.earlyShipping.policy = { allows: (_, at) => this.#shipsEarly(at), announcesSyncs: true };
-  }
-
-  /** It costs a message for each sync, and makes a write indeterminate that a full disk would otherwise refuse. */
-  #shipsEarly(now: Instant): boolean {
-    if (!this.#disk.isBottleneck(now) || this.#room.lackOf(this.#id)) return false;
-    return (this.#map?.format?.number ?? 1) >= earlyShippingFormat;
+    this.#replicas.start(replication);
   }
 
   /** Whether nothing is under way, and no node has missed the renewal of its lease. */
@@ -679,8 +609,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       this.#lease.isHeld(now) &&
       !this.#writer.isChanging &&
       !this.#leaves.isPlanned &&
-      this.#disk.condition.state === 'ok' &&
-      this.#assignments.held + this.#reconciler.held + this.#commands.held === 0 &&
+      this.#replicas.disk.condition.state === 'ok' &&
+      this.#replicas.assignments.held + this.#succession.reconciler.held + this.#commands.held === 0 &&
       this.#map?.roster.every(({ id }) => (this.#coordinator.lastUntil(id) ?? now) >= now) === true
     );
   }
@@ -694,9 +624,11 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       const bootstraps = this.#founds && this.#coordinator.mayFound;
       return bootstraps ? this.#bootstrapMap(this.#clusterId, now) : this.#source.askForMap(now);
     }
-    const afterRestart = this.#restart.review(this.#map, now);
-    this.#assignments.activateHeldBack(this.#map, now);
-    this.#steppingDown.setDiskUnfit(this.#disk.watch(this.#map, lateMs, now), now);
+    const { restart, assignments, disk } = this.#replicas;
+    const { failovers, reconciler } = this.#succession;
+    const afterRestart = restart.review(this.#map, now);
+    assignments.activateHeldBack(this.#map, now);
+    this.#steppingDown.setDiskUnfit(disk.watch(this.#map, lateMs, now), now);
     if (this.#steppingDown.isLeaving || this.#steppingDown.isHandingOver)
       return this.#steppingDown.handAllOver(this.#map, now);
     if (!this.#neighbours.isInRoster || this.#neighbours.areVotersGone(now)) this.#source.askOthers(now);
@@ -705,12 +637,12 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     const silentAt = this.#signs.update(this.#map, now);
     if (silentAt !== undefined && silentAt < this.#ticks.next) this.#ticks.dueAt(silentAt);
     this.#neighbours.watch(now);
-    this.#neighbours.watchLeavers((id) => this.#replication?.silentForMs(id, now), now);
+    this.#neighbours.watchLeavers((id) => this.#replicas.core?.silentForMs(id, now), now);
     this.#commands.expire(now);
-    const unwritable = this.#toAbdicate(this.#map);
-    if (unwritable.size > 0) this.#failovers.abdicate(this.#id, unwritable, this.#map, now);
-    if (this.#neighbours.isInRoster && !this.#neighbours.isActive(this.#id)) this.#reconciler.drain(this.#map, now);
-    if (this.#leaves.drainsUntil) this.#reconciler.handAllOver(this.#map, this.#leaves.drainsUntil, now);
+    const unwritable = this.#succession.toAbdicate(this.#map, now);
+    if (unwritable.size > 0) failovers.abdicate(this.#id, unwritable, this.#map, now);
+    if (this.#neighbours.isInRoster && !this.#neighbours.isActive(this.#id)) reconciler.drain(this.#map, now);
+    if (this.#leaves.drainsUntil) reconciler.handAllOver(this.#map, this.#leaves.drainsUntil, now);
     if (!this.#writer.isReady(now)) return;
     const asked = this.#turns.awaitsRenewals(now) ? undefined : this.#commands.next(this.#map);
     if (asked) return this.#writer.change(asked, undefined, now, (outcome) => this.#commands.changeFinished(outcome));
@@ -721,70 +653,16 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     const mine =
       (this.#leaves.isPlanned || this.#leaves.yields ? undefined : withNodeRegistered(this.#map, this.#card)) ??
       this.#leaves.next(this.#map, now) ??
-      (mayTend ? (afterRestart ?? this.#changeAsPrimary(this.#map, now)) : undefined) ??
-      this.#leaveRoster(this.#map, now);
+      (mayTend ? (afterRestart ?? this.#succession.changeAsPrimary(this.#map, now)) : undefined) ??
+      this.#leaves.leaveRoster(this.#map, now);
     if (mine) return this.#writer.change(mine, undefined, now);
     if (this.#duties.proposeBatch(this.#map, now)) return;
     if (this.#lease.awaitsVoters) return this.#duties.addFirstVoters(this.#map, now);
     // Without a lease this node is unreachable or its log has failed. The other nodes then maintain the map.
     if (!this.#lease.isHeld(now)) return;
-    this.#relieve(this.#map, now);
+    this.#succession.relieve(this.#map, now);
     this.#duties.perform(this.#map, now);
     this.#turns.propose(this.#map, now);
-  }
-
-  /** The partitions that this primary gives up because of its disk, while it keeps its lease. */
-  #toAbdicate(map: ClusterMap): ReadonlySet<number> {
-    const slow = this.#disk.toHandOver;
-    if (slow.length === 0 || this.#room.cannotWrite(this.#id)) return this.#room.toHandOver(map);
-    // A controller of an earlier release would hand them back.
-    const mayGiveUp = this.#neighbours.allKnowSlowDisks && this.#room.mayChange(map) && this.#lease.isHeld(this.#now);
-    return new Set(mayGiveUp ? slow : []);
-  }
-
-  #hasSlowDisk(node: NodeId): boolean {
-    return node === this.#id ? this.#disk.condition.state === 'slow' : this.#neighbours.hasSlowDisk(node);
-  }
-
-  /** Starts the failover of partitions whose primary is alive, but unreachable for most of their replicas. */
-  #relieve(map: ClusterMap, now: Instant): void {
-    // A node that nobody reaches loses the lease that voters grant. An external engine may still hear it.
-    const silence = new Map(
-      [...(this.#replication?.unheardFor(unheardMs, now) ?? [])].filter(
-        ([id]) => this.#external !== undefined || this.#neighbours.isAlive(id),
-      ),
-    );
-    if (silence.size === 0 || !this.#unheard.isDue(now)) return;
-    for (const { id } of map.roster)
-      if (id !== this.#id && !silence.has(id) && this.#neighbours.isAlive(id))
-        this.#outbox.send(id, { kind: 'unheard', nodes: [...silence.keys()] });
-    for (const [primary, partitions] of this.#unheard.orphans(map, silence))
-      this.#failovers.relieve(primary, partitions, map, now);
-  }
-
-  /** The next change that the partitions of this primary need. */
-  #changeAsPrimary(map: ClusterMap, now: Instant): MapContent | undefined {
-    return (
-      this.#fencedEpochs.reopen(map, this.#id, (partition) => this.#reconciler.isHandingOver(partition)) ??
-      this.#batches.submit(map, this.#reconciler.reconcile(map, now), now)
-    );
-  }
-
-  /** The map without this node, once it is decommissioned and the other nodes have all its data. */
-  #leaveRoster(map: ClusterMap, now: Instant): MapContent | undefined {
-    const removal = withoutDecommissioned(map, (id) => id === this.#id);
-    return removal && !this.#hasWritesToPassOn(now) ? removal : undefined;
-  }
-
-  #hasWritesToPassOn(now: Instant): boolean {
-    const offers = this.#replication?.status(now).partitions.some(({ entriesSetAside }) => entriesSetAside > 0);
-    return offers === true || this.#hasUnsent?.() === true;
-  }
-
-  /** Has the primary of a partition hand it over, whether that is this node or another. */
-  #handOver(map: ClusterMap, partition: number, from: NodeId, to: NodeId | undefined, now: Instant): void {
-    if (from === this.#id) this.#reconciler.handOver(map, partition, to, now);
-    else this.#outbox.send(from, { kind: 'hand-over', partition, to });
   }
 
   /** Creates the first map once the expected nodes have published their node info, or after `bootstrapWaitMs`. */
@@ -796,7 +674,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     const content = firstMap(clusterId, cards, this.#options, {
       id: this.#id,
       newestFormatOf: (id) => this.#newestFormatOf(id),
-      hasEntries: (partition) => (this.#replication?.partition(partition)?.position.seq ?? 0) > 0,
+      hasEntries: (partition) => (this.#replicas.core?.partition(partition)?.position.seq ?? 0) > 0,
     });
     this.#coordinator.found(content, (at) => this.#source.askVoters(at), now);
   }
@@ -835,14 +713,14 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#outbox.push({ kind: 'map-changed', map, changes });
     for (const node of this.#targets.learned(map, changes, now))
       this.#outbox.report('warn', 'moves to a node made no progress and were abandoned', { node });
-    if (!this.#start.fresh) this.#restart.mapChanged(map, this.#neighbours.isInRoster);
+    if (!this.#start.fresh) this.#replicas.restart.mapChanged(map, this.#neighbours.isInRoster);
     // Assignments come first: a lease granted under this map must not cover partitions of which only the previous map
     // made this node primary.
-    this.#assignments.mapChanged(this.#map, before, now);
+    this.#replicas.assignments.mapChanged(this.#map, before, now);
     const isRoutineTurn = this.#turns.mapChanged(map, now);
     this.#lease.ask(this.#state, now, isRoutineTurn && changes.length === 0);
-    this.#assignments.activateHeldBack(this.#map, now);
-    this.#failovers.learned(map);
+    this.#replicas.assignments.activateHeldBack(this.#map, now);
+    this.#succession.failovers.learned(map);
   }
 
   /** A voter change that this node has applied is settled: only the present voters count from now on. The map is the same. */
@@ -850,13 +728,6 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#state = state;
     this.#coordinator.learned(state, now);
     this.#lease.ask(this.#state, now);
-  }
-
-  #isCurrentPrimary(partition: number, now: Instant): boolean {
-    const placement = this.#map?.table[partition];
-    if (placement === undefined || !this.#lease.mayAcknowledge(placement, now)) return false;
-    const copy = this.#replication?.partition(partition);
-    return copy?.role === 'primary' && copy.epoch === placement.epoch;
   }
 
   // ── Admin commands ───────────────────────────────────────────────────────────────────────────────────────────────
@@ -867,111 +738,6 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       return this.#admin.dispatch(request, command, this.#map, now);
     const why = this.#isRemoved ? 'was decommissioned' : isLeaving ? 'is stopping' : 'has not joined the cluster yet';
     this.#admin.refuseNotReady(request, `this node ${why}`);
-  }
-
-  #askForPlan(now: Instant): void {
-    const { controller } = this;
-    if (controller === this.#id) this.#planNow(now);
-    else if (controller !== undefined) this.#outbox.send(controller, { kind: 'plan-moves' });
-  }
-
-  /** Plans moves at once, as if membership had been stable for long. */
-  #planNow(now: Instant): void {
-    this.#duties.skipWait();
-    this.#targets.endBackOffs();
-    this.#ticks.dueAt(now);
-  }
-
-  // ── Replication ──────────────────────────────────────────────────────────────────────────────────────────────────
-
-  #replicate(event: ReplicationEvent, now: Instant): void {
-    if (event.kind === 'log-appended' || event.kind === 'log-append-failed') this.#disk.appendEnded(now);
-    // The log accepts nothing until this process restarts, so other nodes must become primary of its partitions.
-    if (event.kind === 'log-append-failed' && event.indeterminate) this.#lease.release(now);
-    if (this.#replication) return this.#perform(this.#replication.handle(event, now), now);
-    // The refusal makes the other node retry soon. Without an answer it would wait for a long time.
-    if (event.kind === 'stream-accepted')
-      this.#outbox.push({
-        kind: 'replication',
-        effect: { kind: 'close-stream', stream: event.stream, reason: 'this node belongs to no cluster yet' },
-      });
-    const asked =
-      event.kind === 'appends' ? event.appends : event.kind === 'append' || event.kind === 'confirm' ? [event] : [];
-    for (const { request } of asked) {
-      this.#outbox.push({
-        kind: 'replication',
-        effect: { kind: 'refused', request, refusal: { reason: 'not-primary', primary: undefined, epoch: 0 } },
-      });
-    }
-  }
-
-  #fenced(
-    { partition, epoch, node, storage, granted, position }: Extract<ReplicationEffect, { kind: 'replica-fenced' }>,
-    now: Instant,
-  ): void {
-    // A disk that the map does not name has none of the earlier promises.
-    if (!this.#map || this.#neighbours.storages.get(node) !== storage) return;
-    if (epoch === queryEpoch && this.#restart.answered(node, partition, position)) this.#ticks.dueAt(now);
-    if (!granted || epoch === queryEpoch) return;
-    this.#failovers.fenced(partition, epoch, node, position, now);
-    if (this.#reconciler.fenced(this.#map, partition, epoch, node, position)) this.#ticks.dueAt(now);
-  }
-
-  /** A replica has promised a higher epoch than the one of this primary. */
-  #fencedBy(
-    { partition, promised, epoch, by }: Extract<ReplicationEffect, { kind: 'fenced-by-epoch' }>,
-    now: Instant,
-  ): void {
-    if (isPlausibleNext(promised, epoch)) return this.#fencedEpochs.add(partition, promised);
-    this.#refused.add(by, `the promise of epoch ${promised} for partition ${partition}, after ${epoch}`, now);
-    const placement = this.#map?.table[partition];
-    if (placement) this.#fencedEpochs.addImplausible(partition, epoch, by, replicasOf(placement));
-  }
-
-  #perform(effects: readonly ReplicationEffect[], now: Instant): void {
-    for (const effect of effects) {
-      switch (effect.kind) {
-        case 'replica-fenced':
-          this.#fenced(effect, now);
-          break;
-        case 'fenced-by-epoch':
-          if (effect.hasLostEntries) this.#restart.lostWhileLeading(effect.partition, effect.by);
-          this.#fencedBy(effect, now);
-          break;
-        case 'implausible-claim':
-          this.#refused.add(effect.peer ?? this.#id, describeClaim(effect), now);
-          break;
-        case 'append-log':
-          this.#disk.appendBegan(now);
-          this.#outbox.push({ kind: 'replication', effect });
-          break;
-        case 'cannot-be-primary':
-          if (effect.reason === 'promised-higher') this.#fencedEpochs.add(effect.partition, effect.promised);
-          break;
-        case 'learner-ready':
-          this.#reconciler.learnerReady(
-            effect.partition,
-            this.#replication?.partition(effect.partition)?.epoch ?? 0,
-            effect.node,
-            effect.storage,
-          );
-          this.#ticks.dueAt(now);
-          break;
-        case 'acknowledged':
-        case 'indeterminate':
-        case 'refused':
-          // Requests with negative numbers belong to the reconciler.
-          if (effect.request < 0) {
-            this.#reconciler.confirmed(effect.request, effect.kind === 'acknowledged', now);
-            this.#ticks.dueAt(now);
-            break;
-          }
-          this.#outbox.push({ kind: 'replication', effect });
-          break;
-        default:
-          this.#outbox.push({ kind: 'replication', effect });
-      }
-    }
   }
 
   // ── Messages ─────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -998,13 +764,12 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         this.#batches.received(from, message.state.version, message.state.value);
         return this.#ticks.dueAt(now);
       case 'hand-over':
-        if (this.#map) this.#reconciler.handOver(this.#map, message.partition, message.to, now);
+        if (this.#map) this.#succession.reconciler.handOver(this.#map, message.partition, message.to, now);
         return;
       case 'plan-moves':
-        return this.#planNow(now);
+        return this.#duties.planNow(now);
       case 'unheard':
-        if (this.#neighbours.storages.has(from)) this.#unheard.told(from, message.nodes, now);
-        return;
+        return this.#succession.toldOfSilence(from, message.nodes, now);
       default:
         return unreachable(message);
     }

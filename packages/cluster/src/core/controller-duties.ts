@@ -17,7 +17,9 @@ import type { TableBatches } from './leaving/table-batches.js';
 import type { MapWriter } from './map-writer.js';
 import type { MoveTargets } from './move-targets.js';
 import type { NodeDirectory } from './node-directory.js';
+import type { Outbox } from './outbox.js';
 import { hasEnoughReplicas } from './recovery/next-step.js';
+import type { Ticks } from './rest.js';
 import type { RoomDirectory } from './room-directory.js';
 import { withoutLocations } from './voter-spread.js';
 
@@ -35,7 +37,9 @@ interface DutyPorts {
   readonly neighbours: NodeDirectory;
   readonly signs: FailureSigns;
   readonly room: Pick<RoomDirectory, 'cannotWrite'>;
-  readonly targets: Pick<MoveTargets, 'standingOf'>;
+  readonly targets: Pick<MoveTargets, 'standingOf' | 'endBackOffs'>;
+  readonly outbox: Pick<Outbox, 'send'>;
+  readonly ticks: Pick<Ticks, 'dueAt'>;
   readonly failovers: Pick<Failovers, 'startFor'>;
   readonly writer: Pick<MapWriter, 'change'>;
   readonly batches: Pick<TableBatches, 'next' | 'chosen'>;
@@ -122,10 +126,19 @@ export class ControllerDuties {
     return nextMoves(next, (id) => this.#canStore(id), strategy, limits).content ?? content;
   }
 
-  /** Makes moves due, as if membership had been stable for long. */
-  skipWait(): void {
+  /** Has the controller plan moves at once, whether that is this node or another. */
+  askForPlan(map: ClusterMap, now: Instant): void {
+    const controller = this.controllerOf(map);
+    if (controller === this.#ports.id) this.planNow(now);
+    else if (controller !== undefined) this.#ports.outbox.send(controller, { kind: 'plan-moves' });
+  }
+
+  /** Plans moves at once, as if membership had been stable for long. */
+  planNow(now: Instant): void {
     this.#ports.neighbours.skipStabilization();
     this.#plannedAt = undefined;
+    this.#ports.targets.endBackOffs();
+    this.#ports.ticks.dueAt(now);
   }
 
   /** Takes no vote from a live node: the controller, which still counts the absent ones, would give it back. */

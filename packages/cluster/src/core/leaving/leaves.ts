@@ -1,5 +1,6 @@
 import { msBetween, type Instant, type NodeId } from '@engram/kernel';
 import { contentOf, replicasOf, type ClusterMap, type MapContent } from '@engram/placement/core';
+import { withoutDecommissioned } from '../admin-commands.js';
 import { Attendance, type AttendancePorts } from './attendance.js';
 import { Departure, type DeparturePorts, type LeaveOutcome, type LeavePlan } from './departure.js';
 import { holdersIn, isVacating, markOf, stillVacating } from './leave-marks.js';
@@ -95,6 +96,12 @@ export class Leaves {
     if (this.#departure) return this.#departure.next(map, now);
     if (!this.#ports.holdsLease(now)) return undefined;
     return (this.#replaces(map, now) ? this.#turnover.withAbsentReplaced(map, now) : undefined) ?? this.#tidied(map);
+  }
+
+  /** The map without this node, once it is decommissioned and the other nodes have all its data. */
+  leaveRoster(map: ClusterMap, now: Instant): MapContent | undefined {
+    const removal = withoutDecommissioned(map, (id) => id === this.#ports.id);
+    return removal && !this.#ports.hasUnsent(now) ? removal : undefined;
   }
 
   /** What must happen before the next node may go, as far as waiting helps. Undefined if nothing. */
