@@ -14,7 +14,6 @@ import {
   ClusterCore,
   newestFormat,
   readableFormats,
-  splitStatus,
   type ClusterEffect,
   type ClusterEvent,
   type NodeInfo,
@@ -28,16 +27,7 @@ import {
   type SplitStatus,
   type StalledTarget,
 } from '../core/index.js';
-import {
-  Driver,
-  EngramError,
-  msBetween,
-  type Clock,
-  type ClusterId,
-  type Instant,
-  type NodeId,
-  type SpaceId,
-} from '@engram/kernel';
+import { Driver, EngramError, type Clock, type ClusterId, type NodeId, type SpaceId } from '@engram/kernel';
 import { backgroundClock, sleep, wallClockMs } from '@engram/kernel/node';
 import type { ClusterMap, PlacementStrategy } from '@engram/placement';
 import {
@@ -48,50 +38,42 @@ import {
   type ReplicationInput,
   type ReplicationStatus,
   type SessionToken,
-  type WriteRefusal,
 } from '@engram/replication/core';
 import type { LeavePlan } from '../core/leaving/departure.js';
 import { adminError } from './admin/admin-error.js';
 import type { CoordinatorStatus } from './etcd/external-engine.js';
 import { ExternalRequests } from './etcd/external-requests.js';
-import { refusedWhileLeaving } from './calls/leaving-refusal.js';
-import { ReplicaComparer, type ComparisonReport } from './replicas/replica-comparer.js';
+import { openComparisons, type Comparisons } from './replicas/open-comparisons.js';
+import type { ComparisonReport } from './replicas/replica-comparer.js';
 import type { CallProblem } from './transport/control-link.js';
-import { PeerLinks, type ForwardedCalls } from './transport/peer-links.js';
-import { RequestStreams } from './transport/request-streams.js';
-import { refusedInMinorityMode } from './admin/minority-mode.js';
+import type { ForwardedCalls, PeerLinks } from './transport/peer-links.js';
+import { PeerNetwork } from './transport/peer-network.js';
 import { MoveProgress } from './admin/move-progress.js';
 import type { ClusterAdmin } from './admin/cluster-admin.js';
-import { unsplit, type PeerRefusals, type PlacementView } from './admin/placement-view.js';
+import type { PeerRefusals, PlacementView } from './admin/placement-view.js';
 import type { Primaries } from './replicas/replica-contents.js';
-import { checkCopies, measured } from './replicas/replica-count.js';
-import { NodeAddresses } from './membership/node-addresses.js';
-import { FullDiskWrites } from './replicas/full-disk-writes.js';
+import { checkCopies } from './replicas/replica-count.js';
+import { PrimaryWrites } from './replicas/primary-writes.js';
 import { diskIsFull, logHasFailed, RoomWatch } from './replicas/room-watch.js';
 import { replicationFailureOf } from './replication-failure.js';
 import { SleepWatch } from './turns/sleep-watch.js';
-import { ReplicatedLog, type Durability, type NewWrite } from './replicas/replicated-log.js';
+import type { Durability, NewWrite, ReplicatedLog } from './replicas/replicated-log.js';
 import { ReplicationPerformer, type ReplicatedParts } from './replicas/replication-performer.js';
-import { recoverReplicas } from './storage/recover-replicas.js';
+import { persistVote } from './storage/persist-vote.js';
 import { openStateStore, promisesIn, type StateStore } from './storage/state-store.js';
 import type { ReplicatedNodeOptions } from './driver-options.js';
-import {
-  checkCoordinator,
-  checkPromises,
-  mapMismatch,
-  readAcceptor,
-  votedForOtherCluster,
-} from './membership/join-checks.js';
+import { checkPromises, mapMismatch, readAcceptor } from './membership/join-checks.js';
 import { reportReplication } from './replicas/replication-reports.js';
 import { Backlog, missingAt } from './replicas/backlog.js';
 import { Filling, type FillingStatus } from './replicas/filling.js';
 import { FormatRecorder } from './admin/format-recorder.js';
 import { recordedFormat } from './storage/data-directory.js';
-import { ClusterRumour } from './membership/cluster-rumour.js';
+import { ClusterAdmission } from './membership/cluster-admission.js';
 import { CoreWaiters } from './calls/core-waiters.js';
 import type { RecoveryPorts } from './recovery/recovery-ports.js';
 import { TurnChannel } from './turns/turn-channel.js';
 import { MajorityWatch } from './watch/majority-watch.js';
+import { QuorumWatch } from './watch/quorum-watch.js';
 
 /** Parts that exist once the node belongs to a cluster. */
 interface Running {
@@ -121,31 +103,25 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   readonly #clock: Clock;
   readonly #sleep: SleepWatch;
   readonly #room: RoomWatch;
-  readonly #fullDisks: FullDiskWrites;
-  /** Undefined if the state cannot be compared. */
-  readonly #comparer: ReplicaComparer | undefined;
-  readonly #comparisons: RequestStreams;
+  readonly #admission: ClusterAdmission;
+  readonly #network: PeerNetwork;
+  readonly #quorum: QuorumWatch;
+  readonly #writes: PrimaryWrites;
+  readonly #comparisons: Comparisons;
   /** Undefined if nodes of the cluster keep the map. */
   readonly #external: ExternalRequests | undefined;
   #running: Running | undefined;
-  #clusterId: ClusterId | undefined;
-  #rumour: ClusterRumour | undefined;
   #card: NodeInfo;
-  /** Nodes as membership reports them, which is newer than the roster. */
-  #seen: readonly SeenNode[] = [];
-  readonly #addresses = new NodeAddresses();
   #failure: string | undefined;
   #needsRestart = false;
   readonly #formats: ReadableFormats;
   readonly #formatRecorder: FormatRecorder;
   #batchEntries: number;
-  #leaseLostAt: Instant | undefined;
   #closed: Promise<void> | undefined;
   #isInMinorityMode: boolean;
   readonly #filling = new Filling();
   readonly #backlog = new Backlog();
   readonly #waiters = new CoreWaiters();
-  readonly #ownCalls = new Map<string, ForwardedCalls['answer']>();
 
   /** Opens the state store of the node. @throws EngramError `store_damaged`. Nothing stays open then. */
   static async open(parts: ReplicatedParts, options: ReplicatedNodeOptions): Promise<ClusterDriver> {
@@ -164,21 +140,22 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   }
 
   private constructor(parts: ReplicatedParts, state: StateStore, options: ReplicatedNodeOptions, format: number) {
-    const { nodeId: id, zone, rack, log, ports, random } = options;
+    const { nodeId: id, zone, rack, log, ports } = options;
+    const workingCore = (): ClusterCore | undefined => (this.#isWorking ? this.core : undefined);
     this.#clock = ports?.clock ?? backgroundClock;
     this.#sleep = new SleepWatch(this.#clock, ports?.wallClockMs ?? wallClockMs);
     this.turns = new TurnChannel({
       clock: this.#clock,
       wallClockMs: ports?.wallClockMs ?? wallClockMs,
-      core: () => (this.#isWorking ? this.core : undefined),
+      core: workingCore,
       dispatch: (event) => this.#dispatch(event),
     });
     this.recovery = {
       founding: options.founding,
-      clusterId: () => this.#clusterId ?? this.#rumour?.clusterId,
-      confirmCluster: () => this.#rumour?.accept(),
+      clusterId: () => this.#admission.clusterId ?? this.#admission.rumour?.clusterId,
+      confirmCluster: () => this.#admission.rumour?.accept(),
       useAddresses: (roster) => {
-        if (!this.map()) this.#addresses.agreed(new Map(roster.map((node) => [node.id, node.addresses])));
+        if (!this.map()) this.#network.rosterChanged(roster);
       },
       storedVote: () => readAcceptor(state, options.dataDirectory)?.accepted,
       dispatch: (event) => this.#dispatch(event),
@@ -199,130 +176,50 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       logs: () => [parts.log.status().state, state.logState?.()],
       storeProblem: () => parts.state.storage.problem?.(),
       level: () => parts.state.storage.room?.level ?? 'ok',
-      canBeSpared: () => this.#fullDisks.canBeSpared(),
+      canBeSpared: () => this.#writes.fullDisks.canBeSpared(),
       onChanged: (lack) => {
         this.#dispatch({ kind: 'room-changed', lack });
         options.onRoomChanged?.();
       },
     });
-    this.#fullDisks = new FullDiskWrites({
-      self: id,
-      clock: this.#clock,
-      room: parts.state.storage.room,
-      isAlive: (node) => this.isAlive(node),
-      core: () => (this.#isWorking ? this.core : undefined),
-      mapChanged: (limitMs) => this.mapChanged(limitMs),
+    this.#admission = new ClusterAdmission(parts, state, options);
+    this.#quorum = new QuorumWatch(this, this.#clock);
+    this.#writes = new PrimaryWrites(this, parts, this.#clock, workingCore);
+    this.#network = new PeerNetwork(options, {
+      isNew: state.isNew,
+      isReplicating: () => this.#running !== undefined,
+      clusterId: () => (this.#running ? this.#admission.clusterId : this.#admission.rumour?.clusterId),
+      map: () => this.map(),
+      dispatch: (event) => this.#dispatch(event),
+      onRumour: (bytes) => this.#admission.rumour?.received(bytes),
+      onNewStream: (peer) => this.#comparisons.comparer?.forget(peer),
     });
-    const linkRandom = random.fork('links');
-    this.links = new PeerLinks({
-      self: id,
-      clusterId: () => (this.#running ? this.#clusterId : this.#rumour?.clusterId),
-      keys: options.keys,
-      isExpected: (node) => this.#isExpected(node),
-      hasLeft: (node) => {
-        const seen = this.#seen.find(({ id }) => id === node);
-        // Membership does not tell a new node who left before it came.
-        return seen === undefined ? this.#state.isNew : seen.hasLeft === true;
-      },
-      addressOf: (node) => this.addressOf(node, 'grpc'),
-      onNotReached: (node, address) => this.#addresses.notReached(node, address),
-      maxMessageBytes: options.maxMessageBytes,
-      onStreamLost: options.onStreamLost,
-      log,
-      clock: ports?.clock,
-      wallClockMs: ports?.wallClockMs,
-      connect: options.connect ?? ports?.connect,
-      // A `connect` of the caller may encrypt, and cannot be taken apart.
-      relaying:
-        options.connect || !ports?.connect
-          ? undefined
-          : {
-              ...(ports.encryption ?? { connectPlain: ports.connect }),
-              isRunning: (node) => this.#seen.some((seen) => seen.id === node && isRunning(seen)),
-              isGone: (node) => !this.#seen.some((seen) => seen.id === node && seen.alive),
-              relays: () => this.#seen.filter((seen) => isRunning(seen) && seen.canRelay).map((seen) => seen.id),
-              changed: (peer) => this.#replicate({ kind: 'peer-back', peer }),
-            },
-      random: () => linkRandom.float(),
-      onControl: (from, bytes) =>
-        this.#running ? this.#dispatch({ kind: 'control-received', from, bytes }) : this.#rumour?.received(bytes),
-      replication: {
-        opened: (peer, stream) => {
-          this.#comparer?.forget(peer);
-          this.#replicate({ kind: 'stream-opened', peer, stream });
-        },
-        failed: (peer) => this.#replicate({ kind: 'stream-open-failed', peer }),
-        accepted: (stream, peer) => {
-          this.#comparer?.forget(peer);
-          if (this.#running) this.#replicate({ kind: 'stream-accepted', stream });
-          else this.links.closeStream(stream, 'this node does not belong to the cluster yet');
-        },
-        received: (stream, bytes) => this.#replicate({ kind: 'stream-received', stream, bytes }),
-        receiving: (stream) => this.#replicate({ kind: 'stream-receiving', stream }),
-        closed: (stream) => this.#replicate({ kind: 'stream-closed', stream }),
-      },
-    });
-    this.#comparisons = new RequestStreams({
-      dialer: this.links.dialer,
-      connectTimeoutMs: 1_000,
-      // An open stream costs signs of life, and replicas that are equal are left alone for minutes.
-      idleMs: 10_000,
-      clock: this.#clock,
-    });
-    const { contents } = parts.state;
-    this.#comparer =
-      contents &&
-      new ReplicaComparer({
-        self: id,
-        contents,
-        merge: (partition, part) => parts.state.merge(partition, part),
-        map: () => this.map(),
-        leads: (partition) => this.leads(partition),
-        refusal: () =>
-          this.#isInMinorityMode ? refusedInMinorityMode(id) : refusedWhileLeaving(this.map(), this.#card),
-        isAlive: (node) => this.isAlive(node),
-        position: (partition) => this.position(partition),
-        logEnd: () => parts.log.status().nextLsn,
-        hasApplied: (token) => this.hasApplied(token),
-        awaitPosition: (token, waitMs) => this.awaitPosition(token, waitMs),
-        isStoreAhead: (partition, node) => this.core?.isStoreAhead(partition, node) === true,
-        isOwnStoreAhead: (partition) => this.progress(partition)?.isStoreAhead === true,
-        onEqual: (partition, epoch) => {
-          if (this.progress(partition)?.hasDiverged === true)
-            this.#replicate({ kind: 'stores-equal', partition, epoch });
-        },
-        senderTo: (node) => this.#comparisons.to(node),
-        clock: this.#clock,
-        log,
-        everyMs: options.compareEveryMs,
-      });
+    this.links = this.#network.links;
+    this.#comparisons = openComparisons(this, parts, options, this.#clock, (event) => this.#replicate(event));
   }
 
   /** Undefined if the state cannot be compared. */
   get primaries(): Primaries | undefined {
-    return this.#comparer;
+    return this.#comparisons.comparer;
   }
 
   /** Sets who answers the requests that other nodes forward. Those about the replicas of this node are answered here. */
   answerForwarded(forwarded: ForwardedCalls): void {
-    const answer = this.#comparer?.answering(forwarded.answer) ?? forwarded.answer;
-    this.links.answerForwarded({
-      ...forwarded,
-      answer: (method, request, call) => (this.#ownCalls.get(method) ?? answer)(method, request, call),
-    });
+    const answer = this.#comparisons.comparer?.answering(forwarded.answer) ?? forwarded.answer;
+    this.#network.answerForwarded({ ...forwarded, answer });
   }
 
   /** Answers a call that nodes make for themselves, and not for a client. @internal */
   answerCall(method: string, answer: ForwardedCalls['answer']): void {
-    this.#ownCalls.set(method, answer);
+    this.#network.answerCall(method, answer);
   }
 
   comparisons(): ComparisonReport | undefined {
-    return this.#comparer?.report();
+    return this.#comparisons.comparer?.report();
   }
 
   async compareReplicas(again: boolean): Promise<ReadonlyMap<NodeId, ComparisonReport | undefined>> {
-    return (await this.#comparer?.reports(again)) ?? new Map<NodeId, undefined>();
+    return (await this.#comparisons.comparer?.reports(again)) ?? new Map<NodeId, undefined>();
   }
 
   /** The newest format of a cluster that this node reads. */
@@ -378,14 +275,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
    * cannot know whether that node is still the primary.
    */
   missingEntries(partition: number): number | undefined {
-    const status = this.core?.partition(partition);
-    if (
-      !this.hasQuorum() ||
-      status?.heardAt === undefined ||
-      msBetween(status.heardAt, this.#clock.now()) > heardLatelyMs
-    )
-      return undefined;
-    return Math.max(0, status.primarySeq - status.position.seq);
+    return this.#quorum.missingEntries(partition);
   }
   /** Whether this node has applied the position in the token. */
   hasApplied(token: SessionToken): boolean {
@@ -437,7 +327,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     return (
       this.core.isAlive(node) &&
       // A restarted node says only a moment later whether it has the disk of before.
-      this.#seen.some(({ id, card }) => id === node && card !== undefined) &&
+      this.#network.seen.some(({ id, card }) => id === node && card !== undefined) &&
       this.core.hears(node, this.#clock.now())
     );
   }
@@ -460,8 +350,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
    */
   async hearMap(clusterId: ClusterId): Promise<void> {
     if (this.#running) return;
-    this.#rumour = new ClusterRumour(clusterId, this.#external !== undefined, (error) => this.#fail(error));
-    await this.#rumour.confirm(this.#clock, this.#options.random.fork('rumour'), this.links, () => this.#seen);
+    await this.#admission.hearMap(clusterId, this.#network, this.#clock, (error) => this.#fail(error));
   }
 
   /**
@@ -473,33 +362,14 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
    * @throws EngramError `store_damaged`, `log_damaged`, `invalid_config` if somebody else keeps the map of this cluster
    */
   async joinCluster(clusterId: ClusterId, founded: boolean, how?: JoinedHow): Promise<void> {
-    if (this.#clusterId !== undefined) return;
-    const { founding, replication, timing, random, dataDirectory, ack } = this.#options;
-    const acceptor = readAcceptor(this.#state, dataDirectory);
-    this.#clusterId = clusterId;
+    if (this.#admission.clusterId !== undefined) return;
+    const { founding, replication, timing, random, ack } = this.#options;
     const isExternal = this.#external !== undefined;
-    const giveUp = (error: unknown): never => {
-      this.#clusterId = undefined;
-      throw error;
-    };
-    const mismatch = votedForOtherCluster(acceptor, clusterId);
-    if (mismatch) giveUp(mismatch);
-    await checkCoordinator(this.#state, acceptor, isExternal, how).catch(giveUp);
-    const { log, state } = this.#parts;
-    const adopted = founded ? { adoptLocalLog: state.storage.positions() } : {};
-    const start = await recoverReplicas(log, this.#state, adopted).catch(giveUp);
+    const stored = await this.#admission.join(clusterId, founded, how);
     const core = new ClusterCore(
       random.fork('cluster'),
       crc32,
-      {
-        now: this.#clock.now(),
-        card: this.#card,
-        acceptor,
-        fresh: this.#state.isNew,
-        replication: start,
-        minorityMode: this.#isInMinorityMode,
-        hasUnsent: () => state.contents?.hasUnsent?.() === true,
-      },
+      { ...stored, now: this.#clock.now(), card: this.#card, minorityMode: this.#isInMinorityMode },
       {
         founding,
         replication,
@@ -520,21 +390,14 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
         onFailed: (error) => this.#fail(error),
       },
     );
-    const view = {
-      retainFrom: () => core.retainFrom() ?? { needed: log.status().nextLsn, mustKeep: log.status().nextLsn },
-      records: () => core.replicationRecords(),
-      writeRefusal: (partition: number) => (this.leads(partition) ? undefined : this.#writeRefusal(partition)),
-      hearsMajority: () => core.hearsMajority(this.#clock.now()),
-    };
-    const replicatedLog = new ReplicatedLog(performer, view, log, { defaultLevel: ack });
     this.#running = {
       core,
       performer,
-      replicatedLog,
+      replicatedLog: this.#writes.open(core, performer, ack),
       driver: new Driver(core, this.#clock, (effect) => this.#perform(effect)),
     };
     // The members come first: the bootstrap node places replicas on the nodes that it sees.
-    this.#dispatch({ kind: 'members-changed', nodes: this.#seen });
+    this.#dispatch({ kind: 'members-changed', nodes: this.#network.seen });
     if (this.lackOfRoom) this.#dispatch({ kind: 'room-changed', lack: this.lackOfRoom });
     // In an engine the first map wins, so every node that has agreed on the cluster may create it.
     const bootstraps = founded || (isExternal && how === 'bootstrapped');
@@ -563,17 +426,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
 
   /** Called with all other nodes when membership has changed. Nodes that are back are contacted without a backoff. */
   members(nodes: readonly SeenNode[]): void {
-    const reached = new Map(this.#seen.filter(({ alive }) => alive).map(({ id, card }) => [id, card?.addresses.grpc]));
-    const back = nodes.filter(
-      ({ id, alive, card }) => alive && (!reached.has(id) || reached.get(id) !== card?.addresses.grpc),
-    );
-    this.#seen = nodes;
-    this.#addresses.told(new Map(nodes.flatMap(({ id, card }) => (card ? [[id, card.addresses]] : []))));
-    this.#dispatch({ kind: 'members-changed', nodes });
-    for (const { id } of back) {
-      this.links.isBack(id);
-      this.#replicate({ kind: 'peer-back', peer: id });
-    }
+    this.#network.membersChanged(nodes);
   }
 
   /** Asks for this node's turn to leave. `ClusterCore.leaves` has the outcome. @internal */
@@ -617,7 +470,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
 
   /** Whether some partition would have no quorum without this node. @internal */
   isNeededForQuorum(): boolean {
-    return this.#fullDisks.isNeededForQuorum();
+    return this.#writes.fullDisks.isNeededForQuorum();
   }
 
   /** Sends the followers with a full disk snapshots, which lack what was deleted since they fell behind. @internal */
@@ -648,32 +501,12 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   }
 
   split(known: Pick<SplitFacts, 'hasLeft' | 'mayBeProvisional'>): SplitStatus {
-    // A node that has yet to join a cluster is cut off from none.
-    if (!this.core) return { ...unsplit, isMajority: false, mode: 'read_only' };
-    const now = this.#clock.now();
-    return splitStatus({
-      ...known,
-      self: this.#card.id,
-      map: this.map(),
-      isInMinorityMode: this.#isInMinorityMode,
-      hasMajority: this.hasQuorum(),
-      leads: (partition) => this.leads(partition),
-      hears: (node) => this.core?.hasHeard(node, quorumGraceMs, now) === true,
-    });
+    return this.#quorum.split(known);
   }
 
   /** Address of a node of the roster, or of a node that membership reports. */
   addressOf(node: NodeId, purpose: 'grpc' | 'http'): string | undefined {
-    return this.#addresses.of(node, purpose);
-  }
-
-  /**
-   * Without a map, members cannot be told from strangers, so every node is expected. The voters must confirm what
-   * such a node claims.
-   */
-  #isExpected(node: NodeId): boolean {
-    const map = this.map();
-    return map === undefined || map.roster.some(({ id }) => id === node) || this.#seen.some(({ id }) => id === node);
+    return this.#network.addressOf(node, purpose);
   }
 
   // ── Admin commands ───────────────────────────────────────────────────────────────────────────────────────────────
@@ -724,12 +557,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
    * that is renewed late is not an outage. In minority mode, the node holds no lease, and the answers of the voters count.
    */
   hasQuorum(): boolean {
-    const now = this.#clock.now();
-    return (
-      this.core?.holdsLease(now) === true ||
-      this.core?.hearsMajority(now) === true ||
-      (this.#leaseLostAt !== undefined && msBetween(this.#leaseLostAt, now) < quorumGraceMs)
-    );
+    return this.#quorum.hasQuorum();
   }
 
   /** The level that the cluster has agreed on. Before the map is known, the level in the configuration of this node. */
@@ -748,10 +576,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
    * @throws EngramError `not_primary`, `unavailable`, or `not_ready` before the node belongs to a cluster
    */
   checkWritable(partition: number): void {
-    if (this.#isInMinorityMode && this.map()?.table[partition]?.primary === this.#card.id)
-      throw refusedInMinorityMode(this.#card.id);
-    if (this.lackOfRoom && !this.leads(partition)) this.#fullDisks.checkOwnDisk(partition);
-    this.#replicatedLog().checkWritable(partition);
+    this.#writes.checkWritable(partition);
   }
 
   /**
@@ -759,14 +584,13 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
    *
    * @throws EngramError Nothing was stored, unless `details.indeterminate` is true.
    */
-  async write(writes: readonly NewWrite[], level: AckLevel): Promise<Durability> {
-    const write = (): Promise<Durability> => this.#replicatedLog().write(writes, level);
-    return measured(await this.#fullDisks.run(writes, level, write), this.map());
+  write(writes: readonly NewWrite[], level: AckLevel): Promise<Durability> {
+    return this.#writes.write(writes, level);
   }
 
   /** Resolves when all earlier writes of the partition have reached `level`. For a write that is repeated. */
-  async confirm(partition: number, level: AckLevel): Promise<Durability> {
-    return measured(await this.#replicatedLog().confirm(partition, level), this.map());
+  confirm(partition: number, level: AckLevel): Promise<Durability> {
+    return this.#writes.confirm(partition, level);
   }
 
   /** The first entry that must stay in the log. Undefined before the node belongs to a cluster. */
@@ -796,28 +620,14 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
 
   async #runClose(): Promise<void> {
     this.#room.stop();
-    this.#rumour?.stop();
-    await this.#comparisons.close(0);
-    await this.#comparer?.close();
+    this.#admission.rumour?.stop();
+    await this.#comparisons.close();
     await this.#running?.replicatedLog.close();
     this.#running?.driver.stop();
     await this.#external?.close();
     this.#waiters.refuseCommands('shutting_down', 'This node has stopped. The request may still take effect.');
     await this.links.close();
     await this.#state.close();
-  }
-
-  #writeRefusal(partition: number): WriteRefusal {
-    const placement = this.map()?.table[partition];
-    if (placement?.primary === this.#card.id) return { reason: 'no-lease', epoch: placement.epoch };
-    return { reason: 'not-primary', primary: placement?.primary, epoch: placement?.epoch ?? 0 };
-  }
-
-  #replicatedLog(): ReplicatedLog {
-    if (this.#running) return this.#running.replicatedLog;
-    throw new EngramError('not_ready', 'This node belongs to no cluster yet, so it takes no writes.', {
-      hint: 'GET /api/v1/cluster/health says what it waits for.',
-    });
   }
 
   #replicate(event: ReplicationInput): void {
@@ -839,7 +649,11 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       case 'send-control':
         return this.links.sendControl(effect.to, effect.bytes, effect.isReply);
       case 'persist-vote':
-        return void this.#persistVote(effect.bytes);
+        return void persistVote(this.#state, effect.bytes, {
+          clock: this.#clock,
+          isWorking: () => this.#isWorking,
+          dispatch: (event) => this.#dispatch(event),
+        });
       case 'ask-external':
         return void this.#external
           ?.ask(effect.what)
@@ -849,7 +663,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       case 'map-changed':
         this.#checkMap(effect.map);
         void this.#formatRecorder.follow(() => (this.#isWorking ? this.map()?.format : undefined));
-        this.#addresses.agreed(new Map(effect.map.roster.map(({ id, addresses }) => [id, addresses])));
+        this.#network.rosterChanged(effect.map.roster);
         this.#filling.learned(effect.map, this.#card, this.#clock.now());
         this.moves.learned(effect.changes, this.#clock.now());
         this.#options.onMapChanged(effect.map, effect.changes);
@@ -862,29 +676,12 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       case 'turn-ended':
         return this.turns.performed(effect);
       case 'lease-changed':
-        this.#leaseLostAt = effect.held ? undefined : this.#clock.now();
+        this.#quorum.leaseChanged(effect.held);
         return this.#options.onLeaseChanged(effect.held);
       case 'report':
         return effect.level === 'warn'
           ? this.#options.log.warn(effect.details, effect.what)
           : this.#options.log.info(effect.details, effect.what);
-    }
-  }
-
-  /**
-   * Retries a vote that a full disk refused until there is room. A voter that gave up would be missed only at the
-   * next failover, perhaps weeks later. The vote is lost only if it is unknown what the disk has stored.
-   */
-  async #persistVote(bytes: Uint8Array): Promise<void> {
-    while (this.#isWorking) {
-      try {
-        await this.#state.putVote(bytes);
-        return this.#dispatch({ kind: 'vote-persisted' });
-      } catch (error) {
-        const { code, message } = error as EngramError;
-        if (code !== 'disk_full') return this.#dispatch({ kind: 'vote-persist-failed', reason: message });
-        await sleep(this.#clock, diskRetryMs);
-      }
     }
   }
 
@@ -906,16 +703,5 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   }
 }
 
-const isRunning = ({ alive, suspect }: SeenNode): boolean => alive && suspect !== true;
-
 /** How long a change of the minority mode waits for the hand-over. The core ends it a little earlier. */
 const handOverMs = 2_500;
-/** Delay before something is written again after the disk was full. */
-const diskRetryMs = 500;
-/**
- * How long a node without a lease still counts as connected to a majority. Leases also expire when a machine is busy.
- */
-const quorumGraceMs = 3_000;
-
-/** Maximum age of a report from the primary. A primary reports its position to its followers every half second. */
-const heardLatelyMs = 2_000;

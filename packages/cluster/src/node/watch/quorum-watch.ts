@@ -1,0 +1,66 @@
+import { msBetween, type Clock, type Instant } from '@engram/kernel';
+import { splitStatus, type SplitFacts, type SplitStatus } from '../../core/index.js';
+import { unsplit } from '../admin/placement-view.js';
+import type { ClusterDriver } from '../cluster-driver.js';
+
+/**
+ * How long a node without a lease still counts as connected to a majority. Leases also expire when a machine is busy.
+ */
+const quorumGraceMs = 3_000;
+
+/** Maximum age of a report from the primary. A primary reports its position to its followers every half second. */
+const heardLatelyMs = 2_000;
+
+type WatchedNode = Pick<ClusterDriver, 'core' | 'map' | 'leads' | 'isInMinorityMode'>;
+
+/** Judges whether this node is in touch with a majority, and so how far its view of the cluster can be trusted. */
+export class QuorumWatch {
+  readonly #node: WatchedNode;
+  readonly #clock: Clock;
+  #leaseLostAt: Instant | undefined;
+
+  constructor(node: WatchedNode, clock: Clock) {
+    this.#node = node;
+    this.#clock = clock;
+  }
+
+  leaseChanged(isHeld: boolean): void {
+    this.#leaseLostAt = isHeld ? undefined : this.#clock.now();
+  }
+
+  hasQuorum(): boolean {
+    const now = this.#clock.now();
+    return (
+      this.#node.core?.holdsLease(now) === true ||
+      this.#node.core?.hearsMajority(now) === true ||
+      (this.#leaseLostAt !== undefined && msBetween(this.#leaseLostAt, now) < quorumGraceMs)
+    );
+  }
+
+  missingEntries(partition: number): number | undefined {
+    const status = this.#node.core?.partition(partition);
+    if (
+      !this.hasQuorum() ||
+      status?.heardAt === undefined ||
+      msBetween(status.heardAt, this.#clock.now()) > heardLatelyMs
+    )
+      return undefined;
+    return Math.max(0, status.primarySeq - status.position.seq);
+  }
+
+  split(known: Pick<SplitFacts, 'hasLeft' | 'mayBeProvisional'>): SplitStatus {
+    const { core, isInMinorityMode } = this.#node;
+    // A node that has yet to join a cluster is cut off from none.
+    if (!core) return { ...unsplit, isMajority: false, mode: 'read_only' };
+    const now = this.#clock.now();
+    return splitStatus({
+      ...known,
+      self: core.card.id,
+      map: this.#node.map(),
+      isInMinorityMode,
+      hasMajority: this.hasQuorum(),
+      leads: (partition) => this.#node.leads(partition),
+      hears: (node) => core.hasHeard(node, quorumGraceMs, now),
+    });
+  }
+}
