@@ -16,7 +16,8 @@ export class RollCall {
   #heardBeforeRestart = new Map<NodeId, Instant | undefined>();
   #askedAt: Instant | undefined;
   readonly #succeeded = new Set<NodeId>();
-  #downAtRestart = new Set<NodeId>();
+  /** Undefined if this node was no voter then. */
+  #restartedAt: Instant | undefined;
   #isVoter = false;
 
   constructor(self: NodeId, ask: (node: NodeId) => void) {
@@ -41,13 +42,14 @@ export class RollCall {
 
   /** Whether a node has been silent since well before the last `restart`. Only a voter can tell. */
   wasDownAtRestart(node: NodeId): boolean {
-    return this.#downAtRestart.has(node) && !this.hasAnswered(node);
+    const heardAt = this.#heardBeforeRestart.get(node);
+    if (heardAt === undefined || this.#restartedAt === undefined || this.hasAnswered(node)) return false;
+    return msBetween(heardAt, this.#restartedAt) > renewsWithinMs;
   }
 
   /** Forgets all answers. */
   restart(now: Instant): void {
-    const down = [...this.#heardAt].filter(([, at]) => this.#isVoter && msBetween(at ?? now, now) > renewsWithinMs);
-    this.#downAtRestart = new Set(down.map(([node]) => node));
+    this.#restartedAt = this.#isVoter ? now : undefined;
     this.#heardBeforeRestart = new Map(this.#heardAt);
     for (const node of this.#heardAt.keys()) this.#heardAt.set(node, undefined);
     this.#askedAt = undefined;
