@@ -2,6 +2,7 @@ import { copyFileSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { emitCommonJs } from './tools/workspace/emit-commonjs.mjs';
 import { emitDeclarations } from './tools/workspace/emit-declarations.mjs';
+import { leanChunks } from './tools/workspace/lean-chunks.mjs';
 import { recordBuild } from './tools/workspace/require-build.mjs';
 
 /**
@@ -56,7 +57,7 @@ export function library(entry, bundled = [], esmOnly = []) {
         replaced.includes(path) ? { path: `#${path}`, external: true } : undefined,
       ),
   };
-  return { ...config, noExternal: [...bundled, ...replaced], esbuildPlugins: [forBundlers] };
+  return { ...config, noExternal: [...bundled, ...replaced], esbuildPlugins: [forBundlers], plugins: [leanChunks] };
 }
 
 /** A program in `src/main.ts` whose package can also be imported, like a library with these entry points. */

@@ -1,5 +1,5 @@
 /** Values of the store as MessagePack. What would not come back as it was given is refused. */
-import { types } from 'node:util';
+import types from 'node:util/types';
 import { describeValue, EngramError, OptionsError } from '@engram/kernel';
 import { Packr } from '@engram/kernel/internal/packr';
 import { packNumber } from '../../core/store/commands.js';

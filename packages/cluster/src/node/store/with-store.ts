@@ -1,4 +1,4 @@
-import { types } from 'node:util';
+import types from 'node:util/types';
 import type { Entry, StateMachine } from '../state-machine.js';
 import { partOf } from '../storage/snapshot-parts.js';
 import { escaped, kindOf, unescaped } from './store-codec.js';

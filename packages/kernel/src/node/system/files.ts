@@ -1,7 +1,6 @@
 import { fdatasync, fsync, renameSync, type BigIntStats, type RmOptions, type Stats } from 'node:fs';
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
-import { promisify } from 'node:util';
 
 /** The pauses between attempts, about five seconds in all. They differ, so that they cannot keep step with a poller. */
 const retryPausesMs = Array.from({ length: 60 }, (_, attempt) => 1 + 3 * attempt);
@@ -62,7 +61,8 @@ export async function syncFile(file: FileHandle, what: 'all' | 'data' = 'all'): 
     // A sync that has failed must not be repeated: the second one may succeed although the data is lost.
     const { code, message } = error as NodeJS.ErrnoException;
     if (code !== undefined || !/not implemented/i.test(message)) throw error;
-    await promisify(what === 'all' ? fsync : fdatasync)(file.fd);
+    const sync = what === 'all' ? fsync : fdatasync;
+    await new Promise<void>((resolve, reject) => sync(file.fd, (failure) => (failure ? reject(failure) : resolve())));
   }
 }
 
