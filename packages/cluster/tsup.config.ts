@@ -6,6 +6,7 @@ import { copyLicense, library } from '../../tsup.library.mjs';
 const config = library(
   [
     'src/index.ts',
+    'src/on-demand.ts',
     'src/node/internal.ts',
     'src/core/index.ts',
     'src/node/index.ts',

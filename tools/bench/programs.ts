@@ -6,7 +6,7 @@ export const programs: ReadonlyMap<string, { readonly file: string; readonly mea
     deltas: { file: 'gossip/deltas.ts', measures: 'one change of a large shared value, beside Yjs' },
     gossip: { file: 'gossip/main.ts', measures: 'the time until ten shared maps have a change' },
     growth: { file: 'growth/main.ts', measures: 'each operation with ten times the data, and two days later' },
-    import: { file: 'import.ts', measures: 'the CPU time and RAM of importing @engram/cluster' },
+    import: { file: 'import.ts', measures: 'the CPU time and RAM of importing @engram/cluster and starting a node' },
     keys: { file: 'keys/main.ts', measures: 'what encryption by keys costs of the write rate' },
     kills: { file: 'kills.ts', measures: 'the time until two servers know that the third was killed' },
     locks: { file: 'locks/main.ts', measures: 'locks, beside etcd' },

@@ -2,6 +2,7 @@ import type { Random } from '@engram/kernel';
 import { createHost } from '@engram/kernel/internal/node';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { SimEnv } from '@engram/kernel/sim';
+import { startClusterNode } from '../node/start-cluster-node.js';
 
 /** The time and the random numbers of a simulated process, and the devices that the libraries take from it. */
 export function serviceHostOf(env: SimEnv, devices: object = {}): ServiceHost {
@@ -14,8 +15,12 @@ export function serviceHostOf(env: SimEnv, devices: object = {}): ServiceHost {
     wallClockMs: () => env.wallClockMs(),
     newRandom: () => libraries.fork(String(streams++)),
     nextTurn: () => new Promise<void>((resolve) => clock.soon(resolve)),
+    startClusterNode,
   };
-  return createHost({ ...devices, ...parts }, { random: () => own.float(), randomUUID: () => uuidOf(own) });
+  return createHost(
+    { ...devices, ...parts },
+    { random: () => own.float(), randomUUID: () => uuidOf(own) },
+  );
 }
 
 export function uuidOf(random: Random): string {

@@ -78,7 +78,7 @@ const ownParts = (host: unknown) => (host as { [partsKey]?: HostParts } | null)?
  *
  * @typeParam Devices What a simulated host has in place of sockets and files. Where one is absent, a library uses the real
  *   one. They are `files` (a `LogFileSystem`), `mapDisk`, `swim` (a `SwimMachine`), and `listen`, `connect`, `nonce` and
- *   `openDirectory` as in the `Host` of `@engram/cluster`.
+ *   `openDirectory` as in the `Host` of `@engram/cluster`, whose `startClusterNode` it has too.
  * @throws OptionsError if the value is not a host
  */
 export function partsOf<Devices = unknown>(host: ServiceHost | undefined): HostParts & Partial<Devices> {
