@@ -10,6 +10,8 @@ export default library(
     'src/packr.ts',
     'src/node/internal.ts',
     'src/node/run-world.ts',
+    'src/node/keyring.ts',
+    'src/node/service-host.ts',
   ],
   ['msgpackr'],
 );

@@ -3,11 +3,11 @@
  *
  * Bundlers and Jest get `index.ts`. An `import()` would split a bundle, and Jest may reset its modules before the start.
  */
-import { partsOf } from '@engram/kernel/internal/node';
+import { partsOf } from '@engram/kernel/internal/service-host';
 import { isPlainObject } from '@engram/kernel/internal/realms';
 import type * as Whole from './node/start-cluster-node.js';
 
-export { Keyring } from '@engram/kernel/internal/node';
+export { Keyring } from '@engram/kernel/internal/keyring';
 export * from './core/index.js';
 export { ClusterNode } from './node/cluster-node.js';
 export { ClusterKeyring } from './node/membership/cluster-keyring.js';

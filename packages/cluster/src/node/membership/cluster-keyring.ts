@@ -1,5 +1,5 @@
 import { OptionsError } from '@engram/kernel';
-import { Keyring } from '@engram/kernel/internal/node';
+import { Keyring } from '@engram/kernel/internal/keyring';
 import { recogniseCopies } from '@engram/kernel/internal/realms';
 
 const keyBytes = 32;
