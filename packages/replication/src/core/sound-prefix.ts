@@ -26,6 +26,8 @@ export function skipSoundFrames(
   checksum: Checksum,
 ): ScanPosition {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const checksumShift = factorOf(shiftBy(4));
+  const headerShift = factorOf(shiftBy(FRAME_HEADER_BYTES - 4));
   const shifts = new Map<number, Factor>();
   let { at } = start;
   /** Where the greatest timestamp is. A bigint for each frame would be slow. */
@@ -126,6 +128,3 @@ function times(a: number, factor: Factor): number {
   for (let row = 0, rest = a; row < 128; row += 16, rest >>>= 4) product ^= factor[row + (rest & 15)]!;
   return product;
 }
-
-const checksumShift = factorOf(shiftBy(4));
-const headerShift = factorOf(shiftBy(FRAME_HEADER_BYTES - 4));
