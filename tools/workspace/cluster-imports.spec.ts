@@ -23,7 +23,7 @@ async function loadedBy(entry: string): Promise<string[]> {
 
 test('importing @engram/cluster loads only the kernel, the cores that it exports and the keyring', async () => {
   const light =
-    /^node:(crypto|async_hooks)$|^packages\/(kernel|(cluster|placement|replication)\/src\/core)\/|node_modules\/msgpackr\//;
+    /^node:(crypto|async_hooks|path)$|^packages\/(kernel|(cluster|placement|replication)\/src\/core)\/|node_modules\/msgpackr\//;
   expect((await loadedBy('on-demand.ts')).filter((file) => !light.test(file)).sort()).toEqual([
     'packages/cluster/src/node/cluster-node.ts',
     'packages/cluster/src/node/membership/cluster-keyring.ts',

@@ -1,7 +1,7 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import * as whole from './index.js';
 import * as onDemand from './on-demand.js';
 
@@ -9,15 +9,26 @@ test('both entry points export the same values', () => {
   expect({ ...onDemand }).toEqual({ ...whole, startClusterNode: onDemand.startClusterNode });
 });
 
-test('a node starts with the options as they were at the call', async () => {
-  const dataDirectory = await mkdtemp(join(tmpdir(), 'engram-on-demand-'));
-  onTestFinished(() => rm(dataDirectory, { recursive: true }));
-  const options = { id: 'a', dataDirectory, listen: '127.0.0.1:0' };
+class Settings {
+  readonly #id = 'a';
+  get id() {
+    return this.#id;
+  }
+}
+
+test.each([{ id: 'a' }, new Settings()])('a node starts with the options %o as they were at the call', async (base) => {
+  const directory = await mkdtemp(join(tmpdir(), 'engram-on-demand-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const options = Object.assign(base, { dataDirectory: 'data', listen: '127.0.0.1:0', policies: { replicas: 1 } });
+  const cwd = vi.spyOn(process, 'cwd').mockReturnValue(directory);
   const starting = onDemand.startClusterNode(options);
-  options.id = 'b';
+  cwd.mockRestore();
+  options.policies.replicas = 0;
+  Object.assign(options, { listen: 'nowhere', zone: 7 });
   const node = await starting;
   await node.close();
   expect(node.id).toBe('a');
+  expect(await readdir(directory)).toEqual(['data']);
 });
 
 test.each([undefined, null, 'a', { host: {} }])('both refuse the options %j alike', async (options) => {

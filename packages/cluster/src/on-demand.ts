@@ -3,8 +3,9 @@
  *
  * Bundlers and Jest get `index.ts`. An `import()` would split a bundle, and Jest may reset its modules before the start.
  */
+import { resolve } from 'node:path';
 import { partsOf } from '@engram/kernel/internal/service-host';
-import { isPlainObject } from '@engram/kernel/internal/realms';
+import type { ClusterNodeOptions } from './node/cluster-node-options.js';
 import type * as Whole from './node/start-cluster-node.js';
 
 export { Keyring } from '@engram/kernel/internal/keyring';
@@ -13,11 +14,32 @@ export { ClusterNode } from './node/cluster-node.js';
 export { ClusterKeyring } from './node/membership/cluster-keyring.js';
 
 export const startClusterNode: typeof Whole.startClusterNode = async (given, state) => {
-  // The caller may change its object while the code loads.
-  const options = isPlainObject(given) ? { ...given } : given;
   // Virtual time cannot wait for a file, so a simulated host brings the code along.
-  const start =
-    partsOf<Pick<typeof Whole, 'startClusterNode'>>(options?.host).startClusterNode ??
-    (await import('./node/start-cluster-node.js')).startClusterNode;
-  return start(options, state);
+  const brought = partsOf<Pick<typeof Whole, 'startClusterNode'>>(given?.host).startClusterNode;
+  if (brought) return brought(given, state);
+  const options = asOfNow(given);
+  return (await import('./node/start-cluster-node.js')).startClusterNode(options, state);
 };
+
+/** The caller may change its options or its working directory while the code loads. Invalid options stay invalid. */
+function asOfNow(given: ClusterNodeOptions): ClusterNodeOptions {
+  const options = copyOf(given);
+  if (options === given) return given;
+  for (const name of ['policies', 'keys', 'join', 'discovery', 'tls'] as const)
+    Object.assign(options, { [name]: copyOf(given[name]) });
+  const { dataDirectory } = given;
+  const isPath = typeof dataDirectory === 'string' && dataDirectory !== '';
+  return isPath ? Object.assign(options, { dataDirectory: resolve(dataDirectory) }) : options;
+}
+
+/** A shallow copy, which still has the getters of a class. */
+function copyOf<Value>(value: Value): Value {
+  if (Array.isArray(value)) return [...value] as Value;
+  if (Object.prototype.toString.call(value) !== '[object Object]') return value;
+  const original = value as Value & object;
+  const isInherited = (key: PropertyKey): boolean => !Object.prototype.propertyIsEnumerable.call(original, key);
+  return new Proxy(
+    { ...original },
+    { get: (own, key) => Reflect.get(key in own || !isInherited(key) ? own : original, key) },
+  );
+}
