@@ -1,21 +1,11 @@
-/** How well a memory matches a prompt. The numbers are tuned with `npm run bench -- agent-commands --cases`. */
-import { textStart } from '@engram/kernel';
-import { analyse } from '@engram/memory/core';
+/** Whether a memory says nearly what a prompt says. The numbers are tuned with `npm run bench -- agent-commands --cases`. */
 import { filePrefixIn } from '@engram/api/origins';
-import { hasTaskWords, taskWordsLabel, textKey, type Hit } from '@engram/api/repeats';
-import { everydayWords } from './everyday-words.js';
-
-type Terms = ReadonlySet<string>;
-
-/** A pasted file or log says little about what is asked, and would take long to search for. */
-export const charactersMax = 4_000;
+import { textKey, type Hit } from '@engram/api/repeats';
+import { everyday, holdersAmong, sum, termsIn, type Terms } from './prompt-words.js';
 
 /** A word counts fully if this few memories have it, and less and less up to `common`. */
 const holders = { rare: 8, common: 400 };
-const weights = { least: 0.4, everyday: 0.1, everydayInFact: 0.5, everydayInLength: 0.25 };
-const factScoreMin = 0.065;
-/** A fact that names the words of its tasks has more words that a prompt can share by chance. */
-const taskWordsFactor = 1.15;
+const weights = { least: 0.4, everyday: 0.1 };
 /** A longer prompt has half of the words of many a short memory by chance. */
 const shortPromptTermsMax = 20;
 const confidenceMin = 0.32;
@@ -24,48 +14,19 @@ const closeWeightMin = 1.9;
 
 const problem = /^(?:why|how)\b|\b(?:errors?|fail(?:s|ed|ing)?|crash(?:es|ed)?|broken|exception|panic|times? out)\b/i;
 
-export const termsOf = (text: string): readonly string[] => analyse(text).terms;
-
-const everyday: Terms = new Set(termsOf(everydayWords));
-const label: Terms = new Set(termsOf(taskWordsLabel));
-/** A small number or a single letter is mostly that of an item in a list. */
-const isSubject = (term: string): boolean => !everyday.has(term) && !/^(?:\d\d?|[a-z])$/.test(term);
-const termsIn = (text: string): Terms => new Set(termsOf(textStart(text, charactersMax)));
-
 export class PromptMatch {
   readonly #asked: Terms;
   readonly #sentences: readonly Terms[];
   readonly #terms = new Map<string, Terms>();
-  /** By term of the prompt: how many of the best matches have it, and how many of the facts. */
-  readonly #inSample: ReadonlyMap<string, number>;
-  readonly #inFacts: ReadonlyMap<string, number>;
+  /** By term of the prompt: how many of the best matches have it. */
+  readonly holders: ReadonlyMap<string, number>;
 
-  static hasSubject(prompt: string): boolean {
-    return termsOf(prompt).some(isSubject);
-  }
-
-  constructor(prompt: string, sample: readonly Hit[], facts: readonly Hit[]) {
+  constructor(prompt: string, sample: readonly Hit[]) {
     this.#asked = termsIn(prompt);
     this.#sentences = prompt.split(/[.!?]\s|[\n。！？]/).map(termsIn);
-    this.#inSample = this.#holdersAmong(sample);
-    this.#inFacts = this.#holdersAmong(facts);
-  }
-
-  /**
-   * From 1 on, a fact is worth adding. One rare word does that for a short prompt, unless many facts have it. A fact names its
-   * subject first and its reasons later, so its first words count most.
-   */
-  strengthOfFact(hit: Hit): number {
-    const own = [...this.#termsOf(hit)];
-    const namesTasks = hasTaskWords(hit.memory.content);
-    const shared = this.#shared(this.#termsOf(hit)).filter((term) => !(namesTasks && label.has(term)));
-    if (!shared.some(isSubject)) return 0;
-    const weight = sum(shared, (term) => this.#weightInFact(term) / (1 + own.indexOf(term)) ** 0.25);
-    const length = sum([...this.#asked], (term) => (everyday.has(term) ? weights.everydayInLength : 1));
-    // In a small space, the words that no memory has outweigh all others in the confidence.
-    const confidence = Math.max(hit.confidence, (0.7 * sum(shared, (term) => this.#weightOf(term))) / length);
-    const least = factScoreMin * (namesTasks ? taskWordsFactor : 1);
-    return (weight * confidence) / Math.sqrt(length + 5) / least;
+    // A text that was remembered many times is no more common for that.
+    const distinct = new Map(sample.map((hit) => [textKey(hit.memory.content), hit]));
+    this.holders = holdersAmong([...distinct.values()].map((hit) => this.#shared(this.#termsOf(hit))));
   }
 
   /**
@@ -103,13 +64,8 @@ export class PromptMatch {
 
   #weightOf(term: string): number {
     if (everyday.has(term)) return weights.everyday;
-    const rarity = Math.log(holders.common / (this.#inSample.get(term) ?? 1)) / Math.log(holders.common / holders.rare);
+    const rarity = Math.log(holders.common / (this.holders.get(term) ?? 1)) / Math.log(holders.common / holders.rare);
     return Math.max(weights.least, Math.min(1, rarity));
-  }
-
-  #weightInFact(term: string): number {
-    const commonness = Math.max(1, (this.#inSample.get(term) ?? 1) / holders.rare) ** 0.25;
-    return (isSubject(term) ? 1 : weights.everydayInFact) / commonness / Math.sqrt(this.#inFacts.get(term) ?? 1);
   }
 
   #shared(own: Terms): string[] {
@@ -120,15 +76,4 @@ export class PromptMatch {
     if (!this.#terms.has(id)) this.#terms.set(id, termsIn(content));
     return this.#terms.get(id)!;
   }
-
-  #holdersAmong(hits: readonly Hit[]): Map<string, number> {
-    const counts = new Map<string, number>();
-    // A text that was remembered many times is no more common for that.
-    for (const hit of new Map(hits.map((each) => [textKey(each.memory.content), each])).values())
-      for (const term of this.#shared(this.#termsOf(hit))) counts.set(term, (counts.get(term) ?? 0) + 1);
-    return counts;
-  }
 }
-
-const sum = (terms: readonly string[], weightOf: (term: string) => number): number =>
-  terms.reduce((total, term) => total + weightOf(term), 0);

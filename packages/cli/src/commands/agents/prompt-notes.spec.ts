@@ -29,9 +29,11 @@ async function addedTo(prompt: string, facts: readonly string[], notes: readonly
 const react = 'React stays at release 18, because the data grid crashes in any later one and its vendor has no patch';
 const others = ['Deploys need the VPN', 'Plan B has 4 phases', 'Prices are integers in cents'];
 
-test('the subject of a fact brings it up, and one word of its reasons does not', async () => {
+test('the subject of a fact brings it up, also where one word of its reasons does not', async () => {
   expect(await addedTo('upgrade react for the new sidebar', [react, ...others])).toEqual([react]);
-  expect(await addedTo('write a patch for the new sidebar', [react, ...others])).toEqual([]);
+  const rest = 'for the new sidebar, whose headings overlap the tooltips and badges on narrow monitors';
+  expect(await addedTo(`use react ${rest}`, [react, ...others])).toEqual([react]);
+  expect(await addedTo(`write a patch ${rest}`, [react, ...others])).toEqual([]);
 });
 
 test('a fact that was remembered many times still comes, once', async () => {
@@ -46,13 +48,13 @@ test.each(['take option B', 'yes, fix 4'])('the choice %j from a list gets nothi
 test('an imported note answers a question, but not one line of a pasted plan', async () => {
   const note = 'The scheduler retries webhook deliveries hourly';
   const plan =
-    'Rename the billing module, sort the columns of the invoice table by amount, translate every label into French, and write release notes for customers. Archive the legacy reports, compress the thumbnails and rotate the certificates.';
+    'Rename the billing module, sort the columns of the invoice table by age, translate every label into French, and write release notes for customers. Archive the legacy reports, compress the thumbnails and rotate the certificates.';
   expect(await addedTo('when does the scheduler retry webhook deliveries?', others, [note])).toEqual([note]);
   expect(await addedTo(`${plan}\nThe scheduler retries webhook deliveries.`, others, [note])).toEqual([]);
 });
 
 test('the words that a fact names for its tasks bring it up, and the hooks do not show them', async () => {
-  const statement = 'Amounts in JPY have no decimals';
+  const statement = 'The Tokyo branch keeps its own ledger';
   const content = `${statement}\nMatters for: yen, currency, Japan`;
   expect(await addedTo('add yen as a currency', [statement, ...others])).toEqual([]);
   expect(await addedTo('add yen as a currency', [content, ...others])).toEqual([content]);
@@ -61,4 +63,39 @@ test('the words that a fact names for its tasks bring it up, and the hooks do no
   expect(promptText([note]).split('\n')[1]).toBe(`- 1970-01-01 fact: "${statement}"`);
   const { text } = sessionText(undefined, { pinned: [note], pinnedCount: 1, recent: [] });
   expect(text.split('\n')[1]).toBe(`- 1970-01-01: ${statement}`);
+});
+
+const helm = 'Helm values are the only way to change a cluster';
+
+test.each([
+  ['give the k8s service more CPU', helm],
+  ['open a PR', 'Pull requests target develop'],
+  ['people keep getting logged out', 'SSO goes through Okta'],
+  ['the job ends with OutOfMemoryError', 'The heap is limited to 2 GB'],
+])('%j gets a fact that has other words of its topic', async (prompt, fact) => {
+  expect(await addedTo(prompt, [fact, ...others])).toEqual([fact]);
+});
+
+test.each([
+  ['name the author', 'RBAC decides about permissions'],
+  ['sort them', 'Colours come from the palette'],
+])('%j only looks like a word of a topic', async (prompt, fact) => {
+  expect(await addedTo(prompt, [fact, ...others])).toEqual([]);
+});
+
+test('a word of the routine counts in an order, and not in passing', async () => {
+  const fact = 'Commit subjects name the ticket';
+  expect(await addedTo('commit this', [fact, ...others])).toEqual([fact]);
+  expect(await addedTo('hmm, was the sidebar in that commit?', [fact, ...others])).toEqual([]);
+});
+
+test('what is pasted below a task does not hide its subject', async () => {
+  const pasted = Array.from({ length: 80 }, (_, line) => `at frame${100 + line}`).join('\n');
+  expect(await addedTo(`upgrade react\n${pasted}`, [react, ...others])).toEqual([react]);
+  expect(await addedTo(`look at this\n${pasted} react`, [react, ...others])).toEqual([]);
+});
+
+test('a fact behind hundreds of later ones is found by its own words', async () => {
+  const later = Array.from({ length: 300 }, (_, shelf) => `Shelf ${100 + shelf} is full`);
+  expect(await addedTo('upgrade react', [react, ...later])).toEqual([react]);
 });

@@ -1,24 +1,31 @@
 /** Chooses the memories that are added to a prompt. Nobody has asked for them, so each has to earn its place. */
 import { textStart } from '@engram/kernel';
-import { pinnedTag } from '@engram/memory/choices';
+import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { filePrefixIn, isOfChat, originKeys, type Project } from '@engram/api/origins';
 import {
+  filtersOf,
   laterFirst,
   preferring,
   recallDistinct,
   relationOf,
+  textKey,
   windows,
   type Hit,
   type Search,
 } from '@engram/api/repeats';
+import { factsFor } from './fact-match.js';
 import type { Note } from './project-notes.js';
-import { charactersMax, PromptMatch, termsOf } from './prompt-match.js';
+import { PromptMatch } from './prompt-match.js';
+import { charactersMax, isSubject, termsOf } from './prompt-words.js';
 
 const notesMax = 3;
 /** The best matches show which words of the prompt are rare in the space. */
 const sampleSize = 200;
-/** A further fact needs this share of the strength of the best. */
-const furtherShare = 0.9;
+/** This many facts are compared with every prompt. Older ones need to share a word with it. */
+const latestMax = 200;
+/** A recall finds a fact by this much of its text. */
+const beginningLength = 200;
+const remembered = { [originKeys.remembered]: true };
 
 /**
  * Facts come first: what was remembered or pinned for such a moment. They have a recall of their own, so that no import buries
@@ -26,13 +33,8 @@ const furtherShare = 0.9;
  */
 export async function notesFor(search: Search, prompt: string, project: Project | undefined): Promise<readonly Note[]> {
   const text = textStart(prompt, charactersMax).replace(/\p{Surrogate}/gu, '\uFFFD');
-  if (!PromptMatch.hasSubject(text)) return [];
+  if (!termsOf(text).some(isSubject)) return [];
   const ranked = laterFirst(preferring(project, search), termsOf);
-  const [all, ofAgents] = [{ text }, { text, metadata: { [originKeys.remembered]: true } }];
-  const [sample, remembered] = await Promise.all([
-    search({ ...all, superseded: true }, sampleSize),
-    ranked({ ...ofAgents, superseded: true }, windows[0]),
-  ]);
   const relation = ({ memory }: Hit) => (project === undefined ? 'unknown' : relationOf(memory, project));
   const applies = (hit: Hit): boolean => hit.context !== true && relation(hit) !== 'other';
   const isFact = (hit: Hit): boolean => {
@@ -40,14 +42,40 @@ export async function notesFor(search: Search, prompt: string, project: Project 
     if (tags.includes(pinnedTag) || metadata?.[originKeys.remembered] === true) return true;
     return filePrefixIn(id) === undefined && relation(hit) !== 'unknown';
   };
-  const match = new PromptMatch(text, sample.memories, remembered.memories.filter(applies));
-  const strengthOf = (hit: Hit): number => (applies(hit) && isFact(hit) ? match.strengthOfFact(hit) : 0);
-  const least = Math.max(1, furtherShare * Math.max(...remembered.memories.map(strengthOf)));
-  const isWanted = (hit: Hit): boolean =>
-    strengthOf(hit) >= least || (applies(hit) && (isOfChat(hit.memory.id) ? match.asksAgain(hit) : match.isClose(hit)));
-  const found = await Promise.all(
-    [ofAgents, all].map((cue) => recallDistinct(ranked, cue, { limit: notesMax, isWanted })),
+  const [sample, matching, latest] = await Promise.all([
+    search({ text, superseded: true }, sampleSize),
+    ranked({ text, metadata: remembered }, windows[0]),
+    latestFacts(search, project),
+  ]);
+  const match = new PromptMatch(text, sample.memories);
+  const replaced = new Set(sample.memories.map(({ memory }) => memory.metadata?.[metadataKeys.supersedes]));
+  const stored = sample.memories.filter(
+    ({ memory }) => memory.metadata?.[originKeys.remembered] !== true && !replaced.has(memory.id),
   );
-  const hits = found.flatMap((each) => each.hits).filter((hit) => hit.correctedBy === undefined && isWanted(hit));
+  const candidates = [...matching.memories, ...stored, ...latest].filter((hit) => applies(hit) && isFact(hit));
+  const texts = new Map(candidates.map(({ memory }) => [textKey(memory.content), memory.content]));
+  const facts = factsFor(text, [...texts.values()], sample.memories.every(isFact) ? undefined : match.holders).slice(
+    0,
+    notesMax,
+  );
+  const keys = new Set(facts.map(textKey));
+  const isWanted = (hit: Hit): boolean =>
+    applies(hit) &&
+    ((isFact(hit) && keys.has(textKey(hit.memory.content))) ||
+      (isOfChat(hit.memory.id) ? match.asksAgain(hit) : match.isClose(hit)));
+  // Only a recall tells whether a copy of a fact was corrected, and the prompt may have none of its words.
+  const found = new Set([...matching.memories, ...stored].map(({ memory }) => textKey(memory.content)));
+  const missing = facts.filter((fact) => !found.has(textKey(fact))).map((fact) => textStart(fact, beginningLength));
+  const cues = [{ text: [...missing, text].join('\n'), metadata: remembered }, { text }];
+  const recalls = await Promise.all(cues.map((cue) => recallDistinct(ranked, cue, { limit: notesMax, isWanted })));
+  const hits = recalls.flatMap((each) => each.hits).filter((hit) => hit.correctedBy === undefined && isWanted(hit));
   return [...new Map(hits.map(({ memory }) => [memory.content, memory])).values()].slice(0, notesMax);
+}
+
+async function latestFacts(search: Search, project: Project | undefined): Promise<readonly Hit[]> {
+  const { memories } = await search({ metadata: remembered }, latestMax);
+  if (project === undefined || memories.length < latestMax) return memories;
+  // Those of other projects may have filled the recall.
+  const own = filtersOf(project).map((filter) => search({ metadata: { ...remembered, ...filter } }, latestMax));
+  return [...memories, ...(await Promise.all(own)).flatMap((found) => found.memories)];
 }
