@@ -12,7 +12,7 @@ const factors = {
   technicalWord: 1.25,
   otherWordOfTopic: 0.8,
   /** Such a fact has more words that a prompt can share by chance. */
-  namesTasks: 0.7,
+  namesTasks: 0.65,
   /** A reply or a question is mostly about the work under way. */
   reply: 0.5,
   question: 0.6,
@@ -33,6 +33,8 @@ const coverageBonus = 0.5;
 /** A fact with this many subjects of a question may be its answer. */
 const answerSubjectsMin = 3;
 const strengthMin = 0.2;
+/** Fewer facts than this match hardly less often by chance. */
+const fewFacts = 64;
 /** A further fact needs this share of the strength of the best. */
 const furtherShare = 0.5;
 /** To the words of the first line, whatever is pasted below it counts as this many. */
@@ -93,7 +95,7 @@ export function factsFor(
     );
   };
   const ranked = facts.map((fact) => ({ fact, strength: strengthOf(fact) })).sort((a, b) => b.strength - a.strength);
-  const byChance = strengthMin * (Math.max(20, facts.length) / 40) ** exponents.facts;
+  const byChance = strengthMin * (Math.max(fewFacts, facts.length) / 40) ** exponents.facts;
   const least = byChance / (holders === undefined ? factors.withoutNotes : 1);
   return ranked
     .filter(({ strength }) => strength >= Math.max(least, furtherShare * ranked[0]!.strength))
