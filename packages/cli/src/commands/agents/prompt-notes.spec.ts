@@ -91,8 +91,8 @@ test('a word of the routine counts in an order, and not in passing', async () =>
 
 test('what is pasted below a task does not hide its subject', async () => {
   const pasted = Array.from({ length: 80 }, (_, line) => `at frame${100 + line}`).join('\n');
-  expect(await addedTo(`upgrade react\n${pasted}`, [react, ...others])).toEqual([react]);
-  expect(await addedTo(`look at this\n${pasted} react`, [react, ...others])).toEqual([]);
+  expect(await addedTo(`upgrade react and the grid\n${pasted}`, [react, ...others])).toEqual([react]);
+  expect(await addedTo(`look at this\n${pasted} react grid`, [react, ...others])).toEqual([]);
 });
 
 test('a fact behind hundreds of later ones is found by its own words', async () => {
