@@ -389,7 +389,7 @@ class RegisterNode {
   }
 
   /**
-   * Returns voters with one added or one removed. A voter that lost its disk is removed first; otherwise the choice
+   * Returns voters with one added, removed or replaced. A voter that lost its disk is removed first; otherwise the choice
    * is random. There are always one to five voters.
    */
   #otherVoters(): readonly Voter[] {
@@ -405,6 +405,7 @@ class RegisterNode {
     }
     if (candidates.length === 0) return voters;
     const id = this.#random.pick(candidates);
-    return [...voters, { id, storageId: diskOf(id) as string }];
+    const kept = voters.length === 3 && this.#requests % 2 === 0 ? voters.slice(1) : voters;
+    return [...kept, { id, storageId: diskOf(id) as string }];
   }
 }

@@ -52,12 +52,18 @@ describe('voters', () => {
     expect(nextVoters({ ...map, roster }, everybody)).toEqual(['a', 'b', 'c', 'd'].map((name) => voter(name)));
   });
 
-  test('lose a replaced one before its successor is added, which would need all others to agree', () => {
+  test('exchange a replaced one for its successor at once, because two or four would need all others to agree', () => {
     const map = mapOf(['a', 'b', 'c', 'd'], [abc]);
     expect(nextVoters({ ...map, ...withMark(map, [node('a')], 'replaced') }, without('a'))).toEqual([
       voter('b'),
       voter('c'),
+      voter('d'),
     ]);
+  });
+
+  test('never become two when one of three is lost, because it may return after another has lost its disk', () => {
+    const isLost = (id: string) => id === 'a';
+    expect(nextVoters(mapOf(['a', 'b', 'c', 'd'], [abc]), without('a'), isLost)).toEqual(['b', 'c', 'd'].map(voter));
   });
 
   test('are then added one at a time, the lowest live node first', () => {

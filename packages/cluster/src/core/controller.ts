@@ -53,7 +53,7 @@ export function voterCount(nodes: number): number {
 }
 
 /**
- * The next set of voters: one added, one removed, or the step from one to three. Undefined if there are enough of them, and
+ * The next set of voters: one added, one removed, one of three replaced, or the step from one to three. Undefined if there are enough of them, and
  * they are spread over zones and racks as well as they can be.
  *
  * @param isAlive Whether a node can vote now.
@@ -80,18 +80,23 @@ export function nextVoters(
   const newcomers = roster
     .filter(({ id, state }) => state === 'active' && !votes.has(id) && isAlive(id))
     .sort((a, b) => (a.id < b.id ? -1 : 1));
-  // A lost voter is removed before its replacement is added. If both counted, all other voters would have to agree,
+  // A lost voter never counts together with its replacement. If both counted, all other voters would have to agree,
   // the new one included. Without a replacement it keeps its vote: with fewer voters, the next failure could cost
   // the majority.
   // One of three that is being decommissioned may only be restarting, and two voters would not survive a lost disk.
   const isGivenUp = (voter: Voter): boolean =>
     isLost(voter.id) || isVacating(nodes.get(voter.id)) || (!stays(voter) && voters.length > 3);
   const gone = voters.find((voter) => isAway(voter.id) && isGivenUp(voter) && canGo(voter));
-  if (gone && newcomers.length > 0) return without(gone);
-  // If two of five voters are lost, three voters are better than five. If two of three are lost, only one would
-  // remain, so three are kept.
   const members = roster.filter(stays);
   const staying = members.filter(({ id }) => votes.has(id));
+  if (gone && newcomers.length > 0) {
+    if (voters.length !== 3 || members.length < 3) return without(gone);
+    // It may return after all, and could not help two voters of which one has lost its disk.
+    const others = staying.filter(({ id }) => id !== gone.id);
+    return [...without(gone), ...leastCrowded(newcomers, 1, others).map(voterOf)];
+  }
+  // If two of five voters are lost, three voters are better than five. If two of three are lost, only one would
+  // remain, so three are kept.
   const most = Math.max(
     voterCount(members.filter(({ id }) => !isLost(id)).length),
     Math.min(3, voterCount(members.length)),

@@ -559,7 +559,7 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
   #awaitsRemainingVoters({ change }: Operation<V>, found: RegisterState<V>, { answers }: Round<V>): boolean {
     if (change?.voters === undefined || change.expectedVersion !== found.version) return false;
     const { voters } = change;
-    const isRemoval = voters.length < found.voters.length && voterChangeProblem(found.voters, voters) === undefined;
+    const isRemoval = voters.length <= found.voters.length && voterChangeProblem(found.voters, voters) === undefined;
     return isRemoval && !isMajority(voters, new Set(answers.keys()));
   }
 

@@ -45,14 +45,15 @@ test('a quorum of a joint configuration shares a voter with every quorum before 
   );
 });
 
-test('voters change by one added or one removed, or from one to three, and in no other way', () => {
+test('voters change by one added or one removed, from one to three, or by one of three replaced, and in no other way', () => {
   fc.assert(
     fc.property(some, some, (from, to) => {
       const differing = allVoters({ voters: from, previousVoters: to }).filter(
         (voter) => from.includes(voter) !== to.includes(voter),
       ).length;
       const isFirstThree = from.length === 1 && to.length === 3 && differing === 2;
-      expect(voterChangeProblem(from, to) === undefined).toBe(differing <= 1 || isFirstThree);
+      const isReplacement = from.length === 3 && to.length === 3 && differing === 2;
+      expect(voterChangeProblem(from, to) === undefined).toBe(differing <= 1 || isFirstThree || isReplacement);
       expect(sameVoters(from, to)).toBe(differing === 0);
     }),
     { numRuns: 2_000 },

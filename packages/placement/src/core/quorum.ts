@@ -56,9 +56,9 @@ export function sameVoters(a: readonly Voter[], b: readonly Voter[]): boolean {
 
 /**
  * Returns why `to` must not replace `from`, as the end of a sentence, or undefined if the change is allowed. A change
- * adds or removes one voter, so that majorities before and after it always share a voter. The only exception is that
- * a single voter may become three at once: a cluster with two voters tolerates no failure, so a new cluster must not
- * stop there. REGISTER.md explains why any change would be safe.
+ * adds or removes one voter, so that majorities before and after it always share a voter. The exceptions avoid two
+ * voters, which tolerate no failure: a single voter may become three, and one of three may be replaced. REGISTER.md
+ * explains why any change would be safe.
  */
 export function voterChangeProblem(from: readonly Voter[], to: readonly Voter[]): string | undefined {
   if (to.length === 0) return 'there must be at least one voter';
@@ -66,7 +66,8 @@ export function voterChangeProblem(from: readonly Voter[], to: readonly Voter[])
   if (new Set(to.map((voter) => voter.id)).size !== to.length) return 'each node votes once';
   const added = to.filter((voter) => !includesVoter(from, voter)).length;
   const removed = from.filter((voter) => !includesVoter(to, voter)).length;
-  return added + removed <= 1 || (from.length === 1 && to.length === 3 && removed === 0)
+  const skipsTwo = to.length === 3 && added + removed === 2 && added > 0;
+  return added + removed <= 1 || skipsTwo
     ? undefined
     : `voters change one at a time, not ${added} added and ${removed} removed`;
 }
