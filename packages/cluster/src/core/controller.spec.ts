@@ -63,7 +63,11 @@ describe('voters', () => {
 
   test('never become two when one of three is lost, because it may return after another has lost its disk', () => {
     const isLost = (id: string) => id === 'a';
-    expect(nextVoters(mapOf(['a', 'b', 'c', 'd'], [abc]), without('a'), isLost)).toEqual(['b', 'c', 'd'].map(voter));
+    expect(nextVoters(mapOf(['a', 'b', 'c', 'd'], [abc]), without('a'), isLost)).toEqual([
+      voter('b'),
+      voter('c'),
+      voter('d'),
+    ]);
   });
 
   test('are then added one at a time, the lowest live node first', () => {
