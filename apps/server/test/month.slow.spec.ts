@@ -277,16 +277,12 @@ test('a prompt gets the current memories of its project that match clearly, as q
     'Rename the billing module, update its imports, sort the columns of the invoice table by amount, translate every label into French, and write short release notes for customers.';
   for (const stdin of [
     ...['yes', 'Write tests for the login'].map(sent),
-    sent(`The build fails.\nIt began with the new parser of dates. ${chores} Look at the log.`),
+    sent(`The build fails.\nIt began with the new parser of dates. ${chores} Look at the log, and add tests.`),
     '{"pro',
     '',
   ])
     expect(await hook(stdin), stdin).toEqual({ code: 0, out: '', err: '' });
   expect((await hook(sent(`${chores} Why do the parser tests fail?`))).out).toContain('fail on Mondays');
-  await hobby.remember('Helm values are in the folder charts');
-  const { id: first } = await work.remember('Helm values are in the folder ops');
-  await work.remember('Helm values are in the folder platform', { supersedes: first });
-  expect((await hook(sent('give it more CPU in k8s'))).out.match(/folder \w+/g)).toEqual(['folder platform']);
   const silent = createServer(() => {});
   await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
   const url = `http://127.0.0.1:${(silent.address() as AddressInfo).port}`;

@@ -28,15 +28,18 @@ export function laterFirst<Answer extends Found>(search: Search<Answer>, termsOf
     const answer = await search(cue, limit);
     if (!cue.text?.trim()) return answer;
     const best = answer.memories.slice(0, comparedMax);
-    const ranked = best.map((hit) => ({ hit, terms: termsIn(hit.memory.content, termsOf) }));
+    const ranked = best.map((hit) => {
+      let terms: ReadonlySet<string> | undefined;
+      return { hit, terms: () => (terms ??= termsIn(hit.memory.content, termsOf)) };
+    });
     const asked = [...termsIn(cue.text, termsOf)];
     const order: typeof ranked = [];
     for (const next of ranked) {
       const at = order.findIndex(
         ({ hit, terms }) =>
           mayOutdate(next.hit, hit) &&
-          areClose(next.terms, terms) &&
-          asked.every((term) => next.terms.has(term) || !terms.has(term)),
+          areClose(next.terms(), terms()) &&
+          asked.every((term) => next.terms().has(term) || !terms().has(term)),
       );
       order.splice(at === -1 ? order.length : at, 0, next);
     }

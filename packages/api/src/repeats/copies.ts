@@ -26,7 +26,7 @@ export function textKey(content: string): string {
     .normalize()
     .trim()
     .replace(firstCapital, (letter) => letter.toLowerCase())
-    .replace(/\s+/g, (blanks) => (blanks.includes('\n') && !blanks.endsWith('\n') ? indentOf(blanks) : ' '))
+    .replace(/\s{2,}|[^\S ]/g, (blanks) => (blanks.includes('\n') && !blanks.endsWith('\n') ? indentOf(blanks) : ' '))
     .replace(/(?<=[^\s.])[.。।۔]$/, '');
 }
 

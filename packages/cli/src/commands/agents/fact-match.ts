@@ -1,16 +1,13 @@
 /**
- * Chooses the facts that a prompt calls for. Each word or topic that the two share is evidence, and the sum has to outweigh
+ * Chooses the facts that a prompt calls for. Each word that the two share is evidence, and the sum has to outweigh
  * what such a prompt shares with some fact by chance. The numbers are tuned with `npm run bench -- agent-commands --cases`.
  */
 import { textStart } from '@engram/kernel';
 import { hasTaskWords, statementOf, taskWordsLabel } from '@engram/api/repeats';
 import { holdersAmong, isSubject, kindOf, sum, termsIn, termsOf, type Kind, type Terms } from './prompt-words.js';
-import { topicsIn, type Topics } from './software-topics.js';
 
 const kindWeights: Record<Kind, number> = { routine: 0.3, everyday: 0.55, general: 0.65, specific: 1 };
 const factors = {
-  technicalWord: 1.25,
-  otherWordOfTopic: 0.8,
   /** Such a fact has more words that a prompt can share by chance. */
   namesTasks: 0.65,
   /** A reply or a question is mostly about the work under way. */
@@ -26,17 +23,14 @@ const exponents = {
   placeInFact: 0.4,
   factLength: 0.3,
   promptLength: 2.3,
-  facts: 0.3,
 };
 /** What a fact gains if it has all subjects of the prompt. */
 const coverageBonus = 0.5;
 /** A fact with this many subjects of a question may be its answer. */
 const answerSubjectsMin = 3;
-const strengthMin = 0.2;
-/** Fewer facts than this match hardly less often by chance. */
-const fewFacts = 64;
+const strengthMin = 0.26;
 /** A further fact needs this share of the strength of the best. */
-const furtherShare = 0.5;
+const furtherShare = 0.9;
 /** To the words of the first line, whatever is pasted below it counts as this many. */
 const pastedLength = 8;
 const factCharactersMax = 1_000;
@@ -49,17 +43,7 @@ interface Fact {
   readonly text: string;
   /** Where each term first occurs. A fact names its subject first, and its reasons later. */
   readonly places: ReadonlyMap<string, number>;
-  readonly topics: Topics;
   readonly namesTasks: boolean;
-}
-
-/** What a prompt and a fact have in common: one term, or two of one topic. */
-interface Link {
-  readonly asked: string;
-  readonly own: string;
-  readonly weight: number;
-  /** How many facts have the term or topic. */
-  readonly facts: number;
 }
 
 /**
@@ -74,29 +58,28 @@ export function factsFor(
 ): string[] {
   const prompt = new Prompt(text);
   const facts = texts.map(readFact);
-  const factsWith = holdersAmong(facts.map(({ places, topics }) => [...places.keys(), ...topics.keys()]));
-  const evidenceOf = (link: Link, { places }: Fact, coverage: number): number =>
-    link.weight /
-    link.facts ** exponents.factsWithWord /
-    (1 + (holders?.get(link.asked) ?? 0) / 8) ** exponents.notesWithWord /
-    (1 + (places.get(link.own) ?? places.size / 2)) ** exponents.placeInFact /
-    (1 + (prompt.lengthAround(link.asked) * (1 - coverage) ** 2) / 20) ** exponents.promptLength;
+  const factsWith = holdersAmong(facts.map(({ places }) => places.keys()));
+  const evidenceOf = (term: string, { places }: Fact, coverage: number): number =>
+    prompt.weightOf(term) /
+    factsWith.get(term)! ** exponents.factsWithWord /
+    (1 + (holders?.get(term) ?? 0) / 8) ** exponents.notesWithWord /
+    (1 + places.get(term)!) ** exponents.placeInFact /
+    (1 + (prompt.lengthAround(term) * (1 - coverage) ** 2) / 20) ** exponents.promptLength;
   const strengthOf = (fact: Fact): number => {
-    const links = [...prompt.linksTo(fact, factsWith)];
-    const subjects = new Set(links.map(({ asked }) => asked).filter(isSubject));
-    if (subjects.size === 0) return 0;
+    const shared = prompt.sharedWith(fact);
+    const subjects = shared.filter(isSubject).length;
+    if (subjects === 0) return 0;
     // Only the part of a prompt that the fact does not cover speaks against it.
-    const coverage = Math.min(1, subjects.size / prompt.subjects.length);
+    const coverage = subjects / prompt.subjects.length;
     const factor =
-      prompt.factorFor(subjects.size) * (1 + coverageBonus * coverage) * (fact.namesTasks ? factors.namesTasks : 1);
+      prompt.factorFor(subjects) * (1 + coverageBonus * coverage) * (fact.namesTasks ? factors.namesTasks : 1);
     return (
-      (factor * sum(links, (link) => evidenceOf(link, fact, coverage))) /
+      (factor * sum(shared, (term) => evidenceOf(term, fact, coverage))) /
       Math.max(1, fact.places.size / 12) ** exponents.factLength
     );
   };
   const ranked = facts.map((fact) => ({ fact, strength: strengthOf(fact) })).sort((a, b) => b.strength - a.strength);
-  const byChance = strengthMin * (Math.max(fewFacts, facts.length) / 40) ** exponents.facts;
-  const least = byChance / (holders === undefined ? factors.withoutNotes : 1);
+  const least = strengthMin / (holders === undefined ? factors.withoutNotes : 1);
   return ranked
     .filter(({ strength }) => strength >= Math.max(least, furtherShare * ranked[0]!.strength))
     .map(({ fact }) => fact.text);
@@ -109,8 +92,6 @@ class Prompt {
   readonly #terms: Terms;
   readonly #firstLine: Terms;
   readonly #lengths: { readonly whole: number; readonly firstLine: number };
-  readonly #topics: Topics;
-  readonly #technical: Terms;
   /** In "commit and push", the routine is the subject. */
   readonly #ordersRoutine: boolean;
 
@@ -118,8 +99,6 @@ class Prompt {
     this.#terms = termsIn(text);
     this.#firstLine = termsIn(text.trim().split('\n', 1)[0]!);
     this.#lengths = { whole: lengthOf(this.#terms), firstLine: lengthOf(this.#firstLine) };
-    this.#topics = topicsIn(text);
-    this.#technical = new Set([...this.#topics.values()].flatMap((words) => [...words].flatMap(termsOf)));
     this.subjects = [...this.#terms].filter(isSubject);
     this.#isReply = reply.test(text);
     this.#asks = question.test(text);
@@ -136,24 +115,11 @@ class Prompt {
     return this.#firstLine.has(term) && isSubject(term) ? Math.min(whole, firstLine + pastedLength) : whole;
   }
 
-  *linksTo(fact: Fact, factsWith: ReadonlyMap<string | number, number>): Iterable<Link> {
-    for (const term of fact.places.keys()) {
-      if (!this.#terms.has(term)) continue;
-      const weight = this.#weightOf(term) * (this.#technical.has(term) ? factors.technicalWord : 1);
-      yield { asked: term, own: term, weight, facts: factsWith.get(term)! };
-    }
-    for (const [topic, words] of fact.topics) {
-      const asked = [...(this.#topics.get(topic) ?? [])].find((word) => !words.has(word));
-      if (asked === undefined) continue;
-      const own = [...words][0]!;
-      const weights = [asked, own].map((word) => (word.includes(' ') ? 1 : this.#weightOf(lastTermOf(word))));
-      // Several words of a topic show that the fact is about it.
-      const weight = factors.otherWordOfTopic * Math.min(...weights) * Math.sqrt(words.size);
-      yield { asked: lastTermOf(asked), own: lastTermOf(own), weight, facts: factsWith.get(topic)! };
-    }
+  sharedWith({ places }: Fact): string[] {
+    return [...places.keys()].filter((term) => this.#terms.has(term));
   }
 
-  #weightOf(term: string): number {
+  weightOf(term: string): number {
     const kind = kindOf(term);
     return kindWeights[kind === 'routine' && this.#ordersRoutine ? 'general' : kind];
   }
@@ -161,8 +127,6 @@ class Prompt {
 
 /** Short terms are mostly the small words of other languages, or the characters of a script without blanks. */
 const lengthOf = (terms: Terms): number => sum(terms, (term) => (!isSubject(term) ? 0.25 : term.length <= 2 ? 0.5 : 1));
-/** That of a phrase like "unit test" is its last one that can be a subject. */
-const lastTermOf = (word: string): string => termsOf(word).findLast(isSubject) ?? termsOf(word).join(' ');
 
 function readFact(text: string): Fact {
   const statement = statementOf(text);
@@ -170,5 +134,5 @@ function readFact(text: string): Fact {
   const start = textStart(statement, factCharactersMax);
   const places = new Map([...termsIn(start)].map((term, at) => [term, at]));
   for (const term of termsOf(taskWords)) places.set(term, 0);
-  return { text, places, topics: topicsIn(`${taskWords}\n${start}`), namesTasks: hasTaskWords(text) };
+  return { text, places, namesTasks: hasTaskWords(text) };
 }

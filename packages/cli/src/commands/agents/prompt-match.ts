@@ -1,7 +1,7 @@
 /** Whether a memory says nearly what a prompt says. The numbers are tuned with `npm run bench -- agent-commands --cases`. */
 import { filePrefixIn } from '@engram/api/origins';
 import { textKey, type Hit } from '@engram/api/repeats';
-import { everyday, holdersAmong, sum, termsIn, type Terms } from './prompt-words.js';
+import { everyday, finderOf, holdersAmong, sum, termsIn, type Terms } from './prompt-words.js';
 
 /** A word counts fully if this few memories have it, and less and less up to `common`. */
 const holders = { rare: 8, common: 400 };
@@ -26,7 +26,8 @@ export class PromptMatch {
     this.#sentences = prompt.split(/[.!?]\s|[\n。！？]/).map(termsIn);
     // A text that was remembered many times is no more common for that.
     const distinct = new Map(sample.map((hit) => [textKey(hit.memory.content), hit]));
-    this.holders = holdersAmong([...distinct.values()].map((hit) => this.#shared(this.#termsOf(hit))));
+    const askedIn = finderOf(this.#asked);
+    this.holders = holdersAmong([...distinct.values()].map(({ memory }) => askedIn(memory.content)));
   }
 
   /**

@@ -48,13 +48,13 @@ test.each(['take option B', 'yes, fix 4'])('the choice %j from a list gets nothi
 test('an imported note answers a question, but not one line of a pasted plan', async () => {
   const note = 'The scheduler retries webhook deliveries hourly';
   const plan =
-    'Rename the billing module, sort the columns of the invoice table by age, translate every label into French, and write release notes for customers. Archive the legacy reports, compress the thumbnails and rotate the certificates.';
+    'Rename the billing module, sort the columns of the invoice table by amount, translate every label into French, and write release notes for customers. Archive the legacy reports, compress the thumbnails and rotate the certificates.';
   expect(await addedTo('when does the scheduler retry webhook deliveries?', others, [note])).toEqual([note]);
   expect(await addedTo(`${plan}\nThe scheduler retries webhook deliveries.`, others, [note])).toEqual([]);
 });
 
 test('the words that a fact names for its tasks bring it up, and the hooks do not show them', async () => {
-  const statement = 'The Tokyo branch keeps its own ledger';
+  const statement = 'Amounts in JPY have no decimals';
   const content = `${statement}\nMatters for: yen, currency, Japan`;
   expect(await addedTo('add yen as a currency', [statement, ...others])).toEqual([]);
   expect(await addedTo('add yen as a currency', [content, ...others])).toEqual([content]);
@@ -65,22 +65,8 @@ test('the words that a fact names for its tasks bring it up, and the hooks do no
   expect(text.split('\n')[1]).toBe(`- 1970-01-01: ${statement}`);
 });
 
-const helm = 'Helm values are the only way to change a cluster';
-
-test.each([
-  ['give the k8s service more CPU', helm],
-  ['open a PR', 'Pull requests target develop'],
-  ['people keep getting logged out', 'SSO goes through Okta'],
-  ['the job ends with OutOfMemoryError', 'The heap is limited to 2 GB'],
-])('%j gets a fact that has other words of its topic', async (prompt, fact) => {
-  expect(await addedTo(prompt, [fact, ...others])).toEqual([fact]);
-});
-
-test.each([
-  ['name the author', 'RBAC decides about permissions'],
-  ['sort them', 'Colours come from the palette'],
-])('%j only looks like a word of a topic', async (prompt, fact) => {
-  expect(await addedTo(prompt, [fact, ...others])).toEqual([]);
+test('one word of the reasons of a fact does not bring it up for a short task', async () => {
+  expect(await addedTo('write a patch for the new sidebar', [react, ...others])).toEqual([]);
 });
 
 test('a word of the routine counts in an order, and not in passing', async () => {

@@ -3,7 +3,6 @@ import { textStart } from '@engram/kernel';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { filePrefixIn, isOfChat, originKeys, type Project } from '@engram/api/origins';
 import {
-  filtersOf,
   laterFirst,
   preferring,
   recallDistinct,
@@ -21,10 +20,6 @@ import { charactersMax, isSubject, termsOf } from './prompt-words.js';
 const notesMax = 3;
 /** The best matches show which words of the prompt are rare in the space. */
 const sampleSize = 200;
-/** This many facts are compared with every prompt. Older ones need to share a word with it. */
-const latestMax = 200;
-/** A recall finds a fact by this much of its text. */
-const beginningLength = 200;
 const remembered = { [originKeys.remembered]: true };
 
 /**
@@ -42,17 +37,16 @@ export async function notesFor(search: Search, prompt: string, project: Project 
     if (tags.includes(pinnedTag) || metadata?.[originKeys.remembered] === true) return true;
     return filePrefixIn(id) === undefined && relation(hit) !== 'unknown';
   };
-  const [sample, matching, latest] = await Promise.all([
+  const [sample, matching] = await Promise.all([
     search({ text, superseded: true }, sampleSize),
     ranked({ text, metadata: remembered }, windows[0]),
-    latestFacts(search, project),
   ]);
   const match = new PromptMatch(text, sample.memories);
   const replaced = new Set(sample.memories.map(({ memory }) => memory.metadata?.[metadataKeys.supersedes]));
   const stored = sample.memories.filter(
     ({ memory }) => memory.metadata?.[originKeys.remembered] !== true && !replaced.has(memory.id),
   );
-  const candidates = [...matching.memories, ...stored, ...latest].filter((hit) => applies(hit) && isFact(hit));
+  const candidates = [...matching.memories, ...stored].filter((hit) => applies(hit) && isFact(hit));
   const texts = new Map(candidates.map(({ memory }) => [textKey(memory.content), memory.content]));
   const facts = factsFor(text, [...texts.values()], sample.memories.every(isFact) ? undefined : match.holders).slice(
     0,
@@ -63,19 +57,8 @@ export async function notesFor(search: Search, prompt: string, project: Project 
     applies(hit) &&
     ((isFact(hit) && keys.has(textKey(hit.memory.content))) ||
       (isOfChat(hit.memory.id) ? match.asksAgain(hit) : match.isClose(hit)));
-  // Only a recall tells whether a copy of a fact was corrected, and the prompt may have none of its words.
-  const found = new Set([...matching.memories, ...stored].map(({ memory }) => textKey(memory.content)));
-  const missing = facts.filter((fact) => !found.has(textKey(fact))).map((fact) => textStart(fact, beginningLength));
-  const cues = [{ text: [...missing, text].join('\n'), metadata: remembered }, { text }];
+  const cues = [{ text, metadata: remembered }, { text }];
   const recalls = await Promise.all(cues.map((cue) => recallDistinct(ranked, cue, { limit: notesMax, isWanted })));
   const hits = recalls.flatMap((each) => each.hits).filter((hit) => hit.correctedBy === undefined && isWanted(hit));
   return [...new Map(hits.map(({ memory }) => [memory.content, memory])).values()].slice(0, notesMax);
-}
-
-async function latestFacts(search: Search, project: Project | undefined): Promise<readonly Hit[]> {
-  const { memories } = await search({ metadata: remembered }, latestMax);
-  if (project === undefined || memories.length < latestMax) return memories;
-  // Those of other projects may have filled the recall.
-  const own = filtersOf(project).map((filter) => search({ metadata: { ...remembered, ...filter } }, latestMax));
-  return [...memories, ...(await Promise.all(own)).flatMap((found) => found.memories)];
 }

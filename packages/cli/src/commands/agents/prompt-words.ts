@@ -62,6 +62,24 @@ export const charactersMax = 4_000;
 export const termsOf = (text: string): readonly string[] => analyse(text).terms;
 export const termsIn = (text: string): Terms => new Set(termsOf(textStart(text, charactersMax)));
 
+/**
+ * Finds these terms in many texts. A new process takes long to analyse each distinct word, so this reads only the words
+ * that contain the beginning of a term. It misses irregular forms, such as "went".
+ */
+export function finderOf(terms: Terms): (text: string) => string[] {
+  // A stem may end in another letter than its word.
+  const beginnings = [...terms].flatMap(
+    (term) => /^[a-z\d]+/.exec(term.slice(0, Math.max(2, Math.min(4, term.length - 1)))) ?? [],
+  );
+  const promising = new RegExp([...new Set(beginnings), '[^ -~]'].join('|'), 'i');
+  return (text) => {
+    const words = textStart(text, charactersMax)
+      .split(/\s+/)
+      .filter((word) => promising.test(word));
+    return [...new Set(termsOf(words.join(' ')))].filter((term) => terms.has(term));
+  };
+}
+
 export const everyday: Terms = new Set(termsOf(everydayWords));
 const foreign: Terms = new Set(termsOf(foreignStopWords));
 const routine: Terms = new Set(termsOf(routineWords));
