@@ -31,7 +31,10 @@ describe('a cluster of whole nodes under power cuts, kills, partitions and slow 
 
   test.each([7, 8, 9, 10, 12])('seed %i', async (seed) => expectToPass(await reportOf(seed)));
 
-  test('a disk is lost just after a restarting voter was replaced', async () => expectToPass(await reportOf(91025)));
+  test.each([
+    ['a disk is lost just after a restarting voter was replaced', 91025],
+    ['a replica that has moved hands over a provisional write, and is assigned again', 91089],
+  ])('%s', async (_story, seed) => expectToPass(await reportOf(seed)));
 
   // An older disk has its own scenario: beside the lost one, it would leave no sound majority.
   test('with every operation and every fault at once', async () => {

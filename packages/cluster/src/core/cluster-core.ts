@@ -422,7 +422,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     return this.#replicas.core?.counters();
   }
   /** What a purge and the store ask of the replicas of this node. @internal */
-  get replicas(): Pick<ReplicationCore, 'hasData' | 'slowestFollower' | 'primaryIn'> | undefined {
+  get replicas(): Pick<ReplicationCore, 'hasData' | 'keepsData' | 'slowestFollower' | 'primaryIn'> | undefined {
     return this.#replicas.core;
   }
   /** The log positions from which entries are still needed. */

@@ -69,7 +69,7 @@ export class ProvisionalCluster {
     return (
       placement === undefined ||
       [...replicasOf(placement), placement.moving?.to].includes(driver.card.id) ||
-      (driver.position(partition)?.seq ?? 0) > 0
+      driver.core?.replicas?.keepsData(partition) === true
     );
   }
 

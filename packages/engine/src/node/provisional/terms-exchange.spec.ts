@@ -85,12 +85,13 @@ test('a primary with a lease offers its listing again after a change of a space,
 });
 
 /** Node `c`, which is no replica of the only partition, and has its log up to `seq`. */
-function outsider(seq: number, moving?: { to: string }) {
+function outsider(seq: number, moving?: { to: string }, setAside = 0) {
   const driver = {
     card: { id: 'c' },
     map: () => ({ table: [{ primary: 'a', followers: [], moving }] }),
     mapChanged: () => new Promise(() => {}),
     position: () => ({ seq }),
+    core: { replicas: { keepsData: () => seq + setAside > 0 } },
     answerCall: () => {},
     links: {},
   };
@@ -103,6 +104,10 @@ test('a node keeps the memories of a partition that is moving to it, or whose lo
     true,
     true,
   ]);
+});
+
+test('a node keeps the memories of a log that it has set aside as a whole', () => {
+  expect(outsider(0, undefined, 27).keeps(0)).toBe(true);
 });
 
 test('the silence of a primary does not mean that no space was deleted', async () => {

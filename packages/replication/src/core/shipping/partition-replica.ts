@@ -144,7 +144,12 @@ export class PartitionReplica {
 
   /** True if the store may hold data of the partition. */
   get hasData(): boolean {
-    return !this.isEmpty || this.hasChunks || this.hadDiverged || this.isBeingRemoved;
+    return this.keepsData || this.isBeingRemoved;
+  }
+
+  /** True if the replica counts on what it has put into the store. Nothing but its own removal may take that out. */
+  get keepsData(): boolean {
+    return !this.isEmpty || this.hasChunks || this.hadDiverged;
   }
 
   get position(): Position {

@@ -52,7 +52,9 @@ test('a replica that restarts after its place was taken hands over its whole log
   cluster.lead(entryOf(2, 'a', ['a', 'b', 'd']));
   cluster.advance(3_000);
   expect([cluster.position('c'), cluster.members.get('c')!.core.hasData(7)]).toEqual(['0/0', true]);
+  expect(cluster.members.get('c')!.core.keepsData(7)).toBe(true);
   cluster.advance(10_000);
+  expect(cluster.members.get('c')!.core.keepsData(7)).toBe(false);
   expect([held(cluster, 'c'), held(cluster, 'a')]).toEqual([[], texts]);
 });
 

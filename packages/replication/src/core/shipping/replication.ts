@@ -499,6 +499,11 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     return this.#shared.replicas.get(partition)?.hasData === true;
   }
 
+  /** The same, unless its removal has begun. If it is assigned again, it does not apply that data a second time. @internal */
+  keepsData(partition: number): boolean {
+    return this.#shared.replicas.get(partition)?.keepsData === true;
+  }
+
   #tableChanged(entries: readonly PartitionAssignment[], now: Instant): void {
     let changed = false;
     for (const entry of entries) {
