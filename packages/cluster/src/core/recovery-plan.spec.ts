@@ -108,3 +108,18 @@ test.each([
   expect(() => planRecovery(survivors, next)).toThrow(expect.objectContaining({ code }));
   expect(() => planRecovery(survivors, next)).toThrow(message);
 });
+
+test('a majority of the new voters is recovered while the change still needs the old ones', () => {
+  const settled = { ...accepted, voters: accepted.voters.slice(1, 4) };
+  const joint = { ...settled, previousVoters: accepted.voters.slice(0, 3) };
+  const planWith = (state: typeof accepted) =>
+    planRecovery(
+      [
+        { ...survivor('n2'), accepted: joint },
+        { ...survivor('n4'), accepted: state },
+      ],
+      next,
+    );
+  expect(planWith(joint).lost).toEqual(['n1', 'n3', 'n5']);
+  expect(() => planWith(settled)).toThrow('nothing needs to be recovered');
+});

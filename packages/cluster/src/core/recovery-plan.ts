@@ -2,7 +2,7 @@
 import { EngramError, growingMax, type ClusterId, type NodeId } from '@engram/kernel';
 import {
   contentOf,
-  isMajority,
+  isQuorum,
   removedMax,
   replicasOf,
   voterKey,
@@ -69,7 +69,7 @@ export interface RecoveryPlan {
 export function planRecovery(survivors: readonly Survivor[], clusterId: ClusterId, wallClockMs = 0): RecoveryPlan {
   const known = survivors
     .flatMap(({ accepted }) => accepted ?? [])
-    .toSorted((a, b) => b.version - a.version)
+    .toSorted((a, b) => b.version - a.version || Number(!b.previousVoters) - Number(!a.previousVoters))
     .at(0);
   if (known === undefined)
     throw new EngramError('invalid_argument', 'None of these nodes knows the map of its cluster.', {
@@ -151,7 +151,8 @@ export function versionAfter(known: number, wallClockMs: number): number {
 
 const nothingYet: ReplicaEnd = { epoch: 0, seq: 0, promised: 0 };
 
-function checkSurvivors(survivors: readonly Survivor[], { value, voters }: RegisterState<MapContent>): void {
+function checkSurvivors(survivors: readonly Survivor[], known: RegisterState<MapContent>): void {
+  const { value } = known;
   const twice = survivors.find(({ node }, at) => survivors.findIndex((other) => other.node === node) !== at);
   if (twice)
     throw new EngramError('invalid_argument', `${twice.node} is named twice.`, { hint: 'Name each node once.' });
@@ -169,7 +170,7 @@ function checkSurvivors(survivors: readonly Survivor[], { value, voters }: Regis
         },
       );
   }
-  if (isMajority(voters, new Set(survivors.map(({ node: id, storageId }) => voterKey({ id, storageId })))))
+  if (isQuorum(known, new Set(survivors.map(({ node: id, storageId }) => voterKey({ id, storageId })))))
     throw new EngramError(
       'precondition_failed',
       'These nodes are a majority of their cluster, so nothing needs to be recovered.',

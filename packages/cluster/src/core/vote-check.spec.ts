@@ -41,3 +41,18 @@ test('a voter whose disk is from before its first vote adopts that of the others
   check.answered('c', showing(7), 0);
   expect([check.isHolding, adopted]).toEqual([false, [7]]);
 });
+
+test('an unfinished change of voters does not hide the later vote of the one that it would remove', () => {
+  const [a, b, c, d] = ['a', 'b', 'c', 'd'].map((id) => ({ id, storageId: id }));
+  const vote = (round: number, state = { voters: [a, b, c] }) => ({ ballot: { round, proposer: 'c.1' }, state });
+  const adopted: number[] = [];
+  const check = new VoteCheck(b, vote(1), {
+    send() {},
+    mayAdopt: () => true,
+    adopt: ({ ballot }) => adopted.push(ballot.round),
+  });
+  check.answered('c', { kind: 'readout', accepted: vote(5, { voters: [b, c, d], previousVoters: [a, b, c] }) }, 0);
+  check.answered('d', { kind: 'readout' }, 0);
+  check.answered('a', { kind: 'readout', accepted: vote(6) }, 0);
+  expect(adopted).toEqual([6]);
+});

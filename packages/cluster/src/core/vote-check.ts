@@ -1,5 +1,6 @@
 import { plusMs, type Instant, type NodeId } from '@engram/kernel';
 import {
+  allVoters,
   ballotZero,
   compareBallots,
   isMajority,
@@ -123,17 +124,17 @@ export class VoteCheck {
   }
 
   get #silent(): readonly Voter[] {
-    const voters = this.#newest?.state.voters ?? this.#ports.members();
+    const voters = this.#newest ? allVoters(this.#newest.state) : this.#ports.members();
     return voters.filter(({ id }) => id !== this.#self.id && !this.#answered.has(id));
   }
 
-  /** Whether every majority has another voter that has answered. */
+  /** Whether every majority has another voter that has answered. An unfinished change of voters may never have been chosen. */
   get #isConclusive(): boolean {
     if (!this.#newest) return false;
     const silent = this.#silent;
-    return (
-      silent.length === 0 || !isMajority(this.#newest.state.voters, new Set([this.#self, ...silent].map(voterKey)))
-    );
+    const unknown = new Set([this.#self, ...silent].map(voterKey));
+    const { voters, previousVoters = [] } = this.#newest.state;
+    return silent.length === 0 || !(isMajority(voters, unknown) || isMajority(previousVoters, unknown));
   }
 
   /** Voters of every release refuse a read that names no version of the voters, and show both their vote and their promise. */

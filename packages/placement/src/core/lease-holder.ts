@@ -86,7 +86,7 @@ const pauseFades = 0.99;
  *
  * A primary that replaced another one must also wait until the lease of the previous primary has certainly expired.
  * For this, a majority of voters that know the new map, and grant nothing under older ones, must confirm it. This
- * majority shares a voter with every majority that the previous primary would need. After two changes of voters this
+ * majority shares a voter with every majority that the previous primary would need. After a change of voters this
  * may not hold. Therefore, after a start and after each change of voters, one full lease duration must pass first,
  * and by then every old lease has expired.
  */

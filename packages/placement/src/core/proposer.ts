@@ -31,7 +31,7 @@ export type RequestId = string | number;
 export type ProposerEvent<V> =
   /**
    * Replace version `expectedVersion` by `value`. With `voters`, the register has these voters afterwards. They may
-   * differ from the current ones by one added or one removed voter.
+   * differ from the current ones by one added or one removed voter, or by one of three that is replaced.
    */
   | {
       readonly kind: 'change';
