@@ -18,6 +18,7 @@ import type { Project } from '../origins.js';
 import { relationOf } from '../repeats/projects.js';
 import { recallDistinct } from '../repeats/distinct.js';
 import { copiesOf, cueCharactersMax, latestVersionOf, type Search } from '../repeats/search.js';
+import { taskWordsOf } from '../repeats/task-words.js';
 
 /** What an agent wants to have remembered. */
 export interface Statement {
@@ -90,11 +91,12 @@ function unlessBug(error: Error): undefined {
  * Whether storing the statement would add nothing to this copy. After a day it does add something: that it still holds,
  * which counts for filters by time and for the time to live of a space.
  */
-export function saysAll(copy: Copy, { tags = [], whenMs, metadata = {} }: Statement, nowMs: number): boolean {
+export function saysAll(copy: Copy, { content, tags = [], whenMs, metadata = {} }: Statement, nowMs: number): boolean {
   return (
     nowMs - copy.storedAtMs < dayMs &&
     (whenMs === undefined ? Math.abs(nowMs - copy.whenMs) < dayMs : whenMs === copy.whenMs) &&
     tags.every((tag) => copy.tags.includes(tag)) &&
+    ['', taskWordsOf(copy.content)].includes(taskWordsOf(content)) &&
     [...Object.keys(metadata), metadataKeys.expiresAt].every((key) =>
       isDeepStrictEqual(copy.metadata?.[key], metadata[key]),
     )

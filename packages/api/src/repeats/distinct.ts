@@ -3,6 +3,7 @@ import type { Cue } from '@engram/client';
 import { textStart } from '@engram/kernel';
 import { byEvent, groupBy, projectIdOf, standingOf, textKey, type Copy, type Correction } from './copies.js';
 import { correctionFinder, cueCharactersMax, windows, type Found, type Hit, type Search } from './search.js';
+import { hasTaskWords, statementOf } from './task-words.js';
 
 /** The best hit of a text, with the copy that stands for all of them. */
 export interface DistinctHit extends Hit {
@@ -38,7 +39,12 @@ export async function recallDistinct<Answer extends Found>(
     // Only the superseded copy of a text leads to the correction of the others.
     const answer = await search({ ...cue, superseded: true }, limit);
     const found = answer.memories;
-    const hits = await choose(found, correctionsFor(search, cue, limit, found), options);
+    const named = found.filter((hit) => hasTaskWords(hit.memory.content) && options.isWanted(hit, [], found));
+    const hits = await choose(
+      found,
+      alsoByStatement(search, named, correctionsFor(search, cue, limit, found)),
+      options,
+    );
     const last = found[limit - 1];
     const mayBeMore = last !== undefined && options.isWanted(last, hits, found);
     const isShort = new Set(hits.map(({ memory }) => textKey(memory.content))).size < options.limit;
@@ -47,13 +53,18 @@ export async function recallDistinct<Answer extends Found>(
   }
 }
 
+type FindCorrections = (copies: readonly Copy[]) => Promise<Correction[]>;
+
+/** A cue may have found a copy by the words of its tasks, which the copy that was superseded lacks. */
+function alsoByStatement(search: Search, named: readonly Hit[], byCue: FindCorrections): FindCorrections {
+  if (named.length === 0) return byCue;
+  const limits = windows.filter((each) => each > 2 * named.length || each === windows.at(-1));
+  const byStatement = withOtherCopies(search, beginnings(named), limits, byCue);
+  return (copies) => (named.some(({ memory }) => copies.includes(memory)) ? byStatement : byCue)(copies);
+}
+
 /** Finds the corrections of the copies of a text, also if the filters of the cue leave out the copy that was superseded. */
-function correctionsFor(
-  search: Search,
-  cue: Cue,
-  limit: number,
-  found: readonly Hit[],
-): (copies: readonly Copy[]) => Promise<Correction[]> {
+function correctionsFor(search: Search, cue: Cue, limit: number, found: readonly Hit[]): FindCorrections {
   const ofFound = correctionFinder(search, cue, limit, found);
   const { text, ...filters } = cue;
   if (Object.keys(filters).length === 0) return ofFound;
@@ -61,6 +72,16 @@ function correctionsFor(
   const words = text?.trim() ? text : beginnings(found);
   if (words.trim() === '') return ofFound;
   const limits = windows.filter((each) => (words === text ? each >= limit : each > limit || each === windows.at(-1)));
+  return withOtherCopies(search, words, limits, ofFound);
+}
+
+/** Adds the corrections of the further copies that a recall of these words finds. */
+function withOtherCopies(
+  search: Search,
+  words: string,
+  limits: readonly number[],
+  ofFound: FindCorrections,
+): FindCorrections {
   const unfiltered = async (size: number) => {
     const { memories } = await search({ text: words, superseded: true }, size);
     return {
@@ -88,7 +109,7 @@ function correctionsFor(
 /** A cue that finds the copies of these hits. */
 function beginnings(hits: readonly Hit[]): string {
   const share = Math.floor(cueCharactersMax / hits.length) - 1;
-  return [...new Set(hits.map(({ memory }) => textStart(memory.content.trim(), share)))].join('\n');
+  return [...new Set(hits.map(({ memory }) => textStart(statementOf(memory.content).trim(), share)))].join('\n');
 }
 
 /** Further events with the words of a better hit, and texts that were corrected elsewhere, only get spare places. */

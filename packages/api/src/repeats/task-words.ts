@@ -1,16 +1,23 @@
 /** A fact may end in words that a request which needs it would contain. They are in its text, so every recall finds them. */
 export const taskWordsLabel = 'Matters for:';
 
-/** Some models put it on the line of the fact. */
-const ending = new RegExp(`(?<=\\n|[.!?;。] )${taskWordsLabel}[^\\n]+$`);
+/** Some models put it on the line of the fact, in bold, or in a list. */
+const label = String.raw`(?:[-*] )?\**${taskWordsLabel.slice(0, -1)}\**:\**`;
+/** A further sentence makes the whole line part of the statement. */
+const words = String.raw`(?:(?![.!?] |[。！？].)[^\n])+|(?:\r?\n[-*] [^\r\n.!?。]+)+`;
+const ending = new RegExp(String.raw`(?<=\n|[.!?;。] |。)${label}(${words})$`, 'i');
 /** A longer ending is no list of a few words. */
 const charactersMax = 300;
 
+const endingOf = (content: string): RegExpExecArray | null => ending.exec(content.trimEnd().slice(-charactersMax));
+
 /** The text without these words. */
 export function statementOf(content: string): string {
-  const text = content.trimEnd();
-  const words = ending.exec(text.slice(-charactersMax))?.[0];
-  return (words && text.slice(0, -words.length).trimEnd()) || content;
+  const line = endingOf(content)?.[0];
+  return (line && content.trimEnd().slice(0, -line.length).trimEnd()) || content;
 }
+
+/** These words without their label. Empty if there are none. */
+export const taskWordsOf = (content: string): string => (hasTaskWords(content) ? endingOf(content)![1]!.trim() : '');
 
 export const hasTaskWords = (content: string): boolean => statementOf(content) !== content;

@@ -56,10 +56,14 @@ test('a text that is remembered again is known, and stored once', async () => {
 test('a fact with other words for its tasks is a copy, which a correction and a forget reach', async () => {
   const { call, count, remember, store, texts } = newSpace();
   const first = await remember(`${blue}\nMatters for: release, ship`);
-  expect(await remember(`${blue}\nMatters for: rollout`)).toEqual({ ...first, known: true });
+  for (const text of [blue, `${blue}\nMatters for: release, ship`])
+    expect(await remember(text)).toEqual({ ...first, known: true });
+  expect(await remember(`${blue}\nMatters for: rollout`)).toMatchObject({ known: true });
+  expect(await texts('rollout')).toEqual([`${blue}\nMatters for: rollout`]);
   await store(`${blue}\nMatters for: go live`);
   await remember(green, { supersedes: first.id });
   expect(await texts('pipeline')).toEqual([green]);
+  expect(await texts('rollout')).toEqual([]);
 
   const id = await store(`${noor}\nMatters for: Saturday`);
   await store(noor);

@@ -3,7 +3,7 @@
  * what such a prompt shares with some fact by chance. The numbers are tuned with `npm run bench -- agent-commands --cases`.
  */
 import { textStart } from '@engram/kernel';
-import { hasTaskWords, statementOf, taskWordsLabel } from '@engram/api/repeats';
+import { hasTaskWords, statementOf, taskWordsOf } from '@engram/api/repeats';
 import { holdersAmong, isSubject, kindOf, sum, termsIn, termsOf, type Kind, type Terms } from './prompt-words.js';
 
 const kindWeights: Record<Kind, number> = { routine: 0.3, everyday: 0.55, general: 0.65, specific: 1 };
@@ -28,6 +28,8 @@ const exponents = {
 const coverageBonus = 0.5;
 /** A fact with this many subjects of a question may be its answer. */
 const answerSubjectsMin = 3;
+/** Without notes the bar is higher, and a second fact about a subject would silence both. So this many count as one. */
+const factsOfOneSubject = 2;
 const strengthMin = 0.26;
 /** A further fact needs this share of the strength of the best. */
 const furtherShare = 0.9;
@@ -61,7 +63,7 @@ export function factsFor(
   const factsWith = holdersAmong(facts.map(({ places }) => places.keys()));
   const evidenceOf = (term: string, { places }: Fact, coverage: number): number =>
     prompt.weightOf(term) /
-    factsWith.get(term)! ** exponents.factsWithWord /
+    Math.max(1, factsWith.get(term)! / (holders === undefined ? factsOfOneSubject : 1)) ** exponents.factsWithWord /
     (1 + (holders?.get(term) ?? 0) / 8) ** exponents.notesWithWord /
     (1 + places.get(term)!) ** exponents.placeInFact /
     (1 + (prompt.lengthAround(term) * (1 - coverage) ** 2) / 20) ** exponents.promptLength;
@@ -129,10 +131,8 @@ class Prompt {
 const lengthOf = (terms: Terms): number => sum(terms, (term) => (!isSubject(term) ? 0.25 : term.length <= 2 ? 0.5 : 1));
 
 function readFact(text: string): Fact {
-  const statement = statementOf(text);
-  const taskWords = text.slice(statement.length).replace(taskWordsLabel, '');
-  const start = textStart(statement, factCharactersMax);
+  const start = textStart(statementOf(text), factCharactersMax);
   const places = new Map([...termsIn(start)].map((term, at) => [term, at]));
-  for (const term of termsOf(taskWords)) places.set(term, 0);
+  for (const term of termsOf(taskWordsOf(text))) places.set(term, 0);
   return { text, places, namesTasks: hasTaskWords(text) };
 }

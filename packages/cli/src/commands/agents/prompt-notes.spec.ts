@@ -85,3 +85,17 @@ test('a fact behind hundreds of later ones is found by its own words', async () 
   const later = Array.from({ length: 300 }, (_, shelf) => `Shelf ${100 + shelf} is full`);
   expect(await addedTo('upgrade react', [react, ...later])).toEqual([react]);
 });
+
+test('a second fact about a subject does not silence the first', async () => {
+  const facts = [
+    'Redis runs on six shards.\nMatters for: redis, cache',
+    'Redis keys need a prefix.\nMatters for: redis',
+  ];
+  expect((await addedTo('Upgrade redis', facts)).sort()).toEqual(facts.toSorted());
+});
+
+test('a polite ending in Japanese is no subject', async () => {
+  const fact = '本番では必ずバックアップを確認してください。';
+  expect(await addedTo('色を変更してください', [fact])).toEqual([]);
+  expect(await addedTo('本番のバックアップを消して', [fact])).toEqual([fact]);
+});

@@ -3,6 +3,7 @@ import { textStart } from '@engram/kernel';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { filePrefixIn, isOfChat, originKeys, type Project } from '@engram/api/origins';
 import {
+  groupBy,
   laterFirst,
   preferring,
   recallDistinct,
@@ -37,27 +38,30 @@ export async function notesFor(search: Search, prompt: string, project: Project 
     if (tags.includes(pinnedTag) || metadata?.[originKeys.remembered] === true) return true;
     return filePrefixIn(id) === undefined && relation(hit) !== 'unknown';
   };
-  const [sample, matching] = await Promise.all([
+  const ofFacts = [
+    { text, metadata: remembered },
+    { text, tags: [pinnedTag] },
+  ];
+  const [sample, ...matching] = await Promise.all([
     search({ text, superseded: true }, sampleSize),
-    ranked({ text, metadata: remembered }, windows[0]),
+    ...ofFacts.map((cue) => ranked(cue, windows[0])),
   ]);
   const match = new PromptMatch(text, sample.memories);
   const replaced = new Set(sample.memories.map(({ memory }) => memory.metadata?.[metadataKeys.supersedes]));
   const stored = sample.memories.filter(
     ({ memory }) => memory.metadata?.[originKeys.remembered] !== true && !replaced.has(memory.id),
   );
-  const candidates = [...matching.memories, ...stored].filter((hit) => applies(hit) && isFact(hit));
-  const texts = new Map(candidates.map(({ memory }) => [textKey(memory.content), memory.content]));
-  const facts = factsFor(text, [...texts.values()], sample.memories.every(isFact) ? undefined : match.holders).slice(
-    0,
-    notesMax,
+  const candidates = [...matching.flatMap(({ memories }) => memories), ...stored].filter(
+    (hit) => applies(hit) && isFact(hit),
   );
+  const texts = groupBy(candidates, ({ memory }) => textKey(memory.content)).map(([best]) => best!.memory.content);
+  const facts = factsFor(text, texts, sample.memories.every(isFact) ? undefined : match.holders).slice(0, notesMax);
   const keys = new Set(facts.map(textKey));
   const isWanted = (hit: Hit): boolean =>
     applies(hit) &&
     ((isFact(hit) && keys.has(textKey(hit.memory.content))) ||
       (isOfChat(hit.memory.id) ? match.asksAgain(hit) : match.isClose(hit)));
-  const cues = [{ text, metadata: remembered }, { text }];
+  const cues = [...ofFacts.filter((_, at) => matching[at]!.memories.length > 0), { text }];
   const recalls = await Promise.all(cues.map((cue) => recallDistinct(ranked, cue, { limit: notesMax, isWanted })));
   const hits = recalls.flatMap((each) => each.hits).filter((hit) => hit.correctedBy === undefined && isWanted(hit));
   return [...new Map(hits.map(({ memory }) => [memory.content, memory])).values()].slice(0, notesMax);

@@ -86,8 +86,8 @@ const routine: Terms = new Set(termsOf(routineWords));
 const general: Terms = new Set(termsOf(generalWords));
 
 export function kindOf(term: string): Kind {
-  // A small number or a single letter is mostly that of an item in a list.
-  if (everyday.has(term) || foreign.has(term) || /^(?:\d\d?|[a-z])$/.test(term)) return 'everyday';
+  // A small number or a single letter is mostly that of an item in a list, and hiragana are mostly grammar.
+  if (everyday.has(term) || foreign.has(term) || /^(?:\d\d?|[a-z]|[\u3041-\u309f]+)$/.test(term)) return 'everyday';
   return routine.has(term) ? 'routine' : general.has(term) ? 'general' : 'specific';
 }
 
