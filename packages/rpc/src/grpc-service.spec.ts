@@ -17,7 +17,8 @@ async function serving(...args: Parameters<typeof startLoopback>): Promise<Loopb
 
 /** A client that can send any bytes. */
 function rawClient(address: string): Client {
-  const client = new Client(address, credentials.createInsecure());
+  // In the shared pool, a port that an earlier server had may still count as unreachable.
+  const client = new Client(address, credentials.createInsecure(), { 'grpc.use_local_subchannel_pool': 1 });
   open.push(client);
   return client;
 }
