@@ -92,3 +92,14 @@ test('beyond loopback a node without TLS is refused, unless each exception is co
     }),
   ).toEqual([]);
 });
+
+test('a waiver of keys that is left beside keys waives TLS only with a warning', () => {
+  expect(outcomeOf({ ENGRAM_CLUSTER_ALLOW_KEYLESS: 'true' })).toContain(
+    'warn server.grpc_bind accepts other nodes without TLS',
+  );
+  expect(outcomeOf({ ENGRAM_SERVER_ALLOW_UNAUTHENTICATED: 'true' })).toEqual([
+    'warn server.http_bind listens for other machines without TLS',
+    'warn server.grpc_bind listens for other machines without TLS',
+    'warn server.grpc_bind accepts other nodes without TLS',
+  ]);
+});

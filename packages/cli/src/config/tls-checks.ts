@@ -77,14 +77,15 @@ export const tlsChecks: readonly Check[] = [
       'cluster.enabled',
       'cluster.allow_keyless',
       'cluster.allow_plain_nodes',
+      'cluster.swim.keys',
       'cluster.tls.ca_file',
     ],
     complaint: ({ server, cluster }) => {
-      const isCovered = server.auth_mode === 'none' || server.allow_unauthenticated || cluster.allow_keyless;
+      const isCovered = server.auth_mode === 'none' || (cluster.allow_keyless && cluster.swim.keys.length === 0);
       if (!cluster.enabled || cluster.tls.ca_file !== undefined || isLoopback(server.grpc_bind.host) || isCovered)
         return undefined;
       const risk = 'they show no certificates, so anyone with a cluster key can impersonate any node';
-      return cluster.allow_plain_nodes
+      return cluster.allow_plain_nodes || cluster.allow_keyless || server.allow_unauthenticated
         ? { as: 'warn', reason: `accepts other nodes without TLS: ${risk}` }
         : {
             reason: `would accept other nodes without TLS: ${risk}`,
