@@ -17,10 +17,7 @@ export function serviceHostOf(env: SimEnv, devices: object = {}): ServiceHost {
     nextTurn: () => new Promise<void>((resolve) => clock.soon(resolve)),
     startClusterNode,
   };
-  return createHost(
-    { ...devices, ...parts },
-    { random: () => own.float(), randomUUID: () => uuidOf(own) },
-  );
+  return createHost({ ...devices, ...parts }, { random: () => own.float(), randomUUID: () => uuidOf(own) });
 }
 
 export function uuidOf(random: Random): string {
