@@ -34,7 +34,7 @@ export interface MulticastSourceOptions extends SourceTiming {
   readonly group?: string;
   /** Name or address of the only interface to use. @default all interfaces of this machine, including loopback */
   readonly interface?: string;
-  /** Number of routers that an announcement may pass: 1 for the local network, 0 for this machine only. @default 1 */
+  /** Hop limit of an announcement: 1 for the local network, 0 for this machine only. @default 1 */
   readonly ttl?: number;
   /**
    * Interval between the announcements of a registered node in milliseconds. A node is removed after three missed

@@ -13,14 +13,14 @@ export interface BalanceOptions {
   /** The failure domain across which replicas are spread: nodes, racks or zones. @default 'zone_aware' */
   readonly strategy?: PlacementStrategy;
   /**
-   * What happens with fewer failure domains than wanted replicas. `preferred`: replicas share a domain. `hard`: the
-   * partition gets fewer replicas.
+   * What happens with fewer failure domains than wanted replicas. `preferred`: replicas share a domain. `hard`: no
+   * replica is added to a domain that has one.
    * @default 'preferred'
    */
   readonly spread?: 'preferred' | 'hard';
   /**
    * Largest accepted deviation of a node from its fair share, as a fraction. Beyond it, replicas move for balance,
-   * until the deviation is at most half of this value.
+   * until the deviation is at most half of this value. A plan that adds missing replicas leaves that to the next one.
    * @default 0.1
    */
   readonly tolerance?: number;

@@ -37,7 +37,10 @@ export type Replica<Query, Hit> = (query: Query, ask: Ask) => Promise<readonly H
 
 /** A part of the data. */
 export interface Shard<Query, Hit> {
-  /** Each can answer for the whole shard. The first is asked first. */
+  /**
+   * Each can answer for the whole shard. The first is asked first, unless it has just been too slow three times in a
+   * row.
+   */
   readonly replicas: readonly Replica<Query, Hit>[];
   /**
    * Names of the machines on which the replicas are, if some have replicas of several shards. Then one that hangs is noticed once
