@@ -50,7 +50,7 @@ export const metricDefinitions = {
 
   engram_warning: {
     type: 'gauge',
-    help: '1 while /health has this warning.',
+    help: '1 while /health has this warning. Those about settings, certificates, keys and models are left out.',
     labels: { name: 'its subject, such as clock' },
   },
 
@@ -259,7 +259,7 @@ export const metricDefinitions = {
   },
   engram_query_partial_total: {
     type: 'counter',
-    help: 'Partial recalls: a replica was unreachable or behind.',
+    help: 'Partial recalls in a cluster, such as when a replica was unreachable or behind.',
   },
 
   engram_cluster_epoch: {
@@ -272,7 +272,7 @@ export const metricDefinitions = {
   },
   engram_cluster_under_replicated_partitions: {
     type: 'gauge',
-    help: 'Partitions with fewer replicas than configured.',
+    help: 'Partitions with fewer live replicas than configured.',
   },
   engram_cluster_lacks_room: {
     type: 'gauge',
@@ -297,7 +297,7 @@ export const metricDefinitions = {
   },
   engram_gossip_rounds_total: {
     type: 'counter',
-    help: 'Replica comparisons. Constant while the data is idle.',
+    help: 'Rounds of replica comparisons. Idle, equal replicas are compared every ten minutes.',
   },
   engram_gossip_bytes_total: {
     type: 'counter',

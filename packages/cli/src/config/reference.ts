@@ -27,7 +27,7 @@ A node needs no configuration. Each source overrides the one before:
 4. flags of \`engram start\`.
 
 Unknown keys and invalid values stop the start, and are all reported with their line or variable. \`engram config check\` takes
-the flags of \`start\` and prints every value with its source (\`--json\` for scripts). It exits with 0 if the node would start, 1 if
+the flags of \`start\` and prints every value with its source (\`--json\` for scripts). It exits with 0 if the configuration is valid, 1 if
 not, and 2 on a usage error.
 
 Durations are written \`"250ms"\`, \`"30s"\`, \`"5m"\`, \`"24h"\` or in milliseconds; sizes \`"64MiB"\`, \`"10MB"\` or in bytes. Secrets are never

@@ -75,7 +75,7 @@ const server = z.object({
   }),
   allowed_hosts: hostNames({
     description:
-      'Extra accepted `Host` names, such as that of a proxy; `*` accepts all. Others get 421, which prevents DNS rebinding. Always accepted: IP addresses, `localhost`, the names in `http_bind`, `cluster.advertise` and `cluster.swim.bind`, and, when listening beyond loopback, names without a dot or under `.local`, `.internal` and `.svc`.',
+      'Extra accepted `Host` names, such as that of a proxy; `*` accepts all. Others get 421, which prevents DNS rebinding. Always accepted: IP addresses, `localhost`, the names in the server certificate, `http_bind`, `cluster.advertise` and `cluster.swim.bind`, and, when listening beyond loopback, names without a dot or under `.local`, `.internal` and `.svc`.',
   }),
   headers_timeout_ms: duration({
     default: '20s',
@@ -159,7 +159,7 @@ const wal = z.object({
     default: '64MiB',
     min: '5MiB',
     max: '4GiB',
-    description: 'Maximum bytes waiting for the disk. Beyond it, stores get 429.',
+    description: 'Maximum bytes waiting for the disk. Beyond it, or beyond 16 MiB in a cluster, stores get 429.',
   }),
   retain_bytes: size({
     default: '128MiB',
@@ -181,7 +181,7 @@ const memory = z.object({
     min: 1,
     max: 1_000_000_000,
     description:
-      'Maximum memories on this node. Beyond it, stores fail with `capacity_exhausted`; recall and forget still work.',
+      'Maximum memories on this node. Beyond it, stores fail with `capacity_exhausted`; recall, forget and replication to this node still work.',
   }),
   purge_after_ms: duration({
     default: '24h',
@@ -270,7 +270,7 @@ const limits = z.object({
     default: 10_000,
     min: 1,
     max: 1_000_000,
-    description: 'Maximum concurrent store requests; further ones get 429.',
+    description: 'Maximum concurrent HTTP store requests; further ones get 429.',
   }),
   request_bytes_in_flight: size({
     default: '256MiB',
@@ -298,7 +298,7 @@ const query = z.object({
   threads: optionalWholeNumber({
     min: 0,
     max: 64,
-    description: 'Maximum recall threads. Unset: cores − 1, at most 8.',
+    description: 'Maximum recall threads, lowered to one per 256 MiB of RAM. Unset: cores − 1, at most 8.',
   }),
 });
 
@@ -343,7 +343,7 @@ const network = z.object({
     default: '4MiB',
     min: '64KiB',
     max: '256MiB',
-    description: 'Maximum message size, for gRPC and between nodes.',
+    description: 'Maximum message size, for gRPC and between nodes. A cluster needs at least 4 MiB.',
   }),
   connection_pool_size: wholeNumber({
     default: 4,
@@ -420,7 +420,7 @@ const cluster = z.object({
     min: 1,
     max: 1_000,
     description:
-      'Form a cluster once this many nodes (1, 3 or 5, including this one) have met; otherwise run `engram cluster init`. Use the same number on all. Ignored by a node that already belongs to a cluster.',
+      'Form a cluster once this many nodes (usually 1, 3 or 5, including this one) have met; otherwise run `engram cluster init`. Use the same number on all. Ignored by a node that already belongs to a cluster.',
   }),
   join_timeout_ms: duration({
     default: '5s',
@@ -446,7 +446,7 @@ const cluster = z.object({
     suspicion_multiplier: optionalWholeNumber({
       min: 1,
       max: 32,
-      description: 'Suspicion timeout, in periods × log10 of the cluster size.',
+      description: 'Minimum suspicion timeout, in periods. Above ten nodes, it is multiplied by log10 of their number.',
     }),
     gossip_interval_ms: optionalDuration({
       minMs: 10,
