@@ -6,7 +6,7 @@ import { focused, Moment, Problem } from './common.js';
 import { Content } from './content.js';
 import { Correct } from './correct.js';
 import { EarlierVersions, Origin } from './origin.js';
-import { forgetWithTwins, togglePin } from './pins.js';
+import { forgetWithTwins, isOverdue, togglePin } from './pins.js';
 import { labelOf, projectOf, type Project } from './projects.js';
 import { Section } from './section.js';
 import { errorOf } from './state.js';
@@ -125,6 +125,8 @@ function Pin({ memory, onChanged }: { readonly memory: Memory; readonly onChange
       (error: unknown) => (setProblem(errorOf(error)), setBusy(false)),
     );
   };
+  // Unpin would forget it without asking.
+  if (isPinned && isOverdue(memory)) return <span class="pin">Kept past its expiry</span>;
   return (
     <span class="pin">
       <button type="button" class="link" disabled={isBusy} onClick={toggle}>

@@ -1,6 +1,7 @@
 /** A memory never changes, so pinning or unpinning it stores a version with the same text. */
 import type { Memory } from '@engram/client';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
+import { expiryOf } from '@engram/memory/core';
 import { earlierVersionsOf, inheritedMetadata } from '../src/corrections.js';
 import type { Wire } from '../src/http/types.js';
 import { ask, memory as node } from './node.js';
@@ -11,8 +12,11 @@ export async function togglePin({ id, space, content, tags, whenMs, metadata = {
     ask<Wire<'Memory'>>(`/api/v1/memory/${encodeURIComponent(id)}?space=${space}&include=embedding`),
     ask<Wire<'SpaceAnswer'>>(`/api/v1/spaces/${space}`),
   ]);
-  const origin = Object.entries(metadata).filter(
-    ([key]) => key === metadataKeys.writtenBy || key === metadataKeys.source,
+  // The time has no effect on a pinned version, which keeps it for Unpin.
+  const expires = expiryOf({ metadata }) !== undefined;
+  const kept = Object.entries(metadata).filter(
+    ([key]) =>
+      key === metadataKeys.writtenBy || key === metadataKeys.source || (expires && key === metadataKeys.expiresAt),
   );
   await node.remember(content, {
     space,
@@ -20,10 +24,15 @@ export async function togglePin({ id, space, content, tags, whenMs, metadata = {
     confidence,
     ...(embedding && { embedding }),
     tags: wasPinned ? tags.filter((tag) => tag !== pinnedTag) : [...tags, pinnedTag],
-    metadata: { ...inheritedMetadata(metadata), ...Object.fromEntries(origin), [metadataKeys.supersedes]: id },
+    metadata: { ...inheritedMetadata(metadata), ...Object.fromEntries(kept), [metadataKeys.supersedes]: id },
   });
   // It would outlive the new version, and come back.
-  if (wasPinned && policy.ttl !== undefined) await node.forget(id, { space });
+  if (wasPinned && (expires || policy.ttl !== undefined)) await node.forget(id, { space });
+}
+
+/** Whether its own time of expiry has passed, so that only a pin keeps it. */
+export function isOverdue({ metadata = {} }: Memory): boolean {
+  return (expiryOf({ metadata }) ?? Infinity) <= Date.now();
 }
 
 /** Also forgets the versions right before it that have the same text, which would take its place. */

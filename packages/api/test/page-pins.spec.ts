@@ -1,0 +1,42 @@
+/** What the buttons Pin and Unpin store, without a browser. */
+import { EngramClient } from '@engram/client';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import type * as Pins from '../page/pins.js';
+import { httpNode, type HttpNode } from './http-node.js';
+
+let node: HttpNode;
+let client: EngramClient;
+let pins: typeof Pins;
+beforeAll(async () => {
+  node = await httpNode();
+  const origin = await node.server.listen({ host: '127.0.0.1', port: 0 });
+  client = new EngramClient(origin);
+  const absolute = fetch;
+  vi.stubGlobal('fetch', (path: string, init: RequestInit) =>
+    absolute(new URL(path, origin), { ...init, signal: null }),
+  );
+  vi.stubGlobal('location', { origin });
+  vi.stubGlobal('sessionStorage', { getItem: () => null });
+  pins = await import('../page/pins.js');
+});
+afterAll(() => (vi.unstubAllGlobals(), node.close()));
+
+const latest = async (space: string) => (await client.recall('gate', { space })).memories[0]!.memory;
+
+test('after Pin and Unpin, every version expires when the memory would have', async () => {
+  const [space, metadata] = ['expiring', { 'engram.expires_at': '2200-01-01T00:00:00Z' }];
+  await client.remember('The gate is closed', { space, metadata });
+  await pins.togglePin(await latest(space));
+  expect((await latest(space)).tags).toEqual(['pinned']);
+  await pins.togglePin(await latest(space));
+  const version = { tags: [], metadata };
+  expect((await client.list({ space })).memories).toMatchObject([version, version]);
+  expect((await client.recall('gate', { space })).memories).toHaveLength(1);
+});
+
+test('a memory of an early release, whose expiry is no time, can be pinned', async () => {
+  const space = 'early';
+  await client.remember('The gate is open', { space });
+  await pins.togglePin({ ...(await latest(space)), metadata: { 'engram.expires_at': '2200-01-01' } });
+  expect((await latest(space)).tags).toEqual(['pinned']);
+});
