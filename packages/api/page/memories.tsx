@@ -6,7 +6,7 @@ import { originKeys, projectMetadata } from '../src/origins.js';
 import { counted, focused, Problem } from './common.js';
 import { Erase } from './erase.js';
 import { Hit } from './hit.js';
-import { memory as node } from './node.js';
+import { hasToken, memory as node } from './node.js';
 import { distinct, findProjects, ProjectChoice, projectOf, type Project } from './projects.js';
 import { Spaces, useSpacePages } from './spaces.js';
 import { errorOf, useLoaded } from './state.js';
@@ -265,6 +265,7 @@ function Add({
 }
 
 function Nothing({ onAdd }: { readonly onAdd: () => void }) {
+  const takesPrograms = !hasToken();
   return (
     <div class="nothing">
       <h2>Nothing is stored here yet</h2>
@@ -272,10 +273,12 @@ function Nothing({ onAdd }: { readonly onAdd: () => void }) {
         <button type="button" class="link" onClick={onAdd}>
           Add the first memory
         </button>
-        , or let a program do it:
+        {takesPrograms && ', or let a program do it:'}
       </p>
-      <pre>{`curl ${location.origin}/api/v1/memory -H 'content-type: application/json' \\
+      {takesPrograms && (
+        <pre>{`curl ${location.origin}/api/v1/memory -H 'content-type: application/json' \\
   -d '{"content":"Caroline adopted a grey cat called Ash"}'`}</pre>
+      )}
     </div>
   );
 }

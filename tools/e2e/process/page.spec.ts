@@ -307,3 +307,79 @@ inBrowser(
     expect(await once(command, 'exit')).toEqual(process.platform === 'win32' ? [null, 'SIGINT'] : [0, null]);
   },
 );
+
+inBrowser('every control works through engram page', { meta: { skipReason: missingBrowser } }, async () => {
+  const data = join(directory, 'controls');
+  mkdirSync(data, { mode: 0o700 });
+  const command = spawn(process.execPath, [...engramCommand('build'), 'page', '--data-dir', data]);
+  onTestFinished(() => {
+    command.kill('SIGKILL');
+    process.kill(nodeOfAgents(data), 'SIGKILL');
+  });
+  const { origin: url, hash } = new URL(String(await once(command.stdout, 'data')));
+  const add = (memory: object) => store({ url }, memory, hash.slice('#key='.length));
+  const page = await visit({ url }, {}, `/${hash}`);
+  const see = (text: string) => page.getByText(text).first().waitFor();
+  const click = async (...names: (string | RegExp)[]) => {
+    for (const name of names) await page.getByRole('button', { name, exact: true }).first().click();
+  };
+  await see('Nothing is stored here yet');
+  expect(await page.getByText('curl').count()).toBe(0);
+  await click('Add the first memory', 'Cancel');
+
+  for (let at = 0; at < 25; at++)
+    await add({
+      id: `note.0123abcd.0123456789abcdef.${at}`,
+      content: at === 0 ? 'Backups run nightly' : `Step ${at}`,
+      when: `${2000 + at}-01-01T00:00:00Z`,
+      metadata: { engram_project: 'id-billing', engram_project_name: 'billing', engram_position: at },
+    });
+  await add({
+    content: 'harbour '.repeat(500),
+    tags: ['pinned'],
+    metadata: { 'engram.expires_at': '2001-01-01T00:00:00Z' },
+  });
+  await page.reload();
+  await see('Kept past its expiry');
+  await click('Show all', 'Show more');
+  await see('26 memories, latest first');
+  await page.getByRole('combobox', { name: 'Project' }).selectOption('id-billing');
+  await page.getByText('harbour').waitFor({ state: 'detached' });
+  await page.getByRole('searchbox').fill('backups');
+  await see('1 memory, best first');
+  await page.getByText('Open in its section').click();
+  await click('Read on');
+  await see('Step 24');
+  await click('Pin', 'Unpin');
+  await page.getByRole('button', { name: 'Pin', exact: true }).waitFor();
+  await click('Correct', 'Cancel', 'Correct');
+  await page.getByLabel('What is right?').fill('Backups run hourly');
+  await click('Store the correction');
+  await page.locator('.content', { hasText: 'hourly' }).waitFor();
+  await page.getByText('Earlier versions').click();
+  await see('nightly');
+  await click('Forget', 'Keep it', 'Forget', 'Forget it');
+  await see('Forgotten.');
+
+  await page.getByRole('searchbox').fill('');
+  await click('Add');
+  await page.getByLabel('What happened?').fill('Invoices go out on Fridays');
+  await page.getByLabel('Tags').fill('mail');
+  await click('Store in billing', 'Only the tag mail');
+  await see('1 memory, latest first');
+  await page.getByRole('combobox', { name: 'Project' }).selectOption('');
+  await click('Only the project billing', 'Only pinned');
+  await see('No memories.');
+  await page.getByRole('combobox', { name: 'Project' }).selectOption('');
+  await click(/without the tag pinned/, /^default/, 'Only the tag mail', 'Forget all with this tag', 'Forget them');
+  await see('Forgot 1 memory.');
+  await click('Delete this space', 'Cancel', 'Delete this space', 'Delete it');
+  await see('Deleted default.');
+
+  for (let at = 100; at <= 200; at++) await add({ content: 'tea', memory_space: `space-${at}` });
+  await page.getByRole('link', { name: 'Cluster' }).click();
+  await see('One node, which runs alone');
+  await page.getByRole('link', { name: 'Memories' }).click();
+  await click(/Next spaces/, /^space-200/, /Previous spaces/, /^space-100/);
+  await page.close();
+});

@@ -17,13 +17,12 @@ export interface LocalPage {
 
 /** The files of the page. They are the same for everybody. */
 const files = /^GET \/(page\.css|page\.js)?$/;
-/** What the page asks. The key of the node could do more, such as making keys that outlast the token. */
+/** What the page asks, as `page-calls.spec.ts` checks. The key of the node could do more, such as making keys that outlast the token. */
 const calls = [
-  /^DELETE \/api\/v1\/spaces\/[^/]+$/,
+  /^(GET|DELETE) \/api\/v1\/(spaces|memory)\/[^/]+$/,
   /^POST \/api\/v1\/spaces\/[^/]+\/forget$/,
-  /^GET \/api\/v1\/(spaces|memory\/[^/]+\/history|cluster\/(health|balance|replication\/status))$/,
-  /^POST \/api\/v1\/(recall|memory)$/,
-  /^DELETE \/api\/v1\/memory\/[^/]+$/,
+  /^GET \/api\/v1\/(spaces|memory|memory\/[^/]+\/history|cluster\/(health|balance|replication\/status))$/,
+  /^POST \/api\/v1\/(recall|memory|memory\/batch)$/,
 ];
 
 /** What a node accepts by default. */
