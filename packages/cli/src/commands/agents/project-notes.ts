@@ -62,9 +62,11 @@ async function recentIn(search: Search, project: Project): Promise<Note[]> {
   const isWork = (memory: Copy): boolean =>
     relationOf(memory, project) === 'own' && filePrefixIn(memory.id) === undefined && !memory.tags.includes(pinnedTag);
   const remembered = filtersOf(project).map((filter) => ({ metadata: { ...filter, [originKeys.remembered]: true } }));
+  const isFiller = ({ id, tags }: Copy): boolean => filePrefixIn(id) !== undefined && !tags.includes(pinnedTag);
   // Recall also returns what is only related.
   const names = (memory: Copy): boolean =>
-    isWork(memory) || (relationOf(memory, project) === 'unknown' && mentions(memory.content, name));
+    isWork(memory) ||
+    (relationOf(memory, project) === 'unknown' && !isFiller(memory) && mentions(memory.content, name));
   const [latest, naming] = await Promise.all([
     find(search, [...remembered, { tags: [name] }], recentMax, isWork),
     find(search, [{ text: name }], recentMax, names),

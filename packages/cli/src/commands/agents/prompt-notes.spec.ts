@@ -4,26 +4,36 @@ import { expect, test } from 'vitest';
 import { originKeys } from '@engram/api/origins';
 import type { Search } from '@engram/api/repeats';
 import { promptText, sessionText } from './hook-text.js';
+import { notesAbout } from './project-notes.js';
 import { notesFor } from './prompt-notes.js';
 
 const dayMs = 86_400_000;
 
-async function addedTo(prompt: string, facts: readonly string[], notes: readonly string[] = []): Promise<string[]> {
+const noteId = (at: number): string => `note.${'0'.repeat(8)}.${'0'.repeat(16)}.${at}`;
+
+function searchOf(
+  drafts: readonly ({ id: string; content: string } & Partial<Pick<Memory, 'tags' | 'metadata'>>)[],
+): Search {
   const index = new SpaceIndex();
   const memories = new Map<string, Memory>();
-  for (const [at, content] of [...facts, ...notes].entries()) {
-    const isFact = at < facts.length;
-    const id = parseMemoryId(isFact ? `fact-${at}` : `note.${'0'.repeat(8)}.${'0'.repeat(16)}.${at}`);
+  for (const [at, draft] of drafts.entries()) {
+    const id = parseMemoryId(draft.id);
     const times = { whenMs: at * dayMs + 1, storedAtMs: at * dayMs + 1 };
-    const metadata = { [originKeys.remembered]: isFact };
-    memories.set(id, { id, content, metadata, space: parseSpaceId('prompts'), tags: [], confidence: 0.7, ...times });
+    memories.set(id, { space: parseSpaceId('prompts'), tags: [], confidence: 0.7, ...times, ...draft, id });
     index.add(memories.get(id)!);
   }
-  const search: Search = async (cue, limit) => ({
+  return async (cue, limit) => ({
     partial: false,
     memories: index.recall(cue as Cue, { limit }).hits.map((hit) => ({ ...hit, memory: memories.get(hit.id)! })),
   });
-  return (await notesFor(search, prompt, undefined)).map(({ content }) => content);
+}
+
+async function addedTo(prompt: string, facts: readonly string[], notes: readonly string[] = []): Promise<string[]> {
+  const drafts = [...facts, ...notes].map((content, at) => {
+    const isFact = at < facts.length;
+    return { id: isFact ? `fact-${at}` : noteId(at), content, metadata: { [originKeys.remembered]: isFact } };
+  });
+  return (await notesFor(searchOf(drafts), prompt, undefined)).map(({ content }) => content);
 }
 
 const react = 'React stays at release 18, because the data grid crashes in any later one and its vendor has no patch';
@@ -84,6 +94,27 @@ test('what is pasted below a task does not hide its subject', async () => {
 test('a fact behind hundreds of later ones is found by its own words', async () => {
   const later = Array.from({ length: 300 }, (_, shelf) => `Shelf ${100 + shelf} is full`);
   expect(await addedTo('upgrade react', [react, ...later])).toEqual([react]);
+});
+
+test('a pinned fact comes first, also if hundreds of imported notes match better', async () => {
+  const text = 'upgrade react for the sidebar';
+  const search = searchOf([
+    { id: 'pin', content: react, tags: ['pinned'] },
+    ...Array.from({ length: 250 }, (_, at) => ({ id: noteId(at), content: `React sidebar upgrade ${100 + at}` })),
+  ]);
+  expect((await search({ text }, 200)).memories.map(({ memory }) => memory.id)).not.toContain('pin');
+  expect((await notesFor(search, text, undefined))[0]?.id).toBe('pin');
+});
+
+test('a session begins without the imported notes and chats that name its project, unless they are pinned', async () => {
+  const search = searchOf([
+    { id: 'fact', content: 'Deploys of billing need the VPN' },
+    { id: noteId(1), content: 'Never restart billing at noon', tags: ['pinned', 'runbook'] },
+    { id: noteId(2), content: 'Call the dentist about billing' },
+    { id: `turn.${'0'.repeat(16)}.1`, content: 'What does billing mean?' },
+  ]);
+  const { pinned, recent } = await notesAbout(search, { name: 'billing', ids: ['id-billing'] });
+  expect([...pinned, ...recent].map(({ id }) => id).sort()).toEqual(['fact', noteId(1)]);
 });
 
 test('a second fact about a subject does not silence the first', async () => {
