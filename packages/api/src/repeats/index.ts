@@ -4,4 +4,4 @@ export { recallDistinct } from './distinct.js';
 export { firstMention, mentions } from './mentions.js';
 export { filtersOf, isPersonal, preferring, relationOf } from './projects.js';
 export { remembering, windows, type Hit, type Search } from './search.js';
-export { hasTaskWords, statementOf, taskWordsLabel, taskWordsOf } from './task-words.js';
+export { hasTaskWords, statementOf, taskWordsOf } from './task-words.js';
