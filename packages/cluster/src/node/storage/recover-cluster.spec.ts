@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseClusterId, Random } from '@engram/kernel';
@@ -40,4 +40,50 @@ test('a recovery changes only a node and a disk of its plan, can be repeated, an
   expect(await clusters()).toEqual([next, next]);
   await undoRecovery(directory);
   expect(await clusters()).toEqual([map.clusterId, map.clusterId]);
+});
+
+/** A node that was no voter in the first of these clusters, and was recovered into each of the others. */
+async function recoveredThrough(names: readonly string[]) {
+  const [root, random] = [mkdtempSync(join(tmpdir(), 'engram-recover-')), Random.fromSeed('recovery')];
+  const directory = await openDataDirectory(root, node('a'), random);
+  onTestFinished(() => directory.release().then(() => rmSync(root, { recursive: true })));
+  const ids = names.map((name) => parseClusterId(name));
+  const store = await openStateStore(join(root, promisesIn), random);
+  await store.close();
+  await new FormationFile(root, parseClusterId('name'), store.storageId).write({ clusterId: ids[0]! });
+  const map = mapOf(['a'], [placed('a', [])]);
+  const storageIds = new Map([[node('a'), store.storageId]]);
+  for (let version = 1; version < ids.length; version++) {
+    const { state } = initialState({ ...contentOf(map), clusterId: ids[version]! }, map.voters).accepted!;
+    await recoverNode(
+      directory,
+      { formerClusterId: ids[version - 1]!, state: { ...state, version }, storageIds },
+      random,
+    );
+  }
+  return { directory, survey: () => surveyNode(directory, random) };
+}
+
+test('several recoveries are undone from the latest back, whatever the ids of their clusters', async () => {
+  const { directory, survey } = await recoveredThrough(['a', 'z', 'm', 'now']);
+  for (const expected of [
+    ['m', 2],
+    ['z', 1],
+    ['a', undefined],
+  ]) {
+    await undoRecovery(directory);
+    const { clusterId, accepted } = await survey();
+    expect([clusterId, accepted?.version]).toEqual(expected);
+  }
+  await expect(undoRecovery(directory)).rejects.toThrow('nothing to undo');
+});
+
+test('an undo after an interrupted copy does not take the recovery before it back', async () => {
+  const { directory, survey } = await recoveredThrough(['a', 'now']);
+  mkdirSync(join(directory.path, 'before-recovery-now'));
+  await expect(undoRecovery(directory)).rejects.toMatchObject({
+    code: 'precondition_failed',
+    message: expect.stringContaining('before-recovery-now'),
+  });
+  expect((await survey()).clusterId).toBe('now');
 });

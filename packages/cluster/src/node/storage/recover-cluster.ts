@@ -3,6 +3,7 @@ import { cp, mkdir, readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { EngramError, parseClusterId, type ClusterId, type NodeId, type Random } from '@engram/kernel';
 import { lockFileName, removePath } from '@engram/kernel/internal/node';
+import { systemRandom } from '@engram/kernel/node';
 import {
   ballotZero,
   clusterMapCodec,
@@ -18,7 +19,7 @@ import type { DataDirectory } from './data-directory.js';
 import { readText } from './durable-file.js';
 import { FormationFile } from './formation-file.js';
 import { recoverReplicas } from './recover-replicas.js';
-import { openStateStore, promisesIn } from './state-store.js';
+import { openStateStore, promisesIn, type StateStore } from './state-store.js';
 
 /** A node as it was found on its disk, and its cluster. */
 export interface SurveyedNode extends Survivor {
@@ -36,10 +37,7 @@ export async function surveyNode(directory: DataDirectory, random: Random): Prom
   const { cluster, clusterId } = await membershipOf(directory.path);
   const state = await openStateStore(join(directory.path, promisesIn), random);
   try {
-    const bytes = state.acceptor();
-    const decoded = bytes && decodeAcceptorState(bytes, clusterMapCodec);
-    if (decoded && decoded.kind !== 'decoded')
-      throw new EngramError('store_damaged', `The last vote of ${directory.nodeId} cannot be read: ${decoded.reason}.`);
+    const accepted = acceptedIn(state, directory.nodeId);
     const log = await openWriteAheadLog({ directory: directory.walPath });
     try {
       return {
@@ -47,7 +45,7 @@ export async function surveyNode(directory: DataDirectory, random: Random): Prom
         storageId: state.storageId,
         cluster,
         clusterId,
-        accepted: decoded?.message.accepted?.state,
+        accepted,
         replicas: endsOf(await recoverReplicas(log, state)),
       };
     } finally {
@@ -56,6 +54,14 @@ export async function surveyNode(directory: DataDirectory, random: Random): Prom
   } finally {
     await state.close();
   }
+}
+
+function acceptedIn(store: StateStore, owner: string): RegisterState<MapContent> | undefined {
+  const bytes = store.acceptor();
+  const decoded = bytes && decodeAcceptorState(bytes, clusterMapCodec);
+  if (decoded && decoded.kind !== 'decoded')
+    throw new EngramError('store_damaged', `The last vote of ${owner} cannot be read: ${decoded.reason}.`);
+  return decoded?.message.accepted?.state;
 }
 
 function endsOf({ records, entries }: Awaited<ReturnType<typeof recoverReplicas>>): ReadonlyMap<number, ReplicaEnd> {
@@ -129,13 +135,13 @@ export async function recoverNode(
 }
 
 /**
- * Takes a recovery back on a stopped node, which then belongs to its former cluster again.
+ * Takes the latest recovery back on a stopped node, which then belongs to its former cluster again.
  *
- * @throws EngramError `precondition_failed` when the node was not recovered
+ * @throws EngramError `precondition_failed` when the node was not recovered, or a copy of its old state is incomplete
  */
 export async function undoRecovery({ path, nodeId }: DataDirectory): Promise<void> {
-  const [aside] = (await readdir(path)).filter((name) => name.startsWith(asidePrefix));
-  if (aside === undefined || (await readText(join(path, aside, 'cluster.json'))) === undefined)
+  const aside = await latestAside(path);
+  if (aside === undefined)
     throw new EngramError('precondition_failed', `${nodeId} was not recovered, so there is nothing to undo.`, {
       hint: 'Name the data directory of a node that a plan was applied to.',
     });
@@ -143,7 +149,48 @@ export async function undoRecovery({ path, nodeId }: DataDirectory): Promise<voi
   await removePath(join(path, promisesIn), { recursive: true, force: true });
   await cp(join(path, aside, promisesIn), join(path, promisesIn), { recursive: true });
   await cp(join(path, aside, 'cluster.json'), join(path, 'cluster.json'));
+  // This file goes first, so that a half-removed copy never passes for a whole one.
+  await removePath(join(path, aside, 'cluster.json'), { force: true });
   await removePath(join(path, aside), { recursive: true });
+}
+
+/**
+ * The copy that the latest recovery made. A recovery leaves a vote with a higher version than the node had, so the votes
+ * order the copies. Their names are random, and the times of files change when a directory is copied.
+ */
+async function latestAside(path: string): Promise<string | undefined> {
+  const names = (await readdir(path, { withFileTypes: true }))
+    .filter((entry) => entry.name.startsWith(asidePrefix) && !entry.isFile())
+    .map(({ name }) => name);
+  for (const name of names)
+    if ((await readText(join(path, name, 'cluster.json'))) === undefined)
+      throw new EngramError('precondition_failed', `${join(path, name)} is incomplete, so nothing was undone.`, {
+        hint: 'It is left from a recovery that changed nothing, or that is undone already. Remove it, and undo again only to take another recovery back.',
+      });
+  if (names.length <= 1) return names[0];
+  let latest: { readonly name: string; readonly version: number } | undefined;
+  for (const name of names) {
+    const version = await versionOfAside(join(path, name));
+    if (latest === undefined || version > latest.version) latest = { name, version };
+  }
+  return latest?.name;
+}
+
+/** -1 if the node had never voted. */
+async function versionOfAside(aside: string): Promise<number> {
+  let store: StateStore | undefined;
+  try {
+    store = await openStateStore(join(aside, promisesIn), systemRandom());
+    return acceptedIn(store, aside)?.version ?? -1;
+  } catch (cause) {
+    if (!(cause instanceof EngramError)) throw cause;
+    throw new EngramError(cause.code, cause.message, {
+      hint: `Nothing was undone. If ${aside} is not from the latest recovery, move it away and try again.`,
+      cause,
+    });
+  } finally {
+    await store?.close();
+  }
 }
 
 const asidePrefix = 'before-recovery-';
