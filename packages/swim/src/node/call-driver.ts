@@ -85,9 +85,10 @@ export class CallDriver {
       phase,
       options: { messageBytesMax },
     } = this.#parts.membership;
-    if (phase !== 'joined') throw new EngramError('not_ready', 'join before a query');
+    const notRun = { details: { mayHaveRun: false } };
+    if (phase !== 'joined') throw new EngramError('not_ready', 'join before a query', notRun);
     if (bytes.length > messageBytesMax)
-      throw new EngramError('payload_too_large', tooLarge('a query', bytes.length, messageBytesMax));
+      throw new EngramError('payload_too_large', tooLarge('a query', bytes.length, messageBytesMax), notRun);
     const outcomes = await Promise.allSettled(members.map((name) => this.call(name, bytes, options)));
     const answers = new Map<string, Uint8Array>();
     const failed = new Map<string, EngramError>();
@@ -149,10 +150,12 @@ export class CallDriver {
     this.#dispatch({ kind: 'stopped', reason });
   }
 
-  close(error: Error): void {
+  close(error: EngramError): void {
     this.#driver.stop();
     this.#onDrained?.();
-    for (const call of this.#pending.keys()) this.#settle(call)?.reject(error);
+    // The core may have failed, so it is not asked which calls it has sent.
+    for (const [call, { to }] of this.#pending)
+      this.#settle(call)?.reject(errorOf(error, { member: to, mayHaveRun: true }));
     this.handlers.abortAll(error);
   }
 

@@ -355,7 +355,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
     options: RequestOptions = {},
   ): Promise<Uint8Array> {
     const checked = callOptionsOf('request', options);
-    this.#checkOpen(checked.signal);
+    this.#checkOpen(checked.signal, { mayHaveRun: false });
     return this.#calls.call(nameOf(member), bytesOf(payload), checked);
   }
 
@@ -365,10 +365,10 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
 
   async query(payload: Payload, options: RequestOptions = {}): Promise<QueryResult> {
     const checked = callOptionsOf('query', options);
-    this.#checkOpen(checked.signal);
+    this.#checkOpen(checked.signal, { mayHaveRun: false });
     const names = this.members.reachable.map(({ name }) => name);
     const result = await this.#calls.query(names, bytesOf(payload), checked);
-    this.#checkOpen(checked.signal);
+    this.#checkOpen(checked.signal, { mayHaveRun: true });
     return result;
   }
 
@@ -590,10 +590,10 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
     this.#cancelSeedRetry();
   }
 
-  #checkOpen(signal: AbortSignal | undefined): void {
+  #checkOpen(signal: AbortSignal | undefined, details?: EngramError['details']): void {
     checkSignal(signal);
     signal?.throwIfAborted();
-    if (this.#closing) throw closedError(this.name);
+    if (this.#closing) throw closedError(this.name, details);
   }
 
   /** Sends a request to the core. The promise settles when the core answers or the node is closed. */
@@ -670,6 +670,6 @@ function catching(clock: Clock, onError: (error: unknown) => void): Clock {
   };
 }
 
-function closedError(name: NodeId): EngramError {
-  return new EngramError('shutting_down', `${name} was closed`, { hint: 'Make a new node with createSwim.' });
+function closedError(name: NodeId, details: EngramError['details'] = {}): EngramError {
+  return new EngramError('shutting_down', `${name} was closed`, { hint: 'Make a new node with createSwim.', details });
 }

@@ -147,8 +147,19 @@ test.each([
   const failed = errorOf(a.request('b', '', { topic: 'slow', timeoutMs: 600_000 }));
   const aborted = once(await running, 'abort');
   await (who === 'the caller' ? a : b)[method]();
-  expect(await failed).toMatchObject({ code });
+  expect(await failed).toMatchObject({ code, details: { member: 'b', mayHaveRun: true } });
   await aborted;
+});
+
+test('a query that close interrupts may have run, and calls after it have not', async () => {
+  const [a, b] = await pair();
+  const running = hanging(b, 'slow');
+  const failed = errorOf(a.query('', { topic: 'slow', timeoutMs: 600_000 }));
+  await running;
+  await a.close();
+  expect(await failed).toMatchObject({ code: 'shutting_down', details: { mayHaveRun: true } });
+  for (const error of await Promise.all([a.request('b', ''), a.query('')].map(errorOf)))
+    expect(error).toMatchObject({ code: 'shutting_down', details: { mayHaveRun: false } });
 });
 
 test('a member that leaves answers the requests that it has begun, and refuses new ones until it joins again', async () => {
