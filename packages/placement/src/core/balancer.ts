@@ -208,13 +208,23 @@ function resolve(options: BalanceOptions): Resolved {
     avoided: [],
   };
   checkOptions('a plan', options, defaults);
-  const resolved = { ...defaults, ...options };
+  const resolved = {
+    ...defaults,
+    ...options,
+    strategy: oneOf('strategy', options.strategy ?? defaults.strategy, ['random', 'rack_aware', 'zone_aware']),
+    spread: oneOf('spread', options.spread ?? defaults.spread, ['preferred', 'hard']),
+  };
   if (!(resolved.tolerance >= 0 && resolved.tolerance <= 1))
     throw new OptionsError('tolerance', `must lie from 0 to 1, got ${resolved.tolerance}`);
   for (const name of ['full', 'avoided'] as const)
     if (!Array.isArray(resolved[name]))
       throw new OptionsError(name, `must be a list of node ids, got ${describeValue(resolved[name])}`);
   return resolved;
+}
+
+function oneOf<Choice extends string>(option: string, value: Choice, choices: readonly Choice[]): Choice {
+  if (choices.includes(value)) return value;
+  throw new OptionsError(option, `must be one of ${choices.join(', ')}, got ${describeValue(value)}`);
 }
 
 /**
