@@ -53,3 +53,8 @@ test('a write replaces what its writer knew, and a withdrawal brings nothing bac
   expect(settled.retract('one', settled.current()[0]!.dot).current()).toEqual([]);
   expect(() => first.retract('one', { actor: 'nobody', counter: 1 })).toThrow('is not known here');
 });
+
+test('equal values agree in any order of their keys', () => {
+  const same = Evidence.empty<Guess>().write('two', { confidence: 0.9, city: 'Bonn' }, 2);
+  expect(agreement(first.merge(same).current())).toBe(1);
+});

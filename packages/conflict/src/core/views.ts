@@ -1,3 +1,4 @@
+import { canonicalJson } from '@engram/kernel';
 import type { Entry, Evidence } from './evidence.js';
 import type { Dot } from './version-vector.js';
 
@@ -51,7 +52,7 @@ export function manual<Value, Answer>(
  */
 export function agreement<Value>(
   current: readonly Entry<Value>[],
-  groupOf: (value: Value) => string = (value) => JSON.stringify(value),
+  groupOf: (value: Value) => string = canonicalJson,
 ): number {
   const groups = new Map<string, number>();
   for (const { value } of current) groups.set(groupOf(value), (groups.get(groupOf(value)) ?? 0) + 1);
