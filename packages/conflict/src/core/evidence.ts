@@ -1,4 +1,5 @@
 import { canonicalJson, describeValue, EngramError, frozenJson } from '@engram/kernel';
+import { malformed, readCounters } from './read-json.js';
 import { VersionVector, type Dot } from './version-vector.js';
 
 /** A value that somebody wrote, and what they knew then. */
@@ -69,9 +70,11 @@ export class Evidence<Value> {
           hint: 'A text must be parsed first: Evidence.from(JSON.parse(text)).',
         },
       );
-    const read = entries.map((entry): Entry<Value> => ({ ...entry, seen: VersionVector.from(entry.seen) }));
+    const read = entries.map((entry, index) => readEntry<Value>(entry, `Evidence.entries[${index}]`));
+    for (const [index, retraction] of retractions.entries())
+      checkRetraction(retraction, `Evidence.retractions[${index}]`);
     return new Evidence(
-      VersionVector.from(known),
+      readVector(known, 'Evidence.known'),
       new Map(read.map((entry) => [keyOf(entry), entry])),
       new Map(retractions.map((retraction) => [textOf(retraction.dot), retraction])),
     );
@@ -166,6 +169,36 @@ export class Evidence<Value> {
       retractions: [...this.#retractions].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, retraction]) => retraction),
     };
   }
+}
+
+function readEntry<Value>(entry: EvidenceJson<Value>['entries'][number], path: string): Entry<Value> {
+  checkObject(entry, path);
+  checkDot(entry.dot, `${path}.dot`);
+  if (!Number.isFinite(entry.at)) throw malformed(`${path}.at`, entry.at, 'a number');
+  return { ...entry, seen: readVector(entry.seen, `${path}.seen`) };
+}
+
+function checkRetraction(retraction: Retraction, path: string): void {
+  checkObject(retraction, path);
+  checkDot(retraction.dot, `${path}.dot`);
+  // `retract` stores the dot that it is given, also one that names no entry.
+  checkObject(retraction.retracts, `${path}.retracts`);
+}
+
+/** `write` takes an actor of any type, so stored evidence may have one. */
+function checkDot(dot: Dot, path: string): void {
+  checkObject(dot, path);
+  if (!Number.isSafeInteger(dot.counter) || dot.counter < 1)
+    throw malformed(`${path}.counter`, dot.counter, 'a whole number from 1');
+}
+
+function readVector(json: unknown, path: string): VersionVector {
+  checkObject(json, path);
+  return VersionVector.from(readCounters({ ...json }, path));
+}
+
+function checkObject(json: unknown, path: string): asserts json is object {
+  if (typeof json !== 'object' || json === null) throw malformed(path, json, 'an object');
 }
 
 function inOrder<Value>(a: Entry<Value>, b: Entry<Value>): number {

@@ -1,4 +1,5 @@
 import { EngramError } from '@engram/kernel';
+import { malformed } from './read-json.js';
 
 /** One event: the `counter`-th of its actor, counted from 1. */
 export interface Dot {
@@ -28,6 +29,7 @@ export class VersionVector {
 
   /** @throws EngramError `invalid_argument` unless every counter is a whole number from 1 on */
   static from(counters: Readonly<Record<string, number>>): VersionVector {
+    if (counters === undefined || counters === null) throw malformed('VersionVector', counters, 'an object');
     const entries = Object.entries(counters);
     const wrong = entries.find(([, counter]) => !Number.isSafeInteger(counter) || counter < 1);
     if (wrong)

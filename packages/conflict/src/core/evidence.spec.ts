@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest';
+import { Evidence, VersionVector } from '../index.js';
+
+const json = Evidence.empty().write('a', 'tea', 1).toJSON();
+const entry = json.entries[0]!;
+
+test.each([
+  ['known', { known: null }],
+  ['entries[0]', { entries: [null] }],
+  ['entries[0].dot', { entries: [{}] }],
+  ['entries[1].dot.counter', { entries: [entry, { ...entry, dot: { actor: 'a' } }] }],
+  ['entries[0].seen', { entries: [{ ...entry, seen: undefined }] }],
+  ['entries[0].at', { entries: [{ ...entry, at: 'noon' }] }],
+  ['retractions[0]', { retractions: [null] }],
+  ['retractions[0].dot', { retractions: [{}] }],
+  ['retractions[0].retracts', { retractions: [{ dot: entry.dot }] }],
+])('evidence with a malformed %s is refused by that name', (path, part) => {
+  expect(() => Evidence.from({ ...json, ...part } as never)).toThrow(
+    expect.objectContaining({ code: 'invalid_argument', details: { field: `Evidence.${path}` } }),
+  );
+});
+
+test('evidence that a program wrote with a number as its actor is read', () => {
+  const text = JSON.stringify(Evidence.empty().write(7 as never, 'tea', 1));
+  expect(JSON.stringify(Evidence.from(JSON.parse(text)))).toBe(text);
+});
+
+test.each([undefined, null])('a version vector is not read from %s', (counters) => {
+  expect(() => VersionVector.from(counters as never)).toThrow(expect.objectContaining({ code: 'invalid_argument' }));
+});
