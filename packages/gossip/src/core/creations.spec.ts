@@ -196,3 +196,13 @@ test('deleted keys are forgotten before their deadline, and the others expire in
   expect(map.nextExpiry).toBeGreaterThan(2_000);
   expect(map.advance(9_000)).toEqual(['2800', '2100', '1400', '700', '0']);
 });
+
+test('a value expires at its deadline although a clock that is far ahead has created its key again', () => {
+  const [fast, slow] = [replica('a'), replica('b')];
+  fast.set('key', 9, 10_000);
+  exchange(fast, slow);
+  fast.advance(10_000);
+  fast.set('key', 1, 10_000);
+  exchange(fast, slow);
+  expect([slow.advance(10_000), slow.value('key'), slow.advance(20_000)]).toEqual([['key'], 1, ['key']]);
+});

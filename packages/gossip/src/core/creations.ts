@@ -44,6 +44,7 @@ export class Creations<Value> {
   readonly #deadlines = new DeadlineHeap<Creation<Value>>(({ cell }) => Boolean(cell));
   /** Expiring creations are counted apart, because they would leave gaps in the ranges. */
   readonly #counts = { lasting: 0, expiring: 0 };
+  readonly #overtaken: string[] = [];
   #arrivals = 0;
   #nowMs = 0;
   #missedLifetimeMs: number | undefined;
@@ -67,6 +68,11 @@ export class Creations<Value> {
     const lifetimeMs = this.#missedLifetimeMs;
     this.#missedLifetimeMs = undefined;
     return lifetimeMs;
+  }
+
+  /** The keys whose value a faster clock has ended since the last call. */
+  takeOvertaken(): readonly string[] {
+    return this.#overtaken.length === 0 ? none : [...new Set(this.#overtaken.splice(0))];
   }
 
   /** Never too late, but too early after a renewal. */
@@ -177,8 +183,8 @@ export class Creations<Value> {
       }
   }
 
-  /** Sets the time, and drops what has expired. `ended` gets the key of each. */
-  advance(nowMs: number, ended: (key: string) => void): void {
+  /** Sets the time, and drops what has expired. `ended` gets the key and the deadline of each. */
+  advance(nowMs: number, ended: (key: string, atMs: number) => void): void {
     this.#nowMs = Math.floor(nowMs);
     while (this.#deadlines.next <= nowMs) {
       const creation = this.#deadlines.take();
@@ -188,7 +194,7 @@ export class Creations<Value> {
       if (creation.expiresAt > nowMs) this.#deadlines.add(creation.expiresAt, creation);
       else {
         this.drop(creation);
-        ended(key);
+        ended(key, creation.expiresAt);
       }
     }
   }
@@ -222,7 +228,10 @@ export class Creations<Value> {
   #dropOvertaken(key: string): void {
     const timeMs = this.#timeOf(key);
     for (const creation of this.of(key))
-      if (creation.expiresAt > 0 && this.#lastOverlapping(key, creation).expiresAt <= timeMs) this.drop(creation);
+      if (creation.expiresAt > 0 && this.#lastOverlapping(key, creation).expiresAt <= timeMs) {
+        this.drop(creation);
+        this.#overtaken.push(key);
+      }
   }
 
   /** Forgets a creation. Something else must keep its copies from returning. */

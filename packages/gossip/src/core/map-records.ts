@@ -101,6 +101,11 @@ export class MapRecords<Value> {
     return this.#creations.takeMissed();
   }
 
+  /** The keys whose value a faster clock has ended since the last call. */
+  takeOvertaken(): readonly string[] {
+    return this.#creations.takeOvertaken();
+  }
+
   /** A key of which a peer had writes of this process that its file lacked, if there was one since the last call. */
   takeRegained(): string | undefined {
     const key = this.#regainedKey;
@@ -152,11 +157,12 @@ export class MapRecords<Value> {
   /** Sets the time in milliseconds since 1970, and returns the keys that have expired. */
   advance(nowMs: number): readonly string[] {
     const expired: string[] = [];
-    this.#creations.advance(nowMs, (key) => {
-      if (this.#creations.of(key).every(({ expiresAt }) => expiresAt === 0)) expired.push(key);
+    this.#creations.advance(nowMs, (key, atMs) => {
+      if (this.#creations.of(key).every(({ createdAt, expiresAt }) => expiresAt === 0 || createdAt >= atMs))
+        expired.push(key);
     });
     this.#justExpired.advance(nowMs, expired);
-    return expired;
+    return expired.length > 1 ? [...new Set(expired)] : expired;
   }
 
   /** Names the creation or the life that the next `set` writes to. The first life has no name. */

@@ -97,6 +97,8 @@ export class GossipMap<Value> implements LiveMap<Value> {
 
   /** @param expectsPeers Whether the options give the map peers, or an address at which they can find it again. */
   async start(expectsPeers: boolean): Promise<void> {
+    // What ended while the file was read was never shown.
+    this.#records.takeOvertaken();
     this.#dispatch({ kind: 'loaded', changes: Array.from(this.#records.all(), ([tree, key]) => ({ tree, key })) });
     this.#scheduleExpiry();
     this.#link.start({
@@ -289,6 +291,10 @@ export class GossipMap<Value> implements LiveMap<Value> {
     const changes = this.#records.takeChanges();
     if (!this.#closed && changes.some(({ isDropped }) => !isDropped)) this.#file?.changed(changes);
     if (changes.length > 0) this.#dispatch({ kind: 'written', changes });
+    this.#emitExpired(keys);
+  }
+
+  #emitExpired(keys: readonly string[]): void {
     if (keys.length > 0 && !this.#closed) this.#emit('expired', { keys });
   }
 
@@ -311,6 +317,7 @@ export class GossipMap<Value> implements LiveMap<Value> {
   #written(): void {
     const changes = this.#records.takeChanges();
     if (changes.length === 0) return;
+    this.#emitExpired(this.#records.takeOvertaken());
     this.#writes += 1;
     this.#file?.changed(changes);
     if (this.#untold.length === 0) void Promise.resolve().then(() => this.#tellWrites());
@@ -337,6 +344,7 @@ export class GossipMap<Value> implements LiveMap<Value> {
   #merged(from: string, changes: readonly Change[]): void {
     this.#file?.changed(changes);
     this.#catchUp?.received(changes);
+    this.#emitExpired(this.#records.takeOvertaken());
     const keys = [...new Set(changes.map(userKeyOf))].filter((key) => key !== undefined);
     if (keys.length > 0) this.#emit('received', { keys, from });
   }
