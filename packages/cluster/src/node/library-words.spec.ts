@@ -2,13 +2,18 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { mapOf, node as nodeId, placed } from '../../test/maps.js';
+import { planCommand } from '../core/admin-commands.js';
 import { startClusterNode, type ClusterNodeOptions } from '../index.js';
+import { inLibraryWords } from './library-words.js';
 
 async function starter() {
   const dataDirectory = await mkdtemp(join(tmpdir(), 'engram-words-'));
   onTestFinished(() => rm(dataDirectory, { recursive: true }));
   const log = { debug() {}, info() {}, warn() {}, error() {} };
-  return (options: Partial<ClusterNodeOptions> = {}) => startClusterNode({ id: 'a', dataDirectory, log, ...options });
+  const state = { apply() {}, snapshot: () => [], merge() {} };
+  return (options: Partial<ClusterNodeOptions> = {}) =>
+    startClusterNode({ id: 'a', dataDirectory, log, ...options }, state);
 }
 
 test('a start that does not fit its directory names the option to change', async () => {
@@ -34,4 +39,33 @@ test('a node that only joins says which options form a cluster', async () => {
   const node = await (await starter())({ join: ['127.0.0.1:1'] });
   await expect.poll(() => node.waitsFor).toMatch(/^a cluster to join; to form a new one, set `expect`/);
   await node.close();
+});
+
+test('a refused call says what a program can do', async () => {
+  const node = await (await starter())();
+  onTestFinished(() => node.close());
+  await node.ready();
+  // This is too short for a second attempt, so the first refusal comes before any timer.
+  await expect(node.append('key', Buffer.of(1), { ack: 'quorum', timeoutMs: 20 })).rejects.toMatchObject({
+    code: 'unavailable',
+    message: 'ack=quorum needs 2 copies, and this partition has 1 so far.',
+    hint: 'Omit ack: the result then reports how many copies have the write. Or wait for more copies: each needs a node of its own.',
+    details: { copies: 1, needed: 2 },
+  });
+  await expect(node.removeNode('a')).rejects.toMatchObject({ hint: 'Add a node, and try again.' });
+  await expect(node.removeNode('b')).rejects.toMatchObject({ hint: 'members() lists those it has.' });
+});
+
+test.each([
+  ['a', 'b'],
+  ['a', 'b', 'c'],
+])('a removal that leaves too few nodes offers no flag of the server: %#', (...ids) => {
+  const refusal = planCommand(mapOf(ids, [placed('a', ['b'])]), {
+    kind: 'decommission',
+    node: nodeId('b'),
+    force: false,
+  });
+  const { message, hint } = refusal as { message: string; hint: string };
+  expect(inLibraryWords(message)).toMatch(/for 3 replicas per partition$/);
+  expect(inLibraryWords(hint)).toBe(`Add ${4 - ids.length} more, and try again.`);
 });

@@ -2,6 +2,7 @@ import { EngramError, type NodeId } from '@engram/kernel';
 import type { ClusterMember, RunningNodeHandle } from './cluster-node.js';
 import type { LeavePlan } from '../core/leaving/departure.js';
 import { leavePlanOf, type LeaveOptions } from './leave.js';
+import { rethrowInLibraryWords } from './library-words.js';
 import type { NodeHandleEvents } from './node-events.js';
 import type { ValueHandle, ValueOptions } from './turns/replicated-value.js';
 import type { ReplicatingNode } from './replicating-node.js';
@@ -93,13 +94,13 @@ export abstract class NodeHandle implements RunningNodeHandle {
   }
 
   removeNode(id: string, options?: { readonly signal?: AbortSignal }): Promise<void> {
-    return this.node.removeNode(id, options);
+    return this.node.removeNode(id, options).catch(rethrowInLibraryWords);
   }
 
   /** Ends an upgrade, after which no node can go back. Resolves to whether anything changed. */
   async finalizeUpgrade(): Promise<boolean> {
     this.checkOpen();
-    return (await this.node.driver.execute({ kind: 'finalize-upgrade' })).changed;
+    return (await this.node.driver.execute({ kind: 'finalize-upgrade' }).catch(rethrowInLibraryWords)).changed;
   }
 
   async leave(options?: LeaveOptions): Promise<void> {

@@ -98,7 +98,7 @@ export function damagedError(directory: string, damage: LogDamage): EngramError 
 }
 
 const SALVAGE_HINT =
-  'Nothing was changed. If this node belongs to a cluster, give it an empty data directory: the others have its data. Otherwise restore the file from a copy, or run `engram wal-salvage --data-dir <dir>`: it keeps every entry that can be read, moves the damaged files aside, and lists what is lost.';
+  'Nothing was changed. If this node belongs to a cluster, give it an empty data directory: the others have its data. Otherwise restore the file from a copy, or salvage the log, with `salvageLog(directory)` in a program or `engram wal-salvage --data-dir <dir>` for a server. That keeps every entry that can be read, moves the damaged files aside, and lists what is lost.';
 
 /** Awaits `work`. Wraps an error of the file system in an EngramError with a code and the failed operation. */
 export async function attempt<Result>(doing: string, work: Promise<Result>): Promise<Result> {

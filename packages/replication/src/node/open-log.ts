@@ -38,7 +38,7 @@ export async function prepareDirectory(
   const listed = await listLogDirectory(fileSystem, directory);
   if (listed.salvageUnfinished) {
     throw new EngramError('log_damaged', `a salvage of ${directory} began and did not finish`, {
-      hint: 'Run `engram wal-salvage --data-dir <dir>` again: it resumes where it stopped.',
+      hint: 'Repeat it, with `salvageLog(directory)` in a program or `engram wal-salvage --data-dir <dir>` for a server. It resumes where it stopped.',
       details: { directory },
     });
   }

@@ -396,7 +396,7 @@ describe('opening', () => {
       message: expect.stringMatching(
         /00000000000000000001\.wal is damaged at byte 64: a frame body with a wrong checksum\. Entries from 1 to 1/,
       ),
-      hint: expect.stringContaining('engram wal-salvage --data-dir <dir>'),
+      hint: expect.stringMatching(/salvageLog.*engram wal-salvage --data-dir <dir>/),
       details: { offset: 64, firstLsn: 1, lastLsn: 1 },
     });
     expect(await readFile(join(directory, first))).toEqual(before);

@@ -1,5 +1,6 @@
 import { tracingChannel } from 'node:diagnostics_channel';
 import { nowMs, type Clock, type NodeId } from '@engram/kernel';
+import { rethrowInLibraryWords } from '../library-words.js';
 
 /** The calls of one method in this process, since the node's start. */
 export interface CallMetrics {
@@ -43,7 +44,7 @@ export class CallWatch {
       },
       (error: unknown) => {
         settled('rejected');
-        throw error;
+        return rethrowInLibraryWords(error);
       },
     );
   }
