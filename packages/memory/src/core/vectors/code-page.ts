@@ -130,10 +130,6 @@ export class CodePage {
     this.#kernels.sumSigns(plan, plan + 4 * heavyPlanes, plan + 4 * planes.length, sums, sums + 2 * inBlocks(used));
   }
 
-  valueAt(column: CodeColumn, place: number): number {
-    return (column === 'signSums' ? this.signSums : this.#lots)[place]!;
-  }
-
   /** Those of the first `used` places whose value is in `[low, high)`, in order. Valid until the next call. */
   select(column: CodeColumn, used: number, low: number, high: number): Uint32Array {
     if (column === 'signSums') return this.#select(this.signSums, used, low, high);

@@ -1,13 +1,16 @@
 import { Random, type MemoryId } from '@engram/kernel';
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { memoryWith } from '../../../test/memory-fixtures.js';
 import type { Cue } from '../cue.js';
 import type { Memory } from '../memory.js';
 import { MemoryTable } from '../memory-table.js';
 import { defaultRecallTuning } from '../options.js';
+import { OrdinalSet } from '../ordinal-set.js';
 import { recall } from '../recall.js';
 import { addVector } from './table-vectors.js';
+import { VectorScan } from './vector-scan.js';
+import { normalised } from './vectors.js';
 
 const dayMs = 86_400_000;
 const words = ['tea', 'boat', 'garden', 'ferry', 'rent', 'piano', 'winter', 'sold?'];
@@ -154,4 +157,39 @@ test('a memory whose record cannot be read is ranked by its code', () => {
   const table = tableOf(memories, 100, memories.slice(1));
   const { hits } = recall(table, defaultRecallTuning, { embedding: memories[0]!.embedding! }, { limit: 1 });
   expect(hits.map(({ id }) => id)).toEqual(['m0']);
+});
+
+describe('among the 420 memories of one team in a space of 42 000', () => {
+  const { memories, vector } = worldOf('teams', 42_000, 32, 0);
+  const table = tableOf(memories, 100, memories);
+  const codes = table.vectors.codes!;
+
+  test('a recall does not read the signs of the other vectors', () => {
+    const sumSigns = vi.spyOn(codes, 'sumSigns');
+    const { hits } = recall(
+      table,
+      defaultRecallTuning,
+      { tags: ['rare'], embedding: memories[107]!.embedding! },
+      { limit: 1 },
+    );
+    expect([hits[0]!.id, sumSigns.mock.calls.length]).toEqual(['m107', 0]);
+  });
+
+  test('the sample is the same whether or not the index can name the members of a filter', () => {
+    const cue = normalised(vector());
+    const sampleOf = (filter) => {
+      const { slots, count } = new VectorScan(codes, cue, filter).sample;
+      return slots.slice(0, count).sort();
+    };
+    const sizes = new Set();
+    for (let every = 20; every < 140; every++) {
+      const members = new OrdinalSet();
+      members.begin(table.ordinalsEnd, table.size);
+      for (let ordinal = 0; ordinal < table.size; ordinal += every) members.add(ordinal);
+      const sample = sampleOf((ordinal) => members.has(ordinal));
+      expect(sampleOf(Object.assign((ordinal) => members.has(ordinal), { members }))).toEqual(sample);
+      sizes.add(sample.length === members.ordinals.length ? 'all' : 'some');
+    }
+    expect(sizes).toEqual(new Set(['all', 'some']));
+  });
 });

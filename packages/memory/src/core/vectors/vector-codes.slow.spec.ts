@@ -138,6 +138,9 @@ test('a scan among the members of a filter finds what one finds that tests every
     members.begin(vectors.length, count);
     for (let at = count; at > 0; at--) members.add(61 * at);
     const expected = foundWith((ordinal) => members.has(ordinal));
-    expect(foundWith(Object.assign(() => expect.unreachable(), { members }))).toEqual(expected);
+    let tested = 0;
+    expect(foundWith(Object.assign((ordinal) => (tested++, members.has(ordinal)), { members }))).toEqual(expected);
+    // Only the first draw, whose size does not depend on that of the space.
+    expect(tested).toBeLessThan(count < 384 ? 1 : 600);
   }
 });

@@ -128,24 +128,21 @@ export class VectorCodes implements ImagePart {
     }
   }
 
-  /** The slots of those of the memories that have a vector, in order. */
-  slotsOf(ordinals: Uint32Array): Uint32Array {
-    const slots = new Uint32Array(ordinals.length);
+  /** Replaces what was found by the slots of those of the memories that have a vector. */
+  findAll(ordinals: Uint32Array, found: Found): void {
+    found.count = 0;
+    found.makeRoom(ordinals.length);
+    const { slots } = found;
     let count = 0;
     for (let at = 0; at < ordinals.length; at++) {
       const slot = this.slotOf(ordinals[at]!);
       if (slot >= 0) slots[count++] = slot;
     }
-    return slots.subarray(0, count).sort();
-  }
-
-  /** Like `select`, for a filter that exactly these slots pass. */
-  selectAmong(column: CodeColumn, low: number, high: number, slots: Uint32Array, found: Found): void {
-    found.makeRoom(slots.length);
-    for (let at = 0; at < slots.length; at++) {
-      const value = this.#pageOf(slots[at]!).valueAt(column, slots[at]! & (this.#pageSlots - 1));
-      if (value >= low && value < high) found.slots[found.count++] = slots[at]!;
-    }
+    found.count = count;
+    // `estimate` calls a kernel for each run of slots in one page.
+    let runs = 0;
+    for (let at = 1; at < count; at++) if ((slots[at]! ^ slots[at - 1]!) >= this.#pageSlots) runs++;
+    if (4 * runs > count) slots.subarray(0, count).sort();
   }
 
   /** Estimates the cosines of the slots from `from` on by their levels. */

@@ -1,4 +1,4 @@
-import { columnEnd, type CodeColumn } from './code-page.js';
+import { columnEnd } from './code-page.js';
 import { codedCue, signPlan, type SignPlan } from './coded-cue.js';
 import type { Filter } from '../filters.js';
 import { Found, type VectorCodes } from './vector-codes.js';
@@ -6,8 +6,10 @@ import { scaleOfCosines } from './vector-match.js';
 
 /** The mean of so many cosines is off by about a twentieth of their deviation, and the deviation by 4 %. */
 const sampleMin = 384;
-/** Up to this share of the vectors, testing each member of a filter is faster than a pass over all. */
-const fewShare = 1 / 64;
+/** So many vectors are drawn first, whether or not they pass the filter. */
+const firstDraw = 1.2 * sampleMin;
+/** Up to this share of the vectors, reading the levels of all that pass is faster than reading the signs of the space. */
+const fewShare = 1 / 50;
 /** The error of an estimate by half of the signs and by levels, as a standard deviation, for one component and a cosine of 0. */
 const signError = 0.88;
 const levelError = 0.108;
@@ -31,8 +33,6 @@ export class VectorScan {
   readonly candidates = candidates;
   readonly #codes: VectorCodes;
   readonly #admits: Filter;
-  /** The slots that pass the filter, if they are few. */
-  readonly #few: Uint32Array | undefined;
   #cosinePerSum = 1;
   /** The expected cosine of a vector whose sum of signs is 0. */
   #cosineAtZero = 0;
@@ -50,21 +50,10 @@ export class VectorScan {
     this.#admits = admits;
     sample.count = candidates.count = 0;
     codes.begin(coded);
-    const members = admits.members?.ordinals;
-    const fitsSample = members !== undefined && members.length < sampleMin;
-    if (members && (fitsSample || members.length <= fewShare * codes.size)) this.#few = codes.slotsOf(members);
-    let lots = 0;
-    for (
-      let end = fitsSample ? columnEnd : Math.ceil((1.2 * sampleMin * columnEnd) / codes.size);
-      sample.count < sampleMin && lots < columnEnd;
-    ) {
-      this.#select('lots', lots, Math.min(columnEnd, end), sample);
-      [lots, end] = [end, 2 * end];
-    }
+    const hasAll = this.#drawSample();
     codes.estimate(sample, 0);
-    if (lots < columnEnd) this.#measureSigns(signPlan(coded, shareOfSigns(sample, codes.width)));
-    // So few pass the filter that the sample has them all.
-    else [this.candidates, this.#reached] = [sample, 0];
+    if (hasAll) [this.candidates, this.#reached] = [sample, 0];
+    else this.#measureSigns(signPlan(coded, shareOfSigns(sample, codes.width)));
   }
 
   /** The standard deviation of the error of an estimate near this cosine. */
@@ -83,7 +72,7 @@ export class VectorScan {
     if (!(needed < this.#reached)) return false;
     const low = Math.max(needed, this.#nextLow);
     const from = candidates.count;
-    this.#select('signSums', low, this.#reached, candidates);
+    this.#codes.select('signSums', low, this.#reached, this.#admits, candidates);
     this.#codes.estimate(candidates, from);
     this.#reached = low;
     this.#nextLow = Math.min(this.#nextLow, low - this.#bandWidth);
@@ -92,9 +81,25 @@ export class VectorScan {
     return true;
   }
 
-  #select(column: CodeColumn, low: number, high: number, found: Found): void {
-    if (this.#few) this.#codes.selectAmong(column, low, high, this.#few, found);
-    else this.#codes.select(column, low, high, this.#admits, found);
+  /**
+   * Returns whether it has taken all that pass the filter. That must not depend on `members`, which one replica may have and
+   * another lack.
+   */
+  #drawSample(): boolean {
+    const codes = this.#codes;
+    const admits = this.#admits;
+    const members = admits.members?.ordinals;
+    let lots = 0;
+    const drawUpTo = (end: number): void =>
+      codes.select('lots', lots, (lots = Math.min(columnEnd, end)), admits, sample);
+    if (members === undefined || members.length >= sampleMin) drawUpTo(Math.ceil((firstDraw * columnEnd) / codes.size));
+    if (sample.count > fewShare * firstDraw) {
+      while (sample.count < sampleMin && lots < columnEnd) drawUpTo(2 * lots);
+      return lots === columnEnd;
+    }
+    if (members !== undefined) codes.findAll(members, sample);
+    else if (lots < columnEnd) drawUpTo(columnEnd);
+    return true;
   }
 
   /** The factor corrects the error along the vector itself, so only the rest of the cue meets it. */

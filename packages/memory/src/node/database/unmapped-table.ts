@@ -63,6 +63,12 @@ export class UnmappedTable {
 
   /** Undefined if the key is missing, or if it cannot tell. Empty if damage may have given the key to another record. */
   get(key: string): Buffer | undefined {
+    const value = this.borrow(key);
+    return value && this.#own(value);
+  }
+
+  /** Like `get`, but the next read may overwrite the result. */
+  borrow(key: string): Buffer | undefined {
     const tree = this.#currentTree();
     try {
       const node = tree && this.#find(tree, key);
@@ -113,7 +119,7 @@ export class UnmappedTable {
       const key = this.#pages.keyOf(node);
       if (key >= end) return [records, undefined];
       if (key < from) throw new RangeError('keys are out of order');
-      records.push({ key, value: this.#valueOf(node) });
+      records.push({ key, value: this.#own(this.#valueOf(node)) });
       if (this.#pages.flagsOf(node) === nodeFlags.bigData) return [records, `${key}\0`];
     }
     return [records, this.#nextLeafKey];
@@ -215,7 +221,10 @@ export class UnmappedTable {
   }
 
   #valueOf(node: number): Buffer {
-    const value = this.#pages.valueAt(node, this.#fd!, this.#pageBytes);
+    return this.#pages.valueAt(node, this.#fd!, this.#pageBytes);
+  }
+
+  #own(value: Buffer): Buffer {
     return value.buffer === this.#pages.bytes.buffer ? Buffer.from(value) : value;
   }
 }

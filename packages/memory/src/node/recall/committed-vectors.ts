@@ -12,7 +12,7 @@ export function committedVectors(file: string): (space: SpaceId) => StoredVector
   return (space) => {
     memories.catchUp();
     return (id) => {
-      const bytes = memories.get(`${space}\0${id}`);
+      const bytes = memories.borrow(`${space}\0${id}`);
       return bytes && memoryRecord.uncheckedEmbedding(bytes, { space, id });
     };
   };
