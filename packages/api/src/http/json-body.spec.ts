@@ -115,3 +115,10 @@ test('an error is found in text that is scanned in several turns', async () => {
   expect(await refusal(long)).toContain(`at position ${long.length} (line 1`);
   expect(await refusal(`[${'1,\n'.repeat(100_000)}x]`)).toContain('at position 300001 (line 100001, column 1)');
 });
+
+test.each(['9007199254740993', '{"id":9007199254740993}'])(
+  'a long list of numbers that ends with %s is refused',
+  async (last) => {
+    await expect(parseJson(Buffer.from(`{"list":[${'0.5,'.repeat(40)}${last}]}`))).rejects.toThrow('9007199254740993');
+  },
+);

@@ -155,7 +155,7 @@ function hasLongNumber(value: unknown): boolean {
   const pending: object[] = [[value]];
   for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
     const items: readonly unknown[] = Array.isArray(next) ? next : Object.values(next);
-    // An iterator would allocate each component of a vector.
+    if (isPlainVector(items)) continue;
     for (let at = 0; at < items.length; at++) {
       const item = items[at];
       if (typeof item === 'number') {
@@ -164,6 +164,16 @@ function hasLongNumber(value: unknown): boolean {
     }
   }
   return false;
+}
+
+/** V8 boxes every component of a vector that meets code which has also read arrays of objects. */
+function isPlainVector(items: readonly unknown[]): boolean {
+  if (items.length < 32 || typeof Reflect.get(items, 0) !== 'number') return false;
+  for (let at = 0; at < items.length; at++) {
+    const item = items[at];
+    if (typeof item !== 'number' || Math.abs(item) >= 1e15) return false;
+  }
+  return true;
 }
 
 function prototypeKey(key: string): EngramError {
