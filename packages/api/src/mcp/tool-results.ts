@@ -1,6 +1,6 @@
 /** How the tools show memories and errors to an agent. */
 import { textStart } from '@engram/kernel';
-import { metadataKeys } from '@engram/memory/choices';
+import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import type { CallToolResult } from '@modelcontextprotocol/server';
 import { z } from 'zod';
 import { originKeys, type Project } from '../origins.js';
@@ -43,7 +43,7 @@ export function fields(copy: Copy, reader: Reader, charactersMax = charactersSho
     written_by: metadata?.[metadataKeys.writtenBy],
     source: metadata?.[metadataKeys.source],
     supersedes: metadata?.[metadataKeys.supersedes],
-    expires: metadata?.[metadataKeys.expiresAt],
+    expires: !tags.includes(pinnedTag) && metadata?.[metadataKeys.expiresAt],
     other_project: project && relationOf(copy, project) === 'other' && metadata?.[originKeys.projectName],
   });
   let room = tagsShare * charactersMax;
