@@ -17,7 +17,7 @@ export interface ReplicatedType<State, Operation> {
    * operation that does nothing passes.
    */
   readonly succeeded?: (after: State, operation: Operation, before: State) => boolean;
-  /** Number of operations and exchanges of a history. @default 16 */
+  /** Maximum number of operations and exchanges of a history. @default 16 */
   readonly stepsMax?: number;
 }
 

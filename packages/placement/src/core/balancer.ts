@@ -24,7 +24,7 @@ export interface BalanceOptions {
    * @default 0.1
    */
   readonly tolerance?: number;
-  /** Nodes that get no new replica. They keep their primaries, and give replicas away as any other node. @default none */
+  /** Nodes that get no new replica. They can still be primaries, and give replicas away as any other node. @default none */
   readonly full?: readonly NodeId[];
   /** Nodes that get a missing replica only if no other node can take it. @default none */
   readonly avoided?: readonly NodeId[];
