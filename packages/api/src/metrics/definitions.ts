@@ -50,8 +50,8 @@ export const metricDefinitions = {
 
   engram_warning: {
     type: 'gauge',
-    help: '1 while /health has this warning. Those about settings, certificates, keys and models are left out.',
-    labels: { name: 'its subject, such as clock' },
+    help: '1 while /health has this warning. Not every warning has a series.',
+    labels: { name: 'clock, failover, filling, log, purge, ram, restore, spaces' },
   },
 
   engram_tls_certificate_expires_seconds: {
@@ -77,7 +77,7 @@ export const metricDefinitions = {
   },
   engram_memory_operation_duration_seconds: {
     type: 'histogram',
-    help: 'Latency of client operations after validation, including the disk sync.',
+    help: 'Latency of successful client operations after validation, including the disk sync.',
     labels: operationLabel,
     buckets: operationBuckets,
   },
@@ -138,7 +138,7 @@ export const metricDefinitions = {
   },
   engram_memory_conflicts: {
     type: 'gauge',
-    help: 'Ids with conflicting memories. GET /api/v1/cluster/conflicts lists them.',
+    help: 'Ids with an open conflict. GET /api/v1/cluster/conflicts lists them.',
   },
   engram_memories: { type: 'gauge', help: 'Memories on this node.' },
   engram_memories_without_vector: {
@@ -370,7 +370,7 @@ export const metricDefinitions = {
     type: 'counter',
     help: 'Suspicions that this node refuted. Many indicate a slow node or network.',
   },
-  engram_swim_syncs_total: { type: 'counter', help: 'Full state syncs with a peer.' },
+  engram_swim_syncs_total: { type: 'counter', help: 'Full state syncs that this node began.' },
   engram_swim_stalls_total: {
     type: 'counter',
     help: 'Process stalls long enough to affect probes.',
