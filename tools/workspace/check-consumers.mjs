@@ -160,7 +160,11 @@ async function checkDeno() {
 
 async function check(what, args, { prints = 'used', env = {}, cwd = project } = {}) {
   const DATA = mkdtempSync(join(scratch, 'data-'));
-  const options = { cwd, timeout: 120_000, env: { ...process.env, NODE_PATH: '', DATA, ...env } };
+  const options = {
+    cwd,
+    timeout: 120_000,
+    env: { ...process.env, NODE_PATH: '', NODE_EXTRA_CA_CERTS: undefined, DATA, ...env },
+  };
   const { status, stdout, stderr } = await run(process.execPath, args, options);
   const output = stdout + stderr;
   expect(what, status === 0 && output.includes(prints), `It ended with ${status}.\n${output.slice(-3_000)}`);

@@ -57,6 +57,8 @@ try {
     ...OTHER_NODES.map((version) => installNode(version)),
   ]);
   expect(`npm installs ${packages.join(' ')}`, installed.status === 0, installed);
+  // The rest stays on loopback, and Node.js 20 parses these at every start.
+  delete process.env.NODE_EXTRA_CA_CERTS;
 
   const entries = published.flatMap(({ manifest: { name, exports } }) =>
     Object.keys(exports ?? {})

@@ -12,6 +12,7 @@ import { createRequire } from 'node:module';
 import { availableParallelism, homedir, tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { ensureInstalled, root } from './ensure-installed.mjs';
+import { installNode } from './node-versions.mjs';
 import { TestReport } from './test-report.mjs';
 
 /** The steps of each tier, and their Nx targets. tools/project.json and nx.json say what a target checks. */
@@ -54,6 +55,11 @@ const steps = {
   ...tiers.quick,
   ...tiers.slow,
 };
+/** These mostly compute. Node.js 24 runs simulations in 30 % less CPU time than 20, but real servers no faster. */
+const computing = [
+  ...['simulations', 'api', 'packages'].map((target) => `tools:${target}`),
+  ...['examples', 'gossip', 'netsim', 'placement', 'tools'].map((project) => `${project}:test-slow`),
+];
 
 const args = process.argv.slice(2);
 const firstOption = args.findIndex((word) => word.startsWith('-'));
@@ -72,6 +78,11 @@ const programs = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), '
 if (process.platform !== 'win32') process.env.PATH = [process.env.PATH, '/usr/sbin', '/sbin', programs].join(delimiter);
 // Node.js 20 parses these certificates at every start. The quick tier stays on loopback, like the targets that empty the variable.
 if ([...targets].every((name) => steps.quick.includes(name))) delete process.env.NODE_EXTRA_CA_CERTS;
+if (process.version.startsWith('v20.') && targets.has('simulations'))
+  await installNode('24').then(
+    (folder) => Object.assign(process.env, { GATE_FASTER_NODE: folder, GATE_COMPUTING: computing.join() }),
+    (error) => console.log(`Node.js 24 cannot be installed, so the simulations take longer: ${error.message}`),
+  );
 const cores = availableParallelism();
 const records = mkdtempSync(join(tmpdir(), 'engram-gate-'));
 const report = new TestReport(records);
