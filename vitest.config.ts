@@ -27,7 +27,7 @@ function testsOf(folder: string): string[] {
     .filter((file) => /\.(spec|laws)\.ts$/.test(file) && simulated.test(file) === isSimulations)
     .filter(
       (file) =>
-        file.endsWith('.slow.spec.ts') ||
+        /(\.slow\.spec|\/any-input\.laws)\.ts$/.test(file) ||
         /\b(cases|someOf)\(/.test(readFileSync(join(import.meta.dirname, file), 'utf8')),
     );
 }
@@ -110,7 +110,7 @@ export default defineConfig({
           // The metadata that macOS keeps beside a file on other file systems and in archives.
           '**/._*',
           'tools/e2e/{process,examples}/**',
-          ...(tier === 'quick' ? ['**/*.slow.spec.ts'] : []),
+          ...(tier === 'quick' ? ['**/*.slow.spec.ts', '**/any-input.laws.ts'] : []),
         ],
       },
     })),

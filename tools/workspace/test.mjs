@@ -24,7 +24,6 @@ const tiers = {
     unit: ['unit-libraries', 'unit-memory', 'unit-nodes', 'unit-server', 'unit-tools'],
     kill: 'kill',
     failover: 'failover',
-    releases: 'releases',
   },
   slow: {
     sync: 'sync',
@@ -37,6 +36,7 @@ const tiers = {
     installed: 'installed',
     consumers: 'consumers',
     examples: 'examples',
+    releases: 'releases',
     'released-examples': 'released-examples',
     cookbook: 'cookbook',
     start: 'start',
