@@ -24,3 +24,8 @@ export function cases(all: number): number {
 export function someOf<Each>(all: readonly Each[]): readonly Each[] {
   return process.env['TEST_TIER'] === 'quick' ? all.slice(0, 1) : all;
 }
+
+/** Further seeds of a costly test, which both tiers leave to the nightly run. A seed that has failed does not belong here. */
+export function nightly<Each>(...further: Each[]): Each[] {
+  return process.env['TEST_NIGHTLY'] || process.env['TEST_TIER'] === undefined ? further : [];
+}

@@ -11,9 +11,11 @@ const current = allFolders.find((folder) => (process.cwd() + sep).startsWith(joi
 const folders = current === undefined ? allFolders : [current];
 
 const tier = process.env['TEST_TIER'];
+/** The quick files that the slow tier repeats in full. */
+const shortened = process.env['TEST_NIGHTLY'] ? /\b(cases|someOf|nightly)\(/ : /\bsomeOf\b.*test-tier/;
 const generated = ['node_modules', 'dist', 'out-tsc'];
 
-/** The test files of the tier, or all without one. The slow tier also repeats those that the quick tier shortens. */
+/** The test files of the tier, or all without one. */
 function testsOf(folder: string): string[] {
   if (tier !== 'slow') return [`${folder}/**/*.{spec,laws}.ts`];
   return readdirSync(join(import.meta.dirname, folder), { withFileTypes: true })
@@ -28,7 +30,7 @@ function testsOf(folder: string): string[] {
     .filter(
       (file) =>
         /(\.slow\.spec|\/any-input\.laws)\.ts$/.test(file) ||
-        /\b(cases|someOf)\(/.test(readFileSync(join(import.meta.dirname, file), 'utf8')),
+        shortened.test(readFileSync(join(import.meta.dirname, file), 'utf8')),
     );
 }
 

@@ -7,6 +7,8 @@ jobs:
   test:
     if: startsWith(github.ref, 'refs/tags/v')
     uses: ./.github/workflows/test.yml
+    with:
+      nightly: true
 
   publish:
     needs: test

@@ -11,6 +11,7 @@ jobs:
     uses: ./.github/workflows/test.yml
     with:
       seed: ${{ github.run_number }}000
+      nightly: true
 
   sweep:
     runs-on: ubuntu-24.04

@@ -10,6 +10,10 @@ on:
         description: The value of TEST_SEED
         type: string
         default: '0'
+      nightly:
+        description: Whether the slow tier runs with its longer proofs, and on Node 20 too
+        type: boolean
+        default: false
 permissions:
   contents: read
 env:
@@ -35,6 +39,10 @@ jobs:
       - run: npm test
 
   slow:
+    strategy:
+      fail-fast: false
+      matrix:
+        node: ${{ fromJSON(inputs.nightly && '[20, 24]' || '[24]') }}
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
@@ -44,7 +52,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: ${{ matrix.node }}
       - uses: mamba-org/setup-micromamba@v3
       # As root, because some tests mount small disks and make network namespaces.
-      - run: sudo env "PATH=$PATH" "TEST_SEED=$TEST_SEED" CI=true sh -ec '.ci/install-programs; npm test -- slow'
+      - run: sudo env "PATH=$PATH" "TEST_SEED=$TEST_SEED" CI=true sh -ec '.ci/install-programs; npm test -- ${{ inputs.nightly && 'nightly' || 'slow' }}'

@@ -1,6 +1,7 @@
 /**
  * Uses the installed libraries as other projects do, with the default settings of their tools: TypeScript for CommonJS, three test
  * runners, two bundlers, Yarn's default linker and Deno. Each program must also end by itself. Needs the tarballs.
+ * Without `TEST_NIGHTLY` it takes one runner and one bundler.
  */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,12 +9,11 @@ import { join } from 'node:path';
 import { expect, forbidRegistry, run } from './check.mjs';
 import { installArguments, readTarballs } from './tarballs.mjs';
 
+const isNightly = Boolean(process.env.TEST_NIGHTLY);
 const tools = [
   'jest@30.2.0',
-  'vitest@3.2.4',
-  'vite@6.4.1',
   'esbuild@0.27.7',
-  'webpack@5.102.1',
+  ...(isNightly ? ['vitest@3.2.4', 'vite@6.4.1', 'webpack@5.102.1'] : []),
   'typescript@5.9.3',
   '@types/node@20',
   'fast-check@4',
@@ -105,8 +105,10 @@ try {
 
 async function checkRunners() {
   await check('Jest', ['node_modules/jest/bin/jest.js', 'jest.test.js']);
-  await check('Vitest', ['node_modules/vitest/vitest.mjs', 'run', 'vitest.test.mjs']);
-  await check('node:test', ['--test', 'node-test.cjs']);
+  if (isNightly) {
+    await check('Vitest', ['node_modules/vitest/vitest.mjs', 'run', 'vitest.test.mjs']);
+    await check('node:test', ['--test', 'node-test.cjs']);
+  }
   await check('both formats in one process', ['--no-experimental-require-module', 'formats.mjs']);
   const tsc = ['node_modules/typescript/bin/tsc', '--noEmit', '--strict', '--target', 'es2022', '--types', 'node'];
   await check('TypeScript with "module": "commonjs"', [...tsc, '--module', 'commonjs', 'typed.ts'], { prints: '' });
@@ -122,8 +124,10 @@ async function checkBundlers() {
   }
   const code = readFileSync(join(project, 'dist/esbuild.cjs'), 'utf8');
   expect('a bundle has no simulated world', !/\bSimWorld\b/.test(code), 'It mentions SimWorld.');
-  await check('webpack bundles', ['webpack.cjs'], { prints: '' });
-  await check('its bundle beside node_modules', ['dist/main.js']);
+  if (isNightly) {
+    await check('webpack bundles', ['webpack.cjs'], { prints: '' });
+    await check('its bundle beside node_modules', ['dist/main.js']);
+  }
   cpSync(join(project, 'dist'), join(scratch, 'alone'), { recursive: true });
   for (const file of Object.keys(bundles))
     await check(`${file} without node_modules`, [`../alone/${file}`], { env: { WITHOUT_NODE_MODULES: '1' } });

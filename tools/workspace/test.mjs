@@ -3,6 +3,7 @@
  * failures and the totals come last, because some tools only show the end of a long output.
  *
  * `npm test -- lint unit` runs only these steps, and `npm test -- slow` what `npm run test:full` adds.
+ * `npm test -- nightly` runs the slow tier with its longer proofs.
  * Further options go to Nx: `npm test -- --skip-nx-cache`.
  */
 import { spawn } from 'node:child_process';
@@ -41,19 +42,24 @@ const tiers = {
     cookbook: 'cookbook',
     start: 'start',
     checkout: 'checkout',
-    fuzz: 'fuzz',
-    'kill-slow': 'kill-slow',
     upgrade: 'upgrade',
     process: 'process',
     ready: 'ready',
     longer: 'longer',
   },
+  nightly: {
+    fuzz: 'fuzz',
+    'kill-slow': 'kill-slow',
+    'older-upgrade': 'older-upgrade',
+  },
 };
 const steps = {
   quick: Object.values(tiers.quick).flat(),
   slow: Object.values(tiers.slow).flat(),
+  nightly: Object.values({ ...tiers.slow, ...tiers.nightly }).flat(),
   ...tiers.quick,
   ...tiers.slow,
+  ...tiers.nightly,
 };
 /** These mostly compute. Node.js 24 runs simulations in 30 % less CPU time than 20, but real servers no faster. */
 const computing = [
@@ -78,7 +84,8 @@ const programs = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), '
 if (process.platform !== 'win32') process.env.PATH = [process.env.PATH, '/usr/sbin', '/sbin', programs].join(delimiter);
 // Node.js 20 parses these certificates at every start. The quick tier stays on loopback, like the targets that empty the variable.
 if ([...targets].every((name) => steps.quick.includes(name))) delete process.env.NODE_EXTRA_CA_CERTS;
-if (process.version.startsWith('v20.') && targets.has('simulations'))
+if (named.includes('nightly')) process.env.TEST_NIGHTLY = '1';
+if (!process.env.TEST_NIGHTLY && process.version.startsWith('v20.') && targets.has('simulations'))
   await installNode('24').then(
     (folder) => Object.assign(process.env, { GATE_FASTER_NODE: folder, GATE_COMPUTING: computing.join() }),
     (error) => console.log(`Node.js 24 cannot be installed, so the simulations take longer: ${error.message}`),

@@ -1,13 +1,13 @@
 /** Clusters in the simulated world: the core and its driver, with real bytes on a network with simulated faults. */
 import { describe, expect, test } from 'vitest';
-import { someOf } from '../../../test-tier.js';
+import { nightly } from '../../../test-tier.js';
 import type { Member } from '../src/core/index.js';
 import type { SimulatedNode } from '../src/testing/index.js';
 import { addressOf, claim, identity, packetBytes } from './swim-fixtures.js';
 import { Observed, names, convergeMs } from './cluster-fixtures.js';
 const falseDeaths = (cluster: Observed, killed: readonly string[], sinceMs = 0): string[] =>
   cluster.deaths(sinceMs).filter((id) => !killed.includes(id));
-const seeds = someOf([1, 2, 3, 4, 5]);
+const seeds = [1, ...nightly(2, 3, 4, 5)];
 
 describe.each(seeds)('eight nodes, seed %i', (seed) => {
   test('find each other through one seed', () => {

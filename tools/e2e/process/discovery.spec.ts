@@ -7,6 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Random } from '@engram/kernel';
 import { request } from 'undici';
 import { describe, test, type TestContext } from 'vitest';
+import { nightly } from '../../../test-tier.js';
 import {
   ClusterProcesses,
   joinedWith,
@@ -217,7 +218,7 @@ describe.concurrent('a cluster', () => {
     expect(keptId(node)).toBeUndefined();
   });
 
-  test.for([2, 3])(
+  test.for([2, ...nightly(3)])(
     'has one id even if any of its nodes are killed at any time while it forms (seed %i)',
     async (seed, context) => {
       const { expect } = context;

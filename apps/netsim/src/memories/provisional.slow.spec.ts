@@ -3,6 +3,7 @@ import type { EngramError, MemoryId, SpaceId } from '@engram/kernel';
 import type { Resolution } from '@engram/engine/node';
 import type { Conflict, Memory } from '@engram/memory';
 import { expect, test } from 'vitest';
+import { nightly } from '../../../../test-tier.js';
 import { MemoryCluster } from './cluster.js';
 import type { EngramProcess } from './engram-process.js';
 
@@ -34,7 +35,7 @@ const contentsOf = (node: EngramProcess): readonly string[] =>
 const waiting = (cluster: MemoryCluster): number =>
   cluster.running.reduce((sum, { node }) => sum + node!.engine.status().provisional, 0);
 
-test.each([1, 2, 3, 4, 5, 6])(
+test.each([1, ...nightly(2, 3, 4, 5), 6])(
   'three nodes that are cut apart all take writes, and have all of them afterwards (seed %i)',
   async (seed) => {
     const cluster = await formed(seed);

@@ -1,6 +1,7 @@
 import { contentOf, replicasOf, type MapContent } from '@engram/placement/core';
 import type { NodeId } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
+import { nightly } from '../../../../test-tier.js';
 import { encodeControl } from '../../src/core/control-codec.js';
 import { MessageCounter } from './message-counter.js';
 import { TestCluster } from './test-cluster.js';
@@ -19,7 +20,8 @@ async function writableWithout(cluster: TestCluster, victim: NodeId): Promise<nu
 /** Runs once for each seed, one after the other, because only one simulation can run at a time. */
 async function forEachSeed<Result>(count: number, run: (seed: number) => Promise<Result>): Promise<readonly Result[]> {
   const results: Result[] = [];
-  for (let seed = 1; seed <= count; seed++) results.push(await run(seed));
+  const all = Array.from({ length: count }, (_, at) => at + 1);
+  for (const seed of [...all.slice(0, 3), ...nightly(...all.slice(3))]) results.push(await run(seed));
   return results;
 }
 

@@ -2,6 +2,7 @@
 import type { MemoryOperations } from '@engram/engine/node';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { expect, test } from 'vitest';
+import { nightly } from '../../../../../test-tier.js';
 import type { MemoryCluster } from '../cluster.js';
 import type { EngramProcess } from '../engram-process.js';
 import { halfLost, provisionalIn, reach, sixAvailable, spaces } from './trials.js';
@@ -33,11 +34,14 @@ async function heal(cluster: MemoryCluster): Promise<void> {
   await cluster.run(1_000);
 }
 
-test.each([1, 2])('with three of six nodes lost no write is refused, and none is lost (seed %i)', async (seed) => {
-  const counts = await halfLost(seed);
-  expect(counts).toMatchObject({ refused: [], lost: 0, doubled: 0 });
-  expect(counts.provisional).toBeGreaterThan(0);
-});
+test.each([1, ...nightly(2)])(
+  'with three of six nodes lost no write is refused, and none is lost (seed %i)',
+  async (seed) => {
+    const counts = await halfLost(seed);
+    expect(counts).toMatchObject({ refused: [], lost: 0, doubled: 0 });
+    expect(counts.provisional).toBeGreaterThan(0);
+  },
+);
 
 test('a node without a replica takes writes, recalls them as partial, and keeps nothing once they are handed over', async () => {
   const cluster = await sixAvailable(3);

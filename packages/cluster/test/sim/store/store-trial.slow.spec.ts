@@ -1,8 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest';
+import { nightly } from '../../../../../test-tier.js';
 import { admitForks, storeBugs } from './planted-bugs.js';
 import { runStoreTrial } from './store-trial.js';
 
-test.each([1, 2, 3, 4, 5, 7])('each key is linearizable under the faults of seed %i', async (seed) => {
+test.each([1, 2, ...nightly(3, 4, 5), 7])('each key is linearizable under the faults of seed %i', async (seed) => {
   expect((await runStoreTrial({ seed })).violations).toEqual([]);
 });
 
