@@ -272,27 +272,18 @@ export class EngramClient {
     }
   }
 
-  /** Yields all memories of a space. While a replica answers for the primary, the latest may be missing: see `onPartial`. */
-  async *all(
-    options: Omit<ListFrom, 'limit'> & {
-      /** Called and awaited before the memories of each page that is `partial`. Throw to end the list with that error. */
-      readonly onPartial?: () => unknown;
-    } = {},
-  ): AsyncGenerator<Memory, void, undefined> {
-    checkList(options, [...listNames, 'onPartial']);
-    const { onPartial, ...from } = options;
-    if (onPartial !== undefined && typeof onPartial !== 'function')
-      throw optionError('onPartial', `must be a function, not ${String(onPartial)}`);
+  /** Yields all memories of a space. */
+  async *all(options: Omit<ListFrom, 'limit'> = {}): AsyncGenerator<Memory, void, undefined> {
+    checkList(options);
     let { after } = options;
-    for (let page = await this.list({ ...from, limit: 1_000 }); ; ) {
-      if (page.partial) await onPartial?.();
+    for (let page = await this.list({ ...options, limit: 1_000 }); ; ) {
       yield* page.memories;
       if (page.next === undefined) return;
       // Pages by id ascend, so they come to an end. A cursor by time has no such order as text.
       if (after !== undefined && (options.order ? page.next === after : page.next <= after))
         throw notOfNode(`the server returned the page after ${after} again`);
       after = page.next;
-      page = await this.list({ ...from, limit: 1_000, after });
+      page = await this.list({ ...options, limit: 1_000, after });
     }
   }
 
@@ -341,8 +332,8 @@ export class EngramClient {
   }
 }
 
-function checkList(options: ListFrom, names: readonly string[] = listNames): void {
-  checkFilter(options, names);
+function checkList(options: ListFrom): void {
+  checkFilter(options, listNames);
   const { space = '', after = '' } = options;
   if (typeof space !== 'string') throw fieldError('space', 'space must be one name', 'List one space at a time.');
   if (typeof after !== 'string')
