@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { resolveConfig } from '@engram/cli/config';
-import { membershipSettings } from './node-options.js';
+import { Random } from '@engram/kernel';
+import { membershipSettings, nodeOptions } from './node-options.js';
 
 const three = { ENGRAM_CLUSTER_BOOTSTRAP_EXPECT: '3' };
 const dns = { ENGRAM_CLUSTER_DISCOVERY_SOURCES: 'dns', ENGRAM_CLUSTER_DISCOVERY_DNS_NAME: 'engram.example' };
@@ -16,4 +17,30 @@ test.for([
 ] as const)('a new server %s for silent seeds', ([, env, waits]) => {
   const { config } = resolveConfig({ env: { ENGRAM_CLUSTER_ENABLED: 'true', ...env }, flags: {} });
   expect(membershipSettings(config, { host: {} }).mayOutnumberFounders).toBe(waits);
+});
+
+test('wal.queue_bytes also limits the queue of replication', () => {
+  const { config } = resolveConfig({
+    env: { ENGRAM_CLUSTER_ENABLED: 'true', ENGRAM_WAL_QUEUE_BYTES: '1GiB' },
+    flags: {},
+  });
+  const { cluster } = nodeOptions(config, { host: { random: Random.fromSeed('queue') }, metrics: {}, log: {} });
+  expect(cluster?.replication.replication.queueBytes).toBe(2 ** 30);
+});
+
+const multicast = {
+  ENGRAM_CLUSTER_ENABLED: 'true',
+  ENGRAM_CLUSTER_DISCOVERY_SOURCES: 'multicast',
+  ENGRAM_CLUSTER_DISCOVERY_MULTICAST_REFRESH_MS: '1h',
+};
+
+test.for([
+  ['ENGRAM_MEMORY_FLUSH_AT_OPERATIONS', 65_536, {}],
+  ['ENGRAM_SERVER_HEADERS_TIMEOUT_MS', 300_000, {}],
+  ['ENGRAM_LIMITS_LINE_BYTES', 2 ** 25, { ENGRAM_LIMITS_REQUEST_BYTES_IN_FLIGHT: '32MiB' }],
+  ['ENGRAM_CLUSTER_DISCOVERY_MULTICAST_INTERVAL_MS', 60_000, multicast],
+] as const)('the configuration refuses %s above %i, with which no node starts', ([name, most, env]) => {
+  const check = (value: number) => () => resolveConfig({ env: { ...env, [name]: String(value) }, flags: {} });
+  expect(check(most)).not.toThrow();
+  expect(check(most + 1)).toThrow(expect.objectContaining({ code: 'invalid_config' }));
 });

@@ -48,9 +48,13 @@ export const checks: readonly Check[] = [
   },
   {
     key: 'limits.request_bytes_in_flight',
-    needs: ['limits.body_bytes', 'limits.batch_body_bytes'],
+    needs: ['limits.body_bytes', 'limits.batch_body_bytes', 'limits.line_bytes'],
     complaint: ({ limits }) => {
       const largest = Math.max(limits.body_bytes, limits.batch_body_bytes);
+      if (limits.line_bytes > Math.max(largest, limits.request_bytes_in_flight))
+        return {
+          reason: `must be at least limits.line_bytes (${formatSize(limits.line_bytes)}), or such a line could never be accepted`,
+        };
       return limits.request_bytes_in_flight >= largest
         ? undefined
         : {

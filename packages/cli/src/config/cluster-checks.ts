@@ -174,7 +174,7 @@ export const clusterChecks: readonly Check[] = [
 
 /** Whether only cluster nodes read the key. */
 export function isOfCluster(path: string): boolean {
-  return path.startsWith('cluster.') && path !== 'cluster.enabled';
+  return path.startsWith('cluster.') && path !== 'cluster.enabled' && path !== 'cluster.placement.partitions';
 }
 
 const presetTimes = {

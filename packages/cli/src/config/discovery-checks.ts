@@ -88,6 +88,11 @@ export const discoveryChecks: readonly Check[] = [
         }
       : undefined,
   ),
+  check('multicast.interval_ms', ['sources'], ({ sources, multicast }, { cluster }) =>
+    cluster.enabled && sources.includes('multicast') && multicast.interval_ms > 60_000
+      ? { reason: 'must be at most 1m' }
+      : undefined,
+  ),
   check('multicast.refresh_ms', ['multicast.interval_ms'], ({ multicast }) =>
     multicast.refresh_ms > multicast.interval_ms
       ? undefined

@@ -75,7 +75,7 @@ export const discovery = z.object({
       default: true,
       description: 'Register this node with an HTTP check while it runs.',
     }),
-    refresh_ms: refresh('1m', 'Polling interval, in addition to the watch.'),
+    refresh_ms: refresh('1m', 'Polling interval; ten times as long while the watch works.'),
     timeout_ms: timeLimit('5s', 'a look-up'),
   }),
   etcd: z.object({
@@ -97,7 +97,7 @@ export const discovery = z.object({
       default: true,
       description: 'Register this node while it runs.',
     }),
-    refresh_ms: refresh('30s', 'Polling interval, in addition to the watch.'),
+    refresh_ms: refresh('30s', 'Polling interval; ten times as long while the watch works.'),
     timeout_ms: timeLimit('5s', 'a request'),
   }),
   kubernetes: z.object({
@@ -122,7 +122,7 @@ export const discovery = z.object({
       isPath: true,
       description: 'Path of a kubeconfig; needs `@kubernetes/client-node`. Defaults to the service account of the pod.',
     }),
-    refresh_ms: refresh('5m', 'Polling interval, in addition to the watch.'),
+    refresh_ms: refresh('5m', 'Polling interval; ten times as long while the watch works.'),
     timeout_ms: timeLimit('10s', 'a request'),
   }),
   aws: z.object({
@@ -157,7 +157,7 @@ export const discovery = z.object({
       default: '5s',
       minMs: 100,
       maxMs: 600_000,
-      description: 'Announcement interval.',
+      description: 'Announcement interval; at most 1m if the source is used.',
     }),
     refresh_ms: refresh('15s', 'Interval for dropping silent peers, above `interval_ms`.'),
   }),

@@ -80,7 +80,7 @@ const server = z.object({
   headers_timeout_ms: duration({
     default: '20s',
     minMs: 100,
-    maxMs: 600_000,
+    maxMs: 300_000,
     description: 'Timeout for receiving request headers.',
   }),
   body_timeout_ms: duration({
@@ -159,7 +159,7 @@ const wal = z.object({
     default: '64MiB',
     min: '5MiB',
     max: '4GiB',
-    description: 'Maximum bytes waiting for the disk. Beyond it, or beyond 16 MiB in a cluster, stores get 429.',
+    description: 'Maximum bytes waiting for the disk. Beyond it, stores get 429.',
   }),
   retain_bytes: size({
     default: '128MiB',
@@ -205,7 +205,7 @@ const memory = z.object({
   flush_at_operations: wholeNumber({
     default: 4_096,
     min: 1,
-    max: 1_000_000,
+    max: 65_536,
     description: 'Number of pending operations that triggers an earlier commit.',
   }),
   embedder: optionalText({
@@ -501,7 +501,8 @@ const cluster = z.object({
       default: 1_024,
       min: 1,
       max: 65_536,
-      description: 'Fixed at formation; the same on every node.',
+      description:
+        'Fixed at formation; the same on every node. A single node uses it too, and can grow into a cluster only with the value that its data was written with.',
     }),
     strategy: choice({
       default: 'random',
