@@ -1,6 +1,12 @@
 /** The composition root: configuration, node, APIs, stop. What is opened goes on one stack, and closes in the reverse order. */
 import { resolve } from 'node:path';
-import { guardKeysLeftOff, openAccess, withdrawLocalAccess, type OpenedAccess } from '@engram/api/access';
+import {
+  guardKeysLeftOff,
+  openAccess,
+  warnOfOwnKeys,
+  withdrawLocalAccess,
+  type OpenedAccess,
+} from '@engram/api/access';
 import { ServerMetrics } from '@engram/api/metrics';
 import { openModels } from '@engram/api/models';
 import { NodeCertificates } from '@engram/api/tls';
@@ -79,6 +85,7 @@ export function startServer(
     const admitClient = isModeUnset ? await guardKeysLeftOff(dataDirectory, replicated) : undefined;
     const backup = stack.use(openBackups(config, node, log));
     const keys = stack.use(await openKeys(config, node, metrics));
+    if (keys && replicated) await warnOfOwnKeys(dataDirectory, log);
     const partitions = new SpacePartitions(config.cluster.placement.partitions);
     const leads = (space: SpaceId): boolean => replicated?.leads(partitions.of(space)) ?? true;
     const models = stack.use(await openModels(config.memory, engine, leads, log));

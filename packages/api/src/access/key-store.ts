@@ -1,6 +1,6 @@
 /** Where the keys of clients are kept: in a file of a node that runs alone, or in the cluster. */
 import { join } from 'node:path';
-import { EngramError } from '@engram/kernel';
+import { EngramError, type Log } from '@engram/kernel';
 import { readText, writeDurably, type ReplicatedValue, type ReplicatedValues } from '@engram/cluster/internal/node';
 import { apiKeyOf, storedKey, type ApiKey } from './api-key.js';
 
@@ -55,6 +55,18 @@ export class KeyFile implements KeyStore {
     this.#turn = changed.catch(() => undefined);
     return changed;
   }
+}
+
+/** For a node of a cluster. Its own keys are not carried over, because the cluster could not tell which of them it has revoked since. */
+export async function warnOfOwnKeys(dataDirectory: string, log: Pick<Log, 'warn'>): Promise<void> {
+  // A file that is not used must not prevent the start.
+  const file = await KeyFile.open(dataDirectory).catch(() => undefined);
+  const names = Array.from(file?.keys().values() ?? [], ({ name }) => name);
+  if (names.length === 0) return;
+  log.warn(
+    { file: join(dataDirectory, fileName), names },
+    'the client keys that this node had while it ran alone do not work in a cluster; once the cluster has formed, replace them with `engram keys create`, and delete the file',
+  );
 }
 
 function readKeys(path: string, text: string): ReadonlyMap<string, ApiKey> {

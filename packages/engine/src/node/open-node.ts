@@ -11,6 +11,7 @@ import {
 } from '@engram/cluster/internal/membership';
 import {
   clusterConflict,
+  clusterOfDirectory,
   fillingReason,
   ReplicatingNode,
   type ClusterDriver,
@@ -20,7 +21,8 @@ import {
 import type { Clock, Log } from '@engram/kernel';
 import { CloseStack, within } from '@engram/kernel/node';
 import type { StoreDatabase } from '@engram/memory';
-import { openEngine, type Engine, type EngineOptions } from './engine/index.js';
+import { openEngine, type CommitLogContext, type Engine, type EngineOptions } from './engine/index.js';
+import { checkPartitionCount } from './engine/partition-count.js';
 import { PatternExchange } from './patterns/pattern-exchange.js';
 import { HeardListings } from './provisional/heard-listings.js';
 import { openPurges } from './purge/open-purges.js';
@@ -97,6 +99,7 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
           commitLog: async (parts) => {
             const observer = replicationReports(reports, (type, detail) => membership?.recordEvent(type, detail));
             opening = await ReplicatingNode.openDriver(host, settings, options.engine.dataDirectory, parts, observer);
+            await checkDataOfSingleNode(host, settings, options.engine.dataDirectory, parts, opening.driver);
             return opening.driver;
           },
         }),
@@ -181,6 +184,25 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
     });
     return { engine, ram, membership, purges, cluster, replicated: driver, requests, routed, close };
   });
+}
+
+/** Closes the driver if it throws. */
+async function checkDataOfSingleNode(
+  { files }: NodeHost,
+  { replication: { founding, partitionOf } }: NodeSettings,
+  dataDirectory: string,
+  parts: CommitLogContext,
+  driver: ClusterDriver,
+): Promise<void> {
+  const hasReplicated = driver.retainFrom() !== undefined;
+  if (hasReplicated || parts.log.recovery.nextLsn === 1) return;
+  if ((await clusterOfDirectory(dataDirectory, files)) !== undefined) return;
+  try {
+    await checkPartitionCount(parts, founding.partitions, partitionOf, dataDirectory);
+  } catch (error) {
+    await driver.close();
+    throw error;
+  }
 }
 
 function engineOn(host: NodeHost, options: OpenNodeOptions['engine']): EngineOptions {

@@ -122,6 +122,16 @@ export class MemoryState implements ReplicatedState {
     if (count > 0) this.#parts.disk?.admit(bytes, count);
   }
 
+  /** @internal */
+  memoriesByPartition(): ReadonlyMap<number, number> {
+    const counts = new Map<number, number>();
+    for (const { space, memories } of this.#parts.store.spaces()) {
+      const partition = this.#parts.partitionOf(space);
+      counts.set(partition, (counts.get(partition) ?? 0) + memories);
+    }
+    return counts;
+  }
+
   apply(entries: readonly AppliedEntry[]): void {
     entries.forEach(({ origin, hlc }, index) => {
       const next = entries.at(index + 1);
