@@ -15,6 +15,7 @@ import { version } from '@engram/api/version';
 import type { RunningServer } from '@engram/cli/commands';
 import { exposedKeys, type Config, type LoadedConfig } from '@engram/cli/config';
 import { machineHost, refuseToLeave } from '@engram/cluster/internal/node';
+import { namedRequestFormat } from '@engram/engine/internal/node';
 import { closeInTime, leaveCluster, machineRam, openNode, type OpenedNode } from '@engram/engine/internal/open-node';
 import { SpacePartitions } from '@engram/engine/node';
 import { formatAddress, type SpaceId } from '@engram/kernel';
@@ -88,7 +89,8 @@ export function startServer(
     if (keys && replicated) await warnOfOwnKeys(dataDirectory, log);
     const partitions = new SpacePartitions(config.cluster.placement.partitions);
     const leads = (space: SpaceId): boolean => replicated?.leads(partitions.of(space)) ?? true;
-    const models = stack.use(await openModels(config.memory, engine, leads, log));
+    const namesRequests = (): boolean => replicated !== undefined && engine.mayWrite(namedRequestFormat);
+    const models = stack.use(await openModels(config.memory, engine, leads, log, namesRequests));
 
     // APIs.
     const stopRequest = new AbortController();

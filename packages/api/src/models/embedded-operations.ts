@@ -1,5 +1,11 @@
 import type { Embedder } from '@engram/embedder';
-import type { BatchResult, MemoryOperations, OperationsFor } from '@engram/engine/internal/node';
+import {
+  idOfDraft,
+  itemKey,
+  type BatchResult,
+  type MemoryOperations,
+  type OperationsFor,
+} from '@engram/engine/internal/node';
 import { EngramError, type Log } from '@engram/kernel';
 import { backgroundClock, within } from '@engram/kernel/node';
 import type { MemoryDraft } from '@engram/memory';
@@ -25,11 +31,14 @@ const cueCharactersMax = 400;
 /**
  * Gives texts their vectors before they are stored, and cues before they are searched for. Vectors of the client come first. If the
  * model fails, or a space has vectors of another length, texts are stored and found by their words alone.
+ *
+ * @param namesRequests Whether this node is in a cluster of `namedRequestFormat`.
  */
 export function withVectors(
   operationsFor: OperationsFor,
   embedder: Pick<Embedder, 'embed' | 'embedCue'>,
   log: Pick<Log, 'warn'>,
+  namesRequests: () => boolean = () => false,
 ): OperationsFor {
   let toldAtMs = -Infinity;
   const embed: Embed = async (texts, role) => {
@@ -51,12 +60,13 @@ export function withVectors(
       return texts.map(() => undefined);
     }
   };
-  return (caller) => new EmbeddedOperations(operationsFor(caller), embed);
+  return (caller) => new EmbeddedOperations(operationsFor(caller), embed, namesRequests);
 }
 
 class EmbeddedOperations implements MemoryOperations {
   readonly #operations: MemoryOperations;
   readonly #embed: Embed;
+  readonly #namesRequests: () => boolean;
   readonly forget: MemoryOperations['forget'];
   readonly get: MemoryOperations['get'];
   readonly list: MemoryOperations['list'];
@@ -67,9 +77,10 @@ class EmbeddedOperations implements MemoryOperations {
   readonly decideConflict: MemoryOperations['decideConflict'];
   readonly setSpacePolicy: MemoryOperations['setSpacePolicy'];
 
-  constructor(operations: MemoryOperations, embed: Embed) {
+  constructor(operations: MemoryOperations, embed: Embed, namesRequests: () => boolean) {
     this.#operations = operations;
     this.#embed = embed;
+    this.#namesRequests = namesRequests;
     this.forget = operations.forget.bind(operations);
     this.get = operations.get.bind(operations);
     this.list = operations.list.bind(operations);
@@ -94,8 +105,8 @@ class EmbeddedOperations implements MemoryOperations {
   }
 
   async store(...[draft, options]: Parameters1<'store'>): ReturnType<MemoryOperations['store']> {
-    const [embedded] = await this.#withVectors([draft]);
-    if (embedded === draft) return this.#operations.store(draft, options);
+    if (draft.embedding !== undefined) return this.#operations.store(draft, options);
+    const [embedded] = await this.#withVectors([draft], () => options?.idempotencyKey);
     try {
       return await this.#operations.store(embedded!, options);
     } catch (error) {
@@ -104,10 +115,12 @@ class EmbeddedOperations implements MemoryOperations {
   }
 
   async storeBatch(...[drafts, options = {}]: Parameters1<'storeBatch'>): ReturnType<MemoryOperations['storeBatch']> {
-    const embedded = await this.#withVectors(drafts);
+    const embedded = await this.#withVectors(drafts, (at) =>
+      itemKey(options.idempotencyKey, (options.firstItem ?? 0) + at),
+    );
     const results: BatchResult[] = [...(await this.#operations.storeBatch(embedded, options))];
     for (const [at, result] of results.entries()) {
-      if (result.outcome !== 'refused' || embedded[at] === drafts[at]) continue;
+      if (result.outcome !== 'refused' || drafts[at]!.embedding !== undefined) continue;
       const again = await this.#withoutOwnVector(drafts[at]!, result.error).catch(() => undefined);
       if (again === undefined) continue;
       const firstItem = (options.firstItem ?? 0) + at;
@@ -132,16 +145,30 @@ class EmbeddedOperations implements MemoryOperations {
   }
 
   /** Returns the same object for a draft that has a vector already, or gets none. */
-  async #withVectors(drafts: readonly MemoryDraft[]): Promise<readonly MemoryDraft[]> {
+  async #withVectors(
+    drafts: readonly MemoryDraft[],
+    keyOf: (at: number) => string | undefined,
+  ): Promise<readonly MemoryDraft[]> {
     const without = drafts.filter(({ embedding }) => embedding === undefined);
     if (without.length === 0) return drafts;
     const vectors = new Map(without.map((draft) => [draft, undefined as Float32Array | undefined]));
     for (const [at, vector] of (await this.#embed(without.map(({ content }) => content))).entries())
       vectors.set(without[at]!, vector);
-    return drafts.map((draft) => {
+    return drafts.map((draft, at) => {
       const embedding = vectors.get(draft);
-      return embedding === undefined ? draft : { ...draft, embedding };
+      return embedding === undefined ? draft : { ...this.#named(draft, keyOf(at)), embedding };
     });
+  }
+
+  /** Keeps the vector of this node out of the id that a cluster derives from a key. */
+  #named(draft: MemoryDraft, key: string | undefined): MemoryDraft {
+    if (key === undefined || draft.id !== undefined || !this.#namesRequests()) return draft;
+    try {
+      return { ...draft, id: idOfDraft(draft, key) };
+    } catch {
+      // The draft has not been validated yet. The engine refuses it, without failing the rest of its batch.
+      return draft;
+    }
   }
 
   /**
@@ -150,6 +177,8 @@ class EmbeddedOperations implements MemoryOperations {
    */
   async #withoutOwnVector(draft: MemoryDraft, refusal: unknown): Promise<MemoryDraft> {
     if (isMismatch(refusal)) return draft;
+    // Under a known key, a draft without a vector matches whichever one is stored.
+    if (refusal instanceof EngramError && refusal.code === 'idempotency_conflict') return draft;
     if (!(refusal instanceof EngramError) || refusal.code !== 'id_conflict' || draft.id === undefined) throw refusal;
     const { embedding } = await this.#operations.get(draft.space, draft.id);
     return embedding === undefined ? draft : { ...draft, embedding };

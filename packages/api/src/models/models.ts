@@ -52,6 +52,7 @@ const without: Readonly<Record<ModelRole, string>> = {
  * for the embedder, because a memory gets its vector when it is stored. Nothing is lost without the reranker.
  *
  * @param leads Whether this node is the primary of a space. Its memories get their missing vectors first.
+ * @param namesRequests See `withVectors`.
  * @throws EngramError `invalid_config` if the package is missing, `unavailable` if the files of a named folder are
  */
 export async function openModels(
@@ -59,6 +60,7 @@ export async function openModels(
   node: Node,
   leads: (space: SpaceId) => boolean,
   log: Pick<Log, 'info' | 'warn'>,
+  namesRequests: () => boolean,
 ): Promise<Models> {
   const all: { readonly role: ModelRole; readonly name: string; readonly model: LateModel<Closable> }[] = [];
   let filling: Filling | undefined;
@@ -111,6 +113,7 @@ export async function openModels(
                 embedCue: async (text) => embedder.get().embedCue(text),
               },
               log,
+              namesRequests,
             )
           : operationsFor;
         if (reranker === undefined) return embedded;

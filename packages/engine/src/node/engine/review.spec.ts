@@ -7,6 +7,7 @@ import { markedDimension } from '@engram/memory/internal/node';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { intentTime, newIntent } from '../erasure/deletion-intent.js';
 import { KeyLocks } from './key-locks.js';
+import { idOfRequest } from './request-id.js';
 import { lockAndReview } from './review.js';
 
 const [space, deleted] = [parseSpaceId('notes'), parseSpaceId('deleted')];
@@ -50,6 +51,21 @@ async function review(operation: Operation, mayBeCommitted = false, hasDiverged 
 }
 
 describe('a diverged store', () => {
+  test('that differs from its retry only in the vector is replaced on every replica, without a conflict', async () => {
+    const texts = parseSpaceId('texts');
+    const bare = memory(idOfRequest(texts, 'key', 'request'), 'tea', texts);
+    const kept = {
+      kind: 'store',
+      memory: { ...bare, embedding: Float32Array.of(1, 0) },
+      idempotency: { ...idempotency, key: 'texts/key' },
+    } as const;
+    store.merge([kept]);
+    for (const attempt of [bare, { ...bare, embedding: Float32Array.of(1, 0.001) }])
+      expect((await review({ ...kept, memory: attempt })).also).toMatchObject({ kind: 'store', memory: kept.memory });
+    expect((await review({ ...kept, memory: { ...bare, content: 'other' } })).also?.kind).toBe('conflict');
+    expect((await review({ kind: 'store', memory: bare })).also?.kind).toBe('conflict');
+  });
+
   test('stays as it is under a free id, or if the store has the same memory', async () => {
     for (const id of ['free', 'tea'])
       expect(await review({ kind: 'store', memory: memory(id) })).toEqual({

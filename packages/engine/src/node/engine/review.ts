@@ -1,7 +1,7 @@
 /** Merges diverged operations with the writes that were acknowledged since, when they are appended again. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Log, SpaceId } from '@engram/kernel';
-import type { ConflictDecision, LookupResult, Memory, Operation } from '@engram/memory';
+import type { ConflictDecision, LookupResult, Memory, Operation, StoreOperation } from '@engram/memory';
 import {
   deletionOperation,
   inGeneration,
@@ -13,6 +13,7 @@ import type { CompleteStore } from '@engram/memory/internal/store';
 import { erasedWrite } from '../erasure/erased-writes.js';
 import { cancellationOf, isIntent, withoutEffect } from '../erasure/deletion-intent.js';
 import { dimensionLock, lockOf, policyLock, type KeyLocks } from './key-locks.js';
+import { hasDerivedId } from './request-id.js';
 
 /** What replaces an operation of a diverged log. */
 export interface ReviewedOperation {
@@ -110,7 +111,12 @@ function inPresentGeneration(
       const others = operation.kind === 'conflict' ? operation.others : [];
       const diverged = operation.kind === 'conflict' ? operation.decision : undefined;
       const decision = diverged && (mayBeCommitted ? diverged : lasting(store.conflict(space, id)?.decision, diverged));
-      return withDimension(besides(operation, [operation.memory, ...others], store.lookup(space, id), decision), store);
+      const answer = besides(operation, [operation.memory, ...others], store.lookup(space, id), decision);
+      const isRetry =
+        operation.kind === 'store' &&
+        answer.also?.kind === 'conflict' &&
+        isOtherAttempt(operation, answer.also.memory, store.space(space)?.dimension);
+      return withDimension(isRetry ? { ...answer, also: answer.operation } : answer, store);
     }
     case 'set-space-policy': {
       // An empty policy may have been set on purpose, so it stays like any other.
@@ -123,6 +129,19 @@ function inPresentGeneration(
     case 'delete-space':
       return { operation };
   }
+}
+
+/** Whether both come from one request, and differ only in the vector that a node gave them. */
+function isOtherAttempt(
+  operation: StoreOperation,
+  { embedding: _, ...kept }: Memory,
+  dimension: number | undefined,
+): boolean {
+  const { embedding, ...diverged } = operation.memory;
+  // Only a conflict takes back a dimension that the diverged vector has fixed.
+  return (
+    (embedding === undefined || embedding.length === dimension) && hasDerivedId(operation) && isSame(kept, diverged)
+  );
 }
 
 /** A vector of another dimension may have fixed that of the space where it was applied first. */

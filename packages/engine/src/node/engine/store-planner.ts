@@ -25,7 +25,7 @@ import type { CommitLog } from './commit-log.js';
 import { idempotencyMs } from './idempotency-key.js';
 import { dimensionLock, idempotencyLock, idLock, type KeyLocks } from './key-locks.js';
 import { checkDimension, deletedSince, earlierWriteUnconfirmed, idempotencyConflict } from './refusals.js';
-import { idOfRequest } from './request-id.js';
+import { idOfDraft, idOfRequest, requestOf } from './request-id.js';
 
 /** A write that passed every check. */
 export interface Write {
@@ -84,7 +84,15 @@ export class StorePlanner {
     retryAgeMs?: () => number,
   ): StorePlan {
     const nowMs = this.#parts.wallClockMs();
-    const keyed = idempotencyKey === undefined ? undefined : { key: idempotencyKey, fingerprint: fingerprintOf(draft) };
+    const request = idempotencyKey === undefined ? draft : requestOf(draft, idempotencyKey);
+    if (request !== draft) {
+      // Before `namedRequestFormat`, the id of this request was derived with its vector.
+      const { id: _, ...unnamed } = draft;
+      if (this.#lookup(draft.space, idOfDraft(unnamed, idempotencyKey!)).kind !== 'absent')
+        return this.plan(unnamed, idempotencyKey, provisional, retryAgeMs);
+    }
+    const keyed =
+      idempotencyKey === undefined ? undefined : { key: idempotencyKey, fingerprint: fingerprintOf(request) };
     const id = draft.id ?? this.#derivedId(draft.space, keyed);
     // Validates the draft before the store is read, so that the code below sees only valid drafts.
     const memory = completeDraft(draft, id ?? this.nextId(nowMs), nowMs);
@@ -100,8 +108,8 @@ export class StorePlanner {
       const keyTimeMs = this.#parts.keyTimeMs();
       idempotency = { key, fingerprint, expiresAtMs: keyTimeMs + idempotencyMs };
       const earlier = this.#parts.store.findIdempotencyRecord(key, keyTimeMs);
-      const known = earlier && this.#storedBefore(draft, id, fingerprint, earlier);
-      if (known) return this.#again(known, locks, idempotency);
+      const known = earlier && this.#storedBefore(request, id, fingerprint, earlier);
+      if (known) return this.#again(known, locks, { ...idempotency, fingerprint: earlier.fingerprint });
     }
     if (id !== undefined) {
       const pending = this.#parts.locks.whenReleased(idLock(id));
@@ -111,7 +119,8 @@ export class StorePlanner {
       // Another replica may have it. On a node that runs alone, storing it again is the repair.
       if (found.kind === 'damaged' && this.#parts.commitLog().isReplicated) throw memoryDamaged(draft.space, id);
       if (found.kind === 'memory') {
-        if (sameMemory(found.memory, draft)) return this.#again(found.memory, locks, idempotency);
+        const stated = request.id === undefined ? withVectorOf(found, request) : draft;
+        if (sameMemory(found.memory, stated)) return this.#again(found.memory, locks, idempotency);
         throw this.#refusal(idConflict, draft.space, id);
       }
     }
@@ -169,16 +178,18 @@ export class StorePlanner {
   ): Memory | undefined {
     const [result] = earlier.results;
     if (!result) throw idempotencyConflict();
-    if (earlier.fingerprint !== fingerprint) throw this.#refusal(idempotencyConflict, draft.space, result.id);
+    const found = this.#parts.store.lookup(draft.space, result.id);
+    const asStored = withVectorOf(found, draft);
+    if (earlier.fingerprint !== fingerprint && earlier.fingerprint !== fingerprintOf(asStored))
+      throw this.#refusal(idempotencyConflict, draft.space, result.id);
     // The result of a forget may name a version tombstone, which the caller does not know.
     const named = (result.kind === 'forget' && id) || result.id;
     if ((earlier.generation ?? 0) < this.#parts.store.generationOf(draft.space)) throw deletedSince(draft.space, named);
-    const found = this.#parts.store.lookup(draft.space, result.id);
     if (found.kind === 'forgotten') throw this.#refusal(idForgotten, draft.space, named);
     if (found.kind === 'damaged') throw memoryDamaged(draft.space, result.id);
     if (found.kind === 'absent') return undefined;
     // Another memory took the id while only one node knew of this request.
-    if (!sameMemory(found.memory, draft)) throw this.#refusal(idConflict, draft.space, result.id);
+    if (!sameMemory(found.memory, asStored)) throw this.#refusal(idConflict, draft.space, result.id);
     return found.memory;
   }
 
@@ -197,6 +208,12 @@ export class StorePlanner {
       outcome: 'already-stored',
     };
   }
+}
+
+/** A request without a vector may have got one from the node that took its first attempt. */
+function withVectorOf(found: LookupResult, request: MemoryDraft): MemoryDraft {
+  const embedding = found.kind === 'memory' ? found.memory.embedding : undefined;
+  return embedding === undefined || request.embedding !== undefined ? request : { ...request, embedding };
 }
 
 /** The write of an operation that is made now, and so belongs to the present generation of its space. */

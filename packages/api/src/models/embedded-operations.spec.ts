@@ -1,0 +1,96 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { openEngine, operationsAlone, type Engine } from '@engram/engine/internal/node';
+import { ReplicatedNodes } from '@engram/engine/testing';
+import { parseMemoryId, parseSpaceId, Random } from '@engram/kernel';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { withVectors } from './embedded-operations.js';
+
+const draft = { space: parseSpaceId('default'), content: 'The ferry leaves at nine', tags: [] };
+const named = { ...draft, id: parseMemoryId('ferry') };
+const keyed = { idempotencyKey: 'key' };
+const [one, other] = [Float32Array.of(1, 0), Float32Array.of(1, 0.001)];
+
+async function alone(): Promise<Engine> {
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'engram-embedded-'));
+  const engine = await openEngine({
+    dataDirectory,
+    version: 'test',
+    random: Random.fromSeed('a'),
+    wallClockMs: Date.now,
+  });
+  onTestFinished(() => engine.close().then(() => rmSync(dataDirectory, { recursive: true })));
+  return engine;
+}
+
+async function primary(): Promise<Engine> {
+  const nodes = new ReplicatedNodes();
+  onTestFinished(() => nodes.end());
+  const { engine } = await nodes.start('ana');
+  nodes.setTable('ana', ['ana']);
+  await expect.poll(() => engine.setSpacePolicy(draft.space, {}), { interval: 5, timeout: 30_000 }).toBeDefined();
+  return engine;
+}
+
+/** A node whose model gives this vector, or fails. */
+function through(engine: Engine, vector: Float32Array | undefined, isFinalized = false) {
+  const embed = async (texts: readonly string[]) => texts.map(() => vector ?? expect.fail('no model'));
+  const caller = { header: () => undefined, remainingMs: () => Infinity, requestId: 'r' };
+  return withVectors(operationsAlone(engine), { embed }, { warn() {} }, () => isFinalized)(caller);
+}
+
+describe.for([
+  ['another vector', one, other],
+  ['no vector', one, undefined],
+  ['the first vector', undefined, one],
+] as const)('a retry that gets %s', ([, first, second]) => {
+  test.for([
+    ['on a single node', alone, false, false],
+    ['during an upgrade', primary, false, false],
+    ['across the end of an upgrade', primary, false, true],
+    ['through a node that has not heard of that end', primary, true, false],
+    ['in a cluster', primary, true, true],
+  ] as const)('is stored once %s, and another text is refused', async ([, open, before, after]) => {
+    const engine = await open();
+    const [attempt, retry] = [through(engine, first, before), through(engine, second, after)];
+    for (const [given, options, code] of [
+      [draft, keyed, 'idempotency_conflict'],
+      [named, { idempotencyKey: 'named' }, 'idempotency_conflict'],
+      [named, {}, 'id_conflict'],
+    ] as const) {
+      const { memory } = await attempt.store(given, options);
+      for (const node of [retry, attempt])
+        expect(await node.store(given, options)).toMatchObject({ outcome: 'already-stored', memory });
+      await expect(retry.store({ ...given, content: 'other' }, options)).rejects.toMatchObject({ code });
+    }
+    await attempt.storeBatch([draft, draft, named, draft], keyed);
+    const rest = await retry.storeBatch([draft, named, { ...draft, content: 'other' }], { ...keyed, firstItem: 1 });
+    expect(rest.map(({ outcome }) => outcome)).toEqual(['already-stored', 'already-stored', 'refused']);
+  });
+
+  test('has the same id on a primary that missed the first attempt', async () => {
+    const idsWith = async (vector: Float32Array | undefined) => {
+      const node = through(await primary(), vector, true);
+      const results = [await node.store(draft, keyed), ...(await node.storeBatch([draft, draft], keyed))];
+      return results.map(({ memory }) => memory.id);
+    };
+    expect(await idsWith(second)).toEqual(await idsWith(first));
+  });
+});
+
+test('another vector of the client makes another request', async () => {
+  const node = through(await primary(), one, true);
+  await node.store({ ...draft, embedding: one }, keyed);
+  await expect(node.store({ ...draft, embedding: other }, keyed)).rejects.toMatchObject({
+    code: 'idempotency_conflict',
+  });
+});
+
+test('a retry does not bring back a memory that was stored and forgotten before the upgrade', async () => {
+  const engine = await primary();
+  const { memory } = await through(engine, one).store(draft, keyed);
+  await engine.forget(draft.space, memory.id);
+  await expect(through(engine, one, true).store(draft, keyed)).rejects.toMatchObject({ code: 'id_forgotten' });
+  await expect(through(engine, other, true).store(draft, keyed)).rejects.toThrow();
+});
