@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { resolveConfig } from '@engram/cli/config';
-import { Random } from '@engram/kernel';
-import { membershipSettings, nodeOptions } from './node-options.js';
+import { membershipSettings } from './node-options.js';
 
 const three = { ENGRAM_CLUSTER_BOOTSTRAP_EXPECT: '3' };
 const dns = { ENGRAM_CLUSTER_DISCOVERY_SOURCES: 'dns', ENGRAM_CLUSTER_DISCOVERY_DNS_NAME: 'engram.example' };
@@ -17,15 +16,6 @@ test.for([
 ] as const)('a new server %s for silent seeds', ([, env, waits]) => {
   const { config } = resolveConfig({ env: { ENGRAM_CLUSTER_ENABLED: 'true', ...env }, flags: {} });
   expect(membershipSettings(config, { host: {} }).mayOutnumberFounders).toBe(waits);
-});
-
-test('wal.queue_bytes also limits the queue of replication', () => {
-  const { config } = resolveConfig({
-    env: { ENGRAM_CLUSTER_ENABLED: 'true', ENGRAM_WAL_QUEUE_BYTES: '1GiB' },
-    flags: {},
-  });
-  const { cluster } = nodeOptions(config, { host: { random: Random.fromSeed('queue') }, metrics: {}, log: {} });
-  expect(cluster?.replication.replication.queueBytes).toBe(2 ** 30);
 });
 
 const multicast = {

@@ -149,7 +149,7 @@ function inOurKeys(cause: unknown, { swim }: Config['cluster']): unknown {
   }
 }
 
-function replicationSettings({ cluster, network, wal }: Config): NodeSettings['replication'] {
+function replicationSettings({ cluster, network }: Config): NodeSettings['replication'] {
   const { placement, replication, partition, gossip, bootstrap_expect: expect = 1 } = cluster;
   const partitions = new SpacePartitions(placement.partitions);
   return {
@@ -161,11 +161,7 @@ function replicationSettings({ cluster, network, wal }: Config): NodeSettings['r
       strategy: placement.strategy,
       expect,
     },
-    replication: {
-      batchEntries: replication.batch_size,
-      ackTimeoutMs: replication.timeout_ms,
-      queueBytes: wal.queue_bytes,
-    },
+    replication: { batchEntries: replication.batch_size, ackTimeoutMs: replication.timeout_ms },
     compareEveryMs: gossip.interval_ms,
     ack: replication.ack,
     engine: cluster.coordinator === 'etcd' ? etcdOf(cluster) : undefined,

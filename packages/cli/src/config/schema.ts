@@ -159,7 +159,7 @@ const wal = z.object({
     default: '64MiB',
     min: '5MiB',
     max: '4GiB',
-    description: 'Maximum bytes waiting for the disk. Beyond it, stores get 429.',
+    description: 'Maximum bytes waiting for the disk. Beyond it, or beyond 16 MiB in a cluster, stores get 429.',
   }),
   retain_bytes: size({
     default: '128MiB',
