@@ -28,3 +28,18 @@ test('evidence that a program wrote with a number as its actor is read', () => {
 test.each([undefined, null])('a version vector is not read from %s', (counters) => {
   expect(() => VersionVector.from(counters as never)).toThrow(expect.objectContaining({ code: 'invalid_argument' }));
 });
+
+const evidence = Evidence.from(json);
+
+test.each([
+  ['write without an actor', () => evidence.write(undefined as never, 'tea', 1)],
+  ['retract without an actor', () => evidence.retract(undefined as never, entry.dot)],
+  ['retract without a dot', () => evidence.retract('a', undefined as never)],
+  ['merge of JSON', () => evidence.merge(json as never)],
+  ['prune by JSON', () => evidence.prune(json.known as never)],
+  ['merge of a vector with JSON', () => evidence.known.merge(json.known as never)],
+  ['common with JSON', () => evidence.known.common(json.known as never)],
+  ['compare with nothing', () => evidence.known.compare(undefined as never)],
+])('%s is refused as an invalid argument', (_, call) => {
+  expect(call).toThrow(expect.objectContaining({ code: 'invalid_argument' }));
+});

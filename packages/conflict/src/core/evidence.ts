@@ -1,5 +1,6 @@
 import { canonicalJson, describeValue, EngramError, frozenJson } from '@engram/kernel';
-import { malformed, readCounters } from './read-json.js';
+import { malformed, notAnInstance, readCounters } from './read-json.js';
+import { checkActor } from './replicated.js';
 import { VersionVector, type Dot } from './version-vector.js';
 
 /** A value that somebody wrote, and what they knew then. */
@@ -86,6 +87,7 @@ export class Evidence<Value> {
    * @param actor The writer: see {@link VersionVector}
    */
   write(actor: string, value: Value, at: number): Evidence<Value> {
+    checkActorIsGiven(actor);
     if (!Number.isFinite(at))
       throw new EngramError(
         'invalid_argument',
@@ -106,6 +108,15 @@ export class Evidence<Value> {
    * @throws EngramError `invalid_argument` for an event that is not known
    */
   retract(actor: string, retracts: Dot): Evidence<Value> {
+    checkActorIsGiven(actor);
+    if (retracts === undefined || retracts === null)
+      throw new EngramError(
+        'invalid_argument',
+        `retract takes an actor and the dot of a value, not ${describeValue(retracts)}.`,
+        {
+          hint: 'Each entry of current() has its dot.',
+        },
+      );
     if (!this.known.has(retracts))
       throw new EngramError(
         'invalid_argument',
@@ -121,6 +132,7 @@ export class Evidence<Value> {
 
   /** Everything that one of the two has. */
   merge(other: Evidence<Value>): Evidence<Value> {
+    if (!(other instanceof Evidence)) throw notAnInstance('merge', 'Evidence', other);
     return new Evidence(
       this.known.merge(other.known),
       new Map([...this.#entries, ...other.#entries]),
@@ -147,6 +159,7 @@ export class Evidence<Value> {
    *   a replica that lacks the reason would bring the value back.
    */
   prune(stable: VersionVector): Evidence<Value> {
+    if (typeof stable?.has !== 'function') throw notAnInstance('prune', 'VersionVector', stable);
     const retractions = [...this.#retractions.values()].filter(({ dot }) => stable.has(dot));
     const retracted = new Set(retractions.map(({ retracts }) => textOf(retracts)));
     const settled = [...this.#entries.values()].filter(({ dot }) => stable.has(dot));
@@ -171,6 +184,11 @@ export class Evidence<Value> {
   }
 }
 
+/** Unlike the other data types, evidence also takes an actor that is no text, such as a number. */
+function checkActorIsGiven(actor: string): void {
+  if (actor === undefined || actor === null) checkActor(actor);
+}
+
 function readEntry<Value>(entry: EvidenceJson<Value>['entries'][number], path: string): Entry<Value> {
   checkObject(entry, path);
   checkDot(entry.dot, `${path}.dot`);
@@ -185,7 +203,7 @@ function checkRetraction(retraction: Retraction, path: string): void {
   checkObject(retraction.retracts, `${path}.retracts`);
 }
 
-/** `write` takes an actor of any type, so stored evidence may have one. */
+/** Stored evidence may have an actor of any type, or none. */
 function checkDot(dot: Dot, path: string): void {
   checkObject(dot, path);
   if (!Number.isSafeInteger(dot.counter) || dot.counter < 1)

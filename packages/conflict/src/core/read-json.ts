@@ -48,3 +48,10 @@ export function canonical<Value>(value: Value, name: string): { readonly text: s
   const text = canonicalJson(frozenJson(value, name));
   return { text, value: frozenJson(JSON.parse(text) as Value, name) };
 }
+
+/** For a method that got something else than an instance, most often its JSON. */
+export function notAnInstance(method: string, type: string, found: unknown): EngramError {
+  return new EngramError('invalid_argument', `${method} takes an instance of ${type}, not ${describeValue(found)}.`, {
+    hint: `Read JSON with ${type}.from first.`,
+  });
+}

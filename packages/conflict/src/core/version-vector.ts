@@ -1,5 +1,5 @@
 import { EngramError } from '@engram/kernel';
-import { malformed } from './read-json.js';
+import { malformed, notAnInstance } from './read-json.js';
 
 /** One event: the `counter`-th of its actor, counted from 1. */
 export interface Dot {
@@ -74,6 +74,7 @@ export class VersionVector {
 
   /** Everything that one of the two knows. */
   merge(other: VersionVector): VersionVector {
+    if (!(other instanceof VersionVector)) throw notAnInstance('merge', 'VersionVector', other);
     const counters = new Map(this.#counters);
     for (const [actor, counter] of other.#counters)
       if (counter > (counters.get(actor) ?? 0)) counters.set(actor, counter);
@@ -82,6 +83,7 @@ export class VersionVector {
 
   /** Everything that both know. */
   common(other: VersionVector): VersionVector {
+    if (!(other instanceof VersionVector)) throw notAnInstance('common', 'VersionVector', other);
     const counters = new Map<string, number>();
     for (const [actor, counter] of this.#counters) {
       const both = Math.min(counter, other.#counters.get(actor) ?? 0);
@@ -92,6 +94,7 @@ export class VersionVector {
 
   /** Whether this vector knows less, more, the same or something else than the other one. */
   compare(other: VersionVector): Causality {
+    if (!(other instanceof VersionVector)) throw notAnInstance('compare', 'VersionVector', other);
     const lacks = [...other.#counters].some(([actor, counter]) => counter > (this.#counters.get(actor) ?? 0));
     const exceeds = [...this.#counters].some(([actor, counter]) => counter > (other.#counters.get(actor) ?? 0));
     return lacks ? (exceeds ? 'concurrent' : 'before') : exceeds ? 'after' : 'equal';
