@@ -10,6 +10,8 @@ import { TurnBudget } from './turn-budget.js';
 const path = '/gossip';
 const fromHeader = 'x-gossip-from';
 const nameHeader = 'x-gossip-map';
+/** For a name that HTTP would refuse or trim. In `nameHeader`, its encoding could be the name of another map. */
+const encodedNameHeader = 'x-gossip-map-encoded';
 
 interface HttpLinkOptions {
   readonly listen?: string;
@@ -103,7 +105,7 @@ export class HttpLink implements Link {
     const headers = {
       'content-type': 'application/octet-stream',
       [fromHeader]: this.address,
-      [nameHeader]: this.#name,
+      ...headerOfName(this.#name),
     };
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const sent = request(
@@ -123,7 +125,7 @@ export class HttpLink implements Link {
   async #answer(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     const refuse = (status: number, reason: string): void => void response.writeHead(status).end(reason);
     const claimed = incoming.headers[fromHeader];
-    const name = incoming.headers[nameHeader];
+    const name = nameIn(incoming);
     if (incoming.method !== 'POST' || incoming.url !== path || typeof claimed !== 'string')
       return refuse(404, 'This port synchronizes a map with other processes; only they call it.');
     if (name !== this.#name) return refuse(409, `This is the map ${this.#name}, not ${String(name)}.`);
@@ -167,6 +169,17 @@ export class HttpLink implements Link {
 
 const isLoopback = (host: string): boolean => /^(127\.[\d.]+|localhost|\[?::1\]?)$/.test(host);
 const withoutBrackets = (host: string): string => host.replace(/^\[|\]$/g, '');
+
+function headerOfName(name: string): Record<string, string> {
+  return /[^\t -~\x80-\xff]|^[\t ]|[\t ]$/.test(name)
+    ? { [encodedNameHeader]: Buffer.from(name, 'utf16le').toString('base64') }
+    : { [nameHeader]: name };
+}
+
+function nameIn({ headers }: IncomingMessage): unknown {
+  const encoded = headers[encodedNameHeader];
+  return typeof encoded === 'string' ? Buffer.from(encoded, 'base64').toString('utf16le') : headers[nameHeader];
+}
 
 function checked(peers: readonly string[]): readonly string[] {
   if (!Array.isArray(peers))
