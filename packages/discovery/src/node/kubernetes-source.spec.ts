@@ -335,3 +335,12 @@ describe('options', () => {
     expect(() => kubernetesSource({ labelSelector: 'a=b', resource: 'nodes' as 'pods' })).toThrow(/^option resource/);
   });
 });
+
+test('a relative service account is found after the working directory has changed', async () => {
+  await using server = await listing(podList([pod('engram-0', { ip: '10.244.0.5' })]));
+  const original = process.cwd();
+  process.chdir(account);
+  const source = sourceAt(server.url, { serviceAccountDirectory: '.' });
+  process.chdir(original);
+  expect((await source.lookUp(forever)).endpoints).toEqual(['10.244.0.5:7946']);
+});

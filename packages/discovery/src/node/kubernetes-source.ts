@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { checkOptions, EngramError, OptionsError } from '@engram/kernel';
 import { sleep, systemClock } from '@engram/kernel/node';
 import { defaultPort } from '../core/endpoint.js';
@@ -72,6 +73,8 @@ class KubernetesSource implements DiscoverySource {
   readonly refreshMs: number;
   readonly timeoutMs: number;
   readonly #options: KubernetesSourceOptions;
+  readonly #kubeconfig: string | undefined;
+  readonly #accountDirectory: string;
   readonly #resource: KubernetesResource;
   readonly #port: PortChoice;
 
@@ -92,6 +95,8 @@ class KubernetesSource implements DiscoverySource {
     });
     const { port, portName, labelSelector } = options;
     this.#options = options;
+    this.#kubeconfig = absolute(options.kubeconfig);
+    this.#accountDirectory = absolute(options.serviceAccountDirectory) ?? serviceAccountDirectory;
     this.#resource = options.resource ?? 'pods';
     this.#port = portName === undefined ? { number: port ?? defaultPort } : { name: portName };
     this.name = options.name ?? 'kubernetes';
@@ -205,14 +210,9 @@ class KubernetesSource implements DiscoverySource {
   }
 
   async #access(): Promise<KubernetesAccess> {
-    const { kubeconfig, apiServer, load } = this.#options;
-    if (kubeconfig !== undefined) return await kubeconfigAccess(this.name, kubeconfig, load);
-    return await inClusterAccess(
-      this.name,
-      this.#options.serviceAccountDirectory ?? serviceAccountDirectory,
-      process.env,
-      apiServer,
-    );
+    const { apiServer, load } = this.#options;
+    if (this.#kubeconfig !== undefined) return await kubeconfigAccess(this.name, this.#kubeconfig, load);
+    return await inClusterAccess(this.name, this.#accountDirectory, process.env, apiServer);
   }
 
   #call(
@@ -259,3 +259,8 @@ class KubernetesSource implements DiscoverySource {
 }
 
 const addressHint = 'Check that the address is that of a Kubernetes API server of 1.21 or later, and the namespace.';
+
+/** The working directory may change between two look-ups. */
+function absolute(path: string | undefined): string | undefined {
+  return typeof path === 'string' && path !== '' ? resolve(path) : path;
+}

@@ -554,3 +554,17 @@ describe('a log that is rolled', () => {
     await expect(log.roll!()).rejects.toMatchObject({ code: 'shutting_down' });
   });
 });
+
+test('a log stays in its relative directory when the working directory changes', async () => {
+  const [original, home, elsewhere] = [process.cwd(), await temporaryDirectory(), await temporaryDirectory()];
+  onTestFinished(() => process.chdir(original));
+  process.chdir(home);
+  const log = await opened('wal');
+  process.chdir(elsewhere);
+  await appendNumbered(log, 1, 2);
+  await log.roll();
+  await appendNumbered(log, 3, 4);
+  expect(await entriesIn(log)).toEqual(numbered(1, 4));
+  await log.close();
+  expect(await readdir(elsewhere)).toEqual([]);
+});

@@ -51,3 +51,17 @@ test('an unusable directory is refused', async () => {
     code: 'invalid_argument',
   });
 });
+
+test('the file stays in its relative directory when the working directory changes', async () => {
+  const original = process.cwd();
+  try {
+    process.chdir(directory);
+    const file = new GenerationFile('data');
+    await file.next(10);
+    process.chdir('data');
+    await file.raise(12);
+  } finally {
+    process.chdir(original);
+  }
+  expect(await readFile(join(directory, 'data', 'swim-epoch'), 'utf8')).toBe('12\n');
+});

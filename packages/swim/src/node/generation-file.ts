@@ -1,5 +1,5 @@
 import { mkdir, open, readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { EngramError } from '@engram/kernel';
 import { replaceFile, syncDirectory, syncFile } from '@engram/kernel/internal/node';
 import { generationMax, generationStepMax } from '../core/index.js';
@@ -17,8 +17,8 @@ export class GenerationFile {
   #writing: Promise<void> = Promise.resolve();
 
   constructor(directory: string) {
-    this.#directory = directory;
-    this.#path = join(directory, 'swim-epoch');
+    this.#directory = directory && resolve(directory);
+    this.#path = join(this.#directory, 'swim-epoch');
   }
 
   /**

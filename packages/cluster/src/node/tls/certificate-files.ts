@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { EngramError, every, type Clock, type Log } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/node';
@@ -67,7 +68,7 @@ export class CertificateFiles {
 
   /** @throws EngramError `invalid_config` if the files cannot be used. */
   constructor(paths: CertificatePaths, options: CertificateFilesOptions) {
-    this.#paths = paths;
+    this.#paths = absolutePaths(paths);
     this.#options = options;
     this.#current = loadCertificate(paths, options.unfit);
     this.#stopWatching = every(options.clock ?? backgroundClock, options.everyMs ?? 10_000, () => this.reload());
@@ -154,6 +155,17 @@ export class CertificateFiles {
 /** Reads a certificate once. @throws EngramError `invalid_config` naming the file. */
 export function loadCertificate(paths: CertificatePaths, unfit?: CertificateFilesOptions['unfit']): LoadedCertificate {
   return checkCertificate(paths, readFiles(paths), unfit);
+}
+
+/** The working directory may change before the files are read again. */
+function absolutePaths({ certFile, keyFile, caFile, crlFile }: CertificatePaths): CertificatePaths {
+  const absolute = <Path>(path: Path): Path | string => (typeof path === 'string' ? resolve(path) : path);
+  return {
+    certFile: absolute(certFile),
+    keyFile: absolute(keyFile),
+    caFile: absolute(caFile),
+    crlFile: absolute(crlFile),
+  };
 }
 
 type FileTexts = Pick<LoadedCertificate, 'cert' | 'key' | 'ca' | 'crl'>;

@@ -153,3 +153,21 @@ test('a name of a node counts only as a whole URI of its own', () => {
 function filesOf(issued: Issued) {
   return { certFile: issued.cert, keyFile: keyOf(issued) };
 }
+
+test('files with relative paths are renewed after the working directory has changed', () => {
+  const [original, directory] = [process.cwd(), mkdtempSync(join(tmpdir(), 'engram-tls-'))];
+  onTestFinished(() => {
+    process.chdir(original);
+    rmSync(directory, { recursive: true });
+  });
+  process.chdir(directory);
+  for (const [name, text] of Object.entries({ cert: a.cert, key: keyOf(a), ca: authority.cert }))
+    writeFileSync(name, text);
+  const files = { certFile: 'cert', keyFile: 'key', caFile: 'ca' };
+  const tls = new PeerTls({ cluster: 'test', files, log: { info: () => {}, warn: () => {} } });
+  onTestFinished(() => tls.close());
+  writeFileSync('ca', authority.cert + impostor.cert);
+  process.chdir(original);
+  tls.files.reload();
+  expect(tls.files.current.ca).toContain(impostor.cert);
+});
