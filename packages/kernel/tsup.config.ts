@@ -6,6 +6,7 @@ export default library(
     'src/node/index.ts',
     'src/sim/index.ts',
     'src/realms.ts',
+    'src/defaults.ts',
     'src/msgpack-texts.ts',
     'src/packr.ts',
     'src/node/internal.ts',

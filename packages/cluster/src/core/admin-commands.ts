@@ -1,4 +1,5 @@
 import { describeValue, type ErrorCode, type NodeId } from '@engram/kernel';
+import { withDefaults } from '@engram/kernel/internal/defaults';
 import {
   contentOf,
   followersMax,
@@ -223,7 +224,7 @@ function decommission(map: ClusterMap, node: NodeId, force: boolean): CommandPla
 }
 
 function setPolicies(map: ClusterMap, policies: Partial<ClusterPolicies>): CommandPlan {
-  const next = { ...map.policies, ...policies };
+  const next = withDefaults(map.policies, policies);
   const { followersWanted: factor } = next;
   if (!(Number.isInteger(factor) && factor >= 0 && factor <= followersMax))
     return refused(

@@ -1,4 +1,5 @@
 import { checkOptions, type Instant } from '@engram/kernel';
+import { withDefaults } from '@engram/kernel/internal/defaults';
 import { resolveLeaseOptions, type AcceptorState, type LeaseOptions, type MapContent } from '@engram/placement/core';
 import type { ReplicationOptions, ReplicationStart } from '@engram/replication/core';
 import { readableFormats, type ReadableFormats } from './cluster-formats.js';
@@ -65,7 +66,7 @@ export function resolveCoreOptions(options: ClusterCoreOptions): Required<Cluste
     isExternal: false,
   };
   checkOptions('ClusterCore', options, { founding: true, ...defaults });
-  const resolved = { ...defaults, ...options };
+  const resolved = withDefaults(defaults, options);
   const { durationMs } = resolveLeaseOptions(resolved.lease);
   // Nobody records for how long an external lease was asked, so others always wait for the longest one.
   return resolved.isExternal

@@ -8,6 +8,7 @@ import {
   type Random,
   type Wake,
 } from '@engram/kernel';
+import { withDefaults } from '@engram/kernel/internal/defaults';
 import { fanOut, fingerprintOf, FingerprintTree, type TreeNode } from './fingerprint-tree.js';
 import { decodeMessage, encodeMessage, encodePart, messageBytesBeside, type Part } from './gossip-messages.js';
 
@@ -126,7 +127,7 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
   constructor(trees: readonly string[], records: GossipRecords<Value>, random: Random, options: GossipOptions = {}) {
     const defaults = { intervalMs: 5_000, quietMaxMs: 60_000, answerMs: 500, messageBytesMax: 60_000 };
     checkOptions('GossipCore', options, defaults);
-    this.#options = { ...defaults, ...options };
+    this.#options = withDefaults(defaults, options);
     for (const [name, value] of Object.entries(this.#options))
       if (!(value > 0)) throw new OptionsError(name, 'must be positive');
     this.#records = records;

@@ -181,3 +181,7 @@ test('a value that a faster clock has ended expires once, before its successor i
   await until(() => expect(slow!.has('key')).toBe(true));
   expect(events).toEqual(['received key', 'expired key', 'received key']);
 });
+
+test('an undefined interval takes its default', async () => {
+  expect(await lineOf<number>(1, Math.max as never, { intervalMs: undefined })).toHaveLength(1);
+});

@@ -1,4 +1,4 @@
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseSpaceId } from '@engram/kernel';
 import { expect, test } from 'vitest';
@@ -171,3 +171,25 @@ test.each(['notes.db', 'example.com', 'v1.2/notes'])('a directory may be named %
     await second.close();
   }),
 );
+
+test('an undefined limit takes its default', () =>
+  withMemories(async (memories) => {
+    await memories.remember('likes tea');
+    expect(memories.list({ limit: undefined })).toEqual(memories.list());
+    expect(memories.recall('tea', { limit: undefined })).toHaveLength(1);
+  }));
+
+test('a store stays in its relative directory when the working directory changes', () =>
+  inTempDirectory(async (directory) => {
+    const original = process.cwd();
+    try {
+      process.chdir(directory);
+      mkdirSync('elsewhere');
+      const opening = openMemoryStore({ directory: 'store' });
+      process.chdir('elsewhere');
+      await (await opening).close();
+      expect(existsSync('store')).toBe(false);
+    } finally {
+      process.chdir(original);
+    }
+  }));

@@ -8,6 +8,7 @@ import {
   UlidFactory,
   type SpaceId,
 } from '@engram/kernel';
+import { withDefaults } from '@engram/kernel/internal/defaults';
 import { systemRandom, wallClockMs } from '@engram/kernel/node';
 import type { Memory, Pattern, RecallHit, RecallOptions } from '../core/index.js';
 import { completeDraft, sameMemory, type MemoryDraft } from './records/draft.js';
@@ -152,10 +153,7 @@ class StoredMemories implements Memories, Purges {
       explain: true,
     });
     const { space, ...options } = given;
-    return this.#store.recall([spaceOf(space)], cueOf(cue), {
-      limit: 10,
-      ...options,
-    }).hits;
+    return this.#store.recall([spaceOf(space)], cueOf(cue), withDefaults({ limit: 10 }, options)).hits;
   }
 
   async forget(id: string, { space }: InSpace = {}): Promise<boolean> {
@@ -186,7 +184,7 @@ class StoredMemories implements Memories, Purges {
       after: true,
     });
     const { space, ...options } = given;
-    return this.#store.list(spaceOf(space), { limit: 100, ...options });
+    return this.#store.list(spaceOf(space), withDefaults({ limit: 100 }, options));
   }
 
   async patterns(given: InSpace = {}): Promise<readonly Pattern[]> {

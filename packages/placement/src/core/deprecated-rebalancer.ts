@@ -1,4 +1,5 @@
 import { OptionsError, unreachable, type Core, type Instant, type NodeId, type Wake } from '@engram/kernel';
+import { withDefaults } from '@engram/kernel/internal/defaults';
 import type { TargetPlacement } from './balancer.js';
 import { contentOf, replicasOf, type ClusterMap, type MapContent, type PartitionPlacement } from './cluster-map.js';
 import { difference } from './deprecated-balancer.js';
@@ -86,7 +87,7 @@ export class Rebalancer implements Core<RebalancerEvent, RebalancerEffect> {
 
   constructor(target: readonly (TargetPlacement | LegacyTarget)[], options: RebalancerOptions = {}) {
     this.#target = target;
-    this.#options = { concurrent: 4, attempts: 3, ...options };
+    this.#options = withDefaults({ concurrent: 4, attempts: 3 }, options);
     if (!(this.#options.concurrent >= 1))
       throw new OptionsError('concurrent', `must be at least 1, got ${this.#options.concurrent}`);
   }

@@ -1,4 +1,5 @@
 import { beatMs, checkOptions, OptionsError, type NodeId } from '@engram/kernel';
+import { withDefaults } from '@engram/kernel/internal/defaults';
 
 /** Duration and timing of leases. All nodes of a cluster must use the same values. */
 export interface LeaseOptions {
@@ -50,7 +51,7 @@ export function resolveLeaseOptions(options: LeaseOptions = {}): ResolvedLeaseOp
     options,
     'stretch' in Object(options) ? ({ ...defaults, stretch: true } as typeof defaults) : defaults,
   );
-  const resolved = { ...defaults, ...options };
+  const resolved = withDefaults(defaults, options);
   const { durationMs, leastMs, renewMs, driftPpm } = resolved;
   if (!(renewMs >= 1)) throw new OptionsError('renewMs', `must be at least 1, got ${renewMs}`);
   if (!(leastMs >= 2 * renewMs))

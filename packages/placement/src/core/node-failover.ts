@@ -8,6 +8,7 @@ import {
   type NodeId,
   type Wake,
 } from '@engram/kernel';
+import { withDefaults } from '@engram/kernel/internal/defaults';
 import {
   contentOf,
   followersBehind,
@@ -190,7 +191,7 @@ export class NodeFailover implements Core<FailoverEvent, FailoverEffect> {
     const defaults = { sealTimeoutMs: 300, inquireMs: 250, leaseTimeoutMs: 10_000 };
     const { partitions, ...paces } = options;
     checkOptions('NodeFailover', paces, defaults);
-    this.#options = { ...defaults, ...paces };
+    this.#options = withDefaults(defaults, paces);
     this.#partitions = partitions;
     this.#isSettled = isSettled;
   }

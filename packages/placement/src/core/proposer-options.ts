@@ -1,4 +1,5 @@
 import { checkOptions, OptionsError } from '@engram/kernel';
+import { withDefaults } from '@engram/kernel/internal/defaults';
 
 /** Timeouts and limits of a proposer. They may differ between nodes. */
 export interface ProposerOptions {
@@ -33,7 +34,7 @@ export type ResolvedProposerOptions = Required<ProposerOptions>;
 export function resolveProposerOptions(options: ProposerOptions = {}): ResolvedProposerOptions {
   const defaults = { roundTimeoutMs: 250, backoffMs: 20, backoffMsMax: 500, timeoutMs: 5_000, waitingMax: 64 };
   checkOptions('a proposer', options, defaults);
-  const resolved = { ...defaults, ...options };
+  const resolved = withDefaults(defaults, options);
   for (const name of ['roundTimeoutMs', 'backoffMs', 'timeoutMs', 'waitingMax'] as const) {
     if (!(resolved[name] >= 1)) throw new OptionsError(name, `must be at least 1, got ${resolved[name]}`);
   }

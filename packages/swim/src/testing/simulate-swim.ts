@@ -1,4 +1,5 @@
 import { checkOptions, EngramError, OptionsError, parseClusterId, parseNodeId, describeValue } from '@engram/kernel';
+import { withDefaults } from '@engram/kernel/internal/defaults';
 import {
   applyFaults,
   SimWorld,
@@ -271,7 +272,7 @@ export class SimulatedSwim {
           cluster,
           id: parseNodeId(options.idOf?.(name) ?? name),
           clusterId: options.clusterIdOf?.(name),
-          swim: { ...swimPresets[options.preset ?? 'fast'], ...options.swim },
+          swim: withDefaults(swimPresets[options.preset ?? 'fast'], options.swim ?? {}),
           metadata: options.metadataOf?.(name),
           seeds: () => this.#seedsOf(name),
           sabotage: options.bugHooksOf?.(name, env.bootNumber) ?? options.sabotageOf?.(name, env.bootNumber),

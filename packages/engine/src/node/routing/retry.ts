@@ -1,5 +1,6 @@
 /** Decides whether a failed request is retried, and after which pause. */
 import { EngramError, OptionsError, type Random } from '@engram/kernel';
+import { withDefaults } from '@engram/kernel/internal/defaults';
 
 /** How often a failed request is retried, and how long to pause. */
 export interface RetryOptions {
@@ -15,7 +16,7 @@ export interface RetryOptions {
 }
 
 export function resolveRetryOptions(options: RetryOptions = {}): Required<RetryOptions> {
-  const resolved = { triesMax: 3, backoffMs: 100, backoffMaxMs: 1_000, ...options };
+  const resolved = withDefaults({ triesMax: 3, backoffMs: 100, backoffMaxMs: 1_000 }, options);
   if (!Number.isSafeInteger(resolved.triesMax) || resolved.triesMax < 1)
     throw new OptionsError('triesMax', 'must be a positive whole number');
   if (!(resolved.backoffMs > 0)) throw new OptionsError('backoffMs', 'must be positive');

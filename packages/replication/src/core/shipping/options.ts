@@ -1,4 +1,5 @@
 import { checkOptions, OptionsError } from '@engram/kernel';
+import { withDefaults } from '@engram/kernel/internal/defaults';
 
 /** Timing and limits of replication. */
 export interface ReplicationOptions {
@@ -110,7 +111,7 @@ export const defaultReplicationOptions: ResolvedReplicationOptions = Object.free
 /** Fills in the defaults. @throws OptionsError naming the option that is out of range or contradicts another */
 export function resolveReplicationOptions(options: ReplicationOptions = {}): ResolvedReplicationOptions {
   checkOptions('replication', options, defaultReplicationOptions);
-  const resolved = { ...defaultReplicationOptions, ...options };
+  const resolved = withDefaults(defaultReplicationOptions, options);
   for (const [name, value] of Object.entries(resolved)) {
     if (!Number.isSafeInteger(value) || value < 1)
       throw new OptionsError(name, `must be a whole number from 1 on, not ${value}`);
