@@ -241,3 +241,25 @@ test('an option out of range is refused with its name', () => {
     /option tolerance must lie from 0 to 1/,
   );
 });
+
+test('with a hard spread, plans converge after nodes have joined', () => {
+  fc.assert(
+    fc.property(
+      fc.array(fc.record({ zone: fc.constantFrom('a', 'b', 'c'), capacity: fc.integer({ min: 1, max: 4 }) }), {
+        minLength: 4,
+        maxLength: 9,
+      }),
+      fc.array(fc.integer({ min: 0, max: 50 }), { maxLength: 40 }),
+      fc.record({ followersWanted: fc.integer({ min: 1, max: 4 }) }),
+      fc.constantFrom('hard' as const, 'preferred' as const),
+      (places, loads, policies, spread) => {
+        const roster = places.map((place, at) => node(at, place));
+        let table: readonly TargetPlacement[] = initialTable(roster.slice(0, 3), 40, policies, { spread });
+        const next = () => planPlacement({ roster, policies, table }, loads, { spread: 'hard' }).table;
+        for (let round = 0; round < 4; round++) table = next();
+        expect(previewMoves(table, next()).replicas).toEqual([]);
+      },
+    ),
+    { numRuns: cases(300) },
+  );
+});

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { initialTable, planPlacement, rosterNode } from '../index.js';
+import { initialTable, planPlacement, previewMoves, rosterNode } from '../index.js';
 
 const roster = ['e1', 'e2', 'w1', 'w2'].map((name) => rosterNode(name, { zone: name[0]! }));
 const policies = { followersWanted: 1 };
@@ -15,4 +15,36 @@ test.each([
 
 test.each([undefined, null])('a strategy and a spread of %s are the defaults', (absent) => {
   expect(initialTable(roster, 16, policies, { strategy: absent, spread: absent } as never)).toEqual(table);
+});
+
+test.each([
+  ['hard', ['e3', 'w3']],
+  ['hard', ['e3', 'e4', 'e5']],
+  ['preferred', ['e3', 'w3']],
+] as const)('with too few zones, a hard spread of a %s table gives %j their share, and then rests', (spread, names) => {
+  const three = { followersWanted: 2 };
+  const before = initialTable(roster, 120, three, { spread });
+  const grown = { roster: [...roster, ...names.map((name) => rosterNode(name, { zone: name[0]! }))], policies: three };
+  const plan = planPlacement({ ...grown, table: before }, undefined, { spread: 'hard' });
+  expect(new Set(previewMoves(before, plan.table).replicas.map(({ to }) => to))).toEqual(new Set(names));
+  expect(plan.imbalanceBefore).toBeGreaterThan(0.4);
+  expect(plan.imbalance).toBeLessThan(0.1);
+  expect(planPlacement({ ...grown, table: plan.table }, undefined, { spread: 'hard' }).table).toEqual(plan.table);
+});
+
+test('a node with an unknown state is refused', () => {
+  expect(() => rosterNode('a', { state: 'drain' as never })).toThrow(/state must be one of active, draining, decom/);
+});
+
+test.each([null, 7, {}, { primary: 'e1' }, { primary: 'e1', followers: 2 }])('the row %j is refused', (row) => {
+  const malformed = [table[0], row] as never;
+  const refusal = expect.objectContaining({ code: 'invalid_argument', message: expect.stringContaining('table[1]') });
+  expect(() => planPlacement({ roster, policies, table: malformed })).toThrow(refusal);
+  expect(() => previewMoves(malformed, table)).toThrow(refusal);
+  expect(() => previewMoves(table, malformed)).toThrow(refusal);
+});
+
+test('undefined options of a node and of a plan take their defaults', () => {
+  expect(rosterNode('a', { zone: undefined, state: undefined })).toEqual(rosterNode('a'));
+  expect(initialTable(roster, 16, policies, { tolerance: undefined, full: undefined })).toEqual(table);
 });

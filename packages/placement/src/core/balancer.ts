@@ -1,4 +1,5 @@
 import { checkOptions, EngramError, OptionsError, describeValue, type NodeId } from '@engram/kernel';
+import { withDefaults } from '@engram/kernel/internal/defaults';
 import {
   partitionsMax,
   type ClusterPolicies,
@@ -197,6 +198,11 @@ function checkTable(table: readonly unknown[]): void {
     throw new EngramError('invalid_argument', `a plan needs the current table, not ${describeValue(table)}`, {
       hint: 'Create the table of a new cluster with initialTable(nodes, 1024, { followersWanted: 2 }).',
     });
+  const at = table.findIndex((row) => row !== undefined && !(Symbol.iterator in Object(row?.followers)));
+  if (at >= 0)
+    throw new EngramError('invalid_argument', `table[${at}] has no list of followers`, {
+      hint: "A row is like { primary: 'api-1', followers: ['api-2'] }. Pass the table of initialTable or of a plan.",
+    });
 }
 
 function resolve(options: BalanceOptions): Resolved {
@@ -209,8 +215,7 @@ function resolve(options: BalanceOptions): Resolved {
   };
   checkOptions('a plan', options, defaults);
   const resolved = {
-    ...defaults,
-    ...options,
+    ...withDefaults(defaults, options),
     strategy: oneOf('strategy', options.strategy ?? defaults.strategy, ['random', 'rack_aware', 'zone_aware']),
     spread: oneOf('spread', options.spread ?? defaults.spread, ['preferred', 'hard']),
   };
@@ -281,7 +286,7 @@ class Planner {
     for (const [partition, copies] of this.#copies.entries())
       for (const node of copies) this.#load[node]! += this.#weight[partition]!;
     const total = this.#weight.reduce((sum, weight) => sum + weight, 0);
-    this.#fair = nodeShares(roster, options.strategy, total, wanted);
+    this.#fair = nodeShares(roster, options.strategy, total, this.#reachableReplicas(total));
     this.#primaryFair = nodeShares(roster, options.strategy, total, 1);
   }
 
@@ -310,6 +315,20 @@ class Planner {
   }
 
   /**
+   * The mean number of replicas that the shares add up to. A hard spread gives a partition one in each failure domain,
+   * and leaves it those that share a domain already.
+   */
+  #reachableReplicas(total: number): number {
+    if (this.#options.spread !== 'hard' || total === 0) return this.#wanted;
+    const domainsAmong = (nodes: readonly number[]): number => new Set(nodes.map((at) => this.#domain[at])).size;
+    const sharing = this.#copies.reduce((sum, copies, partition) => {
+      const active = copies.filter((at) => this.#takes[at]);
+      return sum + (active.length - domainsAmong(active)) * this.#weight[partition]!;
+    }, 0);
+    return Math.min(this.#wanted, domainsAmong(this.#takers()) + sharing / total);
+  }
+
+  /**
    * Removes replicas beyond the wanted number: first those that share a failure domain, then those on the fullest
    * node. The primary keeps its replica.
    */
@@ -324,9 +343,10 @@ class Planner {
 
   /**
    * Adds missing replicas, the heaviest partitions first, preferably in an unused failure domain and then where the
-   * load is lowest.
+   * load is lowest. Returns whether any node has taken one.
    */
   #fill(): boolean {
+    let hasAdded = false;
     const order = [...this.#copies.keys()]
       .filter((partition) => (this.#copies[partition] as number[]).length < this.#wanted)
       .toSorted((a, b) => this.#weight[b]! - this.#weight[a]! || a - b);
@@ -336,12 +356,13 @@ class Planner {
         const node = this.#leastLoaded(partition, copies);
         if (node === undefined) break;
         this.#add(partition, node);
+        hasAdded = true;
       }
       // No node can take this partition. Leave it on its previous node, or put it on the first one, so that it has at
       // least one replica.
       if (copies.length === 0) this.#add(partition, this.#before[partition]?.[0] ?? 0);
     }
-    return order.length > 0;
+    return hasAdded;
   }
 
   #leastLoaded(partition: number, copies: readonly number[]): number | undefined {

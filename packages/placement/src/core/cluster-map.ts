@@ -2,11 +2,13 @@ import {
   checkOptions,
   EngramError,
   growingMax,
+  OptionsError,
   parseNodeId,
   describeValue,
   type ClusterId,
   type NodeId,
 } from '@engram/kernel';
+import { withDefaults } from '@engram/kernel/internal/defaults';
 import { aliasedMap, currentPlacement, currentPolicies, followersOf } from './deprecated-fields.js';
 import { sameVoters, type Voter } from './quorum.js';
 import type { RegisterState } from './register-messages.js';
@@ -35,12 +37,16 @@ export interface RosterNode {
 /**
  * Creates a roster node from a name and optional fields. The other fields get defaults.
  *
- * @throws `invalid_argument` if the name is not a valid node id
+ * @throws `invalid_argument` if the name is not a valid node id, `invalid_options` for an unknown field or state
  */
 export function rosterNode(name: string, more: Partial<Omit<RosterNode, 'id'>> = {}): RosterNode {
   const defaults = { storageId: name, addresses: {}, zone: '', rack: '', capacity: 1, state: 'active' } as const;
   checkOptions('rosterNode', more, defaults);
-  return { id: parseNodeId(name), ...defaults, ...more };
+  const node = { id: parseNodeId(name), ...withDefaults(defaults, more) };
+  const states: readonly NodeState[] = ['active', 'draining', 'decommissioning'];
+  if (!states.includes(node.state))
+    throw new OptionsError('state', `must be one of ${states.join(', ')}, got ${describeValue(node.state)}`);
+  return node;
 }
 
 /**
