@@ -61,7 +61,7 @@ export type SwimEvent =
    * afterwards.
    */
   | { readonly kind: 'set-cluster-id'; readonly request: RequestId; readonly clusterId: string }
-  /** Forget a dead or left member now, on this node only. */
+  /** Mark a dead member as `left`, and tell the other members. */
   | { readonly kind: 'forget'; readonly request: RequestId; readonly id: NodeId }
   /**
    * The process could not run for about this long. The core detects late wakes itself; a driver that measures the

@@ -11,6 +11,7 @@ import {
   type Random,
   type TimerClock,
 } from '@engram/kernel';
+import { withDefaults } from '@engram/kernel/internal/defaults';
 import { partsOf, Keyring, resolveHost } from '@engram/kernel/internal/node';
 import { systemRandom, wallClockMs, type ServiceHost } from '@engram/kernel/node';
 import {
@@ -279,8 +280,14 @@ function protocolOf({
     throw new OptionsError('keyring', 'must be a Keyring; write new Keyring(key)');
   if (security === 'encrypted' && !keyring)
     throw new OptionsError('keyring', "must be given with security: 'encrypted'");
+  // With a keyring, a misspelt value does no harm: the node encrypts.
+  if (security && security !== 'none' && !keyring)
+    throw new OptionsError('security', `must be 'none', or 'encrypted' with a keyring, not ${describeValue(security)}`);
   if (security === 'none' && keyring) throw new OptionsError('keyring', "must be left out with security: 'none'");
-  return { ...swimPresets[preset], ...protocol, ...(keyring && { datagramOverheadBytes: sealOverheadBytes }) };
+  return {
+    ...withDefaults(swimPresets[preset], protocol),
+    ...(keyring && { datagramOverheadBytes: sealOverheadBytes }),
+  };
 }
 
 function checkCount(option: string, value: number | undefined): void {

@@ -380,6 +380,7 @@ describe('errors at the start', () => {
     ['metadata over the limit', { metadata: new Uint8Array(20_000) }, 'payload_too_large', /16384/],
     ['an invalid name', { name: 'a b' }, 'invalid_argument', /node id/],
     ['encryption without keys', { security: 'encrypted' }, 'invalid_options', /keyring/],
+    ['a misspelt security', { security: 'encrypt' as never }, 'invalid_options', /security must be/],
     ['advertising a wildcard', { advertise: '0.0.0.0' }, 'invalid_argument', /others can reach/],
   ])('%s', async (_what, options, code, message) => {
     expect(await rejectionOf(start('a', options))).toMatchObject({ code, message: expect.stringMatching(message) });

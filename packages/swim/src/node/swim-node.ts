@@ -138,7 +138,10 @@ export interface SwimNode<M = Uint8Array> extends AsyncDisposable, DeprecatedNod
    */
   doubt(name: string): void;
 
-  /** Removes a dead member from this node's view. Rejects with `invalid_argument` while the member is alive. */
+  /**
+   * Marks a dead member as `left`, and tells the other members. Rejects with `invalid_argument` unless the member is
+   * dead or has left.
+   */
   forget(name: string, options?: Waiting): Promise<void>;
 
   /** A snapshot of all counters and current values. */
