@@ -8,7 +8,7 @@ const offer = `Engram finds memories by their words. A small local model, e5, al
 them by their meaning. It reads English only, and no text leaves this machine.
   gain  questions in other words find about 6 of 10 answers, not 3 (our test)
   cost  a download of 134 MB from Hugging Face, about 0.5 GB of RAM while agents
-        use Engram, and about 50 ms for each store and 30 ms for each recall
+        use Engram, and about 90 ms for each store and 50 ms for each recall
 For notes in other languages, say no, and run setup with --embedder multilingual
 (480 MB, about 0.8 GB of RAM).
 Later, --embedder e5 turns the model on, and --embedder none turns it off.`;

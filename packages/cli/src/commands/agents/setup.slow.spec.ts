@@ -540,6 +540,9 @@ describe('with models', () => {
     };
     expect(hooks.UserPromptSubmit).toEqual([client === 'vscode' ? hook : { hooks: [hook] }]);
     expect((await setup([client, '--yes'])).out).toContain('is set up already');
+    await setup([client, '--yes', '--no-hook']);
+    expect(read(file)).toContain('--on prompt');
+    expect(read(file)).not.toContain('remind --for');
     await setup([client, '--yes', '--no-prompt-hook']);
     expect(read(file)).not.toContain('--on');
     await setup([client, '--yes', '--prompt-hook']);

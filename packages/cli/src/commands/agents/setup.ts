@@ -132,7 +132,7 @@ async function setup(cli: Cli, questions: Questions, name: ClientName, options: 
     return planned;
   };
   let plans = await plan();
-  const possible = { prompt: options.hook && client.hasPromptHooks, end: client.hasTranscripts };
+  const possible = { prompt: client.hasPromptHooks, end: client.hasTranscripts };
   for (const on of ['prompt', 'end'] as const) {
     if (wanted[on] !== undefined || !possible[on] || remove) continue;
     const isInUse = plans.some(({ part, change }) => hasHook(part, change.before, on));
