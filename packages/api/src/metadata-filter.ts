@@ -66,7 +66,30 @@ function plainMatch(text: string): Match {
   const operator = operators.get(sign ?? words ?? '');
   const values = (words === undefined ? [rest] : rest.split(',')).map((value) => value.trim());
   if (operator === undefined || !values.every((value) => plainValue.test(value))) throw unreadable(text);
+  if (['eq', 'ne', 'in', 'nin'].includes(operator)) for (const value of values) refuseAmbiguous(key, operator, value);
   return { [key]: { [operator]: words === undefined ? values[0] : values } };
+}
+
+/** Digits after a leading zero are a code, such as 007. */
+const decimal = /^(?!0\d+$)[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i;
+
+/** Values are compared as texts. So `!=5.0` would select 5 and `!=null` a null, also for a forget. */
+function refuseAmbiguous(key: string, operator: string, value: string): void {
+  const json = JSON.stringify({ [key]: { [operator]: operator.endsWith('in') ? [value] : value } });
+  const compare = `cannot compare ${describeValue(key)} with ${value}`;
+  if (value.toLowerCase() === 'null')
+    throw refused(
+      compare,
+      `Filters do not see null. Name the values that you want, or for the text write ${json}.`,
+      'match',
+    );
+  const number = Number(value);
+  if (decimal.test(value) && Math.abs(number) < 2 ** 53 && String(number) !== value)
+    throw refused(
+      `${compare}, which may be a number or a text`,
+      `Write ${number} for the number, or ${json} for the text.`,
+      'match',
+    );
 }
 
 function unreadable(text: string): EngramError {

@@ -99,6 +99,7 @@ const idsOf = (memories: readonly { id: string }[]) =>
 test.each<[object, string[], string]>([
   [{ score: { gte: 3 } }, ['score>=3'], 'b'],
   [{ score: { gt: 1, lte: 2 } }, ['score > 1', 'score<=2'], 'a'],
+  [{ score: { gte: 2.5 } }, ['score>=2.50', 'id not in 007,1290384756102938471'], 'b'],
   [{ score: { ne: 2 } }, ['score!=2'], 'bc'],
   [{ score: { in: [2, 10] } }, ['score in 2, 10'], 'ab'],
   [{ topics: { eq: 'music' } }, ['topics=music'], 'a'],
@@ -131,6 +132,11 @@ test('a text that is not one plain condition is refused', async () => {
     'score!=2 and due!=3',
     'score not in [2]',
     'score in 2,',
+    'score!=null',
+    '{"score":{"ne":null}}',
+    'score!=2.0',
+    'score=+2',
+    'score not in 2,1e1',
     '{"score":3}',
     '{',
   ];
