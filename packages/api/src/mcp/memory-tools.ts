@@ -5,7 +5,7 @@ import { turnForShortWork } from '@engram/kernel/node';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { McpServer } from '@modelcontextprotocol/server';
 import { z } from 'zod';
-import { earlierVersionsOf, inheritedMetadata, inheritedTags } from '../corrections.js';
+import { earlierVersionsOf, inheritedMetadata } from '../corrections.js';
 import { dateAsTimestamp, parseTimestamp } from '../http/rfc3339.js';
 import { inBatches } from '../in-batches.js';
 import { originKeys, type Project } from '../origins.js';
@@ -17,6 +17,7 @@ import { callsAtOnce, copiesOf, latestVersionOf, remembering, type Search } from
 import { taskWordsLabel } from '../repeats/task-words.js';
 import { maskSecretsInTurns } from '../secrets/index.js';
 import { version } from '../version.js';
+import { correctionTags, tagsMax } from './correction-tags.js';
 import { excerptStarts } from './excerpts.js';
 import { lockedTo } from './locked-space.js';
 import { newOrigin } from './new-origin.js';
@@ -70,7 +71,7 @@ const listLimit = 20;
 const limitMax = 100;
 
 // Every word below is part of the context of each conversation.
-const tags = texts(64);
+const tags = texts(tagsMax);
 const time = text().describe('2026-05-01 or 2026-05-01T09:00:00Z');
 const filters = { after: time.optional(), before: time.optional(), written_by: text().optional() };
 const listed = memory.extend({ superseded: z.boolean().optional() });
@@ -189,12 +190,14 @@ export function memoryTools(
         const older = target?.older;
         const reader = await findReader();
         const expires = given.expires === undefined ? undefined : expiryOf(given.expires, given.tags);
-        const tags = given.tags?.length ? given.tags : older && inheritedTags(older.tags, expires !== undefined);
+        const asked = given.tags ?? [];
+        const tags =
+          named && older ? correctionTags({ content, tags: asked }, named, older, expires !== undefined) : asked;
         // A correction stays in the project of what it corrects, unless it is made personal.
         const inherited =
           older === undefined
-            ? newOrigin(content, given.tags ?? [], reader.project)
-            : { ...inheritedMetadata(older.metadata), ...newOrigin(content, given.tags ?? [], undefined) };
+            ? newOrigin(content, asked, reader.project)
+            : { ...inheritedMetadata(older.metadata), ...newOrigin(content, asked, undefined) };
         const metadata = {
           ...inherited,
           ...(originKeys.project in inherited && { [originKeys.remembered]: true }),
@@ -206,12 +209,12 @@ export function memoryTools(
           }),
         };
         const details = {
-          ...(tags && { tags }),
+          ...(tags.length > 0 && { tags }),
           ...(when !== undefined && { whenMs: msOf('when', when) }),
           ...(Object.keys(metadata).length > 0 && { metadata }),
         };
         const statement = { content, ...details };
-        const known = await knownCopies(search, statement);
+        const known = await knownCopies(search, statement, reader.project);
         const core = await loadCore();
         const similar = await similarMemories(search, statement, reader.project, (text) => core.analyse(text).terms);
         const stored =
@@ -223,7 +226,7 @@ export function memoryTools(
           ...(known.length > 0 && { known: true }),
           ...(secrets > 0 && { masked: secrets }),
           ...(similar.length > 0 && { similar: similar.map((each) => fields(each, reader, similarCharacters)) }),
-          ...textsOf({ expires, warning: warningAbout(stored, known, target, secrets, core) }),
+          ...textsOf({ expires, warning: warningAbout(stored, asked, known, target, secrets, core) }),
         };
       }),
   );
@@ -262,8 +265,9 @@ export function memoryTools(
         };
         const where = { ...(space !== undefined && { space }) };
         const reader = await findReader();
-        const search = laterFirst(preferring(reader.project, searchIn(where)), (text) => core.analyse(text).terms);
-        const { hits, answer, isCrowded } = await recallDistinct(search, cue, { limit, isWanted: isUseful });
+        const { project } = reader;
+        const search = laterFirst(preferring(project, searchIn(where)), (text) => core.analyse(text).terms, project);
+        const { hits, answer, isCrowded } = await recallDistinct(search, cue, { limit, isWanted: isUseful, project });
         const matches = hits.flatMap((hit) => (hit.context === true ? [] : [hit.memory]));
         const starts = await excerptStarts(matches, cue.text, core, () =>
           memories.recall({ ...cue, superseded: true }, { limit: answer.memories.length, explain: true, ...where }),
@@ -351,7 +355,7 @@ export function memoryTools(
           const where = { ...(space !== undefined && { space }) };
           const found = await memories.get(idOf('id', id), where);
           if (found === undefined || !passes(found, tag, filterOf(filter))) return { memories: [] };
-          const { copies } = await copiesOf(searchIn(where), found.content, found);
+          const { copies } = await copiesOf(searchIn(where), found.content, found, reader.project);
           const superseded = copies.some((copy) => copy.memory.id === id && copy.isReplaced);
           const whole = wholeFields(found, reader, (await masked(found.content)).text);
           return { memories: [{ ...whole, ...(superseded && { superseded }) }] };
@@ -366,7 +370,7 @@ export function memoryTools(
               after: cursor === undefined ? undefined : idOf('cursor', cursor),
               around: around === undefined ? undefined : idOf('around', around),
             });
-        const superseded = new Set([...(page.superseded ?? []), ...replacedAmong(page.memories)]);
+        const superseded = new Set([...(page.superseded ?? []), ...replacedAmong(page.memories, reader.project)]);
         const shown = fitting(
           page.memories.map((each) => ({
             ...fields(each, reader),

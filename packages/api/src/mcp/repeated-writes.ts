@@ -31,8 +31,12 @@ export interface Statement {
 const similarMax = 3;
 
 /** The copies that count and tell of the same event. None if the search fails: a further copy is better than a lost write. */
-export async function knownCopies(search: Search, { content, whenMs, metadata }: Statement): Promise<Copy[]> {
-  const found = await copiesOf(search, content).catch(unlessBug);
+export async function knownCopies(
+  search: Search,
+  { content, whenMs, metadata }: Statement,
+  project: Project | undefined,
+): Promise<Copy[]> {
+  const found = await copiesOf(search, content, undefined, project).catch(unlessBug);
   return (found?.copies ?? [])
     .filter(({ memory, correctedBy }) => correctedBy === undefined && memory.id !== metadata?.[metadataKeys.supersedes])
     .map(({ memory }) => memory)
@@ -56,7 +60,7 @@ export async function similarMemories(
     isClose(memory.content) &&
     textKey(memory.content) !== key;
   const cue = { text: textStart(content.trim(), cueCharactersMax) };
-  const found = await recallDistinct(search, cue, { limit: similarMax, isWanted }).catch(unlessBug);
+  const found = await recallDistinct(search, cue, { limit: similarMax, isWanted, project }).catch(unlessBug);
   return (found?.hits ?? []).flatMap(({ copies, correctedBy }) =>
     correctedBy === undefined && copies.every(({ id }) => !replaced.includes(id))
       ? (copies.find((memory) => isWanted({ memory })) ?? [])

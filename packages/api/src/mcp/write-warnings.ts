@@ -1,5 +1,6 @@
 /** Tells an agent where a write has less effect than it would expect. */
 import { shorten } from '@engram/kernel';
+import { pinnedTag } from '@engram/memory/choices';
 import type * as Core from '@engram/memory/core';
 import { projectIdOf, type Copy } from '../repeats/copies.js';
 import { maskedPart, secretMask } from '../secrets/index.js';
@@ -10,6 +11,7 @@ const namedMax = 10;
 /** @param known The earlier copies of its text. */
 export function warningAbout(
   stored: Copy,
+  askedTags: readonly string[],
   known: readonly Copy[],
   target: Target | undefined,
   masked: number,
@@ -24,11 +26,18 @@ export function warningAbout(
       `${masked === 1 ? 'A credential was' : `${masked} credentials were`} stored as ${secretMask}. Remember where a secret is kept, not its value.`,
     overtaken !== undefined &&
       `That memory was corrected already, by ${overtaken.id}: ${quoted(overtaken)}. ${overtaken.id === target!.id ? 'Yours replaces that correction; if that is wrong, forget yours.' : 'That correction has other tags, and stays beside yours.'}`,
+    target?.older.tags.includes(pinnedTag) === true && aboutPin(stored, askedTags),
     searchable < length &&
       `Only the first ${searchable} of ${length} characters are searchable. Remember the rest in shorter parts.`,
     lasting !== undefined &&
       `The copy ${lasting.id} outlasts this one. To let the text expire, forget that copy, then remember it again.`,
   );
+}
+
+function aboutPin({ tags }: Copy, askedTags: readonly string[]): string | false {
+  if (!tags.includes(pinnedTag)) return 'It is no longer pinned.';
+  const wasAdded = askedTags.length > 0 && !askedTags.includes(pinnedTag);
+  return wasAdded && 'It stays pinned. To unpin it, supersede this version with the same text and your tags.';
 }
 
 /** @param returned The earlier version that counts again. */

@@ -1,7 +1,7 @@
 /** Texts that say nearly the same are often two versions of one fact, whose writer has not marked the correction. */
 import { textStart } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
-import { filePrefixIn, isOfChat } from '../origins.js';
+import { filePrefixIn, isOfChat, type Project } from '../origins.js';
 import { areOfTwoProjects, textKey, type Copy } from './copies.js';
 import type { Found, Hit, Search } from './search.js';
 import { statementOf } from './task-words.js';
@@ -23,7 +23,11 @@ export function closenessTo(content: string, termsOf: TermsOf): (other: string) 
 }
 
 /** Of close texts that match about equally well, the later one gets the better score, if it has the same words of the cue. */
-export function laterFirst<Answer extends Found>(search: Search<Answer>, termsOf: TermsOf): Search<Answer> {
+export function laterFirst<Answer extends Found>(
+  search: Search<Answer>,
+  termsOf: TermsOf,
+  project?: Project,
+): Search<Answer> {
   return async (cue, limit) => {
     const answer = await search(cue, limit);
     if (!cue.text?.trim()) return answer;
@@ -37,7 +41,7 @@ export function laterFirst<Answer extends Found>(search: Search<Answer>, termsOf
     for (const next of ranked) {
       const at = order.findIndex(
         ({ hit, terms }) =>
-          mayOutdate(next.hit, hit) &&
+          mayOutdate(next.hit, hit, project) &&
           areClose(next.terms(), terms()) &&
           asked.every((term) => next.terms().has(term) || !terms().has(term)),
       );
@@ -48,13 +52,13 @@ export function laterFirst<Answer extends Found>(search: Search<Answer>, termsOf
   };
 }
 
-function mayOutdate(later: Hit, earlier: Hit): boolean {
+function mayOutdate(later: Hit, earlier: Hit, project: Project | undefined): boolean {
   return (
     later.memory.whenMs > earlier.memory.whenMs &&
     later.context !== true &&
     (!isOfChat(later.memory.id) || isOfChat(earlier.memory.id)) &&
     evidenceOf(later) >= evidenceShare * evidenceOf(earlier) &&
-    !areOfTwoProjects(later.memory, earlier.memory) &&
+    !areOfTwoProjects(later.memory, earlier.memory, project) &&
     !areOfOneImport(later.memory, earlier.memory) &&
     textKey(later.memory.content) !== textKey(earlier.memory.content)
   );

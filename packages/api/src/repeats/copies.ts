@@ -2,7 +2,7 @@
 import type { Memory } from '@engram/client';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { earlierVersionsOf } from '../corrections.js';
-import { originKeys } from '../origins.js';
+import { originKeys, type Project } from '../origins.js';
 import { statementOf } from './task-words.js';
 
 /** The fields of a memory that decide this. */
@@ -64,8 +64,9 @@ export function hasOnlyTags({ tags }: Copy, allowed: readonly string[]): boolean
 /** The id of the project that the memory was stored in, if that is recorded. */
 export const projectIdOf = ({ metadata }: Pick<Copy, 'metadata'>): unknown => metadata?.[originKeys.project];
 
-/** The same words are a separate fact in each project. */
-export function areOfTwoProjects(a: Pick<Copy, 'metadata'>, b: Pick<Copy, 'metadata'>): boolean {
+/** The same words are a separate fact in each project. The reader's `project` may have had several ids. */
+export function areOfTwoProjects(a: Pick<Copy, 'metadata'>, b: Pick<Copy, 'metadata'>, project?: Project): boolean {
+  if ([a, b].every((copy) => project?.ids.includes(projectIdOf(copy) as string))) return false;
   return projectIdOf(a) !== undefined && projectIdOf(b) !== undefined && projectIdOf(a) !== projectIdOf(b);
 }
 
@@ -83,9 +84,9 @@ export interface Standing {
   readonly correctedBy?: string;
 }
 
-export function standingOf(copy: Copy, corrections: readonly Correction[]): Standing {
+export function standingOf(copy: Copy, corrections: readonly Correction[], project?: Project): Standing {
   const later = corrections.filter(
-    ({ older, newer }) => older.id === copy.id || (isBefore(copy, newer) && !areOfTwoProjects(copy, older)),
+    ({ older, newer }) => older.id === copy.id || (isBefore(copy, newer) && !areOfTwoProjects(copy, older, project)),
   );
   const replacing = later.find(
     ({ older, newer }) =>
@@ -96,14 +97,14 @@ export function standingOf(copy: Copy, corrections: readonly Correction[]): Stan
 }
 
 /** The ids of those memories that a correction among them replaces, itself or as a copy. */
-export function replacedAmong(memories: readonly Copy[]): string[] {
+export function replacedAmong(memories: readonly Copy[], project?: Project): string[] {
   return groupBy(memories, ({ content }) => textKey(content)).flatMap((copies) => {
     const corrections = copies.flatMap((older) =>
       memories
         .filter(({ metadata }) => earlierVersionsOf(metadata).includes(older.id))
         .map((newer) => ({ older, newer })),
     );
-    return copies.filter((copy) => standingOf(copy, corrections).isReplaced).map(({ id }) => id);
+    return copies.filter((copy) => standingOf(copy, corrections, project).isReplaced).map(({ id }) => id);
   });
 }
 

@@ -1,6 +1,7 @@
 /** A recall in which a text takes one place, and comes after its correction. */
 import type { Cue } from '@engram/client';
 import { textStart } from '@engram/kernel';
+import type { Project } from '../origins.js';
 import { byEvent, groupBy, projectIdOf, standingOf, textKey, type Copy, type Correction } from './copies.js';
 import { correctionFinder, cueCharactersMax, windows, type Found, type Hit, type Search } from './search.js';
 import { hasTaskWords, statementOf } from './task-words.js';
@@ -22,6 +23,8 @@ export interface Distinct<Answer> {
 
 export interface DistinctOptions {
   readonly limit: number;
+  /** That of the reader. A correction reaches the copies under all its ids. */
+  readonly project?: Project | undefined;
   /** How many hits are looked at in any case, at most 1000. @default twice the limit */
   readonly candidates?: number;
   /** Whether a hit is worth a place, given the better ones that have one, and all that were found. */
@@ -116,7 +119,7 @@ function beginnings(hits: readonly Hit[]): string {
 async function choose(
   found: readonly Hit[],
   correctionsOf: (memories: readonly Copy[]) => Promise<Correction[]>,
-  { limit, isWanted }: DistinctOptions,
+  { limit, isWanted, project }: DistinctOptions,
 ): Promise<DistinctHit[]> {
   const chosen: DistinctHit[] = [];
   const spare: DistinctHit[] = [];
@@ -127,7 +130,7 @@ async function choose(
     if (!text.some((hit) => isWanted(hit, chosen, found))) continue;
     const corrections = await correctionsOf(text.map(({ memory }) => memory));
     const standing = text
-      .map((hit) => ({ ...hit, ...standingOf(hit.memory, corrections) }))
+      .map((hit) => ({ ...hit, ...standingOf(hit.memory, corrections, project) }))
       .filter((hit) => !hit.isReplaced && (hit.context !== true || isWanted(hit, chosen, found)));
     if (standing.length === 0) continue;
     const current = standing.filter(({ correctedBy }) => correctedBy === undefined);

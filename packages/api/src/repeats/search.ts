@@ -4,6 +4,7 @@ import { textStart } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
 import { earlierVersionsOf, laterVersionFilters } from '../corrections.js';
 import { inBatches } from '../in-batches.js';
+import type { Project } from '../origins.js';
 import { groupBy, standingOf, textKey, type Copy, type Correction, type Standing } from './copies.js';
 import { statementOf } from './task-words.js';
 
@@ -115,7 +116,7 @@ export interface Copies {
  *
  * @param known One of them, which is included even if no recall finds it.
  */
-export async function copiesOf(search: Search, content: string, known?: Copy): Promise<Copies> {
+export async function copiesOf(search: Search, content: string, known?: Copy, project?: Project): Promise<Copies> {
   const key = textKey(content);
   const cue = { text: textStart(statementOf(content).trim(), cueCharactersMax) };
   for (let step = 0; ; step++) {
@@ -129,7 +130,7 @@ export async function copiesOf(search: Search, content: string, known?: Copy): P
     if (known && !memories.some(({ id }) => id === known.id)) memories.push(known);
     const corrections = await correctionFinder(search, cue, limit, found.memories)(memories);
     return {
-      copies: memories.map((memory) => ({ memory, ...standingOf(memory, corrections) })),
+      copies: memories.map((memory) => ({ memory, ...standingOf(memory, corrections, project) })),
       isComplete: !mayBeMore && !found.partial,
     };
   }

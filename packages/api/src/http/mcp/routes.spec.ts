@@ -134,3 +134,17 @@ test('a lock is refused without a space, and with two', async () => {
     expect(body).toContain('exactly one space');
   }
 });
+
+test('a correction with other tags stays pinned, unless it keeps the text or expires', async () => {
+  const correct = async (supersedes: string, more: object = {}) => {
+    const { id, warning } = await call('remember', { content: 'Use pnpm 10', tags: ['tooling'], supersedes, ...more });
+    return { id, warning, tags: (await node.engine.get(space, id)).tags };
+  };
+  const first = await remember({ tags: ['pinned'] });
+  const second = await correct(first);
+  expect(second).toMatchObject({ tags: ['tooling', 'pinned'], warning: expect.stringContaining('To unpin') });
+  expect(await correct(first)).toEqual(second);
+  const unpinned = { tags: ['tooling'], warning: expect.stringContaining('no longer pinned') };
+  expect(await correct(second.id)).toMatchObject(unpinned);
+  expect(await correct(await remember({ tags: ['pinned'] }), { expires })).toMatchObject(unpinned);
+});

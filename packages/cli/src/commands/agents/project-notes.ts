@@ -42,7 +42,7 @@ export async function notesAbout(search: Search, project: Project | undefined): 
   const ofProject: Cue[] = (project ? filtersOf(project) : []).map((metadata) => ({ metadata, tags: [pinnedTag] }));
   const cues = [...ofProject, ...(project ? [{ tags: [project.name, pinnedTag] }] : []), { tags: [pinnedTag] }];
   const [found, recent] = await Promise.all([
-    find(search, cues, pinnedMax, applies),
+    find(search, project, cues, pinnedMax, applies),
     project === undefined ? [] : recentIn(search, project),
   ]);
   const pinned = withoutCopies(byTime(found));
@@ -68,19 +68,25 @@ async function recentIn(search: Search, project: Project): Promise<Note[]> {
     isWork(memory) ||
     (relationOf(memory, project) === 'unknown' && !isFiller(memory) && mentions(memory.content, name));
   const [latest, naming] = await Promise.all([
-    find(search, [...remembered, { tags: [name] }], recentMax, isWork),
-    find(search, [{ text: name }], recentMax, names),
+    find(search, project, [...remembered, { tags: [name] }], recentMax, isWork),
+    find(search, project, [{ text: name }], recentMax, names),
   ]);
   return [...byTime(latest), ...naming.filter(({ correctedBy }) => correctedBy === undefined)];
 }
 
 async function find(
   search: Search,
+  project: Project | undefined,
   cues: readonly Cue[],
   limit: number,
   isWanted: (memory: Copy) => boolean,
 ): Promise<Note[]> {
-  const options = { limit, candidates: candidatesMax, isWanted: ({ memory }: { memory: Copy }) => isWanted(memory) };
+  const options = {
+    limit,
+    project,
+    candidates: candidatesMax,
+    isWanted: ({ memory }: { memory: Copy }) => isWanted(memory),
+  };
   const found = await Promise.all(cues.map((cue) => recallDistinct(search, cue, options)));
   return found.flatMap(({ hits }) =>
     hits.flatMap(({ copies, correctedBy }) => {

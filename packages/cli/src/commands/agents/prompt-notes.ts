@@ -30,7 +30,7 @@ const remembered = { [originKeys.remembered]: true };
 export async function notesFor(search: Search, prompt: string, project: Project | undefined): Promise<readonly Note[]> {
   const text = textStart(prompt, charactersMax).replace(/\p{Surrogate}/gu, '\uFFFD');
   if (!termsOf(text).some(isSubject)) return [];
-  const ranked = laterFirst(preferring(project, search), termsOf);
+  const ranked = laterFirst(preferring(project, search), termsOf, project);
   const relation = ({ memory }: Hit) => (project === undefined ? 'unknown' : relationOf(memory, project));
   const applies = (hit: Hit): boolean => hit.context !== true && relation(hit) !== 'other';
   const isFact = (hit: Hit): boolean => {
@@ -62,7 +62,9 @@ export async function notesFor(search: Search, prompt: string, project: Project 
     ((isFact(hit) && keys.has(textKey(hit.memory.content))) ||
       (isOfChat(hit.memory.id) ? match.asksAgain(hit) : match.isClose(hit)));
   const cues = [...ofFacts.filter((_, at) => matching[at]!.memories.length > 0), { text }];
-  const recalls = await Promise.all(cues.map((cue) => recallDistinct(ranked, cue, { limit: notesMax, isWanted })));
+  const recalls = await Promise.all(
+    cues.map((cue) => recallDistinct(ranked, cue, { limit: notesMax, isWanted, project })),
+  );
   const hits = recalls.flatMap((each) => each.hits).filter((hit) => hit.correctedBy === undefined && isWanted(hit));
   return [...new Map(hits.map(({ memory }) => [memory.content, memory])).values()].slice(0, notesMax);
 }

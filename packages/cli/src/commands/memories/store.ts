@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { metadataKeys } from '@engram/memory/choices';
+import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import type { Command } from 'commander';
 import { inheritedMetadata, inheritedTags } from '@engram/api/corrections';
 import { refuseRoundedIntegers } from '@engram/api/exact-json';
@@ -55,6 +55,8 @@ export async function store(cli: Cli, client: ApiClient, content: string, option
     cli.stdout,
     `stored ${id} in ${memory_space} (${durability.reached}, ${durability.copies} ${durability.copies === 1 ? 'copy' : 'copies'})`,
   );
+  if (older?.tags.includes(pinnedTag) && !stored.tags.includes(pinnedTag))
+    print(cli.stderr, `note: it is no longer pinned; to pin it, supersede it with --tag ${pinnedTag} and no expiry`);
   if (stored.searchable_characters !== undefined)
     print(
       cli.stderr,
