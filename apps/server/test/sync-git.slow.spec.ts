@@ -130,6 +130,25 @@ test('a correction yields to a later edit of its text, and to no other', async (
     expect(await after(port, 'Ask Bo')).toEqual(['Ask Bo', `The database listens on port ${port}`]);
 });
 
+test('a lagging clone does not renew the correction of a line that was edited and then deleted', async () => {
+  const { at, git, write, commit, sync, current, texts } = newRepository('renew');
+  write('README.md', '- Ask Bo\n- The port is 5433');
+  commit(2021);
+  git('clone', '.', at('clone'));
+  await sync();
+  const { id } = (await current()).find(({ content }) => content.includes('5433'))!;
+  await lab.engram(['store', 'The port is 7000', '--supersedes', id, '--space', 'renew']);
+  write('README.md', '- Ask Bo\n- The port is 8000');
+  await sync();
+  write('README.md', '- Ask Bo');
+  commit(2022);
+  for (const path of ['main', 'clone']) await sync(path);
+  expect(await texts()).toEqual(['Ask Bo', '[deleted]']);
+  git('checkout', 'HEAD~');
+  await sync();
+  expect(await texts()).toEqual(['Ask Bo', 'The port is 7000']);
+});
+
 test('a list in front matter stays a list beside a title that is not YAML', async () => {
   const { write, sync, current } = newRepository('matter');
   write('README.md', '---\ntitle: Ports: all\ntags:\n  - alpha\n  - beta\n---\nText');

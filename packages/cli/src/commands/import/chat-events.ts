@@ -1,5 +1,5 @@
 /** What happened in a conversation, from the records of Claude Code and Cursor. */
-import { failure, isObject, isText, type Entry, type Fields } from './entries.js';
+import { failure, isObject, isText, remark, type Entry, type Fields } from './entries.js';
 import { encodingEntries, joinLines } from './line-faults.js';
 import type { Text } from './text.js';
 import { readTime } from './times.js';
@@ -66,9 +66,11 @@ async function* plainEvents(text: Text, prefix: string): AsyncGenerator<ChatEven
 async function* jsonEvents(text: Text, prefix: string): AsyncGenerator<ChatEvent | Entry> {
   const queue = new Queue();
   for await (const line of text.lines()) {
+    const [place, record] = [`${prefix}line ${line.number}`, recordIn(line.text)];
+    if (line.isOpen && record === undefined && (line.fault !== undefined || line.text.startsWith('{')))
+      return yield remark('an unfinished last line was left out; import again when the client has written it', place);
     yield* encodingEntries(line, prefix);
     if (line.fault !== undefined) continue;
-    const [place, record] = [`${prefix}line ${line.number}`, recordIn(line.text)];
     if (record === undefined) yield failure(place, 'is not a JSON object');
     if (record === undefined || record['isSidechain']) continue;
     const { steps, message } = contentOf(record, queue);

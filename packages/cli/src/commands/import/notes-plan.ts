@@ -47,6 +47,8 @@ const pauseMsMax = 30_000;
 export class NotesPlan {
   /** The files for which a later sync may have work, even if they do not change. */
   readonly unsettled = new Set<string>();
+  /** The corrected notes whose text a file has, each with the name of that file. */
+  readonly corrected = new Map<StoredNote, string>();
   readonly #tree: NotesTree;
   readonly #stored: StoredNotes;
   readonly #isSync: boolean;
@@ -109,6 +111,7 @@ export class NotesPlan {
     const predecessors = predecessorsOf(
       notes.flatMap(({ note, here, corrected }) => (here.length === 0 || corrected ? note : [])),
       [...lost.filter(overruled), ...lost.filter(({ isCorrected }) => isCorrected)],
+      own.filter((stored) => !stored.isCorrected && (inFile.has(stored) || !overruled(stored))),
     );
     const positions = positionsFor(notes.map(({ same, corrected }) => (same ?? corrected)?.position));
     const moved = new Set(this.#renamedFrom(notes.flatMap(({ elsewhere }) => elsewhere)));
@@ -127,6 +130,7 @@ export class NotesPlan {
           this.#isSync && corrected !== undefined && predecessor !== undefined && overruled(predecessor);
         const kept = hasReturned ? undefined : (corrected ?? (same?.position === position ? same : undefined));
         if (kept !== undefined) this.#kept.add(kept);
+        if (kept?.isCorrected) this.corrected.set(kept, name);
         const isStored = kept !== undefined || (!this.#isSync && (here.length > 0 || isEarlier));
         if (isStored && (kept === undefined || kept.isCorrected || !kept.isOwn)) this.unsettled.add(name);
         if (isStored) return [];

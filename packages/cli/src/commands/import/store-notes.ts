@@ -19,6 +19,7 @@ import { sourceOf, type NotesTree } from './notes-tree.js';
 import type { Report } from './report.js';
 import { withRetries } from './retry.js';
 import { send, type Destination } from './send.js';
+import { StandIns } from './stand-ins.js';
 import { storedNotesOf, type StoredNote } from './stored-notes.js';
 import { removalsAtOnce, requestsAtOnce, Tombstones } from './tombstones.js';
 import { UnchangedFiles } from './unchanged-files.js';
@@ -57,6 +58,8 @@ class TreeImport {
   readonly #tree: NotesTree;
   readonly #space: string;
   readonly #tombstones: Tombstones;
+  /** Undefined unless this is a real sync. */
+  readonly #standIns: StandIns | undefined;
   /** Undefined outside of Git, and until the stored notes are read. */
   #deletions: Deletions | undefined;
   /** By the name of each file that was read. */
@@ -69,6 +72,8 @@ class TreeImport {
     this.#tree = tree;
     this.#space = given.options.space ?? 'default';
     this.#tombstones = new Tombstones(given.cli, given.node, this.#space, given.options.dryRun === true);
+    const { cli, node, options } = given;
+    this.#standIns = node && options.sync && !options.dryRun ? new StandIns(cli, node, this.#space) : undefined;
   }
 
   async run(): Promise<void> {
@@ -120,6 +125,7 @@ class TreeImport {
     const outdated = plan.leftovers().flatMap(({ note, verdict }) => (verdict === 'outdated' ? note.name : []));
     for (const name of new Set(outdated)) await spares(name);
     const removed = new Set(await this.#removeOutdated(plan));
+    await this.#renewCorrections(plan, ages);
     if (cache === undefined || dryRun || !stored.isReadable) return;
     for (const [name, { notes, forgotten, newIds }] of this.#counts) {
       const kept = stored.files.get(name)?.filter((note) => !removed.has(note)) ?? [];
@@ -261,6 +267,17 @@ class TreeImport {
     this.#import.report.add(remark(deletedRemark, place));
   }
 
+  async #renewCorrections(plan: NotesPlan, ages: FileAges): Promise<void> {
+    await inBatches([...plan.corrected], requestsAtOnce, async ([note, name]) => {
+      const staysDeleted = async (id: string): Promise<boolean> =>
+        this.#import.options.force !== true &&
+        ((await ages.lags(name)) || (await this.#deletions?.isLater(id, name)) === true);
+      const count = (await this.#standIns?.forgetAfter(note, staysDeleted)) ?? 0;
+      this.#changes.stored -= count;
+      this.#changes.forgotten += count;
+    });
+  }
+
   async #removeOutdated(plan: NotesPlan): Promise<readonly StoredNote[]> {
     const { report, options, onStep } = this.#import;
     const going: StoredNote[] = [];
@@ -279,6 +296,7 @@ class TreeImport {
         if (isNews) report.add(remark(remarks[verdict], sourceOf(this.#tree, note.name)));
       }
     }
+    this.#changes.stored += (await this.#standIns?.storeFor(going)) ?? 0;
     const marks = (await this.#deletions?.marksFor(deleted)) ?? [];
     for (let at = 0; at < marks.length; at += removalsAtOnce)
       this.#changes.forgotten += await this.#tombstones.bury(marks.slice(at, at + removalsAtOnce));

@@ -18,6 +18,8 @@ export interface TextLine {
   readonly text: string;
   readonly fault?: string;
   readonly isWindows1252?: boolean;
+  /** The text ends in this line, without a line end. Only `lines` tells. */
+  readonly isOpen?: boolean;
 }
 
 /** Its content can be read once, by `lines` or by `whole`. */
@@ -63,7 +65,15 @@ export async function openText(name: string, source: AsyncIterable<Buffer | stri
       .replace(/^\uFEFF/, '')
       .replace(/\r\n?/g, '\n'),
     async *lines() {
-      for await (const line of splitLines(bytes, documentBytesMax)) yield lineOf(line.number, line.bytes);
+      let hasEnded = false;
+      async function* watched(): AsyncGenerator<Buffer> {
+        yield* bytes;
+        hasEnded = true;
+      }
+      for await (const line of splitLines(watched(), documentBytesMax)) {
+        const read = lineOf(line.number, line.bytes);
+        yield hasEnded ? { ...read, isOpen: true } : read;
+      }
     },
     async whole() {
       const content = (await readAll(name, bytes)).toString('latin1');

@@ -117,6 +117,6 @@ export class Tombstones {
 
 const markOf = (id: string): string => `${id}.removed`;
 
-function isAbsent(error: unknown): error is EngramError {
+export function isAbsent(error: unknown): error is EngramError {
   return error instanceof EngramError && (error.code === 'memory_not_found' || error.code === 'space_not_found');
 }
