@@ -47,3 +47,14 @@ export function hasDerivedId({ memory: { space, id }, idempotency }: StoreOperat
     id === idOfRequest(space, idempotency.key.slice(space.length + 1), idempotency.fingerprint)
   );
 }
+
+/** Whether a store with a derived id repeats a request. Only before `namedRequestFormat` did a fingerprint include a node's vector. */
+export function repeatsRequest(operation: StoreOperation, fingerprint: string): boolean {
+  if (!hasDerivedId(operation)) return false;
+  const { id: _, whenMs, storedAtMs, embedding, ...fields } = operation.memory;
+  const request = whenMs === storedAtMs ? fields : { ...fields, whenMs };
+  return (
+    fingerprint === fingerprintOf(request) ||
+    (embedding !== undefined && fingerprint === fingerprintOf({ ...request, embedding }))
+  );
+}

@@ -88,7 +88,8 @@ export class StorePlanner {
     if (request !== draft) {
       // Before `namedRequestFormat`, the id of this request was derived with its vector.
       const { id: _, ...unnamed } = draft;
-      if (this.#lookup(draft.space, idOfDraft(unnamed, idempotencyKey!)).kind !== 'absent')
+      const former = completeDraft(unnamed, idOfDraft(unnamed, idempotencyKey!), nowMs);
+      if (this.#lookup(draft.space, former.id).kind !== 'absent' || this.#parts.store.versionTombstones.has(former))
         return this.plan(unnamed, idempotencyKey, provisional, retryAgeMs);
     }
     const keyed =

@@ -2,6 +2,7 @@ import type { Operation } from '@engram/memory';
 import { deletionOperation, inGeneration } from '@engram/memory/internal/node';
 import type { CompleteStore } from '@engram/memory/internal/store';
 import { idempotencyMs } from '../engine/idempotency-key.js';
+import { repeatsRequest } from '../engine/request-id.js';
 import type { ReviewedOperation } from '../engine/review.js';
 
 /**
@@ -30,7 +31,14 @@ export function erasedWrite(
     return { operation: inGeneration<Operation>({ ...forget, atMs: found.atMs }, generation) };
   // A node without a replica does not know the keys, and may have taken the retry of a write from before the deletion.
   const earlier = idempotency && store.findIdempotencyRecord(idempotency.key, idempotency.expiresAtMs - idempotencyMs);
-  const isRetry = earlier && earlier.fingerprint === idempotency.fingerprint && (earlier.generation ?? 0) < generation;
+  const wasDeleted = earlier !== undefined && (earlier.generation ?? 0) < generation;
+  // Attempts on either side of the end of an upgrade have different ids.
+  const wasErased =
+    wasDeleted || earlier?.results.some((result) => store.lookup(space, result.id).kind === 'forgotten');
+  const isRetry =
+    earlier &&
+    ((wasDeleted && earlier.fingerprint === idempotency.fingerprint) ||
+      (wasErased && repeatsRequest(operation, earlier.fingerprint)));
   const { versionTombstones } = store;
   if (!((isRetry && found.kind === 'absent') || versionTombstones.has(memory))) return undefined;
   const tombstone = inGeneration<Operation>({ ...forget, id: versionTombstones.idOf(memory) }, generation);
