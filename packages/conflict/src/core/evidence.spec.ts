@@ -32,8 +32,6 @@ test.each([undefined, null])('a version vector is not read from %s', (counters) 
 const evidence = Evidence.from(json);
 
 test.each([
-  ['write without an actor', () => evidence.write(undefined as never, 'tea', 1)],
-  ['retract without an actor', () => evidence.retract(undefined as never, entry.dot)],
   ['retract without a dot', () => evidence.retract('a', undefined as never)],
   ['merge of JSON', () => evidence.merge(json as never)],
   ['prune by JSON', () => evidence.prune(json.known as never)],

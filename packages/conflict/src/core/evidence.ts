@@ -1,6 +1,5 @@
 import { canonicalJson, describeValue, EngramError, frozenJson } from '@engram/kernel';
 import { malformed, notAnInstance, readCounters } from './read-json.js';
-import { checkActor } from './replicated.js';
 import { VersionVector, type Dot } from './version-vector.js';
 
 /** A value that somebody wrote, and what they knew then. */
@@ -87,7 +86,6 @@ export class Evidence<Value> {
    * @param actor The writer: see {@link VersionVector}
    */
   write(actor: string, value: Value, at: number): Evidence<Value> {
-    checkActorIsGiven(actor);
     if (!Number.isFinite(at))
       throw new EngramError(
         'invalid_argument',
@@ -108,7 +106,6 @@ export class Evidence<Value> {
    * @throws EngramError `invalid_argument` for an event that is not known
    */
   retract(actor: string, retracts: Dot): Evidence<Value> {
-    checkActorIsGiven(actor);
     if (retracts === undefined || retracts === null)
       throw new EngramError(
         'invalid_argument',
@@ -182,11 +179,6 @@ export class Evidence<Value> {
       retractions: [...this.#retractions].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, retraction]) => retraction),
     };
   }
-}
-
-/** Unlike the other data types, evidence also takes an actor that is no text, such as a number. */
-function checkActorIsGiven(actor: string): void {
-  if (actor === undefined || actor === null) checkActor(actor);
 }
 
 function readEntry<Value>(entry: EvidenceJson<Value>['entries'][number], path: string): Entry<Value> {

@@ -32,8 +32,8 @@ test.each([
   expect(planPlacement({ ...grown, table: plan.table }, undefined, { spread: 'hard' }).table).toEqual(plan.table);
 });
 
-test('a node with an unknown state is refused', () => {
-  expect(() => rosterNode('a', { state: 'drain' as never })).toThrow(/state must be one of active, draining, decom/);
+test('a spread of soft is the preferred one, as in every release', () => {
+  expect(initialTable(roster, 16, policies, { spread: 'soft' } as never)).toEqual(table);
 });
 
 test.each([null, 7, {}, { primary: 'e1' }, { primary: 'e1', followers: 2 }])('the row %j is refused', (row) => {

@@ -214,10 +214,12 @@ function resolve(options: BalanceOptions): Resolved {
     avoided: [],
   };
   checkOptions('a plan', options, defaults);
+  // Programs in JavaScript that say `soft` rely on this.
+  const spread = String(options.spread) === 'soft' ? 'preferred' : options.spread;
   const resolved = {
     ...withDefaults(defaults, options),
     strategy: oneOf('strategy', options.strategy ?? defaults.strategy, ['random', 'rack_aware', 'zone_aware']),
-    spread: oneOf('spread', options.spread ?? defaults.spread, ['preferred', 'hard']),
+    spread: oneOf('spread', spread ?? defaults.spread, ['preferred', 'hard']),
   };
   if (!(resolved.tolerance >= 0 && resolved.tolerance <= 1))
     throw new OptionsError('tolerance', `must lie from 0 to 1, got ${resolved.tolerance}`);

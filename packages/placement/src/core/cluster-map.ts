@@ -2,7 +2,6 @@ import {
   checkOptions,
   EngramError,
   growingMax,
-  OptionsError,
   parseNodeId,
   describeValue,
   type ClusterId,
@@ -37,16 +36,12 @@ export interface RosterNode {
 /**
  * Creates a roster node from a name and optional fields. The other fields get defaults.
  *
- * @throws `invalid_argument` if the name is not a valid node id, `invalid_options` for an unknown field or state
+ * @throws `invalid_argument` if the name is not a valid node id, `invalid_options` for an unknown field
  */
 export function rosterNode(name: string, more: Partial<Omit<RosterNode, 'id'>> = {}): RosterNode {
   const defaults = { storageId: name, addresses: {}, zone: '', rack: '', capacity: 1, state: 'active' } as const;
   checkOptions('rosterNode', more, defaults);
-  const node = { id: parseNodeId(name), ...withDefaults(defaults, more) };
-  const states: readonly NodeState[] = ['active', 'draining', 'decommissioning'];
-  if (!states.includes(node.state))
-    throw new OptionsError('state', `must be one of ${states.join(', ')}, got ${describeValue(node.state)}`);
-  return node;
+  return { id: parseNodeId(name), ...withDefaults(defaults, more) };
 }
 
 /**

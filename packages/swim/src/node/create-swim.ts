@@ -280,8 +280,8 @@ function protocolOf({
     throw new OptionsError('keyring', 'must be a Keyring; write new Keyring(key)');
   if (security === 'encrypted' && !keyring)
     throw new OptionsError('keyring', "must be given with security: 'encrypted'");
-  // With a keyring, a misspelt value does no harm: the node encrypts.
-  if (security && security !== 'none' && !keyring)
+  // With a keyring, a misspelt value does no harm: the node encrypts. Nor does another word for `none`.
+  if (security && !keyring && !/^(no|off|false|disable|plain|open|insecure|unencrypted)/i.test(security))
     throw new OptionsError('security', `must be 'none', or 'encrypted' with a keyring, not ${describeValue(security)}`);
   if (security === 'none' && keyring) throw new OptionsError('keyring', "must be left out with security: 'none'");
   return {

@@ -386,6 +386,10 @@ describe('errors at the start', () => {
     expect(await rejectionOf(start('a', options))).toMatchObject({ code, message: expect.stringMatching(message) });
   });
 
+  test('another word for no security starts a node, as in every release', async () => {
+    await expect(start('a', { security: 'off' as never })).resolves.toHaveProperty('join');
+  });
+
   test('the port is free again after a start that failed late, and after a close', async () => {
     const bind = await quietAddress();
     const first = await start('a', { bind });
