@@ -1,4 +1,4 @@
-import { ListRequest } from '@engram/rpc';
+import { ListRequest, RecallRequest } from '@engram/rpc';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -83,6 +83,18 @@ test('match selects in a recall, a list and a forget, and needs the key that ear
     header: () => undefined,
   });
   await expect(unguarded).rejects.toMatchObject(refused('invalid_argument', 'requires=match'));
+});
+
+test('a recall takes the configured timeout, also one above five minutes', async () => {
+  await client.store({ draft: { id: 'm', content: 'jazz' } });
+  const { recall } = memoryService({
+    operationsFor: () => engine,
+    recallTimeoutMs: 600_000,
+    messageBytesMax: 4_096,
+  } as never);
+  const call = { header: () => undefined, remainingMs: () => Infinity };
+  const { memories } = await recall(RecallRequest.create({ cue: { text: 'jazz' } }), call as never);
+  expect(memories).toMatchObject([{ memory: { id: 'm' } }]);
 });
 
 test('an answer that may lack the latest writes has metadata with the reason', async () => {

@@ -233,7 +233,7 @@ function recallOf(
     partitions,
   } = request;
   requireRange('limit', limit, limitMax);
-  requireRange('timeout_ms', timeoutMs, recallTimeoutMsMax);
+  requireRange('timeout_ms', timeoutMs, Math.max(recallTimeoutMsMax, timeoutMsDefault));
   if (spaces.length > recallSpacesMax)
     throw invalidField('spaces', `names ${spaces.length} spaces; at most ${recallSpacesMax} are possible`);
   return {
