@@ -1,10 +1,11 @@
 /** Who may do what, on real servers: every route and every call of gRPC, with every kind of key. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { afterAll, expect, test, vi } from 'vitest';
 import { resolveConfig } from '@engram/cli/config';
+import { run } from '@engram/cli/test/fake-cli';
 import { startServer, type RunningServer } from '../src/server.js';
 import { running, localAccess, ask, create } from './access-fixtures.js';
 
@@ -80,4 +81,18 @@ test('all nodes of a cluster know the keys, restrict what they forward, and refu
   await expect.poll(() => statusesOf('/api/v1/spaces')).toEqual([401, 401, 401]);
   // The promise is a second on a machine that has time.
   expect(performance.now() - revokedAtMs).toBeLessThan(5_000);
+});
+
+test('audit accept does not call a log with a changed entry intact', async () => {
+  const node = await start('changed');
+  await create(node, 'reader', ['team']);
+  const { url, key } = localAccess(node);
+  const accept = async () => (await run(['audit', 'accept', '--url', url], { env: { ENGRAM_KEY: key } })).out;
+  expect(await accept()).toContain('counts as intact');
+
+  const audit = join(node.dataDirectory, 'audit');
+  const file = join(audit, readdirSync(audit)[0]!);
+  writeFileSync(file, readFileSync(file, 'utf8').replace('createKey', 'revokeKey'));
+
+  expect(await accept()).toContain('still reports');
 });

@@ -37,7 +37,13 @@ export function auditCommand(program: Command, cli: Cli, exit: (code: number) =>
     .action((options: RemoteOptions) =>
       withClient(cli, options, async (client) => {
         await client.acceptAudit();
-        print(cli.stdout, 'the log counts as intact from now on');
+        const { problem } = await client.audit(1);
+        print(
+          cli.stdout,
+          problem === undefined
+            ? 'the log counts as intact from now on'
+            : `the end of the log is accepted, but \`engram audit verify\` still reports: ${problem}`,
+        );
       }),
     );
 }
