@@ -69,7 +69,7 @@ async function main() {
   console.log(`
 ${dryRun ? 'This would be' : 'This is'} version ${workspaceVersion}.${dryRun ? ' Nothing was changed.' : ''} Then:
 
-  npm test
+  npm run test:full
   git commit --all --message "Release ${workspaceVersion}" && git tag v${workspaceVersion}
 
 CONTRIBUTING.md says how it is published.`);
