@@ -1,12 +1,6 @@
 /** The composition root: configuration, node, APIs, stop. What is opened goes on one stack, and closes in the reverse order. */
 import { resolve } from 'node:path';
-import {
-  guardKeysLeftOff,
-  openAccess,
-  warnOfOwnKeys,
-  withdrawLocalAccess,
-  type OpenedAccess,
-} from '@engram/api/access';
+import { guardKeysLeftOff, openAccess, withdrawLocalAccess, type OpenedAccess } from '@engram/api/access';
 import { ServerMetrics } from '@engram/api/metrics';
 import { openModels } from '@engram/api/models';
 import { NodeCertificates } from '@engram/api/tls';
@@ -85,8 +79,7 @@ export function startServer(
     const isModeUnset = provenance.get('server.auth_mode')?.kind === 'default';
     const admitClient = isModeUnset ? await guardKeysLeftOff(dataDirectory, replicated) : undefined;
     const backup = stack.use(openBackups(config, node, log));
-    const keys = stack.use(await openKeys(config, node, metrics));
-    if (keys && replicated) await warnOfOwnKeys(dataDirectory, log);
+    const keys = stack.use(await openKeys(config, node, metrics, log));
     const partitions = new SpacePartitions(config.cluster.placement.partitions);
     const leads = (space: SpaceId): boolean => replicated?.leads(partitions.of(space)) ?? true;
     const namesRequests = (): boolean => replicated !== undefined && engine.mayWrite(namedRequestFormat);
@@ -173,6 +166,7 @@ async function openKeys(
   { server: { auth_mode: mode } }: Config,
   { engine: { nodeId, dataDirectory, disk }, replicated }: OpenedNode,
   metrics: ServerMetrics,
+  log: Logger,
 ): Promise<OpenedAccess | undefined> {
   if (mode === 'none') return void (await withdrawLocalAccess(dataDirectory));
   return openAccess({
@@ -180,6 +174,7 @@ async function openKeys(
     nodeId,
     dataDirectory,
     replicated,
+    log,
     makeRoom: () => disk.makeRoom(),
     onWithoutKey: () => metrics.answeredWithoutKey(),
     onRefused: ({ reason }) => metrics.keyRefused(reason),

@@ -1,7 +1,6 @@
 export { Access, forNodes, outdatedAfterMs } from './access.js';
 export { apiKeyOf, storedKey, type ApiKey } from './api-key.js';
 export type { AuditLog } from './audit-log.js';
-export { warnOfOwnKeys } from './key-store.js';
 export { guardKeysLeftOff } from './keys-left-off.js';
 export { withdrawLocalAccess } from './local-key.js';
 export { openAccess, type OpenedAccess } from './open-access.js';

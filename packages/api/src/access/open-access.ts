@@ -1,11 +1,11 @@
 import { join } from 'node:path';
-import type { NodeId } from '@engram/kernel';
+import type { Log, NodeId } from '@engram/kernel';
 import { backgroundClock, systemClock, systemRandom, wallClockMs } from '@engram/kernel/node';
 import { OpenCalls, ReplicatedValues, type ClusterDriver } from '@engram/cluster/internal/node';
 import { Access, type AccessRefusal } from './access.js';
 import { AuditLog } from './audit-log.js';
 import { AuditSeal } from './audit-seal.js';
-import { ClusterKeys, KeyFile, type KeyStore } from './key-store.js';
+import { ClusterKeys, KeyFile, warnOfOwnKeys, type KeyStore } from './key-store.js';
 import type { LocalAccess } from './local-access.js';
 import { newLocalKey, publishLocalAccess, withdrawLocalAccess } from './local-key.js';
 
@@ -18,6 +18,7 @@ export interface OpenAccessOptions {
   readonly dataDirectory: string;
   /** Undefined for a node that runs alone. */
   readonly replicated: ClusterDriver | undefined;
+  readonly log: Pick<Log, 'warn'>;
   /** Frees some of the room that the node keeps on its disk. */
   readonly makeRoom?: () => Promise<void>;
   readonly onWithoutKey: () => void;
@@ -38,10 +39,12 @@ export async function openAccess({
   nodeId,
   dataDirectory,
   replicated,
+  log,
   makeRoom,
   onWithoutKey,
   onRefused,
 }: OpenAccessOptions): Promise<OpenedAccess> {
+  if (replicated) await warnOfOwnKeys(dataDirectory, log);
   const calls = new OpenCalls(systemClock);
   const values = replicated && new ReplicatedValues(replicated, systemClock, calls, systemRandom());
   const present = (): Readonly<Record<string, string>> | undefined => {

@@ -21,7 +21,7 @@ const founding = {
   ack: 'quorum',
   partition: 'consistent',
   partitions: 4,
-  strategy: 'spread',
+  strategy: 'random',
 } as never;
 
 test.each([
