@@ -178,6 +178,21 @@ test('a decommissioned node takes no provisional writes, and is not removed whil
   expect(await cluster.run(60_000, () => stateOf(other) === undefined)).toBe(true);
 });
 
+test('a node that has left the roster takes no provisional writes after a restart in which it reaches nobody', async () => {
+  const cluster = await formed(63, 4);
+  const others = cluster.running.slice(0, 3);
+  const { id, node } = cluster.running[3]!;
+  const driver = others[0]!.node!.replicated!;
+  await cluster.settle(driver.execute({ kind: 'decommission', node: node!.engine.nodeId, force: false }));
+  expect(await cluster.run(60_000, () => driver.map()!.roster.length === 3)).toBe(true);
+  cluster.machines[3]!.kill('power');
+  cluster.world.network.partition([[id], others.map((other) => other.id)]);
+  cluster.machines[3]!.restart();
+  await cluster.run(8_000);
+  await expect(store(cluster, cluster.running[3]!, 'late')).rejects.toHaveProperty('code');
+  expect(waiting(cluster)).toBe(0);
+});
+
 test('a forget that the primary has done says that it may have happened, although its answer was lost', async () => {
   const cluster = await formed(71);
   const isPrimary = ({ node }: EngramProcess): boolean =>

@@ -34,6 +34,7 @@ describe('a cluster of whole nodes under power cuts, kills, partitions and slow 
   test.each([
     ['a disk is lost just after a restarting voter was replaced', 91025],
     ['a replica that has moved hands over a provisional write, and is assigned again', 91089],
+    ['a decommissioned node restarts without a map, and is switched off', 93375],
   ])('%s', async (_story, seed) => expectToPass(await reportOf(seed)));
 
   // An older disk has its own scenario: beside the lost one, it would leave no sound majority.

@@ -1,6 +1,7 @@
 /** What our own packages need from a node. It may change in any release. */
 export { ClusterDriver } from './cluster-driver.js';
 export type { ReplicatedNodeOptions } from './driver-options.js';
+export { refusedAsDecommissioned, refusedWhileLeaving } from './calls/leaving-refusal.js';
 export { checkTimeout, OpenCalls, type CallTerms } from './calls/open-calls.js';
 export { ReplicatedValues, type ReplicatedValue, type ValueOptions } from './turns/replicated-value.js';
 export { NodeHandle } from './node-handle.js';

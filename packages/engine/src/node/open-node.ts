@@ -25,6 +25,7 @@ import { openEngine, type CommitLogContext, type Engine, type EngineOptions } fr
 import { checkPartitionCount } from './engine/partition-count.js';
 import { PatternExchange } from './patterns/pattern-exchange.js';
 import { HeardListings } from './provisional/heard-listings.js';
+import { LeavingMark } from './provisional/leaving-mark.js';
 import { openPurges } from './purge/open-purges.js';
 import type { Purges } from './purge/purges.js';
 import { RamGuard, type RamHost } from './ram/ram-guard.js';
@@ -160,7 +161,8 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
 
     engine.warnings.add('filling', () => driver.filling && fillingReason(driver.filling));
     const heard = await HeardListings.open(engine.dataDirectory, host.files, reports);
-    engine.withoutPrimary?.join(driver, heard);
+    const leaving = await LeavingMark.open({ driver, directory: engine.dataDirectory, files: host.files });
+    engine.withoutPrimary?.join(driver, heard, stack.use(leaving));
 
     const purges = stack.use(openPurges(engine, driver, host));
     const { service, ...routing } = options.routing;

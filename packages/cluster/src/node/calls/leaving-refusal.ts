@@ -1,4 +1,4 @@
-import { EngramError } from '@engram/kernel';
+import { EngramError, type NodeId } from '@engram/kernel';
 import type { ClusterMap } from '@engram/placement';
 import { isRemoved } from '../../core/admin-commands.js';
 
@@ -9,7 +9,10 @@ export function refusedWhileLeaving(
 ): EngramError | undefined {
   if (map === undefined) return undefined;
   const isLeaving = map.roster.some((node) => node.id === id && node.state === 'decommissioning');
-  if (!isLeaving && !isRemoved(map, id, storageId)) return undefined;
+  return isLeaving || isRemoved(map, id, storageId) ? refusedAsDecommissioned(id) : undefined;
+}
+
+export function refusedAsDecommissioned(id: NodeId): EngramError {
   return new EngramError('unavailable', `Node ${id} is decommissioned, so it takes no provisional writes.`, {
     hint: 'Send the request to another node.',
     details: { reason: 'decommissioned', node: id },

@@ -16,6 +16,7 @@
  *   purge.json       since when forgotten text waits for a purge
  *   reserve/         room for forgetting and purging when the disk is full
  *   space-terms      the policies of spaces on other nodes, for provisional writes
+ *   member           empty; renamed to `decommissioned` when the node may take no more provisional writes
  *   damaged/         what a node of a cluster had before its store was damaged; can be deleted
  * ```
  */

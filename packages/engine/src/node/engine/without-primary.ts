@@ -6,6 +6,7 @@ import type { CompleteStore } from '@engram/memory/internal/store';
 import type { RecentDeletions } from '../erasure/recent-deletions.js';
 import { HandOver } from '../provisional/hand-over.js';
 import type { HeardListings } from '../provisional/heard-listings.js';
+import type { LeavingMark } from '../provisional/leaving-mark.js';
 import { ProvisionalCluster } from '../provisional/provisional-cluster.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
 import type { AckLevel, Durability, EngineLog, StoreResult, WriteOptions } from './engine-types.js';
@@ -57,6 +58,7 @@ export class WithoutPrimary {
   readonly #handOver: HandOver;
   /** Undefined for an engine that was opened without a node around it. It takes writes only for its own spaces. */
   #cluster: ProvisionalCluster | undefined;
+  #leaving: LeavingMark | undefined;
 
   /** @internal */
   constructor(parts: WithoutPrimaryParts) {
@@ -66,7 +68,8 @@ export class WithoutPrimary {
   }
 
   /** Begins to exchange the terms of spaces with the other nodes. @internal */
-  join(driver: ClusterDriver, heard: HeardListings): void {
+  join(driver: ClusterDriver, heard: HeardListings, leaving: LeavingMark): void {
+    this.#leaving = leaving;
     const { store, clock, deletions } = this.#parts;
     const own = {
       spacesOf: (partition: number) => [
@@ -101,9 +104,9 @@ export class WithoutPrimary {
     return this.#parts.writes.count > 0 && this.#parts.writes.has(space);
   }
 
-  /** The same for a partition, or for any. @internal */
+  /** The same for a partition, or for any. A decommissioned node also waits until its disk says so. @internal */
   hasUnsent(partition: number | undefined): boolean {
-    if (partition === undefined) return this.waiting > 0;
+    if (partition === undefined) return this.outstandingIn(undefined) > 0 || this.#leaving?.isOwed === true;
     return this.#parts.store.spaceDirectory.spacesOf(partition).some((space) => this.outstandingIn(space) > 0);
   }
 
@@ -115,7 +118,7 @@ export class WithoutPrimary {
 
   /** Whether this node may take writes of a space. */
   accepts(space: SpaceId): boolean {
-    return this.#parts.primaries.refusal === undefined && this.isAvailable(space);
+    return this.#refusal === undefined && this.isAvailable(space);
   }
 
   /** Whether a space is known to have the policy `available`. @internal */
@@ -133,12 +136,10 @@ export class WithoutPrimary {
 
   /** Why this node takes no provisional write at all. Undefined if it takes those of the spaces that allow it. @internal */
   get obstacle(): string | undefined {
-    const { primaries, writes, store } = this.#parts;
+    const { writes, store } = this.#parts;
     const status = store.status();
     if (status.state !== 'ok') return `the node cannot store anything now: ${status.reason}`;
-    return (
-      primaries.refusal?.message ?? (writes.isFull ? 'the node has no room for more provisional writes' : undefined)
-    );
+    return this.#refusal?.message ?? (writes.isFull ? 'the node has no room for more provisional writes' : undefined);
   }
 
   /** @throws EngramError as `Engine.store`, and `unavailable` if the policy of the space does not allow it */
@@ -232,6 +233,10 @@ export class WithoutPrimary {
     await this.#parts.writes.close();
   }
 
+  get #refusal(): EngramError | undefined {
+    return this.#parts.primaries.refusal ?? this.#leaving?.refusal;
+  }
+
   #termsOf(space: SpaceId): SpaceTerms | undefined {
     return this.#cluster ? this.#cluster.termsOf(this.#parts.partitionOf(space), space) : this.#ownTermsOf(space);
   }
@@ -243,7 +248,7 @@ export class WithoutPrimary {
   }
 
   #check(space: SpaceId): void {
-    const { refusal } = this.#parts.primaries;
+    const refusal = this.#refusal;
     if (refusal !== undefined) throw refusal;
     if (!this.accepts(space)) throw needsPrimary(space, 'its policy `majority`');
     const status = this.#parts.store.status();

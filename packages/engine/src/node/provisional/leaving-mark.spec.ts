@@ -1,0 +1,43 @@
+import { setTimeout } from 'node:timers/promises';
+import { SimulatedFileSystem } from '@engram/replication/testing';
+import { expect, onTestFinished, test } from 'vitest';
+import { LeavingMark } from './leaving-mark.js';
+
+async function start(files, view) {
+  const driver = {
+    card: { id: 'a', storageId: 'disk' },
+    map: () => view.state && { roster: [{ id: 'a', state: view.state }], removed: [] },
+    hasQuorum: () => view.hasQuorum,
+    mapChanged: () => setTimeout(1).then(() => (view.rounds = (view.rounds ?? 0) + 1)),
+  };
+  const mark = await LeavingMark.open({ driver, directory: '/data', files });
+  onTestFinished(() => mark.close());
+  return mark;
+}
+
+test('the mark outlives a restart and an old map, until a quorum has taken the node back', async () => {
+  const files = new SimulatedFileSystem();
+  const first = await start(files, { state: 'decommissioning' });
+  await first.close();
+
+  const view = { state: 'active', hasQuorum: false, rounds: 0 };
+  const second = await start(files, view);
+  await expect.poll(() => view.rounds).toBeGreaterThan(2);
+  expect(second.refusal).toMatchObject({ details: { reason: 'decommissioned' } });
+
+  view.hasQuorum = true;
+  await expect.poll(() => second.refusal).toBeUndefined();
+  expect((await start(files, {})).refusal).toBeUndefined();
+});
+
+test('on a disk that was full from the start, the mark is owed until there is room', async () => {
+  const files = Object.assign(new SimulatedFileSystem(), { isFull: true });
+  const view = { state: 'decommissioning', rounds: 0 };
+  const mark = await start(files, view);
+  await expect.poll(() => view.rounds).toBeGreaterThan(2);
+  expect(mark.isOwed).toBe(true);
+
+  files.isFull = false;
+  await expect.poll(() => mark.isOwed).toBe(false);
+  expect(await files.list('/data')).toEqual(['decommissioned']);
+});
