@@ -172,11 +172,11 @@ test.each(['notes.db', 'example.com', 'v1.2/notes'])('a directory may be named %
   }),
 );
 
-test('an undefined limit takes its default', () =>
+test('an undefined limit is the default in a recall, and no limit in a list', () =>
   withMemories(async (memories) => {
-    await memories.remember('likes tea');
-    expect(memories.list({ limit: undefined })).toEqual(memories.list());
-    expect(memories.recall('tea', { limit: undefined })).toHaveLength(1);
+    await Promise.all(Array.from({ length: 101 }, () => memories.remember('likes tea')));
+    expect(memories.list({ limit: undefined }).memories).toHaveLength(101);
+    expect(memories.recall('tea', { limit: undefined })).toHaveLength(10);
   }));
 
 test('a store stays in its relative directory when the working directory changes', () =>

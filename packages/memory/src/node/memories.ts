@@ -184,7 +184,7 @@ class StoredMemories implements Memories, Purges {
       after: true,
     });
     const { space, ...options } = given;
-    return this.#store.list(spaceOf(space), withDefaults({ limit: 100 }, options));
+    return this.#store.list(spaceOf(space), { limit: 100, ...options });
   }
 
   async patterns(given: InSpace = {}): Promise<readonly Pattern[]> {
