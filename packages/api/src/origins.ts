@@ -43,5 +43,9 @@ export function filePrefixIn(id: string): string | undefined {
   return /^(note\.[\da-f]{8}|turn)\.[\da-f]{16}\./.exec(id)?.[0];
 }
 
+/** Ends the id of the memory that takes the place of a deleted note in the history of a correction. */
+export const standInSuffix = '.deleted';
+export const isStandIn = (id: string): boolean => id.endsWith(standInSuffix) && filePrefixIn(id) !== undefined;
+
 /** Whether an import has stored the memory from a transcript. */
 export const isOfChat = (id: string): boolean => filePrefixIn(id)?.startsWith('turn.') === true;

@@ -1,5 +1,6 @@
 /** Which hits of a recall are worth the words that they cost an agent. */
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
+import { isStandIn } from '../origins.js';
 import type { Copy } from '../repeats/copies.js';
 import type { Hit } from '../repeats/search.js';
 
@@ -13,6 +14,7 @@ const answerOpening =
   /^\W*(?:(?:because|due to|caused by|turn(?:s|ed) out|it|that['’]s|that (?:is|was)|the (?:answer|reason|cause|fix|solution))\b|(?:yes|no)(?:[,.!:;]|\s[-–—]|$)|(?:a|answer|reason|cause|fix|solution):)/i;
 
 export function isUseful(hit: Hit, chosen: readonly Hit[], found: readonly Hit[]): boolean {
+  if (isStandIn(hit.memory.id)) return false;
   if (hit.context !== true) return chosen.every(({ confidence }) => hit.confidence >= leastShare * confidence);
   return chosen.some(
     (match) =>

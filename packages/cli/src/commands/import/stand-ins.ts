@@ -5,14 +5,13 @@
 import { EngramError } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
 import type { Wire } from '@engram/api/http/types';
-import { filePrefixIn, originKeys } from '@engram/api/origins';
+import { isStandIn, originKeys, standInSuffix } from '@engram/api/origins';
 import type { Cli } from '../cli.js';
 import type { ApiClient } from '../connection/api-client.js';
 import { withRetries } from './retry.js';
 import type { StoredNote } from './stored-notes.js';
 import { isAbsent } from './tombstones.js';
 
-const suffix = '.deleted';
 const keptKeys: readonly string[] = [metadataKeys.supersedes, metadataKeys.source, ...Object.values(originKeys)];
 
 export class StandIns {
@@ -37,7 +36,7 @@ export class StandIns {
       if (later.length === 0 || later.some(({ id }) => !ids.has(id))) continue;
       const { id, when, metadata = {} } = later[0]!;
       const kept = Object.fromEntries(Object.entries(metadata).filter(([key]) => keptKeys.includes(key)));
-      const draft = { id: id + suffix, content: '[deleted]', when, metadata: kept, memory_space: this.#space };
+      const draft = { id: id + standInSuffix, content: '[deleted]', when, metadata: kept, memory_space: this.#space };
       try {
         await withRetries(this.#cli, () => this.#node.store(draft, {}));
         count += 1;
@@ -56,8 +55,8 @@ export class StandIns {
   async forgetAfter(corrected: StoredNote, staysDeleted: (id: string) => Promise<boolean>): Promise<number> {
     let count = 0;
     for (const { id } of await this.#versionsOf(corrected.id)) {
-      if (filePrefixIn(id) === undefined || !id.endsWith(suffix)) continue;
-      if (await staysDeleted(id.slice(0, -suffix.length))) continue;
+      if (!isStandIn(id)) continue;
+      if (await staysDeleted(id.slice(0, -standInSuffix.length))) continue;
       await withRetries(this.#cli, () => this.#node.forget(id, this.#space));
       count += 1;
     }
