@@ -161,7 +161,12 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
 
     engine.warnings.add('filling', () => driver.filling && fillingReason(driver.filling));
     const heard = await HeardListings.open(engine.dataDirectory, host.files, reports);
-    const leaving = await LeavingMark.open({ driver, directory: engine.dataDirectory, files: host.files });
+    const leaving = await LeavingMark.open({
+      driver,
+      directory: engine.dataDirectory,
+      files: host.files,
+      log: reports,
+    });
     engine.withoutPrimary?.join(driver, heard, stack.use(leaving));
 
     const purges = stack.use(openPurges(engine, driver, host));

@@ -184,7 +184,11 @@ export class WithoutPrimary {
    *
    * @throws EngramError as `Engine.forget`, and `unavailable` if the policy of the space does not allow it
    */
-  async forget(space: SpaceId, id: MemoryId): Promise<{ readonly durability: Durability }> {
+  forget(space: SpaceId, id: MemoryId): Promise<{ readonly durability: Durability }> {
+    return this.#pending.track(space, this.#forget(space, id));
+  }
+
+  async #forget(space: SpaceId, id: MemoryId): Promise<{ readonly durability: Durability }> {
     const { store, locks, checkOpen, isInLogTail, wallClockMs } = this.#parts;
     this.#check(space);
     checkOpen();

@@ -10,7 +10,12 @@ async function start(files, view) {
     hasQuorum: () => view.hasQuorum,
     mapChanged: () => setTimeout(1).then(() => (view.rounds = (view.rounds ?? 0) + 1)),
   };
-  const mark = await LeavingMark.open({ driver, directory: '/data', files });
+  const mark = await LeavingMark.open({
+    driver,
+    directory: '/data',
+    files,
+    log: { warn: () => (view.isWarned = true) },
+  });
   onTestFinished(() => mark.close());
   return mark;
 }
@@ -30,14 +35,13 @@ test('the mark outlives a restart and an old map, until a quorum has taken the n
   expect((await start(files, {})).refusal).toBeUndefined();
 });
 
-test('on a disk that was full from the start, the mark is owed until there is room', async () => {
+test('a disk that cannot take the mark delays the removal for a while, and gets it later', async () => {
   const files = Object.assign(new SimulatedFileSystem(), { isFull: true });
-  const view = { state: 'decommissioning', rounds: 0 };
+  const view = { state: 'decommissioning', isWarned: false };
   const mark = await start(files, view);
-  await expect.poll(() => view.rounds).toBeGreaterThan(2);
   expect(mark.isOwed).toBe(true);
+  await expect.poll(() => [mark.isOwed, view.isWarned], { timeout: 60_000 }).toEqual([false, true]);
 
   files.isFull = false;
-  await expect.poll(() => mark.isOwed).toBe(false);
-  expect(await files.list('/data')).toEqual(['decommissioned']);
+  await expect.poll(() => files.list('/data')).toEqual(['decommissioned']);
 });

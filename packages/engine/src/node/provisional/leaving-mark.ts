@@ -1,10 +1,12 @@
 import { join } from 'node:path';
 import { refusedAsDecommissioned, refusedWhileLeaving, type ClusterDriver } from '@engram/cluster/internal/node';
-import type { EngramError } from '@engram/kernel';
+import type { EngramError, Log } from '@engram/kernel';
 import type { LogFileSystem } from '@engram/replication';
 
 const names = { staying: 'member', leaving: 'decommissioned' } as const;
 const retryMs = 1_000;
+/** A failed disk is a reason to decommission its node, so it delays that only for so many attempts. */
+const failuresMax = 20;
 /** Only bounds one wait for a map. */
 const mapWaitMs = 60_000;
 
@@ -12,6 +14,7 @@ export interface LeavingMarkParts {
   readonly driver: Pick<ClusterDriver, 'card' | 'hasQuorum' | 'map' | 'mapChanged'>;
   readonly directory: string;
   readonly files: LogFileSystem;
+  readonly log: Pick<Log, 'warn'>;
 }
 
 /**
@@ -22,8 +25,8 @@ export interface LeavingMarkParts {
 export class LeavingMark {
   readonly #parts: LeavingMarkParts;
   #mayBeSet: boolean;
-  /** Whether the mark is durable, or the disk has failed for good. */
-  #isSettled = false;
+  #isDurable = false;
+  #failures = 0;
   #updating: Promise<void> | undefined;
   #isClosed = false;
 
@@ -46,7 +49,7 @@ export class LeavingMark {
 
   /** Whether the node must stay in the roster until the mark is durable. */
   get isOwed(): boolean {
-    return !this.#isSettled && this.#isLeaving;
+    return this.#isMissing && this.#failures < failuresMax;
   }
 
   async close(): Promise<void> {
@@ -59,6 +62,10 @@ export class LeavingMark {
     return refusedWhileLeaving(driver.map(), driver.card) !== undefined;
   }
 
+  get #isMissing(): boolean {
+    return !this.#isDurable && this.#isLeaving;
+  }
+
   get #isOutdated(): boolean {
     return this.#mayBeSet && !this.#isLeaving;
   }
@@ -66,10 +73,10 @@ export class LeavingMark {
   async #followMap(): Promise<void> {
     const { driver } = this.#parts;
     while (!this.#isClosed) {
-      if (this.isOwed) await (this.#updating = this.#set());
+      if (this.#isMissing) await (this.#updating = this.#set());
       // Without a quorum, the map may be from before the decommission.
       else if (this.#isOutdated && driver.map() && driver.hasQuorum()) await (this.#updating = this.#clear());
-      if (!this.#isClosed) await driver.mapChanged(this.isOwed || this.#isOutdated ? retryMs : mapWaitMs);
+      if (!this.#isClosed) await driver.mapChanged(this.#isMissing || this.#isOutdated ? retryMs : mapWaitMs);
     }
   }
 
@@ -77,15 +84,18 @@ export class LeavingMark {
     this.#mayBeSet = true;
     try {
       await rename(this.#parts, names.staying, names.leaving);
-      this.#isSettled = true;
+      this.#isDurable = true;
     } catch (error) {
-      // A failed disk is a reason to decommission its node, and must not prevent that.
-      this.#isSettled = (error as NodeJS.ErrnoException).code !== 'ENOSPC';
+      if (++this.#failures === failuresMax)
+        this.#parts.log.warn(
+          { err: error },
+          'the disk cannot record that this node is decommissioned; do not start it again',
+        );
     }
   }
 
   async #clear(): Promise<void> {
-    this.#isSettled = false;
+    [this.#isDurable, this.#failures] = [false, 0];
     try {
       await rename(this.#parts, names.leaving, names.staying);
       this.#mayBeSet = false;
