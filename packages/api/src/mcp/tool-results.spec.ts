@@ -6,3 +6,9 @@ test('a pinned memory is shown without an expiry, because it is kept', () => {
   const shown = [[], ['pinned']].map((tags) => fields({ ...memory, tags }, { seesSecrets: true }).expires);
   expect(shown).toEqual(['2030-01-01T00:00:00Z', undefined]);
 });
+
+test('a secret in a tag is masked, and ordinary tags stay', () => {
+  const tags = ['secret:rotation', 'token:auth', 'password', 'DB_PASSWORD=x7Kq92mZp4'];
+  const shown = fields({ id: 'a', content: 'tea', whenMs: 0, tags }, { seesSecrets: false });
+  expect(shown.tags).toEqual([...tags.slice(0, 3), 'DB_PASSWORD=[secret]']);
+});

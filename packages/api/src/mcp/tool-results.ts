@@ -52,7 +52,9 @@ export function fields(copy: Copy, reader: Reader, charactersMax = charactersSho
     content: partOf(content, 0, charactersMax, reader),
     ...(content.length > charactersMax && { characters: content.length }),
     when: timestamp(whenMs),
-    ...(tags.length > 0 && { tags: tags.filter((tag) => (room -= tag.length) >= 0) }),
+    ...(tags.length > 0 && {
+      tags: tags.filter((tag) => (room -= tag.length) >= 0).map((tag) => partOf(tag, 0, tag.length, reader)),
+    }),
     ...Object.fromEntries(Object.entries(origin).map(([key, text]) => [key, partOf(text, 0, sourceMax, reader)])),
   };
 }

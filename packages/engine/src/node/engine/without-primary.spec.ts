@@ -237,6 +237,13 @@ test('forgetting a store that may have diverged forgets that memory only', async
   expect(node.primary.log).toMatchObject([{ id: expect.stringMatching(/^:forgotten:/) }]);
 });
 
+test('a provisional forget counts as unsent from its beginning', async () => {
+  const { engine, parts } = await cutOff();
+  const forgetting = engine.withoutPrimary!.forget(notes, parseMemoryId('confirmed'));
+  expect(parts.state.contents.hasUnsent!()).toBe(true);
+  await forgetting;
+});
+
 test('an acknowledged provisional write is durable in the store, counts as unsent, and holds up a purge', async () => {
   const { engine, parts } = await cutOff();
   await engine.withoutPrimary!.store(draft);
