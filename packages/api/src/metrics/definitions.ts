@@ -117,7 +117,7 @@ export const metricDefinitions = {
 
   engram_memory_damaged: {
     type: 'gauge',
-    help: 'Damaged memories on this node. They are repaired within a minute if another replica has them.',
+    help: 'Damaged memories on this node. They are repaired automatically if another replica has them.',
   },
   engram_consolidation_runs_total: {
     type: 'counter',
@@ -187,7 +187,7 @@ export const metricDefinitions = {
 
   engram_trace_spans_total: {
     type: 'counter',
-    help: 'Trace spans: sent, dropped from a full queue, or refused by the collector.',
+    help: 'Trace spans: sent, dropped from a full queue, or lost in a failed export.',
     labels: { outcome: spanOutcomes.join(', ') },
   },
 
@@ -276,7 +276,7 @@ export const metricDefinitions = {
   },
   engram_cluster_lacks_room: {
     type: 'gauge',
-    help: '1 while this node gets no replicas because its disk or RAM is full.',
+    help: '1 while this node gets no replicas because it is short of disk or RAM, or its storage has failed.',
   },
   engram_cluster_stalled_move_targets: {
     type: 'gauge',
@@ -305,7 +305,7 @@ export const metricDefinitions = {
   },
   engram_gossip_waiting_copies: {
     type: 'gauge',
-    help: 'Replicas awaiting comparison after an outage.',
+    help: 'Replicas awaiting comparison, such as after an outage.',
   },
   engram_gossip_failing_nodes: {
     type: 'gauge',
