@@ -40,18 +40,18 @@ export const discovery = z.object({
   static: z.object({
     seeds: addresses({
       description:
-        'SWIM addresses to contact first; may include this node. Without any, the node waits to be contacted.',
+        'SWIM addresses to contact first; may include this node. Without seeds or sources, a new node waits to be contacted.',
     }),
     refresh_ms: refresh('30s', 'Interval for resolving their host names.'),
   }),
   dns: z.object({
     name: optionalDnsName({
-      description: 'An SRV name, or a host name with one address per node, such as a headless Service. Required.',
+      description: 'An SRV name, which starts with `_`, or a host name with one address per node. Required.',
     }),
     port: swimPort('SWIM port for A and AAAA records.'),
     resolver: optionalAddress({
       like: '10.0.0.2:53',
-      description: 'DNS server. Defaults to those of the system.',
+      description: 'IP address of the DNS server. Defaults to those of the system.',
     }),
     refresh_ms: refresh('30s', 'Refresh interval, shortened by record TTLs.'),
     timeout_ms: timeLimit('2s', 'a look-up'),
@@ -104,7 +104,7 @@ export const discovery = z.object({
     namespace: optionalName({
       like: 'default',
       most: 63,
-      description: 'Defaults to that of this pod.',
+      description: 'Defaults to that of this pod, or of the kubeconfig.',
     }),
     label_selector: text({ default: 'app=engram', description: 'Which pods, or which EndpointSlices, are peers.' }),
     port: swimPort('SWIM port of the pods.'),
@@ -159,13 +159,13 @@ export const discovery = z.object({
       maxMs: 600_000,
       description: 'Announcement interval; at most 1m if the source is used.',
     }),
-    refresh_ms: refresh('15s', 'Interval for dropping silent peers, above `interval_ms`.'),
+    refresh_ms: refresh('15s', 'Query interval, above `interval_ms`; ten times as long while the watch works.'),
   }),
 });
 
 /** The purpose of each table, in the order of the reference. */
 export const discoveryTitles: Readonly<Record<string, string>> = {
-  'cluster.discovery': 'How a node finds its first peers. A formed cluster does not depend on these sources.',
+  'cluster.discovery': 'How a node finds its first peers. A running cluster does not depend on these sources.',
   'cluster.discovery.static': 'Fixed addresses.',
   'cluster.discovery.dns': 'Source `dns`: SRV, A and AAAA records.',
   'cluster.discovery.consul': 'Source `consul`: the instances of a service in Consul.',

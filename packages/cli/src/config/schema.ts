@@ -54,7 +54,7 @@ const server = z.object({
     default: 'none',
     of: ['none', 'optional', 'keys'],
     description:
-      'With `keys`, every request needs a key from `engram keys create`. With `optional`, requests without a key are served too, while clients migrate. With `none`, anyone who reaches the port has full access. Use the same value on every node.',
+      'With `keys`, requests need a key from `engram keys create`; `/livez` and `/readyz` do not. With `optional`, requests without a key are served too, while clients migrate. With `none`, anyone who reaches the port has full access. Use the same value on every node.',
   }),
   allow_unauthenticated: boolean({
     default: false,
@@ -100,7 +100,7 @@ const server = z.object({
     default: '72s',
     minMs: 1,
     maxMs: 3_600_000,
-    description: 'Idle timeout of connections. Keep it above that of a proxy in front.',
+    description: 'Idle timeout of HTTP connections. Keep it above that of a proxy in front.',
   }),
   shutdown_delay_ms: duration({
     default: '0s',
@@ -218,7 +218,7 @@ const memory = z.object({
     minMs: 0,
     maxMs: 3_600_000,
     description:
-      'How long a start waits for the embedder; after that, recall uses words until it is ready. `engram fetch-models` prefetches it.',
+      'How long a start waits for a named embedder; after that, recall uses words until it is ready. `engram fetch-models` prefetches it.',
   }),
   reranker: optionalText({
     isPath: true,
