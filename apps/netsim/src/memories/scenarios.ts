@@ -197,7 +197,7 @@ const memoriesOlderDisk: ClusterScenario = {
 
 /** All scenarios that run whole nodes. */
 export const memoryScenarios: readonly ClusterScenario[] = [
-  withMemories(cleanSplit, 'The cluster splits in two and heals; twice, with different halves.'),
+  withMemories(cleanSplit, 'The cluster splits in two and heals; twice, with random halves.'),
   withMemories(asymmetric, 'Links fail in one direction: between two nodes, then to one node, then from one.'),
   withMemories(flapping, 'One node is killed and restarted eight times, and then cut off eight times.'),
   withMemories(cascading, 'Nodes die one after the other until two are left, and return; one may lose its disk.'),
