@@ -25,7 +25,7 @@ export interface GossipRecords<Value> {
 
 /** Timing and limits. */
 export interface GossipOptions {
-  /** Time between two comparisons that this process begins, in milliseconds. @default 5000 */
+  /** Average time between two comparisons that this process begins, in milliseconds. @default 5000 */
   readonly intervalMs?: number;
   /** That time doubles while a peer stays equal, up to this many milliseconds. @default 60000 */
   readonly quietMaxMs?: number;

@@ -21,7 +21,8 @@ export interface BalanceOptions {
   readonly spread?: 'preferred' | 'hard';
   /**
    * Largest accepted deviation of a node from its fair share, as a fraction. Beyond it, replicas move for balance,
-   * until the deviation is at most half of this value. A plan that adds missing replicas leaves that to the next one.
+   * until the deviation is at most half of this value or no move helps.
+   * A plan that adds missing replicas leaves that to the next one.
    * @default 0.1
    */
   readonly tolerance?: number;
