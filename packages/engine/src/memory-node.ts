@@ -69,9 +69,9 @@ import type { PurgeReport } from './node/purge/purge-report.js';
 
 /** Options of `openMemoryNode`. Only `id` and `dataDirectory` are required. */
 export interface MemoryNodeOptions extends Omit<ClusterNodeOptions, 'host' | 'waitForDirectoryMs' | 'storeBytesMax'> {
-  /** The most memories on this node. Further ones are refused. @default 5000000 */
+  /** A node with this many memories refuses more as a primary. @default 5000000 */
   readonly maxMemories?: number;
-  /** The most spaces on this node. @default 100000 */
+  /** A node with this many spaces refuses more as a primary. @default 100000 */
   readonly maxSpaces?: number;
   /**
    * The RAM that the whole process may use, or `Infinity` for what its cgroup, rlimits and machine allow. At 80 % of the least of

@@ -17,7 +17,7 @@ export interface MergeLawsOptions<State> {
   readonly equals?: (a: State, b: State) => boolean;
   /**
    * Whether a merged state still has everything of one that went into it. Without it, a merge that drops values in the same
-   * way everywhere passes.
+   * way everywhere can pass.
    */
   readonly contains?: (merged: State, part: State) => boolean;
   /** Number of cases for each law. @default 1000 */

@@ -42,7 +42,7 @@ export interface ConsulSourceOptions extends SourceTiming {
   readonly scheme?: 'http' | 'https';
   /** `{ ca, cert, key, servername }` for https. */
   readonly tls?: TlsOptions;
-  /** Interval between look-ups in addition to the watch, in milliseconds. @default 60_000 */
+  /** Interval between look-ups while the watch is down, in milliseconds. @default 60_000 */
   readonly refreshMs?: number;
   /** Timeout of one look-up in milliseconds. @default 5_000 */
   readonly timeoutMs?: number;

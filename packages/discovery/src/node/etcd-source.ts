@@ -27,7 +27,7 @@ export interface EtcdSourceOptions extends SourceTiming {
   readonly tls?: TlsOptions;
   /** How long the key of a failed node remains, in milliseconds. It is rounded up to whole seconds. @default 30_000 */
   readonly leaseTtlMs?: number;
-  /** Interval between look-ups in addition to the watch, in milliseconds. @default 60_000 */
+  /** Interval between look-ups while the watch is down, in milliseconds. @default 60_000 */
   readonly refreshMs?: number;
   /** Timeout of one look-up in milliseconds, for all members together. @default 5_000 */
   readonly timeoutMs?: number;

@@ -39,7 +39,7 @@ export interface KubernetesSourceOptions extends SourceTiming {
   readonly apiServer?: string;
   /** The directory with the token of the service account. @default '/var/run/secrets/kubernetes.io/serviceaccount' */
   readonly serviceAccountDirectory?: string;
-  /** Interval between look-ups in addition to the watch, in milliseconds. @default 60_000 */
+  /** Interval between look-ups while the watch is down, in milliseconds. @default 60_000 */
   readonly refreshMs?: number;
   /** Timeout of one look-up in milliseconds. @default 10_000 */
   readonly timeoutMs?: number;

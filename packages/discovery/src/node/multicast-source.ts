@@ -32,7 +32,7 @@ export interface MulticastSourceOptions extends SourceTiming {
   readonly cluster: string;
   /** Multicast address and port, IPv4 or IPv6. All nodes must use the same group. @default '239.255.42.99:7947' */
   readonly group?: string;
-  /** Name or address of the only interface to use. @default all interfaces of this machine, including loopback */
+  /** Name or address of the only interface to use. @default up to 16 interfaces of this machine, including loopback */
   readonly interface?: string;
   /** Hop limit of an announcement: 1 for the local network, 0 for this machine only. @default 1 */
   readonly ttl?: number;
