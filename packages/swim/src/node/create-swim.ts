@@ -51,7 +51,10 @@ export interface CreateSwimOptions<M = Uint8Array> {
    * @default learnt from other members
    */
   readonly clusterId?: string;
-  /** The name of this node: 1 to 64 characters of `A-Z a-z 0-9 . _ -`. It must be unique in the cluster. */
+  /**
+   * The name of this node: 1 to 64 characters of `A-Z a-z 0-9 . _ -`, with no leading dot. It must be unique in the
+   * cluster.
+   */
   readonly name: string;
   /**
    * `host:port` to listen on, for UDP and TCP. `0.0.0.0` and `[::]` listen everywhere; port 0 lets the system
