@@ -65,9 +65,8 @@ export class KnownPlaces {
 }
 
 /**
- * Reads the durable entries from `from` on, in order, up to the last entry that is durable when the reader reaches
- * the end. `segments` is called again after each segment, so entries that became durable in the meantime are
- * included. Every frame checksum is verified.
+ * Reads the durable entries from `from` on, in order and without gaps, up to the last one that is durable when the
+ * reader enters the newest segment. So it ends under steady appends. Every frame checksum is verified.
  */
 export async function* readLog(
   fileSystem: LogFileSystem,
@@ -90,11 +89,11 @@ export async function* readLog(
     // read.
     const segment = segments().find((candidate) => candidate.lastLsn >= next);
     if (!segment) return;
-    for await (const read of readSegment(fileSystem, directory, { ...segment }, lsn(next), places, buffer)) {
-      yield read;
-      next = read.lsn + 1;
-    }
-    next = Math.max(next, segment.lastLsn + 1);
+    const entered = { ...segment };
+    yield* readSegment(fileSystem, directory, entered, lsn(next), places, buffer);
+    if (segments().at(-1)?.firstLsn === entered.firstLsn) return;
+    // The segment may have grown before the next one began.
+    next = entered.lastLsn + 1;
   }
 }
 

@@ -45,6 +45,18 @@ async function killedCopy(directory: string): Promise<string> {
 }
 
 describe('a log on real files', () => {
+  test.each([
+    [5, 2],
+    [200, 200],
+  ])('a read has no gap if the log grows to %i entries meanwhile', async (last, end) => {
+    const log = await opened(await temporaryDirectory());
+    await appendNumbered(log, 1, 2);
+    const read: number[] = [];
+    for await (const { lsn: position } of log.read(lsn(1)))
+      if (read.push(position) === 1) await appendNumbered(log, 3, last);
+    expect(read).toEqual(numbered(1, end).map(([position]) => position));
+  });
+
   test('has one writer: a second open and a salvage are refused until it is closed', async () => {
     const directory = await temporaryDirectory();
     const log = await opened(directory);
