@@ -5,6 +5,7 @@ import type { Link } from './link.js';
 import type { Machine } from './machine.js';
 import type { Network } from './network.js';
 import { SimEvent } from './timeline.js';
+import { copyOf } from './copy-of.js';
 
 /** The first wait before a retransmission. It doubles up to `retryUsMax`, as in the timer of a real kernel. */
 const retryUsMin = 200_000;
@@ -299,7 +300,7 @@ export class SimSocket implements SimStream {
     } else if (cut && bytes.length > 0) {
       this.#send('cut', bytes.slice(0, link.streamBelow(bytes.length)), bytes.length);
     } else {
-      this.#send('data', bytes.slice(), bytes.length);
+      this.#send('data', copyOf(bytes), bytes.length);
     }
   }
 

@@ -2,6 +2,7 @@ import type { Random } from '../random.js';
 import type { SimContext } from './context.js';
 import type { DelayOptions, ResolvedLinkOptions } from './link-options.js';
 import { TieBreaker } from './timeline.js';
+import { copyOf } from './copy-of.js';
 
 /** Why a datagram never reached a handler. */
 export const dropReasons = [
@@ -90,7 +91,7 @@ export class Link {
   /** A copy with one to eight of its bits flipped. */
   flip(bytes: Uint8Array): Uint8Array {
     const random = this.#rareRandom();
-    const flipped = bytes.slice();
+    const flipped = copyOf(bytes);
     for (let flips = 1 + random.below(8); flips > 0; flips--) {
       const bit = random.below(bytes.length * 8);
       flipped[bit >> 3] = (flipped[bit >> 3] as number) ^ (1 << (bit & 7));

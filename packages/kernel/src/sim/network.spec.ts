@@ -35,9 +35,9 @@ describe('a healthy link', () => {
     expect(processOf(b).got.map(({ text }) => text)).toEqual(Array.from({ length: 200 }, (_, i) => String(i)));
   });
 
-  test('carries the bytes as they were when sent', () => {
+  test.for([Uint8Array, Buffer])('carries the bytes as they were when sent (%#)', (kind) => {
     const { world, a, b } = pair({});
-    const bytes = Uint8Array.of(65);
+    const bytes = kind.of(65);
     processOf(a).env.datagrams.send(b.address, bytes);
     bytes[0] = 66;
     world.runFor(100);

@@ -11,6 +11,7 @@ import { LinkRules } from './link-rules.js';
 import type { Machine } from './machine.js';
 import { scattered, SimEvent, type TieBreaker } from './timeline.js';
 import { noDrops, type NetworkTotals } from './traffic.js';
+import { copyOf } from './copy-of.js';
 
 /** The network of a world, as its owner controls it. Patterns are names of nodes or `*`. */
 export interface SimNetwork {
@@ -156,7 +157,7 @@ export class Network implements SimNetwork {
     const target = this.#owners.get(to);
     if (target === undefined) return this.#drop('unreachable', from, to, payload.length);
     const now = this.#context.timeline.now;
-    const bytes = payload.slice();
+    const bytes = copyOf(payload);
     if (target === from) return this.#fly(from, source, to, bytes, now + loopbackUs, from.ties);
     const link = this.linkBetween(from, target);
     const fate = this.#fate;
@@ -167,7 +168,7 @@ export class Network implements SimNetwork {
     if (fate.duplicateArrivesAt === 0) return;
     this.#duplicated++;
     this.#inFlight++;
-    this.#fly(from, source, to, bytes.slice(), fate.duplicateArrivesAt, link.ties);
+    this.#fly(from, source, to, copyOf(bytes), fate.duplicateArrivesAt, link.ties);
   }
 
   /** Delivers a datagram to the node that owns its address now. */

@@ -1,5 +1,6 @@
 import { EngramError } from '../errors.js';
 import type { Random } from '../random.js';
+import { copyOf } from './copy-of.js';
 
 /** The disk of a machine: the current values, and those that would survive a loss of power. */
 export class Storage {
@@ -14,7 +15,8 @@ export class Storage {
   }
 
   get(key: string): Uint8Array | undefined {
-    return this.#current.get(key)?.slice();
+    const bytes = this.#current.get(key);
+    return bytes && copyOf(bytes);
   }
 
   set(key: string, bytes: Uint8Array): void {
@@ -25,7 +27,7 @@ export class Storage {
         `storing ${bytes.length} bytes as ${key} would exceed the ${this.#bytesMax} bytes of this simulated disk`,
       );
     }
-    this.#put(key, bytes.slice());
+    this.#put(key, copyOf(bytes));
   }
 
   delete(key: string): void {
