@@ -25,7 +25,8 @@ if [ -n "$before$after" ]; then
   [ "$before" -le "$after" ] || wrong '--before is the start of the split, and cannot be later than --after'
 fi
 
-for each in $(node_urls); do
+urls=$(node_urls)
+for each in $urls; do
   engram cluster partition --url "$each" || failed "$each is still cut off from others"
 done
 "$here/validate_cluster_consistency.sh" --timeout "$timeout"
