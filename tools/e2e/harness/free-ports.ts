@@ -32,6 +32,15 @@ export async function freePorts(count: number): Promise<number[]> {
   return ports;
 }
 
+/** The first of `count` free ports in a row. They lie below those of `freePorts`, so no other test is about to take one. */
+export async function freePortRow(count: number): Promise<number> {
+  for (let port = range.from - 1, free = 0; port >= 1_024; port -= 1) {
+    free = (await isFreeForTcp(port)) && (await isFreeForUdp(port)) ? free + 1 : 0;
+    if (free === count) return port;
+  }
+  throw new Error(`127.0.0.1 has no ${count} free ports in a row below ${range.from}`);
+}
+
 function isFreeForTcp(port: number): Promise<boolean> {
   const server = createServer();
   return new Promise((settle) =>

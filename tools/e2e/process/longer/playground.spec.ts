@@ -12,7 +12,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { missingBrowser, startBrowser } from '../../harness/browser.js';
 import { endWithThisProcess } from '../../harness/end-with-this-process.js';
-import { freePorts } from '../../harness/free-ports.js';
+import { freePortRow } from '../../harness/free-ports.js';
 import type { Count } from '../../../playground/writer.js';
 import { fromSource } from '../../harness/server-process.js';
 
@@ -25,7 +25,7 @@ let page: Page;
 
 beforeAll(async () => {
   if (missingBrowser !== undefined) return;
-  const [port] = await freePorts(1);
+  const port = await freePortRow(301);
   const source = [fromSource, join(root, 'tools/playground/main.ts')];
   playground = spawn(process.execPath, [...source, '--port', `${port}`, '--data-dir', directory], {
     cwd: root,
