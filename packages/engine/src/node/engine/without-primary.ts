@@ -68,7 +68,7 @@ export class WithoutPrimary {
   }
 
   /** Begins to exchange the terms of spaces with the other nodes. @internal */
-  join(driver: ClusterDriver, heard: HeardListings, leaving: LeavingMark): void {
+  join(driver: ClusterDriver, heard: HeardListings, leaving?: LeavingMark): void {
     this.#leaving = leaving;
     const { store, clock, deletions } = this.#parts;
     const own = {
