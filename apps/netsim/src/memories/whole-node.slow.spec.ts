@@ -35,6 +35,8 @@ describe('a cluster of whole nodes under power cuts, kills, partitions and slow 
     ['a disk is lost just after a restarting voter was replaced', 91025],
     ['a replica that has moved hands over a provisional write, and is assigned again', 91089],
     ['a decommissioned node restarts without a map, and is switched off', 93375],
+    ['a node is killed while it deletes its provisional writes, and purges later', 94026],
+    ['a node is decommissioned while another is being replaced, and a disk is lost', 94054],
   ])('%s', async (_story, seed) => expectToPass(await reportOf(seed)));
 
   // An older disk has its own scenario: beside the lost one, it would leave no sound majority.

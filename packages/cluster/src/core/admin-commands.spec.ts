@@ -11,6 +11,7 @@ import {
   type MapCommand,
   type AdminAnswer,
 } from './admin-commands.js';
+import { withMark } from './leaving/leave-marks.js';
 
 const abc = placed('a', ['b', 'c']);
 const four = mapOf(['a', 'b', 'c', 'd'], [abc]);
@@ -139,6 +140,12 @@ describe('an admin command', () => {
         { kind: 'decommission', node: node('x'), force: false },
       ),
     ).toEqual({ kind: 'no-change' });
+  });
+
+  test('decommission does not count on a node that is being replaced', () => {
+    const map = { ...four, ...withMark(four, [node('c')], 'replaced') };
+    const plan = (name, force) => planCommand(map, { kind: 'decommission', node: node(name), force }).kind;
+    expect([plan('a', false), plan('a', true), plan('c', false)]).toEqual(['refused', 'change', 'change']);
   });
 
   test('undrain reverts both drain and decommission', () => {

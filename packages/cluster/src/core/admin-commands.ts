@@ -9,7 +9,9 @@ import {
   type ClusterPolicies,
   type MapContent,
   type NodeState,
+  type RosterNode,
 } from '@engram/placement/core';
+import { isVacating } from './leaving/leave-marks.js';
 
 /** Admin commands that change the map. Any node accepts them. Repeating a command changes nothing more. */
 export type MapCommand =
@@ -204,7 +206,9 @@ function decommission(map: ClusterMap, node: NodeId, force: boolean): CommandPla
   const state = stateOf(map, node);
   if (state === undefined) return wasRemoved(map, node) ? { kind: 'no-change' } : unknown(node);
   if (state === 'decommissioning') return { kind: 'no-change' };
-  const left = others(map, node).length;
+  const active = others(map, node);
+  // The vote and replicas of a vacating node move away too.
+  const left = (force ? active : active.filter((each) => !isVacating(each))).length;
   const { followersWanted: factor } = map.policies;
   const wanted = factor + 1;
   if (left === 0)
@@ -266,7 +270,7 @@ function stateOf({ roster }: ClusterMap, node: NodeId): NodeState | undefined {
 }
 
 /** The other nodes that take replicas and primaries. */
-function others({ roster }: ClusterMap, node: NodeId): readonly unknown[] {
+function others({ roster }: ClusterMap, node: NodeId): readonly RosterNode[] {
   return roster.filter(({ id, state }) => id !== node && state === 'active');
 }
 
