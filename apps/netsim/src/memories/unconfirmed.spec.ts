@@ -68,7 +68,8 @@ test('a primary that is cut off shows neither a store nor a forget that timed ou
 
   const machine = machineOf(primary);
   machine.restart();
-  await cluster.run(5_000, () => machine.process?.node !== undefined);
+  // A node that reaches nobody opens only after the five seconds in which it checks its id.
+  expect(await cluster.run(6_000, () => machine.process?.node !== undefined)).toBe(true);
   const again = machine.process!;
   // The text of the forgotten memory has left the store, so the node can only say that it does not know.
   const answers = [await get(again, 'new'), await get(again, 'doomed'), await get(again, 'old')];
