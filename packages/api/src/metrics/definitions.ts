@@ -36,7 +36,7 @@ export const operationBuckets = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05
 export const metricDefinitions = {
   engram_up: {
     type: 'gauge',
-    help: '1 while the node serves requests, 0 when it has failed and acknowledges no writes.',
+    help: '0 when the storage of this node has failed, otherwise 1.',
   },
   engram_event_loop_utilization: {
     type: 'gauge',
@@ -134,7 +134,7 @@ export const metricDefinitions = {
   },
   engram_provisional_writes: {
     type: 'gauge',
-    help: 'Provisional writes that exist only on this disk.',
+    help: 'Provisional writes that this node has not handed over.',
   },
   engram_memory_conflicts: {
     type: 'gauge',
@@ -173,12 +173,12 @@ export const metricDefinitions = {
 
   engram_wal_fsync_seconds: {
     type: 'histogram',
-    help: 'Latency of a write-ahead log fdatasync.',
+    help: 'Latency of a write-ahead log sync.',
     buckets: [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5],
   },
   engram_wal_bytes: { type: 'gauge', help: 'Bytes of the write-ahead log on disk.' },
   engram_wal_segments: { type: 'gauge', help: 'Segment files of the write-ahead log.' },
-  engram_wal_queued_bytes: { type: 'gauge', help: 'Bytes queued for the next fdatasync.' },
+  engram_wal_queued_bytes: { type: 'gauge', help: 'Bytes queued for the log.' },
   engram_wal_state: {
     type: 'gauge',
     help: '1 for the current state of the write-ahead log.',
@@ -207,7 +207,7 @@ export const metricDefinitions = {
 
   engram_cluster_members_alive: {
     type: 'gauge',
-    help: 'Live peers. All cluster metrics are 0 on a single node, except the quorum.',
+    help: 'Live peers; 0 on a single node.',
   },
   engram_cluster_members_suspect: { type: 'gauge', help: 'Suspect peers.' },
   engram_cluster_members_dead: {
@@ -218,7 +218,7 @@ export const metricDefinitions = {
 
   engram_cluster_quorum: {
     type: 'gauge',
-    help: '1 while this node reaches a majority or runs alone.',
+    help: '1 while this node reaches a majority, runs alone or is decommissioned.',
   },
   engram_cluster_coordinator_failing: {
     type: 'gauge',
@@ -226,7 +226,7 @@ export const metricDefinitions = {
   },
   engram_cluster_partitioned: {
     type: 'gauge',
-    help: '1 while a peer that has not left is unreachable, whether crashed or cut off. `engram cluster partition` names it.',
+    help: '1 while a peer that has not left, or a majority, is unreachable. See `engram cluster partition`.',
   },
   engram_cluster_minority_mode: {
     type: 'gauge',
@@ -276,7 +276,7 @@ export const metricDefinitions = {
   },
   engram_cluster_lacks_room: {
     type: 'gauge',
-    help: '1 while this node gets no replicas because it is short of disk or RAM, or its storage has failed.',
+    help: '1 while this node gets no new replicas because it is short of disk or RAM, or its storage has failed.',
   },
   engram_cluster_stalled_move_targets: {
     type: 'gauge',
@@ -289,7 +289,7 @@ export const metricDefinitions = {
   },
   engram_cluster_divergence_count: {
     type: 'gauge',
-    help: 'Replicas that differ from their primary on this node. Repair is automatic; check the disks if one persists.',
+    help: 'Replicas that differ from this node, their primary. Repair is automatic; check the disks if one persists.',
   },
   engram_cluster_records_repaired_total: {
     type: 'counter',
@@ -301,11 +301,11 @@ export const metricDefinitions = {
   },
   engram_gossip_bytes_total: {
     type: 'counter',
-    help: 'Payload bytes of replica comparisons and repairs, counted at the primary.',
+    help: 'Payload bytes of the comparisons, repairs and hand-overs that this node began.',
   },
   engram_gossip_waiting_copies: {
     type: 'gauge',
-    help: 'Replicas awaiting comparison, such as after an outage.',
+    help: 'Replicas that this primary has not yet found equal.',
   },
   engram_gossip_failing_nodes: {
     type: 'gauge',
@@ -322,7 +322,7 @@ export const metricDefinitions = {
   },
   engram_replication_unshipped_entries: {
     type: 'gauge',
-    help: 'Entries not yet replicated to a quorum; lost if this disk fails.',
+    help: 'Entries of this primary that no quorum has yet; at risk if this disk fails.',
   },
   engram_replication_lagging_replicas: {
     type: 'gauge',
@@ -364,7 +364,7 @@ export const metricDefinitions = {
     help: 'Round-trip time of direct probes.',
     buckets: [0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5],
   },
-  engram_swim_suspicions_total: { type: 'counter', help: 'Suspicions raised by any node.' },
+  engram_swim_suspicions_total: { type: 'counter', help: 'Suspicions that this node raised or heard.' },
   engram_swim_deaths_declared_total: { type: 'counter', help: 'Peers that this node declared dead.' },
   engram_swim_refutations_total: {
     type: 'counter',
@@ -385,7 +385,7 @@ export const metricDefinitions = {
   },
   engram_swim_datagrams_total: {
     type: 'counter',
-    help: 'Datagrams, by direction.',
+    help: 'Membership datagrams.',
     labels: { direction: directions.join(', ') },
   },
   engram_swim_bytes_total: {

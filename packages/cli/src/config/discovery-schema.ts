@@ -53,7 +53,7 @@ export const discovery = z.object({
       like: '10.0.0.2:53',
       description: 'IP address of the DNS server. Defaults to those of the system.',
     }),
-    refresh_ms: refresh('30s', 'Refresh interval, shortened by record TTLs.'),
+    refresh_ms: refresh('30s', 'Refresh interval, shortened by the TTLs of addresses.'),
     timeout_ms: timeLimit('2s', 'a look-up'),
   }),
   consul: z.object({
@@ -91,7 +91,7 @@ export const discovery = z.object({
       default: '10s',
       minMs: 2_000,
       maxMs: 3_600_000,
-      description: 'TTL of the registration, in whole seconds.',
+      description: 'Registration TTL, above `timeout_ms`; rounded up to seconds.',
     }),
     register: boolean({
       default: true,

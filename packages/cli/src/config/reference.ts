@@ -26,7 +26,7 @@ A node needs no configuration. Each source overrides the one before:
 3. environment variables; lists are comma-separated, and an empty variable is unset,
 4. flags of \`engram start\`.
 
-Unknown keys and invalid values stop the start, and are all reported with their line or variable. \`engram config check\` takes
+Unknown keys and invalid values stop the start, and are reported with their source. \`engram config check\` takes
 the flags of \`start\` and prints every value with its source (\`--json\` for scripts). It exits with 0 if the configuration is valid, 1 if
 not, and 2 on a usage error.
 

@@ -134,7 +134,7 @@ const tracing = z.object({
   endpoint: optionalUrl({
     like: 'http://127.0.0.1:4318',
     description:
-      'OTLP/HTTP collector; `/v1/traces` is appended. Defaults to `OTEL_EXPORTER_OTLP_ENDPOINT`; without either, tracing is off.',
+      'OTLP/HTTP collector; `/v1/traces` is appended. Without it or an `OTEL_` endpoint, tracing is off.',
   }),
   sample: optionalShare({
     description:
@@ -147,7 +147,7 @@ const wal = z.object({
     default: '64MiB',
     min: '6MiB',
     max: '1GiB',
-    description: 'Segment size. Smaller segments free disk space sooner and need less RAM in recovery.',
+    description: 'Segment size, above `group_bytes`. Smaller ones free disk sooner and need less RAM in recovery.',
   }),
   group_bytes: size({
     default: '8MiB',
@@ -187,7 +187,7 @@ const memory = z.object({
     default: '24h',
     minMs: 1_000,
     maxMs: 365 * 86_400_000,
-    description: 'Time from a forget until the node purges its disk, which rewrites the store.',
+    description: 'A purge, which rewrites the store, starts this long after the oldest unpurged forget.',
   }),
   max_spaces: wholeNumber({
     default: 100_000,
@@ -200,7 +200,7 @@ const memory = z.object({
     default: '200ms',
     minMs: 1,
     maxMs: 60_000,
-    description: 'Maximum delay before logged operations are committed to the store.',
+    description: 'Interval for committing logged operations to the store.',
   }),
   flush_at_operations: wholeNumber({
     default: 4_096,
@@ -315,7 +315,7 @@ const backup = z.object({
   directory: optionalText({
     isPath: true,
     description:
-      'Backup directory, outside `node.data_dir` and preferably on another disk. Required for `engram backup create` on this node.',
+      'Backup directory, outside `node.data_dir` and preferably on another disk. Required for this node to make backups.',
   }),
   bytes_per_second: size({
     default: '64MiB',
@@ -327,14 +327,14 @@ const backup = z.object({
     minMs: 1_000,
     maxMs: 60_000,
     description:
-      'Interval for archiving the log of the cluster, which enables `engram restore --to` and bounds the data lost with the cluster. Set it on one node. The first backup is automatic.',
+      'Interval for archiving the log of the cluster, which enables `engram restore --to` between backups. Set it on one node. The first backup is automatic.',
   }),
   part_bytes: size({
     default: '64MiB',
     min: '64KiB',
     max: '1GiB',
     description:
-      'Size of a backup file. An interrupted export or restore repeats at most one, and an export holds one in RAM.',
+      'Target size of a backup file. An interrupted export or restore repeats at most one, and an export holds one in RAM.',
   }),
 });
 
@@ -510,15 +510,15 @@ const cluster = z.object({
       description:
         'Failure domain that separates replicas. Applies at formation; change it later through `replication/config`.',
     }),
-    zone: optionalText({ lengthMax: labelLengthMax, description: 'The availability zone of this node.' }),
-    rack: optionalText({ lengthMax: labelLengthMax, description: 'The rack of this node.' }),
+    zone: optionalText({ lengthMax: labelLengthMax, description: 'Zone of this node. Required for `zone_aware`.' }),
+    rack: optionalText({ lengthMax: labelLengthMax, description: 'Rack of this node. Required for `rack_aware`.' }),
   }),
   partition: z.object({
     policy: choice({
       default: 'majority',
       of: ['majority', 'available'],
       description:
-        'With `majority`, a partition waits for a majority of its replicas. With `available`, the best reachable replica leads it, and writes are provisional, also in spaces without a policy. Applies at formation; change it later through `replication/config`.',
+        'With `majority`, a partition waits for a majority of its replicas. With `available`, the best reachable replica takes over, and spaces accept provisional writes by default. Applies at formation; change it later through `replication/config`.',
     }),
   }),
   gossip: z.object({
