@@ -133,8 +133,7 @@ const log = z.object({
 const tracing = z.object({
   endpoint: optionalUrl({
     like: 'http://127.0.0.1:4318',
-    description:
-      'OTLP/HTTP collector; `/v1/traces` is appended. Without it or an `OTEL_` endpoint, tracing is off.',
+    description: 'OTLP/HTTP collector; `/v1/traces` is appended. Without it or an `OTEL_` endpoint, tracing is off.',
   }),
   sample: optionalShare({
     description:
