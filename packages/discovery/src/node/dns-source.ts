@@ -14,7 +14,7 @@ export interface DnsSourceOptions extends Omit<SourceTiming, 'name'> {
   readonly name: string;
   /** Name of the source in health, metrics and logs. Required for a second DNS source. @default 'dns' */
   readonly sourceName?: string;
-  /** SWIM port of the nodes, if the name has only A and AAAA records. @default 7946 */
+  /** SWIM port of the nodes, unless SRV records are used. @default 7946 */
   readonly port?: number;
   /**
    * Which records to look up. `auto` uses SRV if the name starts with an underscore, and A and AAAA if `port` is set.
@@ -25,7 +25,7 @@ export interface DnsSourceOptions extends Omit<SourceTiming, 'name'> {
   /** DNS servers as `ip`, `ip:port` or `[v6]:port`. @default the DNS servers of the machine */
   readonly resolver?: string | readonly string[];
   /**
-   * Used if DNS returns no address for the name. It covers the hosts file and the search list.
+   * Used if a look-up without SRV finds no address. It covers the hosts file and the search list.
    * @default the resolver of the machine, or none if `resolver` is set
    */
   readonly lookup?: NameLookup;

@@ -35,7 +35,7 @@ export interface KubernetesSourceOptions extends SourceTiming {
    * @default the service account of this pod, which requires no package
    */
   readonly kubeconfig?: string;
-  /** The URL of the API server. @default the address in the environment of the pod, which Kubernetes sets */
+  /** The URL of the API server. @default the address in the kubeconfig, or in the pod's environment */
   readonly apiServer?: string;
   /** The directory with the token of the service account. @default '/var/run/secrets/kubernetes.io/serviceaccount' */
   readonly serviceAccountDirectory?: string;

@@ -47,7 +47,7 @@ export interface Shard<Query, Hit> {
    * for all of them.
    */
   readonly machines?: readonly string[];
-  /** How much of the data it has, in any unit. @default the mean of the other shards */
+  /** How much of the data it has, in any unit. @default the mean of the given weights, or 1 */
   readonly weight?: number;
 }
 
@@ -79,7 +79,7 @@ export interface SearchRequest {
   readonly deadlineMs?: number;
   /** Ends the search, which rejects with the signal's reason. */
   readonly signal?: AbortSignal;
-  /** With `refuse`, an answer that lacks something is an error instead. @default 'allow' */
+  /** With `refuse`, the search rejects if a shard is missing. @default 'allow' */
   readonly partial?: 'allow' | 'refuse';
 }
 

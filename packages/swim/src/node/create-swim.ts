@@ -63,7 +63,7 @@ export interface CreateSwimOptions<M = Uint8Array> {
   readonly bind: string;
   /**
    * Where other nodes reach this one: an IP address or a name, with the bound port if it has none.
-   * @default the bound address; for a wildcard the first address of this machine
+   * @default the bound address; for a wildcard this machine's first non-loopback address
    */
   readonly advertise?: string;
   /**
