@@ -25,13 +25,13 @@ export interface ClusterNodeOptions {
   readonly dataDirectory: string;
   /** How long the start waits while another process holds the data directory, as during `pm2 reload`. @default 0 */
   readonly waitForDirectoryMs?: number;
-  /** The most bytes in the store of the whole cluster, with 128 more for each key. Each partition has an equal share. @default 268435456 */
+  /** The most bytes in the store of the whole cluster. Each key counts 128 extra bytes. Each partition has an equal share. @default 268435456 */
   readonly storeBytesMax?: number;
   /** `host:port` for membership, over UDP and TCP. Port 0 lets the system choose. @default '127.0.0.1:0' */
   readonly listen?: string;
   /** Where other nodes reach `listen`: a host, or `host:port`. They use its host for `listenPeers` too. @default `listen` */
   readonly advertise?: string;
-  /** `host:port` for log entries and requests. @default the host of `listen` and any free port */
+  /** `host:port` for replication, votes and forwarded calls. @default the host of `listen` and any free port */
   readonly listenPeers?: string;
   /**
    * `listen` addresses of other nodes. A new cluster of several nodes is formed when each of them lists all of them,
