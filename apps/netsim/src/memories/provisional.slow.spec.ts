@@ -269,6 +269,7 @@ test('a conflict is resolved by each strategy through any node, and each decisio
     await expect(decide(strategy === 'merge' ? 'keep_both' : 'merge')).rejects.toMatchObject({
       code: 'precondition_failed',
     });
+    if (strategy === 'manual') await expect(decide(strategy, 1)).rejects.toMatchObject({ code: 'precondition_failed' });
     await decide('undo');
     expect(await contents()).toEqual([kept]);
     expect((await conflicts('open')).conflicts).toHaveLength(1);

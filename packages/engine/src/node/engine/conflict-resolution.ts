@@ -55,10 +55,12 @@ export function operationsOf(
     ];
   }
   if (!isOpen) {
-    if (decision.strategy === resolution.strategy) return [];
+    const isSameStrategy = decision.strategy === resolution.strategy;
+    if (isSameStrategy && (decision.strategy !== 'manual' || isChosen(store, conflict as WholeConflict, resolution)))
+      return [];
     throw new EngramError(
       'precondition_failed',
-      `The conflict of ${space}/${id} is resolved by ${decision.strategy}.`,
+      `The conflict of ${space}/${id} is resolved by ${decision.strategy}${isSameStrategy ? ', with another choice' : ''}.`,
       {
         hint: 'To decide again, undo that decision first: `engram conflicts undo`.',
         details: { space, id, strategy: decision.strategy },
@@ -80,6 +82,20 @@ export function operationsOf(
       ...(preferred !== undefined && { preferred: preferred === memory ? id : made[wanted.indexOf(preferred)]!.id }),
     }),
   ];
+}
+
+/** A decision records only the id of the chosen memory. Once the copy under that id is gone, any choice but 0 may have made it. */
+function isChosen(
+  store: Pick<MemoryStore, 'lookup'>,
+  { memory, others, decision }: WholeConflict,
+  { choice = -1 }: Resolution,
+): boolean {
+  const copy = decision?.made[0];
+  if (copy === undefined) return choice === 0;
+  const found = store.lookup(memory.space, copy);
+  if (found.kind !== 'memory') return choice > 0;
+  const chosen = others[choice - 1];
+  return chosen !== undefined && sameMemory(found.memory, chosen);
 }
 
 /** The memories that need an id of their own, and the preferred one. */
