@@ -4,6 +4,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { faultyFileSystem, systemError } from '../../test/faulty-file-system.js';
 import { entryOf, flipBit, logId, segmentOf } from '../../test/log-fixtures.js';
 import { temporaryDirectory } from '../../test/temporary-directory.js';
+import { nodeFileSystem } from './file-system.js';
 import { checksum } from './log-directory.js';
 import { encodeCleanMark, lsn, segmentFileName, UNKNOWN_LOSS_POSITIONS } from '../core/index.js';
 import { salvageLog } from './salvage.js';
@@ -230,4 +231,33 @@ test('a salvage that is interrupted at any step continues on the next call, and 
     await rm(directory, { recursive: true });
   }
   expect(interruptions).toBeGreaterThan(10);
+});
+
+describe('a resumed salvage', () => {
+  const damaged = (first: number) => flipBit(segment(first, 'continued'), (H + FRAME_BYTES + 60) * 8);
+  const files = { ...soundFiles(), [name(4)]: damaged(4) };
+
+  /** The first rename is that of the plan. */
+  async function interruptedAfter(renames: number): Promise<string> {
+    const directory = await logOf(files);
+    const rename = (from: string, to: string) =>
+      renames-- > 0 ? nodeFileSystem.rename(from, to) : Promise.reject(systemError('EIO'));
+    await expect(salvageLog(directory, { fileSystem: { ...nodeFileSystem, rename } })).rejects.toThrow();
+    return directory;
+  }
+
+  test.each([1, 2, 3])('reports the same as one that is not interrupted after %i renames', async (renames) => {
+    const directory = await interruptedAfter(renames);
+    expect(await salvageLog(directory)).toEqual({
+      ...(await salvageLog(await logOf(files))),
+      resumed: true,
+      damagedDirectory: join(directory, 'damaged-1'),
+    });
+  });
+
+  test('that finds further damage reports each loss once', async () => {
+    const directory = await interruptedAfter(2);
+    await writeFile(join(directory, name(1)), damaged(1));
+    expect(await salvageLog(directory)).toMatchObject({ entriesKept: 7, losses: [{ firstLsn: 2 }, { firstLsn: 5 }] });
+  });
 });

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { checkOptions, EngramError, describeValue } from '@engram/kernel';
 import { systemRandom } from '@engram/kernel/node';
 import {
@@ -39,7 +40,7 @@ export interface SalvageReport {
   /** False if the log can be opened as it is. Nothing was changed then. */
   readonly needed: boolean;
   readonly dryRun: boolean;
-  /** True if an interrupted salvage was finished first. */
+  /** True if an interrupted salvage was finished first. The report includes its losses. */
   readonly resumed: boolean;
   readonly entriesKept: number;
   /** The unreadable bytes by file and offset, with the positions lost there. */
@@ -56,6 +57,8 @@ interface SalvagePlan {
   readonly move: readonly string[];
   readonly install: readonly string[];
 }
+
+type LogFiles = Pick<LogDirectory, 'segments' | 'cleanMark'>;
 
 /**
  * Repairs a damaged log. It keeps every entry that can be read, moves the damaged files to `damaged-<n>` in the log
@@ -86,28 +89,21 @@ async function salvageLocked(
   known: Lsn,
   dryRun: boolean,
 ): Promise<SalvageReport> {
-  let listed = await listLogDirectory(fileSystem, directory);
-  const resumed = listed.salvageUnfinished;
-  if (resumed) {
+  const listed = await listLogDirectory(fileSystem, directory);
+  if (listed.salvageUnfinished) {
     if (dryRun)
       throw new EngramError(
         'log_damaged',
         `a salvage of ${directory} began and did not finish; a dry run cannot tell what it will leave`,
         { hint: 'Run the salvage without dry run: it resumes where it stopped.' },
       );
-    await carryOut(fileSystem, directory, await readPlan(fileSystem, directory));
-    listed = await listLogDirectory(fileSystem, directory);
+    return resume(fileSystem, directory, known);
   }
   const { outcome: found } = await recoverDirectory(fileSystem, directory, listed, known);
   if (found.kind === 'recovered')
-    return { needed: false, dryRun, resumed, entriesKept: found.entries, losses: [], moved: [], written: [] };
+    return { needed: false, dryRun, resumed: false, entriesKept: found.entries, losses: [], moved: [], written: [] };
 
-  const salvage = new LogSalvage(
-    checksum,
-    await commonLogId(fileSystem, directory, listed),
-    drawLogId(systemRandom()),
-    { cleanMark: listed.cleanMark, knownDurableLsn: known },
-  );
+  const salvage = await beginSalvage(fileSystem, directory, listed, known);
   const move: string[] = [];
   const install: string[] = [];
   const stage = async (file: string, bytes: Uint8Array): Promise<void> => {
@@ -144,13 +140,66 @@ async function salvageLocked(
   return {
     needed: true,
     dryRun,
-    resumed,
+    resumed: false,
     entriesKept,
     losses,
     damagedDirectory: join(directory, damagedDirectory),
     moved: move,
     written: install,
   };
+}
+
+async function beginSalvage(
+  fileSystem: LogFileSystem,
+  directory: string,
+  listed: LogFiles,
+  known: Lsn,
+): Promise<LogSalvage> {
+  return new LogSalvage(checksum, await commonLogId(fileSystem, directory, listed), drawLogId(systemRandom()), {
+    cleanMark: listed.cleanMark,
+    knownDurableLsn: known,
+  });
+}
+
+/** Finishes an interrupted salvage. Damage since then takes a further one, whose files the report then names. */
+async function resume(fileSystem: LogFileSystem, directory: string, known: Lsn): Promise<SalvageReport> {
+  const plan = await readPlan(fileSystem, directory);
+  await carryOut(fileSystem, directory, plan);
+  const losses = await lossesOf(fileSystem, directory, plan, known);
+  const further = await salvageLocked(fileSystem, directory, known, false);
+  return {
+    ...further,
+    needed: true,
+    resumed: true,
+    losses: [...losses, ...further.losses.filter((loss) => !losses.some((one) => isDeepStrictEqual(one, loss)))],
+    ...(!further.needed && {
+      damagedDirectory: join(directory, plan.damagedDirectory),
+      moved: plan.move,
+      written: plan.install,
+    }),
+  };
+}
+
+/** Reads the log as it was before the plan was carried out, because a plan does not record the losses. */
+async function lossesOf(
+  fileSystem: LogFileSystem,
+  directory: string,
+  plan: SalvagePlan,
+  known: Lsn,
+): Promise<readonly SalvageLoss[]> {
+  const present = await listLogDirectory(fileSystem, directory);
+  const moved = await listLogDirectory(fileSystem, join(directory, plan.damagedDirectory));
+  const segments = [
+    ...present.segments.filter(({ file }) => !plan.install.includes(file)),
+    ...moved.segments.map((segment) => ({ ...segment, file: join(plan.damagedDirectory, segment.file) })),
+  ].sort((a, b) => a.lsn - b.lsn);
+  const salvage = await beginSalvage(fileSystem, directory, { ...moved, segments }, known);
+  for (const segment of segments) {
+    const path = join(directory, segment.file);
+    salvage.segment(segment.lsn, await attempt(`reading ${path}`, fileSystem.readWhole(path)));
+  }
+  salvage.finish();
+  return salvage.losses;
 }
 
 /**
@@ -203,7 +252,7 @@ async function createStaged(fileSystem: LogFileSystem, path: string, bytes: Uint
 async function commonLogId(
   fileSystem: LogFileSystem,
   directory: string,
-  listed: LogDirectory,
+  listed: LogFiles,
 ): Promise<bigint | undefined> {
   const votes = new Map<bigint, number>();
   for (const { file } of listed.segments) {

@@ -44,7 +44,7 @@ export async function salvage(cli: Cli, { dataDir, dryRun, force, json }: Salvag
 
 function describe({ needed, dryRun, resumed, entriesKept, losses, damagedDirectory, moved }: SalvageReport): string {
   const finished = resumed ? ['An interrupted salvage was finished first.'] : [];
-  if (!needed) return [...finished, `The log is intact: ${entriesKept} entries. Nothing was changed.`].join('\n');
+  if (!needed) return `The log is intact: ${entriesKept} entries. Nothing was changed.`;
   const would = dryRun ? 'would be' : 'were';
   return [
     ...finished,
