@@ -62,6 +62,20 @@ describe('evidence', () => {
     );
   });
 
+  test('an older state brings nothing back that was pruned, and pruned states merge in any order', () => {
+    fc.assert(
+      fc.property(pasts.triples, ([a, b, c]) => {
+        const both = a.merge(b);
+        const pruned = both.prune(both.known);
+        const other = c.prune(c.known);
+        expect(pruned.merge(a).current()).toEqual(both.current());
+        expect(c.merge(pruned).current()).toEqual(c.merge(both).current());
+        expect(text(pruned.merge(other).merge(a))).toBe(text(a.merge(other).merge(pruned)));
+      }),
+      { numRuns: cases(2_000) },
+    );
+  });
+
   test('everything that all replicas know and that no longer counts can be pruned', () => {
     const all = Evidence.empty<string>().write('a', 'one', 1).write('b', 'two', 2).write('a', 'three', 3);
     expect(all.prune(all.known).toJSON().entries).toHaveLength(1);

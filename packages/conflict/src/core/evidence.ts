@@ -35,7 +35,7 @@ export interface EvidenceJson<Value> {
  * whatever order and however often states are exchanged. `current()` says which values still count.
  *
  * Values must be JSON. Entries with the same dot and another value are kept apart, so an actor that counts twice by mistake
- * loses nothing either.
+ * loses nothing either, unless that dot was pruned.
  */
 export class Evidence<Value> {
   /** Every event that is known, including those that were pruned. */
@@ -127,14 +127,20 @@ export class Evidence<Value> {
     );
   }
 
-  /** Everything that one of the two has. */
+  /** Everything that one of the two has, except the values that the other has pruned. */
   merge(other: Evidence<Value>): Evidence<Value> {
     if (!(other instanceof Evidence)) throw notAnInstance('merge', 'Evidence', other);
     return new Evidence(
       this.known.merge(other.known),
-      new Map([...this.#entries, ...other.#entries]),
+      new Map([...this.#notPrunedBy(other), ...other.#notPrunedBy(this)]),
       new Map([...this.#retractions, ...other.#retractions]),
     );
+  }
+
+  /** Evidence that knows an event and does not have it has pruned it. */
+  #notPrunedBy(other: Evidence<Value>): readonly [string, Entry<Value>][] {
+    const held = new Set([...other.#entries.values(), ...other.#retractions.values()].map(({ dot }) => textOf(dot)));
+    return [...this.#entries].filter(([, { dot }]) => !other.known.has(dot) || held.has(textOf(dot)));
   }
 
   /**
@@ -152,8 +158,7 @@ export class Evidence<Value> {
   /**
    * Drops values that no longer count anywhere.
    *
-   * @param stable What every replica knows: the `common` part of their `known`. Nothing outside of it is dropped, because
-   *   a replica that lacks the reason would bring the value back.
+   * @param stable What every replica knows: the `common` part of their `known`. Nothing outside of it is dropped.
    */
   prune(stable: VersionVector): Evidence<Value> {
     if (typeof stable?.has !== 'function') throw notAnInstance('prune', 'VersionVector', stable);
