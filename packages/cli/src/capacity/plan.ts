@@ -45,7 +45,12 @@ export interface Plan {
   readonly binds: Limit['limit'];
   readonly limits: readonly Limit[];
   /** What each node needs while `failures` nodes are away. */
-  readonly node: { readonly cores: number; readonly ram_bytes: number; readonly disk_bytes: number };
+  readonly node: {
+    readonly cores: number;
+    readonly ram_bytes: number;
+    readonly disk_bytes: number;
+    readonly memories: number;
+  };
   /** Where backups are kept. 0 without any. */
   readonly backup_bytes: number;
   /** What more nodes cannot solve. */
@@ -140,6 +145,8 @@ export function planCapacity(needs: Needs): Plan {
       cores: 2,
       ram_bytes: Math.ceil((ramOfProcess(needs.ram) + ofNode * ramOfMemory) / free),
       disk_bytes: Math.ceil(2 * ofNode * diskBytes + measured.logBytes),
+      // A space lies on a node as a whole.
+      memories: Math.ceil((Math.ceil((needs.spaces * Math.min(copies, left)) / left) * memories) / needs.spaces),
     },
     backup_bytes: Math.ceil(
       needs.backups * memories * storedBytes +

@@ -7,6 +7,7 @@ import { followersMax, labelLengthMax } from '@engram/placement';
 import { defaultReplicationOptions } from '@engram/replication/core';
 import { z } from 'zod';
 import { discovery, discoveryTitles } from './discovery-schema.js';
+import { defaultMaxMemories } from './sizes.js';
 import {
   address,
   boolean,
@@ -176,7 +177,7 @@ const wal = z.object({
 
 const memory = z.object({
   max_memories: wholeNumber({
-    default: 5_000_000,
+    default: defaultMaxMemories,
     min: 1,
     max: 1_000_000_000,
     description:

@@ -46,3 +46,6 @@ export function formatDuration(ms: number): string {
   }
   return `${ms}ms`;
 }
+
+/** Of `memory.max_memories`. It is here so that a command can read it without loading the schema. */
+export const defaultMaxMemories = 5_000_000;

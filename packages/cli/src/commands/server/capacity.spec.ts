@@ -174,3 +174,13 @@ test.each([
     err: expect.stringContaining(message) as string,
   });
 });
+
+test.each([
+  ['--memories 4M', undefined],
+  ['--memories 10M', '10000000'],
+  ['--memories 10M --spaces 100 --ram 2GiB', undefined],
+  ['--memories 12M --spaces 2 --writes 9000', '6000000'],
+])('a plan for %s says whether a node reaches memory.max_memories', async (options, count) => {
+  const { out } = await run(['capacity', ...options.split(' ')]);
+  expect(/Set memory.max_memories above (\d+)/.exec(out)?.[1]).toBe(count);
+});

@@ -10,7 +10,7 @@ import {
   type Needs,
   type Plan,
 } from '../../capacity/plan.js';
-import { parseSize } from '../../config/sizes.js';
+import { defaultMaxMemories, parseSize } from '../../config/sizes.js';
 import { exitCodes, jsonText, print, type Cli } from '../cli.js';
 import { UsageError } from '../output/failures.js';
 import {
@@ -174,6 +174,11 @@ function render(plan: Plan, needs: Needs, file: string | undefined): string {
       : []),
     ...(needs.headroom < 0.2
       ? ['A node refuses stores at 80% of its RAM, so leave a --headroom of at least 0.2.']
+      : []),
+    ...(node.memories >= defaultMaxMemories
+      ? [
+          `Set memory.max_memories above ${node.memories}: by default, a node refuses stores at ${defaultMaxMemories} memories.`,
+        ]
       : []),
     ...(plan.backup_bytes > 0 ? [`Backups take ${gigabytes(plan.backup_bytes)} where they are kept.`] : []),
     ...problems.map((problem) => `problem: ${problem}`),
