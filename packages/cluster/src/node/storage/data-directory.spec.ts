@@ -51,6 +51,16 @@ test('damaged data is set aside once, without the identity of the node and the w
   await opened.release();
 });
 
+test('the audit log stays when data is set aside, and the old data still shows that it had one', async () => {
+  const opened = await openDataDirectory(directory, parseNodeId('a'), Random.fromSeed('aside'));
+  for (const name of ['store', 'audit']) mkdirSync(join(directory, name));
+  writeFileSync(join(directory, 'audit', 'entries'), '{}');
+  await opened.setAside!();
+  await opened.release();
+  expect(readdirSync(join(directory, 'audit'))).toEqual(['entries']);
+  expect(readdirSync(join(directory, 'damaged', 'audit'))).toEqual([]);
+});
+
 test('a release that does not read the format of the data refuses the directory, and names the one that does', async () => {
   const open = (formats?: Record<number, string>) =>
     openDataDirectory(directory, parseNodeId('a'), Random.fromSeed('format'), formats);

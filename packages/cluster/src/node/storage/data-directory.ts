@@ -17,6 +17,7 @@
  *   reserve/         room for forgetting and purging when the disk is full
  *   space-terms      the policies of spaces on other nodes, for provisional writes
  *   member           empty; renamed to `decommissioned` when the node may take no more provisional writes
+ *   audit/           the audit log of a server that asks for keys
  *   damaged/         what a node of a cluster had before its store was damaged; can be deleted
  * ```
  */
@@ -39,7 +40,7 @@ export interface DataDirectory {
   /** Whether no node has used the directory before. */
   readonly isNew?: boolean;
   /**
-   * Moves everything but the identity of the node and its provisional writes to `damaged/`, and returns that path. The node is then one with a new
+   * Moves everything but the identity of the node, its audit log and its provisional writes to `damaged/`, and returns that path. The node is then one with a new
    * disk. Nothing may be open. Undefined when it has been done before: a disk that damages its data again must be replaced.
    */
   setAside?(): Promise<string | undefined>;
@@ -90,9 +91,11 @@ async function setAside(root: string): Promise<string | undefined> {
   await makeDirectory(damaged);
   // Started alone, the old data needs its identity too.
   await copyFile(join(root, 'node.json'), join(damaged, 'node.json'));
+  // A server tells by this directory that the data was protected by keys.
+  if (await isDirectory(join(root, 'audit'))) await makeDirectory(join(damaged, 'audit'));
   // The store comes last: as long as it is there, an interrupted start is repeated.
   const names = (await readdir(root)).filter(
-    (name) => !['engram.lock', 'node.json', 'damaged', 'provisional', 'reserve', 'store'].includes(name),
+    (name) => !['engram.lock', 'node.json', 'audit', 'damaged', 'provisional', 'reserve', 'store'].includes(name),
   );
   for (const name of [...names, 'store']) await replaceFile(join(root, name), join(damaged, name));
   return damaged;
