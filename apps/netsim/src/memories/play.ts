@@ -27,7 +27,7 @@ import { SimulatedTarget } from './simulated-target.js';
 import { surge } from './surge.js';
 
 const formMs = 30_000;
-/** The time after the last fault within which every replica must be correct. */
+/** The time within which every replica must be correct, once the faults, the clients and the operator have ended. */
 const healMs = 90_000;
 /** After that, every node must accept writes within this time. */
 const serveMs = 15_000;
@@ -44,7 +44,7 @@ const smallDiskBytes = 48 * 2 ** 20;
 /** The checks that look into the nodes. The model adds those of the responses to clients. */
 export const nodeChecks = {
   'ready-is-ready': 'Once all nodes say that they are ready, each takes writes to every space.',
-  recovers: `Within ${healMs / 1_000} s after the last fault the cluster is whole, and every node votes and takes writes.`,
+  recovers: `Once faults and requests have ended, the cluster is whole within ${healMs / 1_000} s. Then each node votes, and takes a write within ${serveMs / 1_000} s.`,
   'needs-no-repair': 'Replication leaves no difference for the comparison of replicas to repair.',
   'driver-contract': 'A driver keeps the votes of its core, and delivers nothing from a closed stream.',
   'no-crash': 'No node throws, or uses the clock of the real machine.',
