@@ -1,36 +1,9 @@
-import { checkOptions, EngramError, OptionsError, describeValue, type NodeId } from '@engram/kernel';
-import { withDefaults } from '@engram/kernel/internal/defaults';
-import {
-  partitionsMax,
-  type ClusterPolicies,
-  type PartitionPlacement,
-  type PlacementStrategy,
-  type RosterNode,
-} from './cluster-map.js';
+import type { NodeId } from '@engram/kernel';
+import { checkPartitions, checkRoster, checkTable, resolveOptions, type BalanceOptions } from './balancer-input.js';
+import type { ClusterPolicies, PartitionPlacement, RosterNode } from './cluster-map.js';
 import { domainsOf, imbalanceOf, nodeShares } from './node-shares.js';
 
-/** How a plan spreads replicas, and how even the result must be. */
-export interface BalanceOptions {
-  /** The failure domain across which replicas are spread: nodes, racks or zones. @default 'zone_aware' */
-  readonly strategy?: PlacementStrategy;
-  /**
-   * What happens with fewer failure domains than wanted replicas. `preferred`: replicas share a domain. `hard`: no
-   * replica is added to a domain that has one.
-   * @default 'preferred'
-   */
-  readonly spread?: 'preferred' | 'hard';
-  /**
-   * Largest accepted deviation of a node from its fair share, as a fraction. Beyond it, replicas move for balance,
-   * until the deviation is at most half of this value or no move helps.
-   * A plan that adds missing replicas leaves that to the next one.
-   * @default 0.1
-   */
-  readonly tolerance?: number;
-  /** Nodes that get no new replica. They can still be primaries, and give replicas away as any other node. @default none */
-  readonly full?: readonly NodeId[];
-  /** Nodes that get a missing replica only if no other node can take it. @default none */
-  readonly avoided?: readonly NodeId[];
-}
+export type { BalanceOptions };
 
 /**
  * The nodes that a plan chose for one partition. The epoch and the other fields of `PartitionPlacement` are set when
@@ -60,14 +33,6 @@ export interface PlacementPlan {
   readonly underReplicated: readonly number[];
 }
 
-interface Resolved {
-  readonly strategy: PlacementStrategy;
-  readonly spread: 'preferred' | 'hard';
-  readonly tolerance: number;
-  readonly full: readonly NodeId[];
-  readonly avoided: readonly NodeId[];
-}
-
 /** Plans a table for the nodes of a roster and moves as few replicas as possible. */
 export function planPlacement(
   current: {
@@ -85,7 +50,7 @@ export function planPlacement(
     current.policies.followersWanted + 1,
     current.table,
     loads,
-    resolve(options),
+    resolveOptions(options),
   ).plan();
 }
 
@@ -97,18 +62,14 @@ export function initialTable(
   options: BalanceOptions = {},
 ): PartitionPlacement[] {
   checkRoster(roster, policies);
-  if (!(Number.isInteger(partitions) && partitions >= 1 && partitions <= partitionsMax))
-    throw new EngramError(
-      'invalid_argument',
-      `a table has 1 to ${partitionsMax} partitions, not ${describeValue(partitions)}`,
-    );
+  checkPartitions(partitions);
   const ordered = [...roster].sort((a, b) => (a.id < b.id ? -1 : 1));
   const { table } = new Planner(
     ordered,
     policies.followersWanted + 1,
     new Array<undefined>(partitions).fill(undefined),
     undefined,
-    resolve(options),
+    resolveOptions(options),
   ).plan();
   return table.map((target) => ({ epoch: 1, ...target }));
 }
@@ -163,79 +124,6 @@ export function difference(
 }
 
 /**
- * Names the first missing field. Callers without TypeScript could omit the state or the capacity, and then no node
- * would take any partition.
- */
-function checkRoster(roster: readonly RosterNode[], policies: Pick<ClusterPolicies, 'followersWanted'>): void {
-  if (!Array.isArray(roster) || roster.length === 0)
-    throw new EngramError(
-      'invalid_argument',
-      `partitions are placed on a list of nodes, at least one; got ${describeValue(roster)}`,
-    );
-  for (const [at, node] of (roster as readonly RosterNode[]).entries()) {
-    const field =
-      (['id', 'zone', 'rack', 'state'] as const).find((name) => typeof node?.[name] !== 'string') ??
-      (node.capacity > 0 ? undefined : 'capacity');
-    if (field === undefined) continue;
-    throw new EngramError('invalid_argument', `roster[${at}].${field} is ${describeValue(node?.[field])}`, {
-      hint: "Make nodes with rosterNode('api-1', { zone: 'east' }), which fills in the rest.",
-    });
-  }
-  const twice = roster.find(({ id }, at) => roster.findIndex((other) => other.id === id) !== at);
-  if (twice !== undefined)
-    throw new EngramError('invalid_argument', `${describeValue(twice.id)} is listed twice in the roster`, {
-      hint: 'List every node once.',
-    });
-  if (!(Number.isInteger(policies?.followersWanted) && policies.followersWanted >= 0))
-    throw new EngramError(
-      'invalid_argument',
-      `followersWanted must be the number of followers, a whole number from 0; got ${describeValue(policies?.followersWanted)}`,
-      { hint: 'Write { followersWanted: 2 } for three replicas.' },
-    );
-}
-
-function checkTable(table: readonly unknown[]): void {
-  if (!Array.isArray(table))
-    throw new EngramError('invalid_argument', `a plan needs the current table, not ${describeValue(table)}`, {
-      hint: 'Create the table of a new cluster with initialTable(nodes, 1024, { followersWanted: 2 }).',
-    });
-  const at = table.findIndex((row) => row !== undefined && !(Symbol.iterator in Object(row?.followers)));
-  if (at >= 0)
-    throw new EngramError('invalid_argument', `table[${at}] has no list of followers`, {
-      hint: "A row is like { primary: 'api-1', followers: ['api-2'] }. Pass the table of initialTable or of a plan.",
-    });
-}
-
-function resolve(options: BalanceOptions): Resolved {
-  const defaults = {
-    strategy: 'zone_aware' as const,
-    spread: 'preferred' as const,
-    tolerance: 0.1,
-    full: [],
-    avoided: [],
-  };
-  checkOptions('a plan', options, defaults);
-  // Programs in JavaScript that say `soft` rely on this.
-  const spread = String(options.spread) === 'soft' ? 'preferred' : options.spread;
-  const resolved = {
-    ...withDefaults(defaults, options),
-    strategy: oneOf('strategy', options.strategy ?? defaults.strategy, ['random', 'rack_aware', 'zone_aware']),
-    spread: oneOf('spread', spread ?? defaults.spread, ['preferred', 'hard']),
-  };
-  if (!(resolved.tolerance >= 0 && resolved.tolerance <= 1))
-    throw new OptionsError('tolerance', `must lie from 0 to 1, got ${resolved.tolerance}`);
-  for (const name of ['full', 'avoided'] as const)
-    if (!Array.isArray(resolved[name]))
-      throw new OptionsError(name, `must be a list of node ids, got ${describeValue(resolved[name])}`);
-  return resolved;
-}
-
-function oneOf<Choice extends string>(option: string, value: Choice, choices: readonly Choice[]): Choice {
-  if (choices.includes(value)) return value;
-  throw new OptionsError(option, `must be one of ${choices.join(', ')}, got ${describeValue(value)}`);
-}
-
-/**
  * Nodes are represented by their index in the roster. A plan of a thousand partitions takes milliseconds.
  *
  * The steps of a plan share these tables, so they are in one file.
@@ -243,7 +131,7 @@ function oneOf<Choice extends string>(option: string, value: Choice, choices: re
 class Planner {
   readonly #nodes: readonly RosterNode[];
   readonly #wanted: number;
-  readonly #options: Resolved;
+  readonly #options: Required<BalanceOptions>;
   /** Failure domain of each node. */
   readonly #domain: readonly number[];
   readonly #takes: readonly boolean[];
@@ -266,7 +154,7 @@ class Planner {
     wanted: number,
     table: readonly (TargetPlacement | undefined)[],
     loads: readonly number[] | undefined,
-    options: Resolved,
+    options: Required<BalanceOptions>,
   ) {
     this.#nodes = roster;
     this.#wanted = wanted;
