@@ -291,6 +291,11 @@ export interface MemoryStore extends DeprecatedStoreMethods {
   space(id: SpaceId): SpaceSummary | undefined;
   /** The results of the request with this key, unless the key has expired. It outlives a deletion of the space: see its `generation`. */
   findIdempotencyRecord(key: string, nowMs: number): IdempotencyRecord | undefined;
+  /**
+   * The mark of the request that stored a memory, while its key is kept.
+   * @internal
+   */
+  idempotencyMarkOf?(space: SpaceId, id: MemoryId): StoreOperation['idempotency'];
   /** Flushes, then closes lmdb even if the flush failed. Rejects with the error of the flush. */
   close(): Promise<void>;
 }

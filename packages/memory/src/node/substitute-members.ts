@@ -67,6 +67,7 @@ export function substitutesFor(store: MemoryStore, partitionOf: (space: SpaceId)
           .filter((memory) => memory.space === space && memory.id > after)
           .filter((memory) => (tag === undefined || memory.tags.includes(tag)) && passes(filter, memory)),
     },
+    idempotencyMarkOf: () => undefined,
     withDimension: (operation) => withDimension(operation, store.space(operation.memory.space)?.dimension),
   };
 }

@@ -48,13 +48,20 @@ export function hasDerivedId({ memory: { space, id }, idempotency }: StoreOperat
   );
 }
 
-/** Whether a store with a derived id repeats a request. Only before `namedRequestFormat` did a fingerprint include a node's vector. */
-export function repeatsRequest(operation: StoreOperation, fingerprint: string): boolean {
-  if (!hasDerivedId(operation)) return false;
-  const { id: _, whenMs, storedAtMs, embedding, ...fields } = operation.memory;
+/** What the request of a store gets on the other side of `namedRequestFormat`. Undefined without a derived id, or without a vector. */
+export function otherAttemptOf(
+  operation: StoreOperation,
+): { readonly id: MemoryId; readonly fingerprint: string; readonly hasVector: boolean } | undefined {
+  const { memory, idempotency } = operation;
+  if (memory.embedding === undefined || idempotency === undefined || !hasDerivedId(operation)) return undefined;
+  const { id: _, whenMs, storedAtMs, embedding, ...fields } = memory;
   const request = whenMs === storedAtMs ? fields : { ...fields, whenMs };
-  return (
-    fingerprint === fingerprintOf(request) ||
-    (embedding !== undefined && fingerprint === fingerprintOf({ ...request, embedding }))
-  );
+  const bare = fingerprintOf(request);
+  const hasVector = bare === idempotency.fingerprint;
+  const fingerprint = hasVector ? fingerprintOf({ ...request, embedding }) : bare;
+  return {
+    id: idOfRequest(memory.space, idempotency.key.slice(memory.space.length + 1), fingerprint),
+    fingerprint,
+    hasVector,
+  };
 }

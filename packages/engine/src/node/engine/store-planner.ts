@@ -85,7 +85,7 @@ export class StorePlanner {
   ): StorePlan {
     const nowMs = this.#parts.wallClockMs();
     const request = idempotencyKey === undefined ? draft : requestOf(draft, idempotencyKey);
-    if (request !== draft) {
+    if (request !== draft && this.#lookup(draft.space, draft.id!).kind !== 'memory') {
       // Before `namedRequestFormat`, the id of this request was derived with its vector.
       const { id: _, ...unnamed } = draft;
       const former = completeDraft(unnamed, idOfDraft(unnamed, idempotencyKey!), nowMs);
@@ -180,6 +180,8 @@ export class StorePlanner {
     const [result] = earlier.results;
     if (!result) throw idempotencyConflict();
     const found = this.#parts.store.lookup(draft.space, result.id);
+    // The key may name an attempt that its retry has replaced.
+    if (found.kind === 'absent' && !draft.id && id && this.#lookup(draft.space, id).kind === 'memory') return undefined;
     const asStored = withVectorOf(found, draft);
     if (earlier.fingerprint !== fingerprint && earlier.fingerprint !== fingerprintOf(asStored))
       throw this.#refusal(idempotencyConflict, draft.space, result.id);

@@ -9,7 +9,7 @@ import { encodeChunk } from './snapshot-chunk.js';
 
 type Node = Awaited<ReturnType<typeof engineWithReplicas>>;
 
-const request = { space: notes, content: 'tea', tags: [] };
+const request = { space: notes, content: 'tea', tags: ['drink'] };
 const keyed = { idempotencyKey: 'key' };
 const before = { ...request, embedding: Float32Array.of(1, 0) };
 const after = { ...before, id: idOfDraft(request, 'key') };
@@ -53,4 +53,67 @@ test('a retry after an upgrade does not bring back a memory of which the primary
   await node.parts.state.contents.append(0, encodeChunk([{ kind: 'forget', space: notes, id, atMs: 5 }]));
   for (const retry of [before, after])
     await expect(node.engine.store(retry, keyed)).rejects.toMatchObject({ code: 'id_forgotten' });
+});
+
+const otherVector = { embedding: Float32Array.of(1, 0.001) };
+
+describe.for([
+  ['the same vector', after],
+  ['another vector', { ...after, ...otherVector }],
+  ['no vector', request],
+] as const)('a retry with %s after the end of an upgrade', ([, retry]) => {
+  test('replaces a first attempt that its primary had missed, on both nodes', async () => {
+    const [old, node] = [await engineWithReplicas('old'), await engineWithReplicas()];
+    await node.store('z', otherVector);
+    await old.engine.store(before, keyed);
+    node.clock.advance(1_000);
+    await node.engine.store(retry, keyed);
+    for (const _ of [1, 2]) await handOver(node, before);
+    old.parts.state.merge(0, (await node.parts.state.openSnapshot(0).read('', 2 ** 20)).bytes);
+    for (const each of [node, old]) {
+      expect(each.ids()).toEqual([after.id, 'z']);
+      expect(await each.engine.store(retry, keyed)).toMatchObject({ memory: { id: after.id } });
+    }
+  });
+
+  test.for(['id', 'filter'])('does not bring back a memory that was forgotten by %s', async (by) => {
+    const node = await engineWithReplicas();
+    const { memory } = await node.engine.store(before, keyed);
+    if (by === 'id') await node.engine.forget(notes, memory.id);
+    else await node.engine.erasure.forgetMatching(notes, { tag: 'drink', confirm: true });
+    for (const draft of [{ ...before, ...otherVector }, retry]) await handOver(node, draft);
+    expect(node.ids()).toEqual([]);
+  });
+});
+
+describe.for([
+  ['after the end of an upgrade', before, after],
+  ['at a node that has not heard of that end', after, before],
+] as const)('the first attempt is forgotten with a provisional retry %s', ([, first, retry]) => {
+  test('after the hand-over, which keeps the acknowledged id', async () => {
+    const node = await engineWithReplicas();
+    await node.engine.store(first, keyed);
+    await handOver(node, retry);
+    await node.engine.forget(notes, idOfDraft(requestOf(retry, 'key'), 'key'));
+    expect(node.ids()).toEqual([]);
+  });
+
+  test('before the hand-over', async () => {
+    const [node, cut] = [await engineWithReplicas(), await engineWithReplicas('cut')];
+    await node.engine.store(first, keyed);
+    const append = (partition: number, chunk: Uint8Array) => node.parts.state.contents.append(partition, chunk);
+    cut.replicas.primaries = { partitionPolicy: 'available', canReach: () => true, append };
+    await cut.store('z', otherVector);
+    await cut.restart();
+    const provisional = cut.engine.withoutPrimary!;
+    await provisional.forget(notes, (await provisional.store(retry, keyed)).memory.id);
+    await expect.poll(() => (cut.clock.advance(1_000), provisional.waiting), { interval: 1, timeout: 30_000 }).toBe(0);
+    expect(node.ids()).toEqual([]);
+  });
+});
+
+test('a memory from after the upgrade takes one tombstone', async () => {
+  const { engine, replicas } = await engineWithReplicas();
+  await engine.forget(notes, (await engine.store(after, keyed)).memory.id);
+  expect(replicas.calls.at(-1)).toBe('forget at local');
 });

@@ -3,6 +3,7 @@ import { assert, EngramError, nowMs, type Clock, type MemoryId, type SpaceId } f
 import type { LoggedOperation, MemoryDraft, StoreOperation } from '@engram/memory';
 import { spaceOfOperation } from '@engram/memory/internal/node';
 import type { CompleteStore } from '@engram/memory/internal/store';
+import { otherIdsOf } from '../erasure/other-attempts.js';
 import type { RecentDeletions } from '../erasure/recent-deletions.js';
 import { HandOver } from '../provisional/hand-over.js';
 import type { HeardListings } from '../provisional/heard-listings.js';
@@ -207,10 +208,13 @@ export class WithoutPrimary {
     // The store is not handed over, so the forget carries its key.
     const key = waiting?.idempotency && { idempotency: waiting.idempotency };
     const write = newWrite(store, { ...forget, ...key }, [idLock(id)]);
+    const others = otherIdsOf(store, space, id, true).map((other) => newWrite(store, { ...forget, id: other }, []));
     // In a later generation, the id may belong to another memory.
     const durability = await this.#keep(write, forget.id === id ? undefined : nowMs(this.#parts.clock));
     // If the store cannot be taken back, it is handed over, and its tombstone keeps it out.
     if (waiting) await this.#handOver.remove([waiting]).catch(() => undefined);
+    // The forget has taken effect, even if no room is left for these.
+    for (const other of others) await this.#keep(other, undefined).catch(() => undefined);
     return { durability };
   }
 

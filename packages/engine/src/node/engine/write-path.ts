@@ -6,6 +6,7 @@ import type { AcknowledgementGate } from '../backup/index.js';
 import { checkRestorable } from '../backup/backup-source.js';
 import { isIntent, withoutEffect } from '../erasure/deletion-intent.js';
 import { deletionFormat, notFinalized } from '../erasure/erasure.js';
+import { otherIdsOf } from '../erasure/other-attempts.js';
 import type { UnfinishedDeletions } from '../erasure/unfinished-deletions.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
 import { BatchParts, oncePerSpace } from './batch-parts.js';
@@ -177,7 +178,9 @@ export class WritePath {
     const level = this.levelOf(space, options.ack);
     for (;;) {
       this.#parts.checkOpen();
-      const pending = this.#locks.whenReleased(idLock(id));
+      const ids = [id, ...otherIdsOf(this.#store, space, id)];
+      const locks = ids.map(idLock);
+      const pending = this.#locks.firstHeld(locks);
       if (pending) {
         await pending;
         continue;
@@ -191,8 +194,8 @@ export class WritePath {
       // The log of the partition may lack a tombstone that this store has, so it is appended again, like a repeated
       // store.
       const atMs = found.kind === 'forgotten' ? found.atMs : this.#parts.wallClockMs();
-      const write = newWrite(this.#store, { kind: 'forget', space, id, atMs }, [idLock(id)]);
-      return { durability: await this.commit([write], level, this.#locks.acquire(write.locks)) };
+      const writes = ids.map((id) => newWrite(this.#store, { kind: 'forget', space, id, atMs }, []));
+      return { durability: await this.commit(writes, level, this.#locks.acquire(locks)) };
     }
   }
 

@@ -2,7 +2,7 @@ import type { Operation } from '@engram/memory';
 import { deletionOperation, inGeneration } from '@engram/memory/internal/node';
 import type { CompleteStore } from '@engram/memory/internal/store';
 import { idempotencyMs } from '../engine/idempotency-key.js';
-import { repeatsRequest } from '../engine/request-id.js';
+import { hasDerivedId, otherAttemptOf } from '../engine/request-id.js';
 import type { ReviewedOperation } from '../engine/review.js';
 
 /**
@@ -35,10 +35,13 @@ export function erasedWrite(
   // Attempts on either side of the end of an upgrade have different ids.
   const wasErased =
     wasDeleted || earlier?.results.some((result) => store.lookup(space, result.id).kind === 'forgotten');
+  const other = wasErased && otherAttemptOf(operation);
   const isRetry =
     earlier &&
-    ((wasDeleted && earlier.fingerprint === idempotency.fingerprint) ||
-      (wasErased && repeatsRequest(operation, earlier.fingerprint)));
+    wasErased &&
+    (earlier.fingerprint === idempotency.fingerprint
+      ? wasDeleted || hasDerivedId(operation)
+      : other && (other.fingerprint === earlier.fingerprint || store.lookup(space, other.id).kind === 'forgotten'));
   const { versionTombstones } = store;
   if (!((isRetry && found.kind === 'absent') || versionTombstones.has(memory))) return undefined;
   const tombstone = inGeneration<Operation>({ ...forget, id: versionTombstones.idOf(memory) }, generation);

@@ -19,12 +19,21 @@ import {
   type ForgottenStep,
 } from './erasure-operations.js';
 import { nextMatching } from './matching.js';
+import { otherIdsOf } from './other-attempts.js';
 import type { UnfinishedDeletions } from './unfinished-deletions.js';
 
 export interface ErasureParts {
   readonly store: Pick<
     CompleteStore,
-    'deletedSpaces' | 'generationOf' | 'held' | 'integrity' | 'list' | 'lookup' | 'space' | 'versionTombstones'
+    | 'deletedSpaces'
+    | 'generationOf'
+    | 'held'
+    | 'idempotencyMarkOf'
+    | 'integrity'
+    | 'list'
+    | 'lookup'
+    | 'space'
+    | 'versionTombstones'
   >;
   readonly locks: KeyLocks;
   readonly waitingStores: PendingWrites;
@@ -75,7 +84,8 @@ export class Erasure implements ErasureOperations {
     const step = { matched: ids.length, ...(next !== undefined && { next }), missingNodes: [] };
     if (confirm !== true) return step;
     const [level, atMs] = [levelOf(space), wallClockMs()];
-    const writes = ids.map((id) => newWrite(store, { kind: 'forget', space, id, atMs }, [idLock(id)]));
+    const forgotten = new Set(ids.flatMap((id) => [id, ...otherIdsOf(store, space, id)]));
+    const writes = [...forgotten].map((id) => newWrite(store, { kind: 'forget', space, id, atMs }, [idLock(id)]));
     const locks = writes.flatMap((write) => write.locks);
     const pending = this.#parts.locks.firstHeld(locks);
     // That may be the decision of a conflict, which copies a match to an id that this scan has not seen.
