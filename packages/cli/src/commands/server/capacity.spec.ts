@@ -57,7 +57,7 @@ describe('docs/operations/capacity.md', () => {
     expect(measured.writeAloneMs).toBeCloseTo(Number(alone) / 1_000, 2);
     const { recalls, memoryBytes, vectorRecall } = measured;
     for (const figure of [
-      `| by text, mean | ${recalls[0].ms} ms | ${recalls[1].ms} ms |`,
+      `| by text, mean, 1 client | ${recalls[0].ms} ms | ${recalls[1].ms} ms |`,
       `assumes ${memoryBytes} bytes`,
       `| by vector, CPU | ${vectorRecall.ms} ms |`,
     ])

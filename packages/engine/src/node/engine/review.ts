@@ -12,9 +12,8 @@ import {
 import type { CompleteStore } from '@engram/memory/internal/store';
 import { erasedWrite } from '../erasure/erased-writes.js';
 import { cancellationOf, isIntent, withoutEffect } from '../erasure/deletion-intent.js';
-import { retriedWrite } from '../erasure/other-attempts.js';
-import { dimensionLock, idLock, lockOf, policyLock, type KeyLocks } from './key-locks.js';
-import { hasDerivedId, otherAttemptOf } from './request-id.js';
+import { dimensionLock, lockOf, policyLock, type KeyLocks } from './key-locks.js';
+import { hasDerivedId } from './request-id.js';
 
 /** What replaces an operation of a diverged log. */
 export interface ReviewedOperation {
@@ -50,9 +49,7 @@ export async function lockAndReview(
   const release = locks.acquire(claims);
   const answers = operations.map(
     (operation, index) =>
-      (mayBeCommitted[index] ? undefined : retriedWrite(operation, store)) ??
-      erasedWrite(operation, store) ??
-      reviewed(operation, store, hasDiverged, mayBeCommitted[index]),
+      erasedWrite(operation, store) ?? reviewed(operation, store, hasDiverged, mayBeCommitted[index]),
   );
   const conflicts = answers.flatMap(({ also }) =>
     also?.kind === 'conflict' ? [`${also.memory.space}/${also.memory.id}`] : [],
@@ -68,9 +65,7 @@ export async function lockAndReview(
 function claimsOf(operation: Operation): readonly string[] {
   if (isIntent(operation)) return [policyLock(operation.space)];
   const hasVector = 'memory' in operation && operation.memory.embedding !== undefined;
-  if (!hasVector) return [lockOf(operation)];
-  const other = operation.kind === 'store' && otherAttemptOf(operation);
-  return [lockOf(operation), dimensionLock(operation.memory.space), ...(other ? [idLock(other.id)] : [])];
+  return hasVector ? [lockOf(operation), dimensionLock(operation.memory.space)] : [lockOf(operation)];
 }
 
 /**

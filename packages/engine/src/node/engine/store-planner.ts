@@ -180,8 +180,6 @@ export class StorePlanner {
     const [result] = earlier.results;
     if (!result) throw idempotencyConflict();
     const found = this.#parts.store.lookup(draft.space, result.id);
-    // The key may name an attempt that its retry has replaced.
-    if (found.kind === 'absent' && !draft.id && id && this.#lookup(draft.space, id).kind === 'memory') return undefined;
     const asStored = withVectorOf(found, draft);
     if (earlier.fingerprint !== fingerprint && earlier.fingerprint !== fingerprintOf(asStored))
       throw this.#refusal(idempotencyConflict, draft.space, result.id);

@@ -62,18 +62,13 @@ describe.for([
   ['another vector', { ...after, ...otherVector }],
   ['no vector', request],
 ] as const)('a retry with %s after the end of an upgrade', ([, retry]) => {
-  test('replaces a first attempt that its primary had missed, on both nodes', async () => {
-    const [old, node] = [await engineWithReplicas('old'), await engineWithReplicas()];
-    await node.store('z', otherVector);
-    await old.engine.store(before, keyed);
-    node.clock.advance(1_000);
+  test('keeps its id beside a first attempt that its primary had missed, and is forgotten with it', async () => {
+    const node = await engineWithReplicas();
     await node.engine.store(retry, keyed);
-    for (const _ of [1, 2]) await handOver(node, before);
-    old.parts.state.merge(0, (await node.parts.state.openSnapshot(0).read('', 2 ** 20)).bytes);
-    for (const each of [node, old]) {
-      expect(each.ids()).toEqual([after.id, 'z']);
-      expect(await each.engine.store(retry, keyed)).toMatchObject({ memory: { id: after.id } });
-    }
+    await handOver(node, before);
+    expect(node.ids()).toEqual([after.id, idOfDraft(before, 'key')].sort());
+    await node.engine.forget(notes, idOfDraft(before, 'key'));
+    expect(node.ids()).toEqual([]);
   });
 
   test.for(['id', 'filter'])('does not bring back a memory that was forgotten by %s', async (by) => {
