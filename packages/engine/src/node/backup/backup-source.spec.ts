@@ -191,3 +191,17 @@ describe('a scan', () => {
     expect((await next()).lost).toEqual([0]);
   });
 });
+
+test.each([false, true])('a backup may hold 8 GiB beyond what the log retains anyway (archive: %s)', (isArchive) => {
+  const status = { firstLsn: 1, nextLsn: 2, bytes: 18 * 2 ** 30 };
+  const backup = new BackupSource({
+    clock: new ManualClock(),
+    gate: { release: () => true },
+    log: { status: () => status },
+    retainBytes: 10 * 2 ** 30,
+  } as never);
+  backup.begin('backup', { by: 'one', isArchive });
+  expect(backup.retainFrom).toBe(2);
+  status.bytes += 1;
+  expect(backup.retainFrom).toBeUndefined();
+});

@@ -18,6 +18,8 @@ import { scannedSpaces } from './scanned-spaces.js';
 export interface BackupSourceParts {
   readonly store: Pick<MemoryStore, 'deletedSpaces' | 'snapshotParts' | 'spaceDirectory' | 'spaces'>;
   readonly log: Pick<WriteAheadLog, 'read' | 'status'>;
+  /** Bytes that the log keeps without any backup. @default 0 */
+  readonly retainBytes?: number;
   readonly gate: AcknowledgementGate;
   /** How memories that are damaged on the disk get into the backup. @default they do not */
   readonly damage?: Damage;
@@ -103,8 +105,8 @@ interface Lease {
 
 /** A backup that asks for nothing during this time has ended, or the node that made it has. */
 const leaseMs = 120_000;
-/** A log that grows beyond this is not kept for a backup any longer. */
-const logBytesMax = 8 * 2 ** 30;
+/** A log that grows this far beyond `retainBytes` is not kept for a backup any longer. */
+const heldBytesMax = 8 * 2 ** 30;
 /** Number of entries that one call passes over. */
 const walkedMax = 8_192;
 
@@ -124,8 +126,9 @@ export class BackupSource {
   get retainFrom(): number | undefined {
     this.#dropExpired();
     const { bytes, state } = this.#parts.log.status();
+    const heldBytes = bytes - (this.#parts.retainBytes ?? 0);
     // Writes are more important than a backup, which can be made again.
-    if (bytes > logBytesMax || state === 'full') for (const backup of [...this.#leases.keys()]) this.end(backup);
+    if (heldBytes > heldBytesMax || state === 'full') for (const backup of [...this.#leases.keys()]) this.end(backup);
     return this.#leases.size === 0
       ? undefined
       : Math.min(...[...this.#leases.values()].map(({ firstLsn }) => firstLsn));

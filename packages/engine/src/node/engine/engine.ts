@@ -38,6 +38,7 @@ import type {
 import { memoryDamaged } from '@engram/memory/internal/node';
 import { completeStore, lacksMember, type CompleteStore } from '@engram/memory/internal/store';
 import { nodeFileSystem, type WalOptions, type WriteAheadLog } from '@engram/replication';
+import { resolveLogOptions } from '@engram/replication/core';
 import type { AgedPattern } from '../../core/patterns/consolidation-record.js';
 import { AcknowledgementGate, BackupSource } from '../backup/index.js';
 import { RestoreWatch } from '../backup/restore-watch.js';
@@ -274,6 +275,7 @@ export class Engine {
     this.backup = new BackupSource({
       store: this.#store,
       log: this.#log,
+      retainBytes: resolveLogOptions(options.wal).retainBytes,
       gate: this.#acknowledgements,
       damage: { store, repair: (memories) => this.repairs.repair(memories) },
       clock: this.#time,
