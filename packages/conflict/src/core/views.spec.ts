@@ -58,3 +58,8 @@ test('equal values agree in any order of their keys', () => {
   const same = Evidence.empty<Guess>().write('two', { confidence: 0.9, city: 'Bonn' }, 2);
   expect(agreement(first.merge(same).current())).toBe(1);
 });
+
+test('agreement takes 200 000 different values', () => {
+  const entries = Array.from({ length: 200_000 }, (_, value) => ({ value }));
+  expect(agreement(entries as never, String)).toBe(1 / 200_000);
+});

@@ -56,5 +56,6 @@ export function agreement<Value>(
 ): number {
   const groups = new Map<string, number>();
   for (const { value } of current) groups.set(groupOf(value), (groups.get(groupOf(value)) ?? 0) + 1);
-  return current.length === 0 ? 1 : Math.max(...groups.values()) / current.length;
+  const largest = [...groups.values()].reduce((most, size) => Math.max(most, size), 0);
+  return current.length === 0 ? 1 : largest / current.length;
 }

@@ -87,3 +87,16 @@ test('the first complete answer of a shard stands, whatever its other replica ha
   core.handle({ kind: 'complete', replica: 'a' }, now);
   expect(core.answerSoFar(now).hits).toEqual(['whole']);
 });
+
+function answerAfter(limit: number, ...events: readonly SearchEvent<number>[]) {
+  const now = new ManualClock().now();
+  const terms = { shards: [{ name: 's', replicas: ['a', 'b'] }], limit, deadline: plusMs(now, 1_000) };
+  const core = new SearchCore<number>({ ...terms, order: (a, b) => a - b, key: String }, new ReplicaTimes());
+  for (const event of [{ kind: 'wake' } as const, ...events]) core.handle(event, now);
+  return core.answerSoFar(now);
+}
+
+test.each(['hits', 'complete'] as const)('a replica may report 200 000 hits in one event: %s', (kind) => {
+  const hits = Array.from({ length: 200_000 }, (_, at) => at);
+  expect(answerAfter(2, { kind, replica: 'a', hits })).toMatchObject({ hits: [0, 1], partial: false });
+});

@@ -190,12 +190,12 @@ export class SearchCore<Hit> implements Core<SearchEvent<Hit>, SearchEffect<Hit>
     const { shard, machine } = question;
     switch (event.kind) {
       case 'hits':
-        question.hits.push(...event.hits);
+        for (const hit of event.hits) question.hits.push(hit);
         this.#times.heard(machine, now);
         if (this.#isCut(question)) this.#complete(question, now, effects);
         return;
       case 'complete':
-        question.hits.push(...(event.hits ?? []));
+        for (const hit of event.hits ?? []) question.hits.push(hit);
         this.#times.heard(machine, now);
         return this.#complete(question, now, effects);
       case 'failed':

@@ -50,7 +50,7 @@ export class AckTracker {
     const out: PendingAck[] = [];
     for (const queue of this.#queues) {
       const first = queue.findIndex((pending) => pending.seq > seq);
-      if (first >= 0) out.push(...queue.splice(first));
+      if (first >= 0) for (const pending of queue.splice(first)) out.push(pending);
     }
     this.#size -= out.length;
     return out.filter(({ done }) => !done);
