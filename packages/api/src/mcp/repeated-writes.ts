@@ -9,12 +9,13 @@ import {
   byEvent,
   dayMs,
   hasOnlyTags,
+  holdsBeyond,
   projectIdOf,
   statedMs,
   textKey,
   type Copy,
 } from '../repeats/copies.js';
-import type { Project } from '../origins.js';
+import { personal, type Project } from '../origins.js';
 import { relationOf } from '../repeats/projects.js';
 import { recallDistinct } from '../repeats/distinct.js';
 import { copiesOf, cueCharactersMax, latestVersionOf, type Search } from '../repeats/search.js';
@@ -107,7 +108,7 @@ export function saysAll(copy: Copy, { content, tags = [], whenMs, metadata = {} 
   );
 }
 
-/** The copies that are forgotten with a memory, and those that stay because they have other tags or another project. */
+/** The copies that are forgotten with a memory, and those that stay because they have other tags or another project, or are personal. */
 export async function copiesToForget(
   search: Search,
   target: Copy,
@@ -124,6 +125,8 @@ export async function copiesToForget(
     .map(({ memory }) => memory);
   const allowed = [...target.tags, ...tags];
   const goes = (copy: Copy): boolean =>
-    hasOnlyTags(copy, allowed) && [undefined, projectIdOf(target)].includes(projectIdOf(copy));
+    hasOnlyTags(copy, allowed) &&
+    [undefined, projectIdOf(target)].includes(projectIdOf(copy)) &&
+    (!holdsBeyond(copy, target) || tags.includes(personal));
   return { going: others.filter(goes), kept: others.filter((copy) => !goes(copy)), isComplete };
 }

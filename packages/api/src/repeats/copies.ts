@@ -2,7 +2,7 @@
 import type { Memory } from '@engram/client';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { earlierVersionsOf } from '../corrections.js';
-import { originKeys, type Project } from '../origins.js';
+import { originKeys, personal, type Project } from '../origins.js';
 import { statementOf } from './task-words.js';
 
 /** The fields of a memory that decide this. */
@@ -64,6 +64,18 @@ export function hasOnlyTags({ tags }: Copy, allowed: readonly string[]): boolean
 /** The id of the project that the memory was stored in, if that is recorded. */
 export const projectIdOf = ({ metadata }: Pick<Copy, 'metadata'>): unknown => metadata?.[originKeys.project];
 
+/** Whether a memory holds in every project. Any other tag of a pinned memory may name the project that it is meant for. */
+export function isPersonal(memory: Copy): boolean {
+  const [id, { tags }] = [projectIdOf(memory), memory];
+  if (id !== undefined) return id === personal;
+  return tags.includes(personal) || (tags.length === 1 && tags[0] === pinnedTag);
+}
+
+/** Whether `copy` is personal by its tags, and so holds beyond the one project of `other`. */
+export function holdsBeyond(copy: Copy, other: Copy): boolean {
+  return projectIdOf(copy) === undefined && isPersonal(copy) && projectIdOf(other) !== undefined && !isPersonal(other);
+}
+
 /** The same words are a separate fact in each project. The reader's `project` may have had several ids. */
 export function areOfTwoProjects(a: Pick<Copy, 'metadata'>, b: Pick<Copy, 'metadata'>, project?: Project): boolean {
   if ([a, b].every((copy) => project?.ids.includes(projectIdOf(copy) as string))) return false;
@@ -86,7 +98,11 @@ export interface Standing {
 
 export function standingOf(copy: Copy, corrections: readonly Correction[], project?: Project): Standing {
   const later = corrections.filter(
-    ({ older, newer }) => older.id === copy.id || (isBefore(copy, newer) && !areOfTwoProjects(copy, older, project)),
+    ({ older, newer }) =>
+      older.id === copy.id ||
+      (isBefore(copy, newer) &&
+        !areOfTwoProjects(copy, older, project) &&
+        (!holdsBeyond(copy, older) || isPersonal(newer))),
   );
   const replacing = later.find(
     ({ older, newer }) =>

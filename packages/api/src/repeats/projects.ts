@@ -1,8 +1,7 @@
 /** Which memories are of the project that an agent works in, and a recall that prefers them. */
 import type { Cue } from '@engram/client';
-import { pinnedTag } from '@engram/memory/choices';
 import { originKeys, personal, type Project } from '../origins.js';
-import { projectIdOf, type Copy } from './copies.js';
+import { isPersonal, projectIdOf, type Copy } from './copies.js';
 import { mentions } from './mentions.js';
 import { scaled, type Found, type Hit, type Search } from './search.js';
 import { statedFirst } from './stated-first.js';
@@ -21,13 +20,6 @@ export function relationOf(memory: Copy, { name, ids }: Project): Relation {
     return ids.length === 0 ? 'own' : 'other';
   if (memory.tags.some(isName)) return 'own';
   return isPersonal(memory) ? 'personal' : id === undefined ? 'unknown' : 'other';
-}
-
-/** Whether a memory holds in every project. Any other tag of a pinned memory may name the project that it is meant for. */
-export function isPersonal(memory: Copy): boolean {
-  const [id, { tags }] = [projectIdOf(memory), memory];
-  if (id !== undefined) return id === personal;
-  return tags.includes(personal) || (tags.length === 1 && tags[0] === pinnedTag);
 }
 
 const folded = (text: string): string => text.normalize().toLowerCase();

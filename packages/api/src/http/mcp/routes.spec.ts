@@ -135,6 +135,22 @@ test('a lock is refused without a space, and with two', async () => {
   }
 });
 
+test.each([
+  ['mill', true],
+  ['personal', false],
+])('a personal rule outlasts the forgetting and the correction of a copy in %s: %s', async (project, stays) => {
+  const copy = () => store({ metadata: { [originKeys.project]: project } });
+  const rule = await store({ tags: ['pinned'] });
+  await remember({ content: 'Use pnpm 10', supersedes: await copy() });
+  const { memories } = await call('recall', { query: content });
+  expect(memories).toMatchObject(stays ? [{ id: rule }] : []);
+  expect(memories[0]?.corrected_by).toBeUndefined();
+
+  const again = await store({ tags: ['pinned'] });
+  await call('forget', { id: await copy() });
+  expect((await ids()).has(again)).toBe(stays);
+});
+
 test('a correction with other tags stays pinned, unless it keeps the text or expires', async () => {
   const correct = async (supersedes: string, more: object = {}) => {
     const { id, warning } = await call('remember', { content: 'Use pnpm 10', tags: ['tooling'], supersedes, ...more });
