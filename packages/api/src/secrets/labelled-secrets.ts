@@ -19,16 +19,12 @@ const labelled = (name: RegExp, link: RegExp) =>
 type Test = (value: string, match: RegExpExecArray) => boolean;
 
 const labels: readonly (readonly [kind: string, pattern: RegExp, isSecret: Test])[] = [
-  ['password', /:\/\/[^\s:/@]{0,100}:(?<value>[^\s/]{1,200})@(?=[\w[])/dg, (text) => !isWord.test(text)],
-  [
-    'password',
-    /\bcurl [^\n]{0,300}?(?:-u|--user) ?["']?[^\s:]{1,100}:(?<value>[^\s"']{1,200})/dg,
-    (text) => !isWord.test(text),
-  ],
+  ['password', /:\/\/[^\s:/@]{0,100}:(?<value>[^\s/]{1,200})@(?=[\w[])/dg, (text) => !isPlaceholder(text)],
+  ['password', /\bcurl [^\n]{0,300}?(?:-u|--user) ?["']?[^\s:]{1,100}:(?<value>[^\s"']{1,200})/dg, isPasswordArgument],
   [
     'password',
     /\b(?:mysql\w{0,5} (?:[^\n]{0,200}? )?-p|sshpass -p ?|(?:redis-cli [^\n]{0,200}?-a|docker login [^\n]{0,200}?-p) )["']?(?<value>[^\s"']{4,200})/dg,
-    (text) => !isWord.test(text),
+    isPasswordArgument,
   ],
   [
     'token',
@@ -46,8 +42,18 @@ const isReference =
   /^(?:\$[A-Z_{(]|\$[a-z_]+$|[<[{(%]|~?\.{0,2}\/[\w.-]+\/|\w+:\/\/|--)|^[A-Z]+(?:_[A-Z0-9]+)+$|^[\w.]+(?:\(|\[|<)|^[A-Za-z_]\w*(?:\??\.[A-Za-z_]+)+!?$|\.\.\.|…|\*{3}|x{4}|your|example|placeholder|redacted|changeme/;
 
 /** What follows the word "password" in sentences and in code, without being one. */
-const isWord =
-  /^(?:[a-z]+(?:ed|ing|ly|able|ible|less|ive|ory|al)|(?:my|the|new|old|db|user)?[_-]?(?:pass(?:word)?|secret|token)|pwd?|str(?:ing)?|text|plaintext|bool(?:ean)?|true|false|null|nil|none|empty|blank|wrong|right|(?:in)?(?:correct|valid|secure)|weak|strong|short|long|set|unset|sent|kept|known|unknown|hidden|shown|fine|okay|good|gone|lost|same|different|here|there|below|above|safe|public|private|random|stale|present|absent|default|unique|temporary|necessary|enough|what|this|that|test|1password|bitwarden|keepass(?:xc)?|lastpass|sha-?\d+|base64|argon2\w*|pbkdf2|bcrypt|utf-?8)$/i;
+const commonWord =
+  /^(?:(?:my|the|new|old|db|user)?[_-]?(?:pass(?:word)?|secret|token)|pwd?|str(?:ing)?|text|plaintext|bool(?:ean)?|true|false|null|nil|none|empty|blank|wrong|right|(?:in)?(?:correct|valid|secure)|weak|strong|short|long|set|unset|sent|kept|known|unknown|hidden|shown|fine|okay|good|gone|lost|same|different|here|there|below|above|safe|public|private|random|stale|present|absent|default|unique|temporary|necessary|enough|what|this|that|test|1password|bitwarden|keepass(?:xc)?|lastpass|sha-?\d+|base64|argon2\w*|pbkdf2|bcrypt|utf-?8)$/i;
+
+const wordEnding = /^[a-z]+(?:ed|ing|ly|able|ible|less|ive|ory|al)$/i;
+const standIn =
+  /^(?:redacted|masked|omitted|removed|(?:url)?encoded|encrypted|generated|required|optional|credential|(?:some|any)thing)$/i;
+const joinedWords = /^(?:[A-Z][a-z]+){2,}$/;
+
+const isWord = (text: string): boolean => commonWord.test(text) || wordEnding.test(text);
+
+/** Where only a password can stand, the ending of a word says nothing. */
+const isPlaceholder = (text: string): boolean => commonWord.test(text) || standIn.test(text);
 
 export function labelledSecrets(text: string): Secret[] {
   return labels.flatMap(([kind, pattern, isSecret]) =>
@@ -57,12 +63,19 @@ export function labelledSecrets(text: string): Secret[] {
 
 /** A digit or a sign among letters, or digits alone: no word of a sentence. */
 function looksChosen(text: string): boolean {
-  return /^\S{6,}$/.test(text) && /\d|[!@#$%^&*+]./.test(text) && !isWord.test(text) && !/^\d+-[a-z]+$/.test(text);
+  return /^\S{6,}$/.test(text) && /\d|[!@#$%^&*+]./.test(text) && !isWord(text) && !/^\d+-[a-z]+$/.test(text);
+}
+
+/** After an option and a space, a sentence may go on: "sshpass -p followed by …". */
+function isPasswordArgument(text: string, { 0: matched }: RegExpExecArray): boolean {
+  const isMarked = /(?: -p|["']| (?:-u|--user) ?\S+:)$/.test(matched.slice(0, -text.length));
+  return isMarked || joinedWords.test(text) ? !isPlaceholder(text) : !isWord(text);
 }
 
 function isAssignedPassword(text: string, match: RegExpExecArray): boolean {
   if (looksChosen(text)) return true;
-  if (text.length < 4 || isWord.test(text) || /^\s|password/i.test(text)) return false;
+  const isProse = joinedWords.test(text) ? isPlaceholder(text) : isWord(text);
+  if (text.length < 4 || isProse || /^\s|password/i.test(text)) return false;
   if (match.groups?.['quote'] !== undefined) return true;
   // With spaces around the sign it is code, and a bare word is a variable.
   return match.groups?.['sign'] === ':' ? endsClause(match) && /^[a-z-]+$/.test(text) : !/\s/.test(match[0]);
@@ -70,7 +83,7 @@ function isAssignedPassword(text: string, match: RegExpExecArray): boolean {
 
 function isToldPassword(text: string, match: RegExpExecArray): boolean {
   if (looksChosen(text)) return true;
-  if (text.length < 5 || isWord.test(text) || match.groups?.['verb'] === undefined) return false;
+  if (text.length < 5 || isWord(text) || match.groups?.['verb'] === undefined) return false;
   return match.groups['quote'] !== undefined || (endsClause(match) && !/^[a-z]+-[a-z]+$/.test(text));
 }
 
