@@ -69,6 +69,14 @@ test('with keys and TLS, each node has its own certificate, and no exception is 
   }
 });
 
+test('only a file of its own turns the keys off, so that a forgotten file opens no data', () => {
+  const open = servicesOf('compose.open.yaml');
+  for (const { name, service } of nodes) {
+    expect(service.environment).not.toHaveProperty('ENGRAM_SERVER_AUTH_MODE');
+    expect(open[name]!.environment).toEqual({ ENGRAM_SERVER_AUTH_MODE: 'none' });
+  }
+});
+
 test('Prometheus asks every node, with the files of this repository', () => {
   const mounted = Object.values(services)
     .flatMap(({ volumes }) => volumes.map((volume) => volume.split(':')[0]!))
