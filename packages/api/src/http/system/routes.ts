@@ -56,7 +56,7 @@ export function routes(
         tags,
         summary: 'Check readiness',
         description:
-          'Ready means that writes sent now are taken. 503, with the reasons, while the node stops or has failed, and in a cluster before it belongs to one, whenever it does not reach a majority of it, and while it gets the replicas of a lost disk back.',
+          'Ready means that the node can be sent requests. A write may still be refused: a full disk or the failover of another node leaves it ready. 503, with the reasons, while the node stops or has failed, and in a cluster before it belongs to one, whenever it does not reach a majority of it, and while it gets the replicas of a lost disk back.',
         querystring: Type.Object({
           policy: Type.Optional(
             oneOf(
