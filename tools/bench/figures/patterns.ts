@@ -1,6 +1,8 @@
 /** What the patterns of a space cost: the first time, and after a few more memories. */
 import { PerformanceObserver } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { parseMemoryId, parseSpaceId } from '@engram/kernel';
 import { openMemoryStore, type Operation } from '@engram/memory';
 import type { BenchContext } from '../bench-context.js';
@@ -66,7 +68,9 @@ export async function measurePatterns(world: BenchContext): Promise<Figure> {
 }
 
 function heap(): number {
-  globalThis.gc?.();
+  // The benchmarks start without this flag, and only a new context gets the function.
+  setFlagsFromString('--expose-gc');
+  (runInNewContext('gc') as () => void)();
   return process.memoryUsage().heapUsed;
 }
 
