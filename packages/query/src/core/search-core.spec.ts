@@ -100,3 +100,15 @@ test.each(['hits', 'complete'] as const)('a replica may report 200 000 hits in o
   const hits = Array.from({ length: 200_000 }, (_, at) => at);
   expect(answerAfter(2, { kind, replica: 'a', hits })).toMatchObject({ hits: [0, 1], partial: false });
 });
+
+const streamed = (replica: string, ...hits: readonly number[]): SearchEvent<number>[] =>
+  hits.map((hit) => ({ kind: 'hits', replica, hits: [hit] }));
+
+test('a repeated hit counts once toward the limit', () => {
+  expect(answerAfter(2, ...streamed('a', 1, 1, 2))).toMatchObject({ hits: [1, 2], partial: false });
+});
+
+test('of incomplete answers, the one with the most different hits counts', () => {
+  const failed = { kind: 'failed', replica: 'a', cause: 0 } as const;
+  expect(answerAfter(9, ...streamed('a', 1, 1, 1), failed, ...streamed('b', 1, 2)).hits).toEqual([1, 2]);
+});

@@ -79,6 +79,8 @@ interface Question<Hit> {
   readonly machine: string;
   readonly askedAt: Instant;
   readonly hits: Hit[];
+  /** Of the hits that came before `complete`. */
+  readonly keys: Set<string>;
   isOpen: boolean;
 }
 
@@ -188,9 +190,13 @@ export class SearchCore<Hit> implements Core<SearchEvent<Hit>, SearchEffect<Hit>
 
   #heard(question: Question<Hit>, event: SearchEvent<Hit>, now: Instant, effects: SearchEffect<Hit>[]): void {
     const { shard, machine } = question;
+    const { key } = this.#terms;
     switch (event.kind) {
       case 'hits':
-        for (const hit of event.hits) question.hits.push(hit);
+        for (const hit of event.hits) {
+          question.hits.push(hit);
+          question.keys.add(key(hit));
+        }
         this.#times.heard(machine, now);
         if (this.#isCut(question)) this.#complete(question, now, effects);
         return;
@@ -222,7 +228,7 @@ export class SearchCore<Hit> implements Core<SearchEvent<Hit>, SearchEffect<Hit>
     const next = shard.next.shift();
     if (next === undefined) return;
     const { replica, machine } = next;
-    const question: Question<Hit> = { shard, replica, machine, askedAt: now, hits: [], isOpen: true };
+    const question: Question<Hit> = { shard, replica, machine, askedAt: now, hits: [], keys: new Set(), isOpen: true };
     shard.questions.push(question);
     this.#questions.set(replica, question);
     const hasOther = shard.next.length > 0 && this.#terms.hedges !== false;
@@ -231,9 +237,9 @@ export class SearchCore<Hit> implements Core<SearchEvent<Hit>, SearchEffect<Hit>
   }
 
   /** Whether no further hit of this replica can be among the best. */
-  #isCut({ hits }: Question<Hit>): boolean {
+  #isCut({ hits, keys }: Question<Hit>): boolean {
     const { limit, order } = this.#terms;
-    if (hits.length >= limit) return true;
+    if (keys.size >= limit) return true;
     const last = hits.at(-1);
     if (last === undefined) return false;
     const complete = this.#shards.flatMap(({ answer }) => (answer ? [answer.hits] : []));
@@ -303,10 +309,10 @@ function isSettled({ answer, questions, next }: Shard<unknown>): boolean {
   return answer !== undefined || (next.length === 0 && questions.every(({ isOpen }) => !isOpen));
 }
 
-/** Of questions without a complete answer, the one with the most hits so far. */
+/** Of questions without a complete answer, the one with the most different hits so far. */
 function mostOf<Hit>(questions: readonly Question<Hit>[]): Question<Hit> | undefined {
   return questions.reduce<Question<Hit> | undefined>(
-    (most, question) => (most === undefined || question.hits.length > most.hits.length ? question : most),
+    (most, question) => (most === undefined || question.keys.size > most.keys.size ? question : most),
     undefined,
   );
 }
