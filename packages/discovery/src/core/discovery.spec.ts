@@ -241,6 +241,18 @@ describe('merged answers', () => {
     ]);
   });
 
+  test('a set is incomplete while the limit cuts a peer from its only source', () => {
+    const core = coreOf([etcd], { endpointsMax: 2, self: ['self:1'] });
+    core.handle({ kind: 'start' }, at(0));
+    const isComplete = (endpoints: string[]): boolean => {
+      core.handle({ kind: 'pushed', source: 'etcd', attempt: 1, answer: { endpoints } }, at(0));
+      return core.current.complete;
+    };
+    expect(isComplete(['a:1', 'b:1', 'c:1'])).toBe(false);
+    expect(isComplete([...Array<string>(65_536).fill('a:1'), 'b:1'])).toBe(false);
+    expect(isComplete(['a:1', 'b:1', 'b:1', 'self:1'])).toBe(true);
+  });
+
   test('the notes of a source are limited in number and length', () => {
     const core = coreOf([dns]);
     core.handle({ kind: 'start' }, at(0));

@@ -11,7 +11,7 @@ import {
 import { RetrySchedule } from './retry-schedule.js';
 import { tryParseEndpoint, formatEndpoint } from './endpoint.js';
 import type { EndpointSet, SourceFailure } from './endpoint-set.js';
-import { cleanAnswer, unionOf } from './union.js';
+import { readAnswer, unionOf } from './union.js';
 
 /** Properties of a source that the core needs. */
 export interface SourceSettings {
@@ -133,6 +133,8 @@ interface SourceState {
   readonly watches: RetrySchedule;
   readonly registrations: RetrySchedule;
   endpoints: readonly string[];
+  /** Endpoints of the last answer beyond the limit. Undefined if it was too long to read. */
+  omitted: readonly string[] | undefined;
   notes: readonly string[];
   answeredAt: Instant | undefined;
   failure: SourceFailure | undefined;
@@ -225,10 +227,11 @@ export class DiscoveryCore implements Core<DiscoveryInput, DiscoveryEffect> {
 
   get current(): EndpointSet {
     const failures = this.#sources.flatMap(({ failure }) => failure ?? []);
+    const isKnown = (endpoint: string): boolean => this.#own.has(endpoint) || this.#union.endpoints.includes(endpoint);
     const complete =
       failures.length === 0 &&
       this.#union.omitted === 0 &&
-      this.#sources.every(({ answeredAt }) => answeredAt !== undefined);
+      this.#sources.every(({ answeredAt, omitted }) => answeredAt !== undefined && omitted?.every(isKnown) === true);
     return {
       version: this.#version,
       endpoints: this.#union.endpoints,
@@ -391,8 +394,9 @@ export class DiscoveryCore implements Core<DiscoveryInput, DiscoveryEffect> {
   }
 
   #take(source: SourceState, answer: Answer): void {
-    const { endpoints, notes } = cleanAnswer(answer.endpoints, this.#options.endpointsMax);
+    const { endpoints, notes, omitted } = readAnswer(answer.endpoints, this.#options.endpointsMax);
     source.endpoints = endpoints;
+    source.omitted = omitted;
     source.notes = [
       ...(answer.notes ?? []).slice(0, notesMax).map((note) => textStart(String(note), noteCharactersMax)),
       ...notes,
@@ -461,6 +465,7 @@ function newSource(rules: SourceSettings, random: Random): SourceState {
     watches: new RetrySchedule(random.fork('watch')),
     registrations: new RetrySchedule(random.fork('register')),
     endpoints: [],
+    omitted: [],
     notes: [],
     answeredAt: undefined,
     failure: undefined,

@@ -15,6 +15,15 @@ export interface CleanAnswer {
 
 /** Returns the valid endpoints of an answer, at most `endpointsMax`. Never throws. */
 export function cleanAnswer(endpoints: readonly unknown[], endpointsMax: number): CleanAnswer {
+  const { endpoints: kept, notes } = readAnswer(endpoints, endpointsMax);
+  return { endpoints: kept, notes };
+}
+
+/** Like `cleanAnswer`, with the endpoints beyond the limit. They are undefined if the answer was too long to read. */
+export function readAnswer(
+  endpoints: readonly unknown[],
+  endpointsMax: number,
+): CleanAnswer & { readonly omitted: readonly string[] | undefined } {
   const found = new Set<string>();
   let unreadable = 0;
   const looked = Math.min(endpoints.length, answerEndpointsMax);
@@ -28,7 +37,9 @@ export function cleanAnswer(endpoints: readonly unknown[], endpointsMax: number)
   if (endpoints.length > looked)
     notes.push(`${endpoints.length} addresses, of which only the first ${looked} were looked at`);
   if (found.size > endpointsMax) notes.push(`${found.size} addresses, of which ${endpointsMax} are kept`);
-  return { endpoints: [...found].sort().slice(0, endpointsMax), notes };
+  const sorted = [...found].sort();
+  const omitted = endpoints.length > looked ? undefined : sorted.slice(endpointsMax);
+  return { endpoints: sorted.slice(0, endpointsMax), notes, omitted };
 }
 
 /** The merged answers of all sources. */
