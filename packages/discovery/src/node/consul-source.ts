@@ -18,7 +18,9 @@ import { checkTls, checkWhole, type SourceTiming } from './source-options.js';
 export interface ConsulSourceOptions extends SourceTiming {
   /**
    * Address of the Consul agent, preferably the one on this host.
-   * @default '127.0.0.1:8500', or port 8501 with https
+   * Without a port it gets 8500, or 8501 if the option `scheme` is https, as it is by default with `tls`. So
+   * `https://host` alone means port 8500; write `https://host:443` for 443.
+   * @default '127.0.0.1'
    */
   readonly address?: string;
   /** Service name under which the nodes of the cluster register. @default 'engram' */
