@@ -8,10 +8,11 @@ import type { ReplicaRecord } from '@engram/replication/core';
  *
  * ```text
  * [1, partition, promised, seq, lsn, [[epoch, firstSeq] …],
- *  [[epoch, from, to, originalEpoch, originalSeq, lsn] …], [[epoch, from, to, at] …], [[since, replicas]?]?, [offered away, like set aside]?]
+ *  [[epoch, from, to, originalEpoch, originalSeq, lsn] …], [[epoch, from, to, at] …], [[since, replicas]?]?, [offered away, like set aside]?,
+ *  1 if it awaits entries?]
  * ```
  *
- * Earlier releases ignore the last two fields.
+ * Earlier releases ignore the last three fields.
  */
 const version = 1;
 
@@ -25,8 +26,11 @@ export function encodeReplicaRecord({
   takenUp,
   provisional,
   offeredAway,
+  awaitsEntries,
 }: ReplicaRecord): Uint8Array {
   const mark = provisional ? [[provisional.since, provisional.replicas]] : [];
+  const optional = [mark, offeredAway?.map(rangeToRow) ?? [], 1];
+  const needed = [provisional, offeredAway, awaitsEntries].findLastIndex(Boolean) + 1;
   return Buffer.from(
     JSON.stringify([
       version,
@@ -37,7 +41,7 @@ export function encodeReplicaRecord({
       lineage.map(({ epoch, firstSeq }) => [epoch, firstSeq]),
       setAside.map(rangeToRow),
       takenUp.map(({ epoch, from, to, at: place }) => [epoch, from, to, place]),
-      ...(offeredAway ? [mark, offeredAway.map(rangeToRow)] : provisional ? [mark] : []),
+      ...optional.slice(0, needed),
     ]),
   );
 }
@@ -47,7 +51,7 @@ export function decodeReplicaRecord(bytes: Uint8Array, name: string): ReplicaRec
   const fields = parsed(bytes, name);
   if (fields[0] !== version)
     throw damaged(name, `is in version ${String(fields[0])}; this release reads version ${version}`);
-  const [, partition, promised, seq, at, lineage, setAside, takenUp, provisional = [], offeredAway] = fields;
+  const [, partition, promised, seq, at, lineage, setAside, takenUp, provisional = [], away = [], awaits] = fields;
   const number = (value: unknown): number => {
     if (!Number.isSafeInteger(value) || (value as number) < 0)
       throw damaged(name, 'has a field that should be a whole number');
@@ -61,6 +65,7 @@ export function decodeReplicaRecord(bytes: Uint8Array, name: string): ReplicaRec
     });
   };
   const [mark] = rows(provisional, 2);
+  const offeredAway = rows(away, 6).map(rangeOfRow);
   return {
     partition: number(partition),
     promised: number(promised),
@@ -70,7 +75,8 @@ export function decodeReplicaRecord(bytes: Uint8Array, name: string): ReplicaRec
     setAside: rows(setAside, 6).map(rangeOfRow),
     takenUp: rows(takenUp, 4).map(([epoch, from, to, place]) => ({ epoch: epoch!, from: from!, to: to!, at: place! })),
     ...(mark && { provisional: { since: mark[0]!, replicas: mark[1]! } }),
-    ...(offeredAway !== undefined && { offeredAway: rows(offeredAway, 6).map(rangeOfRow) }),
+    ...(offeredAway.length > 0 && { offeredAway }),
+    ...(awaits === 1 && { awaitsEntries: true }),
   };
 }
 

@@ -70,6 +70,18 @@ test('a directory keeps its storage id, and gets another one when it is created 
   expect(other.storageId).not.toBe(first.storageId);
 });
 
+test('each combination of the optional fields of a record is there after a restart', async () => {
+  const store = await open();
+  const optional = { provisional: { since: 2, replicas: 3 }, offeredAway: record(0, 8).setAside, awaitsEntries: true };
+  const plain = Array.from({ length: 8 }, (_, partition) => ({ ...record(partition, 8), setAside: [], takenUp: [] }));
+  const records = plain.map((one, bits) => ({
+    ...one,
+    ...Object.fromEntries(Object.entries(optional).filter((_, at) => (bits >> at) & 1)),
+  }));
+  await Promise.all([...plain, ...records].map((one) => store.putReplicaRecord(one)));
+  expect((await reopened()).copyRecords()).toEqual(records);
+});
+
 test('the last value of each key is there after a restart', async () => {
   const store = await open();
   expect([store.acceptor(), store.copyRecords(), store.firstReplicatedLsn()]).toEqual([undefined, [], undefined]);

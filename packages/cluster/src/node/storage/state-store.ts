@@ -262,8 +262,8 @@ class LoggedStateStore implements StateStore {
   }
 }
 
-const isPlain = ({ setAside, takenUp, provisional, offeredAway }: ReplicaRecord): boolean =>
-  setAside.length === 0 && takenUp.length === 0 && provisional === undefined && offeredAway === undefined;
+const isPlain = ({ setAside, takenUp, provisional, offeredAway, awaitsEntries }: ReplicaRecord): boolean =>
+  setAside.length === 0 && takenUp.length === 0 && !provisional && !offeredAway && !awaitsEntries;
 
 function isAtSamePosition(a: ReplicaRecord, b: ReplicaRecord): boolean {
   return (

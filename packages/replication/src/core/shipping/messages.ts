@@ -400,4 +400,6 @@ export interface ReplicaRecord {
   readonly provisional?: { readonly since: number; readonly replicas: number };
   /** What a replica that has moved has set aside. Its store keeps those entries until the replica is removed. */
   readonly offeredAway?: readonly DivergedRange[];
+  /** The store has a snapshot up to `seq`, which may lack what later entries have destroyed at its sender. */
+  readonly awaitsEntries?: true;
 }

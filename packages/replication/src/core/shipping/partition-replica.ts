@@ -122,6 +122,7 @@ export class PartitionReplica {
     this.provisional = record.provisional;
     this.offeredAway = record.offeredAway ?? [];
     this.hadDiverged = this.offeredAway.length > 0;
+    if (record.awaitsEntries) this.awaitsEntriesAt = record.seq;
   }
 
   /** True if no entry is in flight to the log. */
@@ -172,6 +173,7 @@ export class PartitionReplica {
       takenUp: reappended.runs,
       ...(this.provisional && { provisional: this.provisional }),
       ...(this.offeredAway.length > 0 && { offeredAway: this.offeredAway }),
+      ...(this.hasStore && this.awaitsEntriesAt === this.durable && { awaitsEntries: true }),
     };
   }
 

@@ -31,6 +31,21 @@ test('a snapshot ends at the committed entry, and its receiver reports one less 
   ).toEqual(['b 4', 'c 3']);
 });
 
+test('the receiver of a snapshot still reports one less after a restart, until it has the next entry', () => {
+  const cluster = beforeSnapshot();
+  cluster.advance(1_000);
+  const { record } = cluster.takeEffects('c', 'persist-replica').at(-1)!;
+  const reportedAfterRestart = () => {
+    cluster.restart('c', [record]);
+    cluster.dispatch('c', { kind: 'fence-replicas', partition: 7, epoch: 1, nodes: [id('c')] });
+    return cluster.takeEffects('c', 'replica-fenced').at(-1)!.position.seq;
+  };
+  expect(reportedAfterRestart()).toBe(3);
+  cluster.onWire = (_from, _to, bytes) => bytes;
+  cluster.advance(5_000);
+  expect(reportedAfterRestart()).toBe(5);
+});
+
 test.each(['finish-snapshot', 'persist-replica'])('a snapshot counts only once %s is answered', (kind) => {
   const cluster = beforeSnapshot();
   let hasBegun = false;
