@@ -1,7 +1,8 @@
 /** Spaces with the policy `available`: every side of a network partition takes writes, and all of them are kept. */
 import type { EngramError, MemoryId, SpaceId } from '@engram/kernel';
-import type { Resolution } from '@engram/engine/node';
+import type { MemoryOperations, Resolution } from '@engram/engine/node';
 import type { Conflict, Memory } from '@engram/memory';
+import { partitionOf } from '@engram/placement';
 import { expect, test } from 'vitest';
 import { nightly } from '../../../../test-tier.js';
 import { MemoryCluster } from './cluster.js';
@@ -13,8 +14,9 @@ const shared = 'shared' as MemoryId;
 const store = (cluster: MemoryCluster, through: EngramProcess, content: string, id = content as MemoryId) =>
   cluster.settle(through.request(5_000, (operations) => operations.store({ space: travel, id, content, tags: [] })));
 
-async function formed(seed: number, nodes = 3): Promise<MemoryCluster> {
+async function formed(seed: number, nodes = 3, diskSyncMs?: number): Promise<MemoryCluster> {
   const cluster = new MemoryCluster({ seed, nodes, partitions: 8 });
+  if (diskSyncMs !== undefined) for (const machine of cluster.machines) machine.diskSyncMs = diskSyncMs;
   expect(await cluster.run(60_000, () => cluster.isReady)).toBe(true);
   for (const [space, partitionPolicy] of [
     [travel, 'available'],
@@ -293,4 +295,44 @@ test('a node without a replica hands the write to one that it reaches', async ()
   expect(contentsOf(replica)).toEqual(['outside']);
   cluster.world.network.heal();
   expect(await cluster.run(60_000, () => waiting(cluster) === 0)).toBe(true);
+});
+
+test.each(['lacks', 'hides'])('a replica with waiting writes refuses a token whose write it %s', async (how) => {
+  const cluster = await formed(31, 3, 10);
+  const { primary } = cluster.running[0]!.node!.replicated!.map()!.table[partitionOf(travel, 8)]!;
+  const leader = cluster.running.find(({ id }) => id === primary)!;
+  const [apart, other] = cluster.running.filter((node) => node !== leader) as [EngramProcess, EngramProcess];
+  // A primary with a slow disk ships before its sync, so a follower cannot tell that a quorum has the entry.
+  cluster.machines.find(({ process }) => process === leader)!.diskSyncMs = 100;
+  for (let round = 0; round < 20; round += 1) await store(cluster, leader, `warm-${round}`);
+  const tokenOf = (write: (operations: MemoryOperations) => Promise<unknown>) =>
+    leader.request(5_000, (operations) => write(operations).then(() => operations.session!));
+  const stored = await cluster.settle(
+    tokenOf((operations) => operations.store({ space: travel, id: shared, content: 'Lisbon', tags: [] })),
+  );
+  await cluster.run(50);
+  const forgetting = tokenOf((operations) => operations.forget(travel, shared));
+  const hides = () => apart.node!.engine.unconfirmed.hides(travel, shared);
+  if (how === 'hides') await cluster.run(1_000, hides, 1);
+  cluster.world.network.partition([[apart.id], [leader.id, other.id]]);
+  const forgotten = await cluster.settle(forgetting);
+  await cluster.run(8_000);
+  expect((await store(cluster, apart, 'Porto')).durability.reached).toBe('provisional');
+  expect(hides()).toBe(how === 'hides');
+
+  const reads: ((operations: MemoryOperations) => Promise<unknown>)[] = [
+    async (operations) => (await operations.get(travel, 'Porto' as MemoryId)).content,
+    async (operations) => (await operations.get(travel, shared)).content,
+    async (operations) => (await operations.list(travel, { limit: 50 })).memories.length,
+  ];
+  const readWith = (token: string) =>
+    cluster.settle(
+      Promise.all(
+        reads.map((read) =>
+          apart.request(5_000, read, { 'x-engram-session': token }).catch(({ code }: EngramError) => code),
+        ),
+      ),
+    );
+  expect(await readWith(stored)).toEqual(['Porto', 'Lisbon', 22]);
+  expect(await readWith(forgotten)).toEqual(['Porto', 'copy_behind', 'copy_behind']);
 });

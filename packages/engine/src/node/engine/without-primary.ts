@@ -111,6 +111,11 @@ export class WithoutPrimary {
     return this.#parts.store.spaceDirectory.spacesOf(partition).some((space) => this.outstandingIn(space) > 0);
   }
 
+  /** Whether a write to one memory waits for its primary. @internal */
+  hasWaitingWrite(space: SpaceId, id: MemoryId): boolean {
+    return this.#parts.writes.get(space, id) !== undefined;
+  }
+
   /** Number of the writes to one space, or to all, that wait for their primary or still for the disk. @internal */
   outstandingIn(space: SpaceId | undefined): number {
     const { writes } = this.#parts;

@@ -14,6 +14,7 @@ export function clusterViewOf(driver: ClusterDriver, clusterId: () => ClusterId 
     isInMinorityMode: () => driver.isInMinorityMode,
     hasKnownDisk: () => driver.hasKnownDisk,
     entriesLacking: (partition) => driver.missingEntries(partition),
+    seqOf: (position) => driver.progress(position.partition)?.seqOf?.(position),
     primaryIn: (partition) => driver.progress(partition)?.primaryIn,
     checkEpoch: (partition, epoch) => driver.checkEpoch(partition, epoch),
     hasApplied: (position) => driver.hasApplied(position),

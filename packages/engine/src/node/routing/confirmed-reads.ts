@@ -87,7 +87,7 @@ export async function unreadablePartitions(
 }
 
 /** Returns those that are still in doubt. Progress raises no event, because reads hardly ever wait for it. */
-async function outwait(
+export async function outwait(
   { router, engine }: ReplicaParts,
   partition: number,
   doubts: readonly UnconfirmedWrite[],

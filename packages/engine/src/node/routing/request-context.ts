@@ -10,6 +10,7 @@ import {
   isStaleMiss,
   isUnreadable,
   notConfirmed,
+  outwait,
   outwaitDoubts,
   readLinearizably,
   unconfirmed,
@@ -148,7 +149,10 @@ export class RequestContext {
     if (consistency === 'linearizable') checkLinearizable(this.parts);
     // The primary does not know the writes that wait for it.
     else if (this.parts.engine.withoutPrimary?.isWaiting(space) === true && this.parts.router.hasReplica(partition))
-      return answered(notHandedOver, async () => given.local(notHandedOver));
+      return answered(notHandedOver, async () => {
+        if (this.#session.covers(partition)) await this.#awaitSessionHere(terms, partition);
+        return given.local(notHandedOver);
+      });
     const hasWritten = this.#session.covers(partition);
     const needsProof = hasWritten || consistency === 'linearizable';
     const hasDoubts = (): boolean => doubtsOf(this.parts, terms).length > 0;
@@ -184,6 +188,24 @@ export class RequestContext {
       if (!this.#answersWithoutReplica(terms, error)) throw error;
       return answered(noReplica, async () => given.local(noReplica));
     });
+  }
+
+  /**
+   * Waits until a replica with provisional writes shows the writes of the client. A memory whose own write waits needs no
+   * proof, because no other node can show that write.
+   *
+   * @throws EngramError `copy_behind`
+   */
+  async #awaitSessionHere(terms: Terms, partition: number): Promise<void> {
+    const { space, id } = terms;
+    if (id !== undefined && this.parts.engine.withoutPrimary?.hasWaitingWrite(space, id) === true) return;
+    const untilMs = this.#waitUntilMs(terms.budgetMs);
+    if (!(await this.#session.waitUntilCurrent(partition, untilMs - this.parts.router.nowMs())))
+      throw this.behindError(space);
+    // Later entries may stay in doubt for as long as this node is cut off.
+    const lastSeq = this.#session.lastSeq(partition);
+    const hidden = doubtsOf(this.parts, terms).filter(({ origin }) => origin.seq <= lastSeq);
+    if ((await outwait(this.parts, partition, hidden, untilMs)).length > 0) throw this.behindError(space);
   }
 
   /** Only reads of memories can be linearizable. */

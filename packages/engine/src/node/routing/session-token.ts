@@ -20,6 +20,8 @@ export interface SessionView {
   leads(partition: number): boolean;
   /** Whether this node has applied the position. */
   hasApplied(position: SessionPosition): boolean;
+  /** Where the local log has the entry, which may have been reappended. Undefined if unknown. @internal */
+  seqOf?(position: SessionPosition): number | undefined;
   /** Whether this node has applied the position, or applies it within `waitMs`. With 0 it answers at once. */
   awaitPosition(position: SessionPosition, waitMs: number): Promise<boolean>;
 }
@@ -90,6 +92,12 @@ export class ClientSession {
     if (!this.isBehind(partition)) return true;
     const position = this.#positionOf(partition);
     return position !== undefined && this.#view.awaitPosition(position, Math.max(0, waitMs));
+  }
+
+  /** Where these writes end in the local log. `Infinity` if that is unknown. @internal */
+  lastSeq(partition: number): number {
+    const position = this.#positionOf(partition);
+    return (position && this.#view.seqOf?.(position)) ?? Infinity;
   }
 
   /** The error for a read that is refused because the replica lacks writes of the client. */
