@@ -32,6 +32,12 @@ test('a backup is complete once its manifest is synced, and a damaged one differ
   expect(await directory.find(manifest.id)).toMatchObject({ kind: 'incomplete', hasManifest: true });
 });
 
+test('the name of each directory that a backup creates is synced', async () => {
+  const syncs = await watchSyncs(() => {});
+  await directoryAt('new/backups').create(manifest);
+  expect(syncs.map(([kind]) => kind)).toEqual(['directory', 'directory', 'directory', 'file', 'directory']);
+});
+
 test('no name of a backup or of a file leads out of the directory', async () => {
   const directory = directoryAt('backups');
   await directory.create(manifest);

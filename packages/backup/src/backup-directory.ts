@@ -2,7 +2,7 @@
 import { mkdir, readdir, readFile, realpath } from 'node:fs/promises';
 import { isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { EngramError } from '@engram/kernel';
-import { isDiskFull, removePath } from '@engram/kernel/internal/node';
+import { isDiskFull, removePath, syncName } from '@engram/kernel/internal/node';
 import { writeDurably } from '@engram/cluster/internal/node';
 import { readPiece } from './backup-files.js';
 import { isBackupId, isPartName, manifestName, manifestText, readManifest, type BackupManifest } from './manifest.js';
@@ -30,6 +30,13 @@ export type FoundBackup =
 
 const startedName = 'started.json';
 
+/** Creates a directory and its parents, unless they exist. */
+export async function makeDurableDirectory(path: string): Promise<void> {
+  const first = await mkdir(resolve(path), { recursive: true, mode: 0o700 });
+  if (first === undefined) return;
+  for (let made = resolve(path); made.length >= first.length; made = resolve(made, '..')) await syncName(made);
+}
+
 export class BackupDirectory {
   readonly path: string;
   readonly #dataDirectory: string;
@@ -50,6 +57,7 @@ export class BackupDirectory {
     await this.make();
     try {
       await mkdir(directory, { mode: 0o700 });
+      await syncName(directory);
       await writeDurably(join(directory, startedName), JSON.stringify(started));
       return directory;
     } catch (error) {
@@ -61,7 +69,7 @@ export class BackupDirectory {
   /** Makes the directory of all backups, unless it exists. @throws EngramError `precondition_failed`, `disk_full` */
   async make(): Promise<void> {
     try {
-      await mkdir(this.path, { recursive: true, mode: 0o700 });
+      await makeDurableDirectory(this.path);
       const [ours, data] = await Promise.all([realpath(this.path), realpath(this.#dataDirectory)]);
       if (isInside(ours, data))
         throw new EngramError(

@@ -1,9 +1,9 @@
 /** Where copies of backups are: a directory, or a bucket of an S3-compatible store. */
-import { mkdir, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
 import { createWhole, nodeFileSystem } from '@engram/replication';
-import { writeFailure } from './backup-directory.js';
+import { makeDurableDirectory, writeFailure } from './backup-directory.js';
 import { filesIn, type BackupFiles } from './backup-files.js';
 
 /** A place for the files of one backup. */
@@ -47,7 +47,7 @@ function placeIn(directory: string): BackupPlace {
     },
     async write(file, bytes) {
       try {
-        await mkdir(directory, { recursive: true, mode: 0o700 });
+        await makeDurableDirectory(directory);
         await createWhole(nodeFileSystem, directory, join(directory, file), bytes);
       } catch (error) {
         throw writeFailure(error, directory);

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { access, mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { removePath, retryWhileBusy } from '@engram/kernel/internal/node';
+import { removePath, retryWhileBusy, syncDirectory } from '@engram/kernel/internal/node';
 
 export interface OwnCertificate {
   readonly cert: string;
@@ -28,8 +28,9 @@ export async function ownCertificate(dataDirectory: string): Promise<OwnCertific
   const made = `${directory}.${randomUUID()}`;
   await mkdir(made, { recursive: true, mode: 0o700 });
   try {
-    await writeFile(join(made, 'cert.pem'), cert, { mode: 0o600 });
-    await writeFile(join(made, 'key.pem'), key, { mode: 0o600 });
+    await writeFile(join(made, 'cert.pem'), cert, { mode: 0o600, flush: true });
+    await writeFile(join(made, 'key.pem'), key, { mode: 0o600, flush: true });
+    await syncDirectory(made);
     // Windows refuses a directory that exists as it refuses one that is busy.
     await retryWhileBusy(async () => ((await isThere(files.key)) ? undefined : rename(made, directory)));
   } catch (error) {

@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { join } from 'node:path';
 import { certificatesIn, certifiedNode, serverNames } from '@engram/cluster/internal/node';
 import { EngramError } from '@engram/kernel';
-import { replaceFileSync } from '@engram/kernel/internal/node';
+import { replaceFileSync, syncName } from '@engram/kernel/internal/node';
 import { createAuthority, issueCertificate, revokeCertificates, type CertificateAndKey } from './authority.js';
 
 /** A node that needs a certificate, and the names and addresses at which clients call it. */
@@ -93,9 +93,9 @@ export async function renewCertificates(
   for (const { cluster, node, names } of certified) {
     const issued = await issue(authority, { node, names }, { cluster, days, nowMs });
     const [cert, key] = filesOf(directory, node);
-    replace(replacedFile(directory, node), validOf(directory, node, nowMs).join(''));
-    replace(key, issued.key);
-    replace(cert, issued.cert);
+    await replace(replacedFile(directory, node), validOf(directory, node, nowMs).join(''));
+    await replace(key, issued.key);
+    await replace(cert, issued.cert);
     written.push(cert, key);
   }
   return written;
@@ -112,7 +112,7 @@ export async function revokeNodes(directory: string, nodes: readonly string[], n
   const listFile = join(directory, 'ca.crl');
   const list = existsSync(listFile) ? readFileSync(listFile, 'utf8') : undefined;
   const revoked = certified.flatMap(({ node }) => validOf(directory, node, nowMs));
-  replace(listFile, await revokeCertificates(authority, list, revoked, nowMs));
+  await replace(listFile, await revokeCertificates(authority, list, revoked, nowMs));
   return listFile;
 }
 
@@ -196,13 +196,14 @@ function filesOf(directory: string, name: string): readonly [cert: string, key: 
 }
 
 function writeNew(file: string, text: string): void {
-  writeFileSync(file, text, { mode: 0o600, flag: 'wx' });
+  writeFileSync(file, text, { mode: 0o600, flag: 'wx', flush: true });
 }
 
 /** A running node may read the file at any moment, so it always is complete. */
-function replace(file: string, text: string): void {
+async function replace(file: string, text: string): Promise<void> {
   const next = `${file}.new`;
   rmSync(next, { force: true });
   writeNew(next, text);
   replaceFileSync(next, file);
+  await syncName(file);
 }

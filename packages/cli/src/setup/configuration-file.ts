@@ -4,7 +4,7 @@ import { chmod, chown, lstat, mkdir, readFile, readlink, realpath, stat, writeFi
 import type { Stats } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { EngramError } from '@engram/kernel';
-import { removePath, replaceFile } from '@engram/kernel/internal/node';
+import { removePath, replaceFile, syncName } from '@engram/kernel/internal/node';
 import { edited, type Part } from './part.js';
 
 /** Undefined stands for a file that does not exist. */
@@ -46,6 +46,7 @@ export async function makeChange(part: Part, removes: boolean): Promise<string |
     }
     const original = await stat(file);
     await replace(backupOf(part.file), before, original);
+    await syncName(backupOf(part.file));
     await (after === undefined ? removePath(file) : replace(file, after, original));
     return backupOf(part.file);
   } catch (cause) {

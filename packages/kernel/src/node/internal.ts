@@ -34,6 +34,7 @@ export {
   retryWhileBusy,
   syncDirectory,
   syncFile,
+  syncName,
 } from './system/files.js';
 export { openLocked } from './system/lock.js';
 export { lockFileName, lockForWriting, type Unlock } from './system/writer-lock.js';

@@ -2,7 +2,7 @@ import { createWriteStream } from 'node:fs';
 import { once } from 'node:events';
 import { finished } from 'node:stream/promises';
 import { EngramError } from '@engram/kernel';
-import { removePath, replaceFile } from '@engram/kernel/internal/node';
+import { removePath, replaceFile, syncName } from '@engram/kernel/internal/node';
 import type { Command } from 'commander';
 import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from '../connection/api-client.js';
@@ -147,6 +147,7 @@ function fileSink(path: string): Sink {
     },
     complete: async () => {
       await replaceFile(await end(), path);
+      await syncName(path);
       return path;
     },
     leave: end,

@@ -39,7 +39,7 @@ export function keyringCommand(program: Command, cli: Cli): void {
     .argument('<file>', 'the file that cluster.swim.keys_file names')
     .action(async (file: string) => {
       const { addKey } = await import('./keys-of-file.js');
-      const id = addKey(file);
+      const id = await addKey(file);
       print(
         cli.stdout,
         `added key ${id} to ${file}\nCopy the file to every node. When \`engram keyring list\` shows the key on all of them: engram keyring use ${file} ${id}`,
@@ -62,7 +62,7 @@ export function keyringCommand(program: Command, cli: Cli): void {
         const { changeKeys, checkKeyOnNodes } = await import('./keys-of-file.js');
         if (options.force !== true)
           await withClient(cli, options, async (client) => checkKeyOnNodes(name, id, (await client.members()).members));
-        changeKeys(name, file, id);
+        await changeKeys(name, file, id);
         const done = name === 'use' ? `${file} uses key ${id} now` : `removed key ${id} from ${file}`;
         print(cli.stdout, `${done}\nCopy the file to every node. ${next}`.trimEnd());
       });

@@ -1,22 +1,22 @@
 /** Changes the file that holds the keys of a cluster. Keys are named by their ids, and never printed. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { EngramError } from '@engram/kernel';
-import { replaceFileSync } from '@engram/kernel/internal/node';
+import { replaceFileSync, syncName } from '@engram/kernel/internal/node';
 import { generateKey, Keyring } from '@engram/swim';
 import type { Wire } from '@engram/api/http/types';
 import { UsageError } from '../output/failures.js';
 
 /** Adds a new key at the end of the file. @returns its id */
-export function addKey(file: string): string {
+export async function addKey(file: string): Promise<string> {
   const key = generateKey();
   const keys = existsSync(file) ? read(file) : [];
   const id = idOf(key);
-  write(file, [...keys, key]);
+  await write(file, [...keys, key]);
   return id;
 }
 
 /** Puts a key in front, or removes it. @throws UsageError if the file does not contain it, or only it */
-export function changeKeys(change: 'use' | 'remove', file: string, id: string): void {
+export async function changeKeys(change: 'use' | 'remove', file: string, id: string): Promise<void> {
   const keys = read(file);
   const key = keys.find((known) => idOf(known) === id);
   if (key === undefined)
@@ -27,7 +27,7 @@ export function changeKeys(change: 'use' | 'remove', file: string, id: string): 
       `${id} is the key that ${file} encrypts with`,
       '`engram keyring use` lets nodes encrypt with another one first.',
     );
-  write(file, change === 'use' ? [key, ...others] : others);
+  await write(file, change === 'use' ? [key, ...others] : others);
 }
 
 /**
@@ -63,9 +63,10 @@ function idOf(key: string): string {
   return new Keyring(key).ids[0]!;
 }
 
-function write(file: string, keys: readonly string[]): void {
+async function write(file: string, keys: readonly string[]): Promise<void> {
   const next = `${file}.new`;
   rmSync(next, { force: true });
-  writeFileSync(next, `${keys.join('\n')}\n`, { mode: 0o600, flag: 'wx' });
+  writeFileSync(next, `${keys.join('\n')}\n`, { mode: 0o600, flag: 'wx', flush: true });
   replaceFileSync(next, file);
+  await syncName(file);
 }

@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises';
-import { replaceFile } from '@engram/kernel/internal/node';
+import { replaceFile, syncName } from '@engram/kernel/internal/node';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { roleNames, type Role } from '@engram/api/access/roles';
 import type { Wire } from '@engram/api/http/types';
@@ -96,9 +96,10 @@ async function show(
   if (output !== undefined) {
     const beside = `${output}.new`;
     try {
-      await writeFile(beside, `${key.key}\n`, { mode: 0o600, flag: 'wx' });
+      await writeFile(beside, `${key.key}\n`, { mode: 0o600, flag: 'wx', flush: true });
       // A file that exists would keep its mode, so it is replaced.
       await replaceFile(beside, output);
+      await syncName(output);
       return print(cli.stdout, `${said}; it is in ${output}`);
     } catch (error) {
       // Otherwise there would be a key that nobody has.

@@ -1,11 +1,12 @@
 /** Locking of a data directory between independent processes. */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseNodeId, Random } from '@engram/kernel';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { watchSyncs } from '../../../test/watch-syncs.js';
 import { openDataDirectory, recordFormat } from './data-directory.js';
 
 let directory: string;
@@ -71,4 +72,15 @@ test('a release that does not read the format of the data refuses the directory,
     hint: 'Install Engram 0.2.0 or newer.',
   });
   await (await open({ 1: '0.1.0', 2: '0.2.0' })).release();
+});
+
+test('the votes are durably set aside before the store is', async () => {
+  const opened = await openDataDirectory(directory, parseNodeId('a'), Random.fromSeed('aside'));
+  const names = ['cluster', 'store'];
+  for (const name of names) mkdirSync(join(directory, name));
+  const syncs = await watchSyncs(() => names.filter((name) => existsSync(join(directory, name))));
+  await opened.setAside!();
+  await opened.release();
+  expect(syncs).toContainEqual(['file', names]);
+  expect(syncs.slice(-4).map(([, left]) => left)).toEqual([['store'], ['store'], [], []]);
 });

@@ -21,15 +21,15 @@
  *   damaged/         what a node of a cluster had before its store was damaged; can be deleted
  * ```
  */
-import { copyFile, mkdir, readdir, readFile, stat } from 'node:fs/promises';
+import { mkdir, readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { EngramError, parseNodeId, type NodeId, type Random } from '@engram/kernel';
-import { replaceFile } from '@engram/kernel/internal/node';
+import { replaceFile, syncDirectory } from '@engram/kernel/internal/node';
 import type { ClusterFormat } from '@engram/placement';
 import type { LogFileSystem } from '@engram/replication';
 import { formatProblem, readableFormats, type ReadableFormats } from '../../core/index.js';
 import { lockDirectory } from './directory-lock.js';
-import { readText, writeDurably } from './durable-file.js';
+import { copyDurably, readText, writeDurably } from './durable-file.js';
 
 /** A data directory that this process has locked. Other processes are refused until `release`. */
 export interface DataDirectory {
@@ -89,15 +89,20 @@ async function setAside(root: string): Promise<string | undefined> {
   const damaged = join(root, 'damaged');
   if (await isDirectory(join(damaged, 'store'))) return undefined;
   await makeDirectory(damaged);
+  await syncDirectory(root);
   // Started alone, the old data needs its identity too.
-  await copyFile(join(root, 'node.json'), join(damaged, 'node.json'));
+  await copyDurably(join(root, 'node.json'), join(damaged, 'node.json'));
   // A server tells by this directory that the data was protected by keys.
   if (await isDirectory(join(root, 'audit'))) await makeDirectory(join(damaged, 'audit'));
   // The store comes last: as long as it is there, an interrupted start is repeated.
   const names = (await readdir(root)).filter(
     (name) => !['engram.lock', 'node.json', 'audit', 'damaged', 'provisional', 'reserve', 'store'].includes(name),
   );
-  for (const name of [...names, 'store']) await replaceFile(join(root, name), join(damaged, name));
+  for (const step of [names, ['store']]) {
+    for (const name of step) await replaceFile(join(root, name), join(damaged, name));
+    await syncDirectory(damaged);
+    await syncDirectory(root);
+  }
   return damaged;
 }
 

@@ -1,4 +1,6 @@
-import { dirname } from 'node:path';
+import { stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { lockFileName } from '@engram/kernel/internal/node';
 import { createWhole, nodeFileSystem, type LogFileSystem } from '@engram/replication';
 
 /**
@@ -7,6 +9,17 @@ import { createWhole, nodeFileSystem, type LogFileSystem } from '@engram/replica
  */
 export function writeDurably(file: string, text: string, files: LogFileSystem = nodeFileSystem): Promise<void> {
   return createWhole(files, dirname(file), file, Buffer.from(text));
+}
+
+/** Copies a file or a directory, each file as {@link writeDurably} writes it. */
+export async function copyDurably(from: string, to: string): Promise<void> {
+  const files = nodeFileSystem;
+  if (!(await stat(from)).isDirectory()) return createWhole(files, dirname(to), to, await files.readWhole(from));
+  await files.makeDirectory(to);
+  await files.syncDirectory(dirname(to));
+  // A lock that is held cannot be copied on every system.
+  for (const name of await files.list(from))
+    if (!name.startsWith(lockFileName)) await copyDurably(join(from, name), join(to, name));
 }
 
 /** The text of a file. Undefined if the file does not exist. */

@@ -1,10 +1,11 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseClusterId, Random } from '@engram/kernel';
 import { clusterMapCodec, contentOf, encodeAcceptorState, initialState } from '@engram/placement';
 import { expect, onTestFinished, test } from 'vitest';
 import { mapOf, node, placed } from '../../../test/maps.js';
+import { watchSyncs } from '../../../test/watch-syncs.js';
 import { openDataDirectory } from './data-directory.js';
 import { FormationFile } from './formation-file.js';
 import { recoverNode, surveyNode, undoRecovery } from './recover-cluster.js';
@@ -86,4 +87,14 @@ test('an undo after an interrupted copy does not take the recovery before it bac
     message: expect.stringContaining('before-recovery-now'),
   });
   expect((await survey()).clusterId).toBe('now');
+});
+
+test('an undo syncs the old state before it removes the copy', async () => {
+  const { directory } = await recoveredThrough(['a', 'now']);
+  const aside = join(directory.path, 'before-recovery-a');
+  const votes = readdirSync(join(aside, promisesIn));
+  const syncs = await watchSyncs(() => existsSync(join(aside, 'cluster.json')));
+  await undoRecovery(directory);
+  const before = syncs.filter(([, hasCopy]) => hasCopy).map(([kind]) => kind);
+  expect(before).toEqual(['directory', ...[...votes, 'cluster.json'].flatMap(() => ['file', 'directory'])]);
 });

@@ -1,8 +1,8 @@
 /** Reads what a stopped node has, and makes it a node of a recovered cluster. */
-import { cp, mkdir, readdir } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { mkdir, readdir } from 'node:fs/promises';
+import { join } from 'node:path';
 import { EngramError, parseClusterId, type ClusterId, type NodeId, type Random } from '@engram/kernel';
-import { lockFileName, removePath } from '@engram/kernel/internal/node';
+import { removePath, syncDirectory } from '@engram/kernel/internal/node';
 import { systemRandom } from '@engram/kernel/node';
 import {
   ballotZero,
@@ -16,7 +16,7 @@ import {
 import { openWriteAheadLog } from '@engram/replication';
 import type { ReplicaEnd, Survivor } from '../../core/index.js';
 import type { DataDirectory } from './data-directory.js';
-import { readText } from './durable-file.js';
+import { copyDurably, readText } from './durable-file.js';
 import { FormationFile } from './formation-file.js';
 import { recoverReplicas } from './recover-replicas.js';
 import { openStateStore, promisesIn, type StateStore } from './state-store.js';
@@ -121,8 +121,9 @@ export async function recoverNode(
     // The first copy is the one from before. A later attempt must not replace it.
     if (clusterId === formerClusterId && (await readText(join(aside, 'cluster.json'))) === undefined) {
       await mkdir(aside, { recursive: true, mode: 0o700 });
-      await cp(join(path, promisesIn), join(aside, promisesIn), { recursive: true, filter: isNoLock });
-      await cp(join(path, 'cluster.json'), join(aside, 'cluster.json'));
+      await syncDirectory(path);
+      await copyDurably(join(path, promisesIn), join(aside, promisesIn));
+      await copyDurably(join(path, 'cluster.json'), join(aside, 'cluster.json'));
     }
     // With the new id and the old vote the node reaches no majority, so a crash in between does no harm.
     await new FormationFile(path, cluster, store.storageId).write({ clusterId: next });
@@ -145,13 +146,15 @@ export async function undoRecovery({ path, nodeId }: DataDirectory): Promise<voi
     throw new EngramError('precondition_failed', `${nodeId} was not recovered, so there is nothing to undo.`, {
       hint: 'Name the data directory of a node that a plan was applied to.',
     });
-  // The old state is complete again before the copy goes, so this can be repeated after a crash.
+  // The old state is durable again before the copy goes, so this can be repeated after a crash.
   await removePath(join(path, promisesIn), { recursive: true, force: true });
-  await cp(join(path, aside, promisesIn), join(path, promisesIn), { recursive: true });
-  await cp(join(path, aside, 'cluster.json'), join(path, 'cluster.json'));
+  await copyDurably(join(path, aside, promisesIn), join(path, promisesIn));
+  await copyDurably(join(path, aside, 'cluster.json'), join(path, 'cluster.json'));
   // This file goes first, so that a half-removed copy never passes for a whole one.
   await removePath(join(path, aside, 'cluster.json'), { force: true });
+  await syncDirectory(join(path, aside));
   await removePath(join(path, aside), { recursive: true });
+  await syncDirectory(path);
 }
 
 /**
@@ -194,9 +197,6 @@ async function versionOfAside(aside: string): Promise<number> {
 }
 
 const asidePrefix = 'before-recovery-';
-
-/** A lock that is held cannot be copied on every system. */
-const isNoLock = (path: string): boolean => !basename(path).startsWith(lockFileName);
 
 async function membershipOf(path: string): Promise<{ readonly cluster: ClusterId; readonly clusterId: ClusterId }> {
   const text = await readText(join(path, 'cluster.json'));

@@ -1,5 +1,6 @@
 import { fdatasync, fsync, renameSync, type BigIntStats, type RmOptions, type Stats } from 'node:fs';
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 
 /** The pauses between attempts, about five seconds in all. They differ, so that they cannot keep step with a poller. */
@@ -83,6 +84,13 @@ export async function syncDirectory(path: string): Promise<void> {
     const unsupported = windows ? ['EPERM', 'EACCES', 'EISDIR', 'EINVAL', 'ENOTSUP', 'EBUSY'] : ['EINVAL', 'ENOTSUP'];
     if (!unsupported.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
   }
+}
+
+/** Makes the name of a file or directory durable in a place that a user has chosen. One that may not be read cannot be synced. */
+export function syncName(path: string): Promise<void> {
+  return syncDirectory(dirname(path)).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EACCES' && error.code !== 'EPERM') throw error;
+  });
 }
 
 /**
