@@ -105,6 +105,17 @@ test('a list of conflicts leaves out those of others', async () => {
     expect((await as(roles, through).listConflicts({ limit: 9 })).conflicts).toEqual([conflicts[2]]);
 });
 
+test('the conflicts of others do not count towards the limit', async () => {
+  const spaces = [...Array(1_000).fill(theirs), mine];
+  const listConflicts = ({ limit, within = () => true }) => ({
+    conflicts: spaces
+      .filter(within)
+      .slice(0, limit)
+      .map((space) => ({ others: [{ space }] })),
+  });
+  expect((await as('reader', { listConflicts } as never).listConflicts({ limit: 9 })).conflicts).toHaveLength(1);
+});
+
 test('a batch stores only into the spaces of the key, wherever the others stand', async () => {
   const results = await as('writer').storeBatch(
     [theirs, mine, theirs, mine].map((space) => ({ space, content: 'more', tags: [] })),

@@ -137,10 +137,11 @@ export class GuardedOperations implements MemoryOperations {
     request: Parameters<MemoryOperations['listConflicts']>[0],
   ): Promise<Awaited<Answer<'listConflicts'>>> {
     this.#allowed('read');
-    const found = await this.#operations.listConflicts({ ...request, limit: conflictsMax });
+    const within = (space: SpaceId): boolean => this.#client.knows(space);
+    const found = await this.#operations.listConflicts({ ...request, limit: conflictsMax, within });
     const conflicts = found.conflicts.filter(({ memory, others }) => {
       const space = (memory ?? others[0])?.space;
-      return space !== undefined && this.#client.knows(space);
+      return space !== undefined && within(space);
     });
     return { ...found, conflicts: conflicts.slice(0, request.limit) };
   }

@@ -192,8 +192,13 @@ export interface MemoryStore extends DeprecatedStoreMethods {
   backlog(): Backlog;
   /** Whether commits succeed. */
   status(): StoreStatus;
-  /** Conflicts ordered by space and id, at most `limit`. @param which by default those without a decision */
-  conflicts(limit: number, which?: 'open' | 'all'): readonly Conflict[];
+  /**
+   * Conflicts ordered by space and id, at most `limit`.
+   *
+   * @param which by default those without a decision
+   * @param within Only these spaces. Others do not count towards the limit.
+   */
+  conflicts(limit: number, which?: 'open' | 'all', within?: (space: SpaceId) => boolean): readonly Conflict[];
   /** The conflict about one id. Undefined if there is none. */
   conflict(space: SpaceId, id: MemoryId): Conflict | undefined;
   /** Number of ids in conflict about which nothing was decided. */

@@ -44,12 +44,15 @@ export function routes(server: HttpServer, { memoryFor }: RouteContext): void {
       async (request) => {
         const { space, limit = 100, all = false } = request.query;
         const which = all ? 'all' : 'open';
-        const list = await memoryFor(request).listConflicts({ limit: conflictsAtOnce, which });
-        const conflicts = list.conflicts.filter((conflict) => space === undefined || spaceOf(conflict) === space);
+        const { conflicts, missingNodes } = await memoryFor(request).listConflicts({
+          limit: conflictsAtOnce,
+          which,
+          space,
+        });
         return {
           total: conflicts.length,
           conflicts: conflicts.slice(0, limit).map(conflictFields),
-          missing_nodes: [...list.missingNodes],
+          missing_nodes: [...missingNodes],
         };
       },
     );
@@ -84,7 +87,7 @@ export function routes(server: HttpServer, { memoryFor }: RouteContext): void {
         rejectCrossOrigin(request);
         const { strategy, id, choice, memory_space: space } = request.body;
         const memory = memoryFor(request);
-        const open = () => memory.listConflicts({ limit: conflictsAtOnce });
+        const open = () => memory.listConflicts({ limit: conflictsAtOnce, space });
         const resolution = { strategy, ...(choice !== undefined && { choice }) };
         const resolved: Conflict[] = [];
         if (id !== undefined)
@@ -106,12 +109,11 @@ export function routes(server: HttpServer, { memoryFor }: RouteContext): void {
               },
             );
           for (const conflict of (await open()).conflicts)
-            if (space === undefined || spaceOf(conflict) === space)
-              resolved.push(await memory.decideConflict(spaceOf(conflict), idOf(conflict), resolution));
+            resolved.push(await memory.decideConflict(spaceOf(conflict), idOf(conflict), resolution));
         }
         return {
           resolved: resolved.length,
-          remaining: (await open()).conflicts.filter((left) => space === undefined || spaceOf(left) === space).length,
+          remaining: (await open()).conflicts.length,
           conflicts: resolved.map(conflictFields),
         };
       },

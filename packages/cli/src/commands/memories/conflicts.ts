@@ -60,8 +60,25 @@ export function conflictsCommand(program: Command, cli: Cli, exit: (code: number
     );
 }
 
-async function listConflicts(cli: Cli, client: ApiClient, { all, limit, json }: ListOptions): Promise<number> {
-  const list = await client.getCluster<Wire<'Conflicts'>>(`conflicts?limit=${limit ?? 100}&all=${all === true}`);
+function readConflicts(
+  client: ApiClient,
+  { limit = 1_000, all = false, space }: { limit?: number; all?: boolean; space?: string | undefined },
+): Promise<Wire<'Conflicts'>> {
+  const only = space === undefined ? '' : `&space=${encodeURIComponent(space)}`;
+  return client.getCluster(`conflicts?limit=${limit}&all=${all}${only}`);
+}
+
+function warnIfPartial(cli: Cli, { missing_nodes }: Wire<'Conflicts'>): void {
+  if (missing_nodes.length > 0)
+    print(cli.stderr, `partial: there may be more conflicts; not asked: ${missing_nodes.join(', ')}`);
+}
+
+async function listConflicts(
+  cli: Cli,
+  client: ApiClient,
+  { all = false, limit = 100, json }: ListOptions,
+): Promise<number> {
+  const list = await readConflicts(client, { limit, all });
   if (json === true) print(cli.stdout, jsonText(list));
   else if (list.conflicts.length === 0) print(cli.stdout, 'no conflicts');
   else {
@@ -74,17 +91,18 @@ async function listConflicts(cli: Cli, client: ApiClient, { all, limit, json }: 
     ]);
     print(cli.stdout, renderTable(['space', 'id', 'memories', 'state', 'served'], rows));
   }
-  if (list.missing_nodes.length === 0) return exitCodes.ok;
-  print(cli.stderr, `partial: there may be more conflicts; not asked: ${list.missing_nodes.join(', ')}`);
-  return exitCodes.partial;
+  warnIfPartial(cli, list);
+  return list.missing_nodes.length === 0 ? exitCodes.ok : exitCodes.partial;
 }
 
 async function showConflict(cli: Cli, client: ApiClient, id: string, options: ConflictOptions): Promise<number> {
-  const { conflicts } = await client.getCluster<Wire<'Conflicts'>>('conflicts?limit=1000&all=true');
   const space = options.space ?? 'default';
-  const same = conflicts.filter((conflict) => conflict.id === id);
-  const found = same.find((conflict) => conflict.memory_space === space);
+  const hasId = (conflict: Wire<'Conflict'>): boolean => conflict.id === id;
+  const list = await readConflicts(client, { space, all: true });
+  const found = list.conflicts.find(hasId);
   if (found === undefined) {
+    warnIfPartial(cli, list);
+    const same = (await readConflicts(client, { all: true })).conflicts.filter(hasId);
     const hint =
       same.length === 0
         ? '`engram conflicts list --all` shows the existing conflicts.'
@@ -128,4 +146,8 @@ async function resolveConflicts(
     print(cli.stdout, `${memory_space}/${about}: ${what}${made.length === 0 ? '' : `, added ${made.join(', ')}`}`);
   }
   print(cli.stdout, `${answer.remaining} ${answer.remaining === 1 ? 'conflict' : 'conflicts'} left`);
+  if (id !== undefined) return;
+  // The resolution has succeeded, also if this request fails.
+  const left = await readConflicts(client, { limit: 1, space }).catch(() => undefined);
+  if (left !== undefined) warnIfPartial(cli, left);
 }

@@ -1,5 +1,5 @@
 /** Parameters and results of the engine. */
-import type { Clock, EngramError, Log, NodeId, Random } from '@engram/kernel';
+import type { Clock, EngramError, Log, NodeId, Random, SpaceId } from '@engram/kernel';
 import type {
   ListOptions,
   ackLevels,
@@ -60,12 +60,16 @@ export interface ConflictsRequest {
   readonly limit: number;
   /** @default 'open' */
   readonly which?: 'open' | 'all';
+  /** Only this space. @default all */
+  readonly space?: string | undefined;
+  /** The spaces of the client's key. Other nodes apply the key themselves. @default all */
+  readonly within?: ((space: SpaceId) => boolean) | undefined;
 }
 
 /** Conflicts by space and id. */
 export interface ConflictList {
   readonly conflicts: readonly Conflict[];
-  /** Nodes that did not answer. Conflicts that only they know are missing. */
+  /** Nodes that did not answer, or whose answer was filled by other spaces. Conflicts that only they know are missing. */
   readonly missingNodes: readonly NodeId[];
 }
 

@@ -479,9 +479,10 @@ export class Engine {
   }
 
   /** Ids under which another memory was stored during a network partition, in the replicas of this node. */
-  listConflicts({ limit, which = 'open' }: ConflictsRequest): ConflictList {
+  listConflicts({ limit, which = 'open', space, within }: ConflictsRequest): ConflictList {
     this.#checkReadable();
-    return { conflicts: this.#store.conflicts(limit, which), missingNodes: [] };
+    const isWanted = (one: SpaceId): boolean => (space === undefined || one === space) && within?.(one) !== false;
+    return { conflicts: this.#store.conflicts(limit, which, isWanted), missingNodes: [] };
   }
 
   /**

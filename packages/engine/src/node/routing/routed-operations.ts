@@ -191,6 +191,7 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
   /** Asks all nodes, because each knows only the conflicts in its replicas. */
   async listConflicts(request: ConflictsRequest): Promise<ConflictList> {
     const { engine, requests, router } = this.parts;
+    const { space, limit } = request;
     const here = engine.listConflicts(request);
     const map = router.cluster.map();
     if (!this.mayForward || map === undefined) return here;
@@ -198,23 +199,29 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
     const missingNodes: NodeId[] = [];
     const others = map.roster.map(({ id }) => id).filter((id) => id !== engine.nodeId);
     await forEachConcurrent(4, others, async (node) => {
-      const message = { limit: request.limit, includeDecided: request.which === 'all' };
+      const message = { limit, includeDecided: request.which === 'all' };
       const call = this.reading(this.budgetMs() / 2, undefined, 'any');
       const answer = router.cluster.isAlive(node)
         ? await requests.forward(node, 'listConflicts', message, call).catch(() => undefined)
         : undefined;
-      if (answer === undefined) missingNodes.push(node);
-      else answers.set(node, answer.conflicts.map(conflictOf));
+      if (answer === undefined) return void missingNodes.push(node);
+      const wanted = answer.conflicts.filter(({ memorySpace }) => space === undefined || memorySpace === space);
+      answers.set(node, wanted.map(conflictOf));
+      // The message names no space, so earlier spaces can fill the primary's answer. Other replicas then stand in.
+      const last = answer.conflicts[limit - 1]?.memorySpace;
+      const isCut = space !== undefined && last !== undefined && last <= space && wanted.length < limit;
+      if (isCut && map.table[router.partitionOf(space as SpaceId)]?.primary === node) missingNodes.push(node);
     });
     const found = new Map<string, Conflict>();
     for (const [node, conflicts] of answers)
       for (const conflict of conflicts) {
         const primary = map.table[router.partitionOf(spaceOf(conflict))]?.primary;
         // Other replicas may not know the latest decisions yet.
-        if (primary === node || primary === undefined || !answers.has(primary)) found.set(keyOf(conflict), conflict);
+        const standsIn = primary === undefined || !answers.has(primary) || missingNodes.includes(primary);
+        if (primary === node || (standsIn && !found.has(keyOf(conflict)))) found.set(keyOf(conflict), conflict);
       }
     const conflicts = [...found].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, conflict]) => conflict);
-    return { conflicts: conflicts.slice(0, request.limit), missingNodes: missingNodes.sort() };
+    return { conflicts: conflicts.slice(0, limit), missingNodes: missingNodes.sort() };
   }
 
   decideConflict(space: SpaceId, id: MemoryId, resolution: Resolution): Promise<Conflict> {
