@@ -138,14 +138,12 @@ export class EngramClient {
     const { space, ack, timeoutMs, signal, onProgress } = options;
     const complete = (draft: Draft): string =>
       jsonOf(draftFields(this.#complete({ ...(space !== undefined && { space }), ...draft })));
-    const send = async (group: readonly string[], retries: Retries): Promise<unknown> => {
-      const body = (): string => `[${group.join()}]`;
-      const path = `/api/v1/memory/batch${query({ ack })}`;
-      return (
+    const send = async (group: readonly string[], retries: Retries): Promise<unknown> =>
+      (
         await this.#requests.send({
           method: 'POST',
-          path,
-          body,
+          path: `/api/v1/memory/batch${query({ ack })}`,
+          body: (): string => `[${group.join()}]`,
           isStore: true,
           isWrite: true,
           isBulk: true,
@@ -154,7 +152,6 @@ export class EngramClient {
           ...retries,
         })
       ).body;
-    };
     return storeAll(drafts, { complete, send, onProgress });
   }
 
@@ -192,7 +189,7 @@ export class EngramClient {
         method: 'POST',
         path: '/api/v1/recall',
         body: { ...request, spaces },
-        ...(only !== undefined && { space: only }),
+        space: only,
         timeoutMs,
         signal,
       });
@@ -207,12 +204,8 @@ export class EngramClient {
   }
 
   /** Deletes a memory permanently; its id cannot be used again. Resolves to false if there is none. */
-  async forget(id: string, { space = this.#space, ...options }: InSpace & AtLevel & WithinTime = {}): Promise<boolean> {
-    const { ack, ...within } = options;
-    const path = `/api/v1/memory/${inPath('id', id)}${query({ space, ack })}`;
-    return !(
-      (await this.#unlessAbsent({ method: 'DELETE', path, space, isWrite: true, ...within })) instanceof EngramError
-    );
+  async forget(id: string, options: InSpace & AtLevel & WithinTime = {}): Promise<boolean> {
+    return !((await this.#byId(id, options, '', true)) instanceof EngramError);
   }
 
   /**
@@ -235,16 +228,14 @@ export class EngramClient {
   }
 
   /** Returns one memory by its id. */
-  async get(id: string, { space = this.#space, ...within }: InSpace & WithinTime = {}): Promise<Memory | undefined> {
-    const path = `/api/v1/memory/${inPath('id', id)}${query({ space })}`;
-    const found = await this.#unlessAbsent({ method: 'GET', path, space, ...within });
+  async get(id: string, options: InSpace & WithinTime = {}): Promise<Memory | undefined> {
+    const found = await this.#byId(id, options);
     return found instanceof EngramError ? undefined : memoryOf(found as WireMemory);
   }
 
   /** Returns the versions of a memory, by `engram.supersedes` in their metadata. */
-  async history(id: string, { space = this.#space, ...within }: InSpace & WithinTime = {}): Promise<History> {
-    const path = `/api/v1/memory/${inPath('id', id)}/history${query({ space })}`;
-    const found = await this.#unlessAbsent({ method: 'GET', path, space, ...within });
+  async history(id: string, options: InSpace & WithinTime = {}): Promise<History> {
+    const found = await this.#byId(id, options, '/history');
     if (found instanceof EngramError) return { memories: [], missing: [] };
     const { memories, missing } = found as { readonly memories: readonly WireMemory[] } & Pick<History, 'missing'>;
     return { memories: memories.map(memoryOf), missing };
@@ -256,7 +247,7 @@ export class EngramClient {
     const { space = this.#space, tag, limit, order, after, timeoutMs, signal, ...filter } = options;
     const path = `/api/v1/memory${query({ space, tag, ...filterFields(filter), limit, order, cursor: after })}`;
     try {
-      const { headers, body } = await this.#requests.send({ method: 'GET', path, space, timeoutMs, signal });
+      const { headers, body } = await this.#requests.send({ path, space, timeoutMs, signal });
       const next = /[?&]cursor=([^&>]+)[^,]*rel="next"/.exec(headers.get('link') ?? '')?.[1];
       const listed = body as readonly (WireMemory & { readonly superseded?: boolean })[];
       const superseded = listed.filter((memory) => memory.superseded).map(({ id }) => id);
@@ -290,7 +281,6 @@ export class EngramClient {
   /** Lists the spaces of the cluster by name: all of them, or a page. */
   async spaces({ limit, after, ...within }: SpacesFrom & WithinTime = {}): Promise<SpaceList> {
     const { body } = await this.#requests.send({
-      method: 'GET',
       path: `/api/v1/spaces${query({ limit, after })}`,
       ...within,
     });
@@ -319,6 +309,25 @@ export class EngramClient {
 
   #complete({ space = this.#space, id = nextId(), ...draft }: Draft): Draft & { readonly space: string } {
     return Object.assign(draft, { space, id });
+  }
+
+  /**
+   * Reads or deletes one memory, and refuses a space that is named in the wrong way. As options, programs also pass a memory
+   * or a hit, `ids.map` passes an index, and `forEach` of a Set passes the id again.
+   */
+  #byId(
+    id: string,
+    options: InSpace & AtLevel & WithinTime & { readonly memory?: InSpace },
+    tail = '',
+    isWrite?: true,
+  ): Promise<unknown> {
+    const { space = options.memory?.space ?? this.#space, ack, timeoutMs, signal } = options;
+    const meant: unknown =
+      Object.entries(options).find(([name]) => /^s[pace]{3,5}(_?id)?$/i.test(name))?.[1] ?? options;
+    if (!options.space && typeof meant === 'string' && meant !== id && meant !== space)
+      throw optionError('space', 'is absent', 'Write { space }.');
+    const path = `/api/v1/memory/${inPath('id', id)}${tail}${query({ space, ack: isWrite && ack })}`;
+    return this.#unlessAbsent({ method: isWrite ? 'DELETE' : 'GET', path, space, isWrite, timeoutMs, signal });
   }
 
   /** Returns the body, or the error that says that there is no such memory or space. */
@@ -354,5 +363,5 @@ function query(fields: Readonly<Record<string, string | readonly string[] | numb
   const given = Object.entries(fields).flatMap(([name, values = []]) =>
     [values].flat().map((value) => [name, String(value)]),
   );
-  return given.length === 0 ? '' : `?${new URLSearchParams(given).toString()}`;
+  return given.length ? `?${new URLSearchParams(given)}` : '';
 }

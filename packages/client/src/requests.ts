@@ -15,7 +15,7 @@ export type Chunks = ReadableStreamDefaultReader<Uint8Array>;
 
 /** A request. Each of them can be repeated without changing more than once. */
 export interface Call {
-  readonly method: 'GET' | 'POST' | 'DELETE';
+  readonly method?: 'GET' | 'POST' | 'DELETE';
   /** With its query. */
   readonly path: string;
   /** Becomes JSON. A function returns the JSON for each attempt. */
@@ -31,7 +31,7 @@ export interface Call {
   /** Told of each attempt of `send` that failed. */
   readonly onFailure?: (error: EngramError) => void;
   /** The space that it is about, whose primary answers fastest. */
-  readonly space?: string;
+  readonly space?: string | undefined;
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -214,7 +214,7 @@ export class Requests {
   /** @param ms The time limit of this attempt; 0 for none. */
   async #fetch(url: string, call: Call, ended: AbortSignal, ms: number): Promise<Answer> {
     const { fetch, consistency } = this.#options;
-    const { method, path, body } = call;
+    const { method = 'GET', path, body } = call;
     const session = this.#session.header(call.isStore);
     const unsureSince = call.unsureSince?.();
     const late = new AbortController();

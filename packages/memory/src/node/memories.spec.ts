@@ -193,3 +193,17 @@ test('a store stays in its relative directory when the working directory changes
       process.chdir(original);
     }
   }));
+
+test('a space that is named in the wrong way is not taken for the default space', () =>
+  withMemories(async (memories) => {
+    await memories.remember('tea', { id: 'a' });
+    for (const where of ['travel', { spce: 'travel' }, { spaceId: 'travel' }] as never[]) {
+      await expect(memories.forget('a', where)).rejects.toMatchObject({ code: 'invalid_options' });
+      expect(() => memories.get('a', where)).toThrow('space');
+    }
+    for (const where of [0, 'a', 'default', { ack: 'all' }, memories.recall('tea')[0]] as never[])
+      expect(memories.get('a', where)?.content).toBe('tea');
+    const memory = await memories.remember('Rome', { id: 'a', space: 'travel' });
+    for (const where of [memory, memories.recall('Rome', { space: 'travel' })[0]] as never[])
+      expect(memories.get('a', where)?.content).toBe('Rome');
+  }));

@@ -3,6 +3,7 @@ import {
   EngramError,
   HybridClock,
   hlcFromBigInt,
+  OptionsError,
   parseMemoryId,
   parseSpaceId,
   UlidFactory,
@@ -156,8 +157,9 @@ class StoredMemories implements Memories, Purges {
     return this.#store.recall([spaceOf(space)], cueOf(cue), withDefaults({ limit: 10 }, options)).hits;
   }
 
-  async forget(id: string, { space }: InSpace = {}): Promise<boolean> {
-    const operation = { kind: 'forget', space: spaceOf(space), id: parseMemoryId(id), atMs: wallClockMs() } as const;
+  async forget(id: string, where: InSpace = {}): Promise<boolean> {
+    const space = spaceOfMemory(id, where);
+    const operation = { kind: 'forget', space, id: parseMemoryId(id), atMs: wallClockMs() } as const;
     const { kind } = this.#store.lookup(operation.space, operation.id);
     const isKnown = kind === 'memory' || kind === 'damaged';
     if (isKnown) this.#apply(operation);
@@ -165,9 +167,10 @@ class StoredMemories implements Memories, Purges {
     return isKnown;
   }
 
-  get(id: string, { space }: InSpace = {}): Memory | undefined {
-    const found = this.#store.lookup(spaceOf(space), parseMemoryId(id));
-    if (found.kind === 'damaged') throw memoryDamaged(spaceOf(space), parseMemoryId(id));
+  get(id: string, where: InSpace = {}): Memory | undefined {
+    const space = spaceOfMemory(id, where);
+    const found = this.#store.lookup(space, parseMemoryId(id));
+    if (found.kind === 'damaged') throw memoryDamaged(space, parseMemoryId(id));
     return found.kind === 'memory' ? found.memory : undefined;
   }
 
@@ -205,6 +208,19 @@ class StoredMemories implements Memories, Purges {
     const lsn = this.#store.applied.lsn + 1;
     this.#store.apply([{ lsn, hlc: this.#clock.tick(wallClockMs()), partition, epoch, seq: lsn, operation }]);
   }
+}
+
+/**
+ * Refuses a space that is named in the wrong way. `checkOptions` would refuse too much: programs pass a memory or a hit,
+ * `ids.map` passes an index, and `forEach` of a Set passes the id again.
+ */
+function spaceOfMemory(id: string, where: InSpace & { readonly memory?: InSpace }): SpaceId {
+  const { space = where.memory?.space } = where;
+  const misspelt = Object.entries(where).find(([name]) => /^s[pace]{3,5}(_?id)?$/i.test(name));
+  const meant: unknown = misspelt?.[1] ?? where;
+  if (space === undefined && typeof meant === 'string' && ![id, defaultSpace].includes(meant))
+    throw new OptionsError('space', "must be written like { space: 'travel' }");
+  return spaceOf(space);
 }
 
 function spaceOf(space: string | undefined): SpaceId {
