@@ -48,3 +48,9 @@ test('undefined options of a node and of a plan take their defaults', () => {
   expect(rosterNode('a', { zone: undefined, state: undefined })).toEqual(rosterNode('a'));
   expect(initialTable(roster, 16, policies, { tolerance: undefined, full: undefined })).toEqual(table);
 });
+
+test.each([NaN, Infinity])('a load of %d counts as a missing one', (load) => {
+  const grown = { roster: [...roster, rosterNode('n1')], policies, table };
+  const others = Array.from({ length: 15 }, (_, at) => at + 1);
+  expect(planPlacement(grown, [...others, load])).toEqual(planPlacement(grown, others));
+});

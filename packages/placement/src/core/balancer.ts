@@ -489,7 +489,10 @@ class Planner {
 
 /** Adds a tenth of the mean to each load, so that the many empty partitions of a new cluster are spread evenly too. */
 function weightsOf(partitions: number, loads: readonly number[] | undefined): number[] {
-  const given = Array.from({ length: partitions }, (_, at) => Math.max(0, loads?.[at] ?? 0));
+  const given = Array.from({ length: partitions }, (_, at) => {
+    const load = Math.max(0, loads?.[at] ?? 0);
+    return Number.isFinite(load) ? load : 0;
+  });
   const mean = given.reduce((sum, load) => sum + load, 0) / Math.max(1, partitions);
   return mean === 0 ? given.map(() => 1) : given.map((load) => load / mean + 0.1);
 }
