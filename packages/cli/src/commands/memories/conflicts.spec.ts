@@ -53,3 +53,15 @@ test('a primary whose answer is filled by other spaces is named', async () => {
   give('n2', [conflict('zoo', 'menu')]);
   expect(await resolve()).toMatchObject({ out: expect.stringContaining('zoo/menu'), err: '' });
 });
+
+test('a conflict that a later memory has reopened is shown as open', async () => {
+  nodes.place('zoo', 'n1');
+  give('n1', [
+    { ...conflict('zoo', 'done'), decision },
+    { ...conflict('zoo', 'menu', ['tea', 'milk', 'water']), decision },
+  ]);
+  expect((await conflicts('list')).out).toMatch(/menu.*open/);
+  expect((await conflicts('list', '--all')).out).toMatch(/done.*keep_both[^]*menu.*open/);
+  expect((await conflicts('show', 'menu', '--space', 'zoo')).out).toMatch(/^open again/m);
+  expect((await conflicts('show', 'done', '--space', 'zoo')).out).toMatch(/^resolved by keep_both/m);
+});

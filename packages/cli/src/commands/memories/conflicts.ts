@@ -82,11 +82,16 @@ async function listConflicts(
   if (json === true) print(cli.stdout, jsonText(list));
   else if (list.conflicts.length === 0) print(cli.stdout, 'no conflicts');
   else {
+    // A decision does not say whether a later memory has reopened its conflict.
+    const open = all ? await readConflicts(client, { limit }) : list;
+    const openIds = new Set(open.conflicts.map(({ memory_space, id }) => `${memory_space}/${id}`));
     const rows = list.conflicts.map(({ memory_space, id, kept, others, decision }) => [
       memory_space,
       id,
       String(others.length + (kept ? 1 : 0)),
-      decision === undefined || decision.strategy === 'undo' ? 'open' : decision.strategy,
+      decision === undefined || decision.strategy === 'undo' || openIds.has(`${memory_space}/${id}`)
+        ? 'open'
+        : decision.strategy,
       kept?.content ?? '-',
     ]);
     print(cli.stdout, renderTable(['space', 'id', 'memories', 'state', 'served'], rows));
@@ -98,7 +103,9 @@ async function listConflicts(
 async function showConflict(cli: Cli, client: ApiClient, id: string, options: ConflictOptions): Promise<number> {
   const space = options.space ?? 'default';
   const hasId = (conflict: Wire<'Conflict'>): boolean => conflict.id === id;
-  const list = await readConflicts(client, { space, all: true });
+  const open = await readConflicts(client, { space });
+  const isOpen = open.conflicts.some(hasId);
+  const list = isOpen ? open : await readConflicts(client, { space, all: true });
   const found = list.conflicts.find(hasId);
   if (found === undefined) {
     warnIfPartial(cli, list);
@@ -110,11 +117,11 @@ async function showConflict(cli: Cli, client: ApiClient, id: string, options: Co
     print(cli.stderr, `error: there is no conflict about ${space}/${id}\nhint: ${hint}`);
     return exitCodes.failed;
   }
-  print(cli.stdout, options.json === true ? jsonText(found) : described(found));
+  print(cli.stdout, options.json === true ? jsonText(found) : described(found, isOpen));
   return exitCodes.ok;
 }
 
-function described({ kept, others, decision }: Wire<'Conflict'>): string {
+function described({ kept, others, decision }: Wire<'Conflict'>, isOpen: boolean): string {
   const rows = [kept, ...others].flatMap((memory, number) =>
     memory === undefined
       ? []
@@ -124,7 +131,8 @@ function described({ kept, others, decision }: Wire<'Conflict'>): string {
   const note = kept === undefined ? '' : '\nchoice 0 has the id';
   if (decision === undefined) return `${table}${note}`;
   const made = decision.made.length === 0 ? '' : `; added ${decision.made.join(', ')}`;
-  return `${table}${note}\n${decision.strategy === 'undo' ? 'the resolution was undone' : `resolved by ${decision.strategy}${made}`}`;
+  const reopened = isOpen ? 'open again: a memory arrived after it was ' : '';
+  return `${table}${note}\n${decision.strategy === 'undo' ? 'the resolution was undone' : `${reopened}resolved by ${decision.strategy}${made}`}`;
 }
 
 async function resolveConflicts(
