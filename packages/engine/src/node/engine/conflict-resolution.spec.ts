@@ -32,3 +32,20 @@ test('a choice can be repeated after the memory that it made was forgotten', () 
   expect(again(2)).toEqual([]);
   expect(() => again(0)).toThrow(refusal);
 });
+
+/** The operations of a strategy while `menu.2` has a memory. */
+function beside(second, strategy, nowMs, conflict = { memory, others }) {
+  const lookup = (_, id) => (second && id === 'menu.2' ? { kind: 'memory', memory: second } : { kind: 'absent' });
+  return operationsOf({ conflict: () => conflict, lookup }, 'notes', 'menu', { strategy, choice: 1 }, nowMs);
+}
+
+test.each(['manual', 'keep_both'])('undoing %s leaves an identical memory that a user has stored', (strategy) => {
+  const own = { ...others[0], id: 'menu.2', storedAtMs: 5 };
+  const decided = beside(own, strategy, 9).at(-1);
+  expect(beside(own, 'undo', 10, decided).map(({ id }) => id)).not.toContain('menu.2');
+});
+
+test.each(['manual', 'keep_both', 'merge'])('a half-written %s reuses its copy when it is repeated', (strategy) => {
+  const first = beside(undefined, strategy, 9);
+  expect(beside(first[0].memory, strategy, 10).at(-1).decision.made).toEqual(first.at(-1).decision.made);
+});

@@ -70,7 +70,7 @@ export function operationsOf(
   const { wanted, preferred } = choose(conflict as WholeConflict, resolution, nowMs);
   const taken = new Set<MemoryId>();
   const made = wanted.map((version) => {
-    const free = freeId(store, version, taken);
+    const free = freeId(store, version, taken, resolution.strategy === 'merge');
     taken.add(free);
     return { ...version, id: free };
   });
@@ -165,13 +165,23 @@ function combined(versions: readonly Memory[], nowMs: number): Memory {
   return memory;
 }
 
-/** `<id>.2`, `<id>.3` and so on: the first one that is free or has this very memory. */
-function freeId(store: Pick<MemoryStore, 'lookup'>, memory: Memory, taken: ReadonlySet<MemoryId>): MemoryId {
+/**
+ * `<id>.2`, `<id>.3` and so on: the first one that is free or has the copy of an earlier attempt. A copy keeps the `storedAtMs` of
+ * its version, which tells it from an identical memory of a user. A merged memory has the time of its attempt instead.
+ */
+function freeId(
+  store: Pick<MemoryStore, 'lookup'>,
+  memory: Memory,
+  taken: ReadonlySet<MemoryId>,
+  isMerged: boolean,
+): MemoryId {
   for (let number = 2; ; number += 1) {
     const id = parseMemoryId(`${memory.id.slice(0, 120)}.${number}`);
     if (taken.has(id)) continue;
     const found = store.lookup(memory.space, id);
-    if (found.kind === 'absent' || (found.kind === 'memory' && sameMemory(found.memory, memory))) return id;
+    if (found.kind === 'absent') return id;
+    if (found.kind !== 'memory' || !sameMemory(found.memory, memory)) continue;
+    if (isMerged || found.memory.storedAtMs === memory.storedAtMs) return id;
   }
 }
 
