@@ -72,7 +72,8 @@ export interface ClusterPolicies {
   readonly partitionPolicy: 'majority' | 'available';
   /**
    * Failure domains across which replicas are spread. It is part of the map so that every planner uses the same
-   * strategy. If it is absent, each planner uses its own setting.
+   * strategy. If it is absent, each planner uses its own setting. Pass it to `planPlacement` and `initialTable` as
+   * their option `strategy`: they do not read it from here.
    */
   readonly strategy?: PlacementStrategy;
   /** @deprecated Use `followersWanted`. */
