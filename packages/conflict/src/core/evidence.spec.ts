@@ -41,3 +41,14 @@ test.each([
 ])('%s is refused as an invalid argument', (_, call) => {
   expect(call).toThrow(expect.objectContaining({ code: 'invalid_argument' }));
 });
+
+test('a number as an actor is the same actor after a round trip through JSON', () => {
+  const actor = 7 as never;
+  const written = Evidence.empty().write(actor, 'tea', 1).write(actor, 'coffee', 2);
+  const read = Evidence.from(JSON.parse(JSON.stringify(written)));
+  expect(read.current()).toMatchObject([{ value: 'coffee' }]);
+  expect(read.known.compare(written.known)).toBe('equal');
+  expect(read.write(actor, 'milk', 3).current()).toMatchObject([{ dot: { actor, counter: 3 } }]);
+  expect(read.retract(actor, read.current()[0]!.dot).current()).toEqual([]);
+  expect(read.known.without([actor]).toJSON()).toEqual({});
+});

@@ -21,6 +21,7 @@ export type Causality = 'equal' | 'before' | 'after' | 'concurrent';
 export class VersionVector {
   /** Knows no event. */
   static readonly empty = new VersionVector(new Map());
+  /** The keys are texts, as in JSON, also where a program in JavaScript has a number as its actor. */
   readonly #counters: ReadonlyMap<string, number>;
 
   private constructor(counters: ReadonlyMap<string, number>) {
@@ -47,12 +48,12 @@ export class VersionVector {
 
   /** Whether the event is known. */
   has({ actor, counter }: Dot): boolean {
-    return counter <= (this.#counters.get(actor) ?? 0);
+    return counter <= (this.#counters.get(String(actor)) ?? 0);
   }
 
   /** The next event of an actor. */
   next(actor: string): Dot {
-    return { actor, counter: (this.#counters.get(actor) ?? 0) + 1 };
+    return { actor, counter: (this.#counters.get(String(actor)) ?? 0) + 1 };
   }
 
   /**
@@ -69,7 +70,7 @@ export class VersionVector {
         `Event ${dot.counter} of ${dot.actor} cannot be added, because event ${counter} is not known.`,
         { hint: 'Exchange whole states, or apply the events of an actor in order.' },
       );
-    return new VersionVector(new Map(this.#counters).set(dot.actor, dot.counter));
+    return new VersionVector(new Map(this.#counters).set(String(dot.actor), dot.counter));
   }
 
   /** Everything that one of the two knows. */
@@ -105,7 +106,7 @@ export class VersionVector {
    */
   without(actors: Iterable<string>): VersionVector {
     const counters = new Map(this.#counters);
-    for (const actor of actors) counters.delete(actor);
+    for (const actor of actors) counters.delete(String(actor));
     return new VersionVector(counters);
   }
 
