@@ -15,6 +15,9 @@ describe('an address', () => {
     ['https://consul.example', 'https://consul.example:8500/'],
     ['https://consul.example:443', 'https://consul.example/'],
     ['https://proxy.example:8443/consul/', 'https://proxy.example:8443/consul/'],
+    ['https://proxy.example:443/consul', 'https://proxy.example/consul'],
+    ['[fd00::1]:80/consul', 'http://[fd00::1]/consul'],
+    ['[fd00::1]/consul', 'http://[fd00::1]:8500/consul'],
   ])('%s is parsed as %s', (text, read) => expect(apiAddress('address', text, defaults).href).toBe(read));
 
   test('is an HTTP address without user, query or fragment, or is refused with the name of the option', () => {

@@ -29,7 +29,8 @@ export function apiAddress(option: string, address: string, defaults: ApiAddress
     );
   }
   // `URL` drops the default port of the scheme. Use the default port of the API only if the address contains no port.
-  if (url.port === '' && !/:\d+\/?$/.test(address)) url.port = String(defaults.port);
+  const hasPort = /^(?:https?:\/\/)?[^/]*:\d+\//i.test(address) || /:\d+\/?$/.test(address);
+  if (url.port === '' && !hasPort) url.port = String(defaults.port);
   return url;
 }
 
