@@ -1,5 +1,3 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import {
   checkOptions,
   EngramError,
@@ -14,7 +12,6 @@ import {
 import { withDefaults } from '@engram/kernel/internal/defaults';
 import { systemRandom, wallClockMs } from '@engram/kernel/node';
 import type { Memory, Pattern, RecallHit, RecallOptions } from '../core/index.js';
-import { dataFile } from './database/database-copy.js';
 import { completeDraft, sameMemory, type MemoryDraft } from './records/draft.js';
 import { cueOf, detailsOf, type GivenCue, type GivenDetails } from './records/given.js';
 import { openMemoryStore, type MemoryStoreHandle } from './memory-store.js';
@@ -89,14 +86,6 @@ export interface MemoriesHandle extends Memories, Purges {}
  */
 export async function openMemories(options: MemoriesOptions): Promise<MemoriesHandle> {
   checkOptions<MemoriesOptions>('openMemories', options, { directory: true, maxMemories: true, maxSpaces: true });
-  if (belongsToNode(options.directory))
-    throw new EngramError(
-      'invalid_options',
-      `${options.directory} is the data directory of a server or a memory node`,
-      {
-        hint: 'Choose another directory. To reach these memories, start that server or node.',
-      },
-    );
   const store = await openMemoryStore(options);
   if (isOwn(store)) return new StoredMemories(store);
   await store.close();
@@ -107,12 +96,6 @@ export async function openMemories(options: MemoriesOptions): Promise<MemoriesHa
       hint: 'Choose another directory, or open it with openMemoryStore and append to its log first.',
     },
   );
-}
-
-/** A node keeps its store in `store/`. A new one beside it would be empty, as if the memories were lost. */
-function belongsToNode(directory: string): boolean {
-  const has = (...path: string[]): boolean => existsSync(join(directory, ...path));
-  return typeof directory === 'string' && has('node.json') && has('store', dataFile) && !has(dataFile);
 }
 
 /** These memories have no log. Their epoch 0 marks that, because the epochs of a log begin at 1. */

@@ -1,13 +1,7 @@
 /** Checks what a plan is given, and fills in the defaults of its options. */
 import { checkOptions, EngramError, OptionsError, describeValue, type NodeId } from '@engram/kernel';
 import { withDefaults } from '@engram/kernel/internal/defaults';
-import {
-  checkState,
-  partitionsMax,
-  type ClusterPolicies,
-  type PlacementStrategy,
-  type RosterNode,
-} from './cluster-map.js';
+import { partitionsMax, type ClusterPolicies, type PlacementStrategy, type RosterNode } from './cluster-map.js';
 
 /** How a plan spreads replicas, and how even the result must be. */
 export interface BalanceOptions {
@@ -51,7 +45,6 @@ export function checkRoster(roster: readonly RosterNode[], policies: Pick<Cluste
       hint: "Make nodes with rosterNode('api-1', { zone: 'east' }), which fills in the rest.",
     });
   }
-  for (const { id, state } of roster as readonly RosterNode[]) checkState(id, state);
   const twice = roster.find(({ id }, at) => roster.findIndex((other) => other.id === id) !== at);
   if (twice !== undefined)
     throw new EngramError('invalid_argument', `${describeValue(twice.id)} is listed twice in the roster`, {

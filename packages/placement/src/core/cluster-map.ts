@@ -36,25 +36,12 @@ export interface RosterNode {
 /**
  * Creates a roster node from a name and optional fields. The other fields get defaults.
  *
- * @throws `invalid_argument` if the name is not a valid node id or the state is misspelt, `invalid_options` for an unknown field
+ * @throws `invalid_argument` if the name is not a valid node id, `invalid_options` for an unknown field
  */
 export function rosterNode(name: string, more: Partial<Omit<RosterNode, 'id'>> = {}): RosterNode {
   const defaults = { storageId: name, addresses: {}, zone: '', rack: '', capacity: 1, state: 'active' } as const;
   checkOptions('rosterNode', more, defaults);
-  checkState(name, more.state);
   return { id: parseNodeId(name), ...withDefaults(defaults, more) };
-}
-
-/**
- * A plan takes an unknown state for `draining`, and programs in JavaScript that say `drained` or `down` rely on that.
- * This refuses the words that mean one of the other two states.
- */
-export function checkState(id: string, state = 'active'): void {
-  if (state === 'active' || state === 'decommissioning' || !/^(activ|decom)/i.test(state)) return;
-  throw new EngramError(
-    'invalid_argument',
-    `the state of node ${describeValue(id)} must be active, draining or decommissioning, not ${describeValue(state)}`,
-  );
 }
 
 /**

@@ -1,4 +1,3 @@
-import { readdir } from 'node:fs/promises';
 import { EngramError, type Hlc, type MemoryId, type SpaceId } from '@engram/kernel';
 import { SingleNodeFormat } from '@engram/cluster/internal/membership';
 import { clusterOfDirectory, openDataDirectory } from '@engram/cluster/internal/node';
@@ -21,7 +20,6 @@ import { SpacePartitions } from './space-partitions.js';
  *   unchanged.
  */
 export async function openEngine(options: EngineOptions): Promise<Engine> {
-  if (!options.directory) await checkIsNoBareStore(options.dataDirectory);
   const directory =
     options.directory ??
     (await openDataDirectory(options.dataDirectory, options.nodeId, options.random.fork('node-id')));
@@ -102,20 +100,6 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
     await directory.release();
     throw error;
   }
-}
-
-/** A node keeps its store in `store/`. Beside that of `openMemories`, it would start empty, as if the memories were lost. */
-async function checkIsNoBareStore(path: string): Promise<void> {
-  // `openDataDirectory` creates a missing directory, and reports one that cannot be read.
-  const names = await readdir(path).catch((): string[] => []);
-  if (!names.includes('data.mdb') || names.includes('node.json') || names.includes('wal')) return;
-  throw new EngramError(
-    'invalid_config',
-    `${path} holds a store (data.mdb), but is not the data directory of a node.`,
-    {
-      hint: 'Choose another data directory. If openMemories created this one, it still opens it.',
-    },
-  );
 }
 
 /** Recovery reads a whole segment, for which the indexes may have left no RAM. The RAM guard rebuilds those that fit afterwards. */
