@@ -85,6 +85,7 @@ function mutate(name) {
       '!/package.json',
       '!/test-tier.ts',
       '!/test-inputs.ts',
+      '!/test-syncs.ts',
       '!/docs',
       '!/packages',
       '/packages/*',
