@@ -10,7 +10,7 @@ them by their meaning. It reads English only, and no text leaves this machine.
   cost  a download of 134 MB from Hugging Face, about 0.5 GB of RAM while agents
         use Engram, and about 90 ms for each store and 50 ms for each recall
 For notes in other languages, say no, and run setup with --embedder multilingual
-(480 MB, about 0.8 GB of RAM).
+(480 MB, about 1.1 GB of RAM).
 Later, --embedder e5 turns the model on, and --embedder none turns it off.`;
 
 /** Returns the model if the user wants it. It is not offered if this installation cannot run it. */
