@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
 import { checkOptions, EngramError, describeValue } from '@engram/kernel';
 import { systemRandom } from '@engram/kernel/node';
 import {
@@ -166,12 +165,13 @@ async function resume(fileSystem: LogFileSystem, directory: string, known: Lsn):
   const plan = await readPlan(fileSystem, directory);
   await carryOut(fileSystem, directory, plan);
   const losses = await lossesOf(fileSystem, directory, plan, known);
+  const reported = new Set(losses.map((loss) => JSON.stringify(loss)));
   const further = await salvageLocked(fileSystem, directory, known, false);
   return {
     ...further,
     needed: true,
     resumed: true,
-    losses: [...losses, ...further.losses.filter((loss) => !losses.some((one) => isDeepStrictEqual(one, loss)))],
+    losses: [...losses, ...further.losses.filter((loss) => !reported.has(JSON.stringify(loss)))],
     ...(!further.needed && {
       damagedDirectory: join(directory, plan.damagedDirectory),
       moved: plan.move,
