@@ -73,7 +73,9 @@ export class LocalReplicas {
       hasFailed: (node) => neighbours.isLost(node, ports.now()),
       canLead: (node) => !room.cannotWrite(node) && !signs.declines(node),
       suspendVote: () => coordinator.suspendVote?.(ports.now()) ?? [],
-      setStale: (partition, isStale) => this.#core?.setStale(partition, isStale),
+      setStale: (partition, isStale) => {
+        for (const effect of this.#core?.setStale(partition, isStale) ?? []) this.#perform(effect, ports.now());
+      },
       hasRoomForEpoch: (map) => !room.cannotWrite(id) && room.mayChange(map),
     });
     this.assignments = new Assignments(id, {

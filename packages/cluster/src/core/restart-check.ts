@@ -21,7 +21,9 @@ const lossOfEntries = 'the disk of this node has lost entries that it had synced
 interface RestartCheckPorts {
   readonly id: NodeId;
   readonly outbox: Pick<Outbox, 'report'>;
-  replica(partition: number): { readonly position: Position; readonly promised: number } | undefined;
+  replica(
+    partition: number,
+  ): { readonly position: Position; readonly promised: number; readonly isStale?: true } | undefined;
   streamTo(node: NodeId): number | undefined;
   /** Answered by `answered`. */
   ask(node: NodeId, partition: number): void;
@@ -68,7 +70,7 @@ export class RestartCheck {
   /** A lease is granted only under the newest map. Later roles are given to this process, for the logs that it has. */
   #leasedAt: Instant | undefined;
   #hasLostEntries = false;
-  /** The replicas that this node had as a follower when it learned of its loss. */
+  /** The replicas that this node had as a follower when it, or an earlier process, learned of its loss. */
   readonly #stale = new Set<number>();
 
   /** The partitions that this primary took up with a bare majority, each with its latest epoch. */
@@ -91,6 +93,7 @@ export class RestartCheck {
     if (!isStarting && this.#checks.size === 0) return;
     this.#askAt = undefined;
     for (const [partition, { primary, followers, epoch }] of table.entries()) {
+      if (isStarting && this.#ports.replica(partition)?.isStale) this.#stale.add(partition);
       if (!isInRoster || primary !== this.#ports.id || followers.length === 0) this.#checks.delete(partition);
       else if (isStarting && (this.#checks.get(partition)?.usedEpoch ?? this.#confirmed.get(partition)) !== epoch)
         this.#checks.set(partition, { positions: new Map(), usedEpoch: epoch, hasNamedSuccessor: false });

@@ -57,6 +57,28 @@ test('it says so, and does not count toward the majority that chooses its succes
   expect(await served()).toContain('paid');
 });
 
+test('a node that knows of its loss counts toward no failover after another restart', async () => {
+  const cluster = await TestCluster.formed({ seed: 1, nodes: 5, partitions: 16 });
+  const { table } = cluster.agreed;
+  const [c, a, b] = [table[0].primary, ...table[0].followers].map((id) => cluster.node(id));
+  const own = table.findIndex(({ primary, followers }) => primary === a.id && !followers.includes(c.id));
+  for (const partition of [0, own]) await cluster.write(partition, 'before', 'all');
+  const restore = a.copyDisk();
+  await cluster.write(own, 'proof', 'all');
+  b.kill();
+  expect(await cluster.write(0, 'paid')).toMatchObject({ kind: 'acknowledged' });
+  restore();
+  for (const each of [a, c]) each.kill('power');
+  for (const each of [a, b]) each.restart();
+  await cluster.run(8_000);
+  expect([cluster.leads(own), cluster.leads(0)].map(Boolean)).toEqual([true, false]);
+  a.kill('power');
+  a.restart();
+  expect(await cluster.until(() => cluster.leads(0), 8_000)).toBe(false);
+  c.restart();
+  expect(await cluster.until(() => cluster.isOnEveryReplica(0, 'paid'), 10_000)).toBe(true);
+});
+
 test('entries that only an absent replica still has return with it', async () => {
   const { a, b, c, write, restore, outage, served, allGet } = await copied();
   b.kill();

@@ -45,6 +45,7 @@ function replicaIn(world: SimWorld, id: string) {
     },
     wait: (ms) => runAsync(world, { untilMs: world.nowMs + ms }),
     kill: () => node.kill('power'),
+    pause: (ms) => node.pause(ms),
     async start(files = replica.files.afterPowerCut(world.random(`cut ${world.nowMs}`))) {
       replica.files = files;
       node.restart();
@@ -271,6 +272,24 @@ test('a replica keeps the committed entries that a majority has lost, and says s
   await a.append('other');
   await c.start();
   expect(c.status().problem).toContain('committed here from position 2 on');
+  expect(await c.read(2)).toEqual(['one', 'two']);
+});
+
+test('a replica that disputes its primary still does so after a crash', async () => {
+  const { a, b, c } = await founded();
+  const copy = await a.copy('closed');
+  b.kill();
+  await a.append('two');
+  await c.read(2);
+  c.pause(30_000);
+  a.kill();
+  await a.start(copy);
+  await b.start();
+  await a.append('other');
+  await c.wait(35_000);
+  expect(c.status().problem).toContain('committed here from position 2 on');
+  c.kill();
+  await c.start();
   expect(await c.read(2)).toEqual(['one', 'two']);
 });
 

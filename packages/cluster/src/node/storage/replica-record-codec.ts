@@ -9,10 +9,10 @@ import type { ReplicaRecord } from '@engram/replication/core';
  * ```text
  * [1, partition, promised, seq, lsn, [[epoch, firstSeq] …],
  *  [[epoch, from, to, originalEpoch, originalSeq, lsn] …], [[epoch, from, to, at] …], [[since, replicas]?]?, [offered away, like set aside]?,
- *  1 if it awaits entries?]
+ *  awaitsEntries as 0 or 1?, refillTo?]
  * ```
  *
- * Earlier releases ignore the last three fields.
+ * A release ignores the trailing fields that it does not know.
  */
 const version = 1;
 
@@ -27,10 +27,11 @@ export function encodeReplicaRecord({
   provisional,
   offeredAway,
   awaitsEntries,
+  refillTo,
 }: ReplicaRecord): Uint8Array {
   const mark = provisional ? [[provisional.since, provisional.replicas]] : [];
-  const optional = [mark, offeredAway?.map(rangeToRow) ?? [], 1];
-  const needed = [provisional, offeredAway, awaitsEntries].findLastIndex(Boolean) + 1;
+  const optional = [mark, offeredAway?.map(rangeToRow) ?? [], awaitsEntries ? 1 : 0, refillTo];
+  const needed = [provisional, offeredAway, awaitsEntries, refillTo].findLastIndex(Boolean) + 1;
   return Buffer.from(
     JSON.stringify([
       version,
@@ -51,7 +52,8 @@ export function decodeReplicaRecord(bytes: Uint8Array, name: string): ReplicaRec
   const fields = parsed(bytes, name);
   if (fields[0] !== version)
     throw damaged(name, `is in version ${String(fields[0])}; this release reads version ${version}`);
-  const [, partition, promised, seq, at, lineage, setAside, takenUp, provisional = [], away = [], awaits] = fields;
+  const [, partition, promised, seq, at, lineage, setAside, takenUp, ...optional] = fields;
+  const [provisional = [], away = [], awaits, refillTo] = optional;
   const number = (value: unknown): number => {
     if (!Number.isSafeInteger(value) || (value as number) < 0)
       throw damaged(name, 'has a field that should be a whole number');
@@ -77,6 +79,7 @@ export function decodeReplicaRecord(bytes: Uint8Array, name: string): ReplicaRec
     ...(mark && { provisional: { since: mark[0]!, replicas: mark[1]! } }),
     ...(offeredAway.length > 0 && { offeredAway }),
     ...(awaits === 1 && { awaitsEntries: true }),
+    ...(refillTo !== undefined && { refillTo: number(refillTo) }),
   };
 }
 

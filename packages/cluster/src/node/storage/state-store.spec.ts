@@ -72,8 +72,13 @@ test('a directory keeps its storage id, and gets another one when it is created 
 
 test('each combination of the optional fields of a record is there after a restart', async () => {
   const store = await open();
-  const optional = { provisional: { since: 2, replicas: 3 }, offeredAway: record(0, 8).setAside, awaitsEntries: true };
-  const plain = Array.from({ length: 8 }, (_, partition) => ({ ...record(partition, 8), setAside: [], takenUp: [] }));
+  const optional = {
+    provisional: { since: 2, replicas: 3 },
+    offeredAway: record(0, 8).setAside,
+    awaitsEntries: true,
+    refillTo: Number.MAX_SAFE_INTEGER,
+  };
+  const plain = Array.from({ length: 16 }, (_, partition) => ({ ...record(partition, 8), setAside: [], takenUp: [] }));
   const records = plain.map((one, bits) => ({
     ...one,
     ...Object.fromEntries(Object.entries(optional).filter((_, at) => (bits >> at) & 1)),

@@ -262,8 +262,8 @@ class LoggedStateStore implements StateStore {
   }
 }
 
-const isPlain = ({ setAside, takenUp, provisional, offeredAway, awaitsEntries }: ReplicaRecord): boolean =>
-  setAside.length === 0 && takenUp.length === 0 && !provisional && !offeredAway && !awaitsEntries;
+const isPlain = ({ setAside, takenUp, provisional, offeredAway, awaitsEntries, refillTo }: ReplicaRecord): boolean =>
+  setAside.length === 0 && takenUp.length === 0 && !provisional && !offeredAway && !awaitsEntries && !refillTo;
 
 function isAtSamePosition(a: ReplicaRecord, b: ReplicaRecord): boolean {
   return (

@@ -21,16 +21,21 @@ test('a replica that is fenced while entries are in flight to its log tells the 
   });
 });
 
-test('a stale replica grants no fence until it has caught up', () => {
+test('a stale replica grants no fence until it has caught up, also across restarts', () => {
   const cluster = new CoreCluster(three);
   const isGranted = () => {
     cluster.dispatch('b', { kind: 'fence-replicas', partition: 7, epoch: 5, nodes: [id('b')] });
     return cluster.takeEffects('b', 'replica-fenced').at(-1).granted;
   };
-  cluster.members.get('b').core.setStale(7, true);
+  const [{ record }] = cluster.members.get('b').core.setStale(7, true);
+  expect(isGranted()).toBe(false);
+  cluster.restart('b', [record]);
   expect(isGranted()).toBe(false);
   cluster.lead(entryOf(1, 'a', three));
   cluster.advance(1_000);
+  const caughtUp = cluster.takeEffects('b', 'persist-replica').at(-1).record;
+  expect(isGranted()).toBe(true);
+  cluster.restart('b', [caughtUp]);
   expect(isGranted()).toBe(true);
 });
 

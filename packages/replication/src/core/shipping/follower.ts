@@ -98,7 +98,7 @@ export class Follower {
     const copy = replicaOf(this.#shared, partition);
     // If the epoch already has a primary, the request came too late.
     const led = copy.reign?.epoch === epoch || copy.following?.epoch === epoch || copy.lineage.epoch === epoch;
-    if (epoch < copy.promisedEpoch || led || copy.durable < copy.refillTo || !this.#isPlausible(copy, epoch, stream))
+    if (epoch < copy.promisedEpoch || led || copy.isStale || !this.#isPlausible(copy, epoch, stream))
       return this.#refuseFence(copy, stream, epoch);
     const { following } = copy;
     this.#promise(copy, epoch);
@@ -395,13 +395,17 @@ export class Follower {
     // Entries that the same primary shipped after it sent this epoch history are part of its log too.
     const ahead = common === item.seq && copy.lineage.epoch === item.epoch;
     const aside = !ahead && common < copy.durable;
+    const wasDisputed = copy.disputed !== undefined;
     // A store takes reappended entries in any order, but the readers of a log rely on their positions.
     copy.disputed = aside && !copy.hasStore && common < copy.confirmed ? common + 1 : undefined;
     if (copy.disputed !== undefined) {
+      // A log saves its committed position with the record, so the dispute outlasts a crash.
+      if (!wasDisputed) persist(this.#shared, copy);
       this.#refuse(stream, copy, item.epoch, 'not-attached');
       return undefined;
     }
-    copy.refillTo = copy.durable < copy.refillTo ? item.seq : 0;
+    const wasStale = copy.isStale;
+    copy.refillTo = wasStale ? item.seq : 0;
     if (aside) {
       const from = { epoch: copy.lineage.epochAt(common + 1), seq: common + 1 };
       const to = copy.position;
@@ -424,7 +428,8 @@ export class Follower {
     copy.primarySeq = item.seq;
     copy.committed = Math.max(copy.committed, item.committed);
     copy.confirmed = Math.max(Math.min(copy.confirmed, copy.durable), item.committed);
-    const record = aside || copy.promisedEpoch > copy.promiseRecorded ? persist(this.#shared, copy) : copy.recordAsked;
+    const hasChanged = aside || wasStale || copy.promisedEpoch > copy.promiseRecorded;
+    const record = hasChanged ? persist(this.#shared, copy) : copy.recordAsked;
     return { kind: 'answer-position', stream, epoch: item.epoch, record };
   }
 

@@ -402,4 +402,6 @@ export interface ReplicaRecord {
   readonly offeredAway?: readonly DivergedRange[];
   /** The store has a snapshot up to `seq`, which may lack what later entries have destroyed at its sender. */
   readonly awaitsEntries?: true;
+  /** The disk has lost entries, so the replica grants no fence until it has this many. */
+  readonly refillTo?: number;
 }

@@ -98,7 +98,7 @@ export class PartitionReplica {
   hasStore = true;
   /** The first committed entry that the latest primary lacks. Without a store, the replica then does not follow it. */
   disputed: number | undefined;
-  /** After a loss of entries, the replica grants no fence until it has this many. Infinite until a primary has shown its log. */
+  /** After a loss of entries, the replica grants no fence until it has this many. Out of reach until a primary has shown its log. */
   refillTo = 0;
   /** The last entry of the append in flight that followers may have already, or 0. */
   shippedEarly = 0;
@@ -123,6 +123,12 @@ export class PartitionReplica {
     this.offeredAway = record.offeredAway ?? [];
     this.hadDiverged = this.offeredAway.length > 0;
     if (record.awaitsEntries) this.awaitsEntriesAt = record.seq;
+    this.refillTo = record.refillTo ?? 0;
+  }
+
+  /** True while the replica may lack entries that it has acknowledged. @internal */
+  get isStale(): boolean {
+    return this.durable < this.refillTo;
   }
 
   /** True if no entry is in flight to the log. */
@@ -174,6 +180,7 @@ export class PartitionReplica {
       ...(this.provisional && { provisional: this.provisional }),
       ...(this.offeredAway.length > 0 && { offeredAway: this.offeredAway }),
       ...(this.hasStore && this.awaitsEntriesAt === this.durable && { awaitsEntries: true }),
+      ...(this.isStale && { refillTo: this.refillTo }),
     };
   }
 

@@ -9,7 +9,7 @@ import { epochOpenPayload, operationPayload, reappendedPayload } from './payload
 import { firstEpochInDoubt, trimmedOfferId } from './provisional-primary.js';
 import type { Peer, Peers } from './peers.js';
 import { heartbeatItem, newReplicaCursor, type PrimaryState, type ReplicaCursor } from './primary-state.js';
-import { fromWire, type ReplicationContext } from './context.js';
+import { fromWire, persist, type ReplicationContext } from './context.js';
 import type { Shipper } from './shipper.js';
 import {
   ackLevels,
@@ -476,7 +476,9 @@ export class PrimaryRole {
       committed: 0,
     };
     copy.reign = reign;
+    const wasStale = copy.isStale;
     copy.refillTo = 0;
+    if (wasStale) persist(this.#shared, copy);
     if (copy.durable >= openSeq) {
       this.#opened(copy, reign);
       this.#count(copy, now);

@@ -40,7 +40,7 @@ import { PartitionReplica } from './partition-replica.js';
 import { Peers, type Peer } from './peers.js';
 import { RecentEntries } from './recent-entries.js';
 import { confirmAsFollower, progressOf, type ReplicaProgress } from './replica-progress.js';
-import { replicaOf, type Identity, type ReplicationContext } from './context.js';
+import { persist, replicaOf, type Identity, type ReplicationContext } from './context.js';
 import { Shipper } from './shipper.js';
 import { assignmentProblem, holdersOf, isHolder, type PartitionAssignment } from './partition-assignment.js';
 import { PositionWaiters } from './position-waiters.js';
@@ -80,6 +80,8 @@ export interface PartitionStatus {
   readonly entriesSetAside: number;
   /** The end of the log, with the entries that still wait for the disk. @internal */
   readonly queued?: Position;
+  /** See `setStale`. @internal */
+  readonly isStale?: true;
   /** The last entries that a replica which has moved would offer again after a recovery. @internal */
   readonly offeredAway?: { readonly epoch: number; readonly to: number };
 }
@@ -356,6 +358,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
       heardAt,
       entriesSetAside: copy.diverged.entries,
       ...(copy.offeredAway.length > 0 && { offeredAway: copy.offeredAway.at(-1)! }),
+      ...(copy.isStale && { isStale: true }),
       ...(!copy.isIdle && { queued: { epoch: copy.lineage.epoch, seq: copy.lineage.seq } }),
     };
   }
@@ -407,9 +410,13 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
   }
 
   /** A stale replica may lack entries that it has acknowledged, and grants no fence until it has caught up. @internal */
-  setStale(partition: number, isStale: boolean): void {
+  setStale(partition: number, isStale: boolean): readonly ReplicationEffect[] {
     const copy = replicaOf(this.#shared, partition);
-    copy.refillTo = !isStale ? 0 : copy.following ? copy.primarySeq : Infinity;
+    copy.refillTo = !isStale ? 0 : copy.following ? copy.primarySeq : Number.MAX_SAFE_INTEGER;
+    this.#shared.effects = [];
+    // The answer to this record would pass for the end of a removal. The next checkpoint stores it then.
+    if (!copy.isBeingRemoved) persist(this.#shared, copy);
+    return this.#shared.effects;
   }
 
   /** The stream to a node, once its handshake is complete. @internal */

@@ -62,7 +62,7 @@ export class LogStorage {
       storage.replica.replay(entry, at);
       storage.#places.add(entry.seq, at);
     }
-    // With the committed position, readers need no primary after the next start. Nothing else depends on it.
+    // With the committed position, readers need no primary after the next start.
     stack.defer(() => storage.logId && storage.save().catch(() => undefined));
     return storage;
   }
