@@ -112,3 +112,20 @@ test('recent patterns lack a memory that was forgotten while earlier changes wer
   await asked;
   expect((await sources('recent')).toSorted()).toEqual(['0.1', '0.2', '1.0', '1.1', '1.2', 'later']);
 });
+
+test('requests share a computation that has not begun, and none gets what was forgotten before it', async () => {
+  const patterns = new StorePatterns();
+  const memories = [...about(travel, Array(4).fill('lighthouse ferry'))].flat();
+  const recent = () => patterns.of(travel, () => [memories], 'recent');
+  await recent();
+  const requests = memories.slice(0, 6).map(async ({ id }) => {
+    patterns.removed(travel, id);
+    const found = await recent();
+    patterns.added({ ...memories[0], id: parseMemoryId(`after${id}`) });
+    return found;
+  });
+  const results = new Set(await Promise.all(requests));
+  expect([...results].map(([pattern]) => pattern.sources.length)).toEqual([6]);
+  await patterns.refresh();
+  expect((await recent())[0]?.sources).toHaveLength(12);
+});

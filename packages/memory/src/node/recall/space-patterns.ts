@@ -138,6 +138,8 @@ class SpacePatterns {
   #computedMs: number | undefined;
   /** The work on the index, one part after another. */
   #last: Promise<unknown>;
+  /** The computation that has not begun. It will have every change until then, so callers share it. */
+  #queued: Promise<readonly Pattern[]> | undefined;
 
   constructor(pages: Iterable<readonly Memory[]>, max: number, clock: Clock | undefined) {
     this.#bytesMax = max;
@@ -196,7 +198,10 @@ class SpacePatterns {
 
   /** Computes the patterns of all memories that were added before the call. Other work runs in between. */
   patterns(): Promise<readonly Pattern[]> {
-    return this.#next(() => this.#compute());
+    return (this.#queued ??= this.#next(() => {
+      this.#queued = undefined;
+      return this.#compute();
+    }));
   }
 
   #next<Result>(work: () => Promise<Result>): Promise<Result> {
