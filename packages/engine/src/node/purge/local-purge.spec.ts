@@ -241,3 +241,24 @@ test('making room keeps the entries that the store could not commit', async () =
   machine.isStoreFull = false;
   expect((await machine.crash()).ids).toEqual(['kept']);
 });
+
+test.each(['the step passes', 'a request', 'the stated time'])(
+  'a purge that a step blocks does not rewrite the store again until %s',
+  async (event) => {
+    const machine = await new Machine().start();
+    const { purge } = machine.engine;
+    let isBlocked = true;
+    purge.include(async () => {
+      if (isBlocked) throw new Error('a write waits');
+    });
+    const hasEnded = purge.request();
+    await machine.run(5_000, () => purge.heldBy === 'a write waits');
+    await machine.forgetSecret();
+    await machine.run(20_000, undefined, 200);
+    expect([purge.heldBy, await machine.placesWithSecret()]).toEqual(['a write waits', ['log', 'store']]);
+    if (event === 'the step passes') isBlocked = false;
+    if (event === 'a request') purge.request();
+    await machine.run(event === 'the stated time' ? hourMs : 100_000, hasEnded, 2_000);
+    expect([hasEnded(), purge.owedSeconds > 0, await machine.placesWithSecret()]).toEqual([!isBlocked, isBlocked, []]);
+  },
+);

@@ -73,6 +73,8 @@ export class LocalPurge {
   #wanted = 0;
   #running: Promise<void> | undefined;
   #held: { readonly reason: string; readonly sinceMs: number; readonly failedAttempt: number } | undefined;
+  /** The step for further files that has failed, and when the rewrite before it began. */
+  #blocker: { readonly step: () => Promise<void>; readonly rewriteAtMs: number } | undefined;
   #leftovers: readonly string[] = [];
   #archiveSeenAtMs = -Infinity;
   /** The first entry after the last roll of the log. */
@@ -225,6 +227,9 @@ export class LocalPurge {
       const [attempt, beganMs] = [++this.#begun, nowMs(clock)];
       this.#pause = new AbortController();
       try {
+        // While this step fails, a rewrite would be in vain. Only a whole run counts as a success.
+        if (this.#blocker && !this.#isRewriteDue(this.#blocker.rewriteAtMs)) await this.#blocker.step();
+        this.#blocker = undefined;
         await this.#run(signal);
         [this.#succeeded, this.#held] = [attempt, undefined];
         logger?.info({ ms: Math.round(nowMs(clock) - beganMs) }, 'forgotten text is purged from this disk');
@@ -233,15 +238,23 @@ export class LocalPurge {
         if (retryMs === retryFirstMs) logger?.warn({ err: error }, 'the purge is blocked; retrying');
         this.#hold((error as Error).message, attempt);
         await sleep(clock, retryMs, this.#pause.signal);
+        // A request, or a disk that needs room, gets its rewrite.
+        if (this.#pause.signal.aborted) this.#blocker = undefined;
         retryMs = Math.min(2 * retryMs, retryLongestMs);
       }
     } while (this.#succeeded < this.#wanted && !signal.aborted);
     this.#running = undefined;
   }
 
+  /** Whether text that was forgotten since the last rewrite could be overdue at the next attempt. */
+  #isRewriteDue(lastAtMs: number): boolean {
+    const { store, clock, afterMs } = this.#parts;
+    return store.purge.isOwed && nowMs(clock) + retryLongestMs >= lastAtMs + afterMs;
+  }
+
   async #run(signal: AbortSignal): Promise<void> {
-    const { store, wallClockMs } = this.#parts;
-    const beganMs = wallClockMs();
+    const { store, clock, wallClockMs } = this.#parts;
+    const [beganMs, rewriteAtMs] = [wallClockMs(), nowMs(clock)];
     this.#notes = { ...this.#notes, owedSinceMs: this.#notes.owedSinceMs ?? beganMs };
     try {
       await this.#rewriteStore(signal);
@@ -250,7 +263,14 @@ export class LocalPurge {
       if (!signal.aborted) await this.#discardLog(signal);
     }
     signal.throwIfAborted();
-    for (const step of this.#others) await step();
+    for (const step of this.#others) {
+      try {
+        await step();
+      } catch (error) {
+        this.#blocker = { step, rewriteAtMs };
+        throw error;
+      }
+    }
     await this.leftovers();
     this.#notes = { ...this.#notes, owedSinceMs: store.purge.isOwed ? beganMs : undefined };
     await this.#save();
