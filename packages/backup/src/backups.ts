@@ -52,7 +52,8 @@ interface Running {
   readonly started: StartedBackup;
   readonly writer: PartWriter;
   readonly stop: AbortController;
-  readonly ended: Promise<void>;
+  /** Resolves to the failure, if there is one. */
+  readonly ended: Promise<EngramError | undefined>;
   partitionsDone: number;
 }
 
@@ -131,10 +132,12 @@ export class Backups {
   /** Makes a backup and waits for it. @throws EngramError if it fails */
   async make(description: string): Promise<BackupManifest> {
     const { id } = await this.create(description);
-    await this.#running?.ended;
+    const cause = await this.#running?.ended;
     const found = await this.#configured().find(id);
     if (found?.kind === 'complete') return found.manifest;
-    throw new EngramError('unavailable', `The backup ${id} has failed: ${found?.started.error ?? 'it was removed'}`);
+    throw new EngramError('unavailable', `The backup ${id} has failed: ${found?.started.error ?? 'it was removed'}`, {
+      cause,
+    });
   }
 
   /** The complete backups, the oldest first. */
@@ -189,7 +192,7 @@ export class Backups {
     started: StartedBackup,
     writer: PartWriter,
     signal: AbortSignal,
-  ): Promise<void> {
+  ): Promise<EngramError | undefined> {
     // The caller notes the backup as running first.
     await Promise.resolve();
     const { nodes, clock, wallClockMs, bytesPerSecondMax, log } = this.#options;
@@ -215,12 +218,14 @@ export class Backups {
         { backup: id, bytes: bytesOf(manifest), heldMs: taken.heldMs },
         'the backup is complete; writes waited for heldMs',
       );
+      return undefined;
     } catch (cause) {
       await writer.abandon();
       const error = writeFailure(cause, directory.path);
       this.#counters = { ...this.#counters, failures: this.#counters.failures + 1 };
       log.warn({ backup: id, err: error }, 'the backup has failed');
       await directory.fail({ ...started, error: `${error.message} ${error.hint}` }).catch(() => undefined);
+      return error;
     }
   }
 

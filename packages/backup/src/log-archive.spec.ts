@@ -215,7 +215,7 @@ function backingUp() {
   mkdirSync(dataDirectory);
   const backups = new Backups({ ...options, directory, dataDirectory });
   onTestFinished(() => backups.close().then(() => rmSync(root, { recursive: true })));
-  return { state, backups, dataDirectory, directory: new BackupDirectory(directory, dataDirectory) };
+  return { state, options, backups, dataDirectory, directory: new BackupDirectory(directory, dataDirectory) };
 }
 
 test('a backup clears away its own unfinished one, but no damaged one and none of another node', async () => {
@@ -285,4 +285,28 @@ test('an archive has the log kept from the cut before the last, and at first all
     kept.push(keptFrom);
   }
   expect(kept).toEqual([0, 0, 3, 5]);
+});
+
+test.each([
+  ['a full disk', 700_000, Object.assign(new Error('no space'), { code: 'ENOSPC', syscall: 'write' })],
+  ['a failover', 0, new EngramError('unavailable', 'Partition 0 has no primary.')],
+])('after %s has ended a backup of 70 s, an archive pauses for %i ms', async (_, pauseMs, error) => {
+  const { state, options, backups, directory, dataDirectory } = backingUp();
+  const { clock } = options;
+  state.changes['BackupState'] = () => {
+    state.changes = {};
+    clock.advance(70_000);
+    throw error;
+  };
+  const archive = new LogArchive({ ...options, directory: directory.path, dataDirectory, backups, everyMs: 1_000 });
+  onTestFinished(() => archive.close());
+  const backupsAfter = async (ms: number) => {
+    clock.advance(ms);
+    await expect.poll(() => clock.pending, { interval: 1 }).toBe(1);
+    return (await backups.complete()).length;
+  };
+  archive.start();
+  await backupsAfter(0);
+  if (pauseMs > 0) expect(await backupsAfter(pauseMs - 1)).toBe(0);
+  expect(await backupsAfter(1)).toBe(1);
 });

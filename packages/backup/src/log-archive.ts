@@ -40,6 +40,9 @@ interface Increment {
 
 /** Increments of another node that are older were interrupted. */
 const elsewhereMs = 3_600_000;
+/** After a backup that has filled its disk, the archive pauses this many times as long as the backup took. */
+const fullPauseFactor = 10;
+const fullPauseMaxMs = 3_600_000;
 
 export class LogArchive {
   readonly #options: LogArchiveOptions;
@@ -51,6 +54,7 @@ export class LogArchive {
   #untilMs: number | undefined;
   #running: Promise<void> | undefined;
   #hasFailed = false;
+  #pausedUntilMs = -Infinity;
   /** While this backup is the oldest, no increment becomes needless, and the many that there are need not be listed. */
   #prunedFor: string | undefined;
 
@@ -91,7 +95,8 @@ export class LogArchive {
         if (!this.#hasFailed) log.warn({ err: error }, 'the log cannot be archived at the moment; retrying');
         this.#hasFailed = true;
       }
-      await sleep(clock, Math.max(0, everyMs - (nowMs(clock) - beganMs)), signal);
+      const atMs = nowMs(clock);
+      await sleep(clock, Math.max(0, everyMs - (atMs - beganMs), this.#pausedUntilMs - atMs), signal);
     }
     await this.#going?.snapshot.end();
   }
@@ -153,10 +158,18 @@ export class LogArchive {
 
   async #openWithBackup(): Promise<Going> {
     // The nodes keep their logs from here on, so the archive can continue from the backup without a gap.
-    const { nodes, backups } = this.#options;
+    const { nodes, backups, clock } = this.#options;
     for (const node of nodes.reachable())
       await nodes.ask(node, 'BackupBegin', { backup: this.#name, by: nodes.self, isArchive: true });
-    return this.#goOn(await backups.make('the start of the archive'));
+    const beganMs = nowMs(clock);
+    try {
+      return this.#goOn(await backups.make('the start of the archive'));
+    } catch (error) {
+      const { cause } = error as Error;
+      if (cause instanceof EngramError && cause.code === 'disk_full')
+        this.#pausedUntilMs = nowMs(clock) + Math.min(fullPauseFactor * (nowMs(clock) - beganMs), fullPauseMaxMs);
+      throw error;
+    }
   }
 
   #goOn({ positions, taken_at: takenAt }: BackupManifest): Going {
