@@ -129,6 +129,7 @@ export async function engineWithReplicas(name = 'one') {
     });
   const node = {
     replicas,
+    tables,
     clock,
     wallClockMs,
     jumpWallClock: (byMs: number) => void (jumpedMs += byMs),

@@ -169,3 +169,17 @@ test('a policy cannot be changed while parts of a restore could undo that', asyn
   await engine.restoreWatch.refresh();
   await expect(engine.setSpacePolicy(notes, {})).rejects.toMatchObject({ code: 'precondition_failed' });
 });
+
+test('a memory that was damaged when it was due expires in the round after its repair', async () => {
+  const node = await expiring();
+  await node.engine.setSpacePolicy(notes, { ttlMs: 100 * expireEveryMs });
+  const memory = { ...node.engine.get(notes, parseMemoryId('old')), id: parseMemoryId('older'), storedAtMs: 1 };
+  await node.engine.backup.restore([{ kind: 'store', memory }]);
+  await node.engine.checkpoint();
+  node.tables.records.get(notes)!.set(memory.id, { kind: 'memory', bytes: new Uint8Array(40) });
+  await node.round();
+  expect(node.ids).toThrow('damaged');
+  node.parts.state.merge(0, encodeChunk([{ kind: 'store', memory }]));
+  await node.round();
+  expect(node.ids()).toEqual(['old']);
+});

@@ -31,6 +31,8 @@ export interface StoreIntegrity {
   verifyKeys?(): Promise<void>;
   /** Sets who hears of each memory that is found. It is called during a read, so it must not call the store. */
   watch(onFound: () => void): void;
+  /** Sets who hears when a damage ends. It must not call the store either. @internal */
+  watchRepairs?(onRepaired: (space: SpaceId) => void): void;
 }
 
 /** The last record that was verified. Without an id, the end of the space. */
@@ -65,6 +67,7 @@ export class DamagedMemories implements StoreIntegrity {
   readonly #parts: DamagedMemoriesParts;
   readonly #ids = new Map<SpaceId, Set<MemoryId>>();
   #onFound: (() => void) | undefined;
+  #onRepaired: ((space: SpaceId) => void) | undefined;
 
   constructor(parts: DamagedMemoriesParts) {
     this.#parts = parts;
@@ -97,6 +100,10 @@ export class DamagedMemories implements StoreIntegrity {
 
   watch(onFound: () => void): void {
     this.#onFound = onFound;
+  }
+
+  watchRepairs(onRepaired: (space: SpaceId) => void): void {
+    this.#onRepaired = onRepaired;
   }
 
   add(space: SpaceId, id: MemoryId, reason: string): void {
@@ -134,6 +141,7 @@ export class DamagedMemories implements StoreIntegrity {
     if (ids.size === 0) this.#ids.delete(space);
     this.#parts.digests.subtract(space, markOf(space, id));
     this.#parts.digests.changedBeside(space);
+    this.#onRepaired?.(space);
   }
 
   /** Must be called when a space is removed. */
