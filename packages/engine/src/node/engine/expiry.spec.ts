@@ -284,3 +284,56 @@ test('an older memory that arrives during a visit expires in the next round', as
   expiry.revisit(notes);
   expect([await round, await expiry.round()]).toEqual([1, 1]);
 });
+
+/** Spaces without an index and with a time to live of a day. Memory `n` of each was stored at `n` ms. */
+function scanned(sizes: Record<string, number>, onStep = (): void => {}) {
+  const memoriesOf = (length: number) =>
+    new Map(
+      Array.from({ length }, (_, at) => (at * 7) % length).map((n) => [
+        `m${n}`,
+        { id: `m${n}`, tags: [], storedAtMs: n },
+      ]),
+    );
+  const spaces = new Map(Object.entries(sizes).map(([name, size]) => [name, memoriesOf(size)]));
+  const lifetimes = new Map([...spaces.keys()].map((name) => [name, dayMs]));
+  const state = { nowMs: 2 * dayMs, scans: 0, steps: [] as string[] };
+  const expiry = new Expiry({
+    store: {
+      lifetimes,
+      expired: () => new Map(),
+      generationOf: () => 0,
+      *storedUntil(name: string) {
+        state.scans++;
+        for (const all = [...spaces.get(name)!.values()]; all.length > 0; ) yield all.splice(0, pageMax);
+        return Infinity;
+      },
+    } as never,
+    leads: () => true,
+    forget: async (name, ids) => {
+      state.steps.push(name);
+      onStep();
+      return ids.filter((id) => spaces.get(name)!.delete(id)).length;
+    },
+    isRestoring: async () => false,
+    believedMs: async () => state.nowMs,
+  });
+  return { expiry, state, lifetimes };
+}
+
+test('a space with a backlog takes turns with the others', async () => {
+  const { expiry, state } = scanned({ large: 40 * pageMax, small: 1 });
+  expect(await expiry.round()).toBe(40 * pageMax + 1);
+  expect(state.steps.indexOf('small')).toBeLessThan(20);
+});
+
+test('a backlog gives way to what becomes due meanwhile, and goes on where it was', async () => {
+  const { expiry, state, lifetimes } = scanned({ small: 1, large: 40 * pageMax }, () => {
+    if (state.steps.length === 1) expiry.endRound();
+  });
+  lifetimes.set('small', 3 * dayMs);
+  const first = await expiry.round();
+  state.nowMs += dayMs;
+  expect(first + (await expiry.round())).toBe(40 * pageMax + 1);
+  expect(state.steps.indexOf('small')).toBeLessThan(40);
+  expect(state.scans).toBe(3);
+});

@@ -29,11 +29,20 @@ export interface ExpiryOptions {
 /** When to look at a space again, unless its policy changes. */
 interface Visit {
   readonly ttlMs: number;
-  readonly atMs: number;
+  atMs: number;
+}
+
+/** What a space has yet to forget for one reason. */
+interface Backlog {
+  readonly space: SpaceId;
+  readonly reason: ExpiryReason;
+  readonly steps: Generator<readonly MemoryId[], undefined>;
 }
 
 /** Memories that are forgotten together. They leave the index in one turn. */
 export const pageMax = 64;
+/** After so many pages, the other spaces have their turn. */
+const stepsPerTurn = 16;
 
 /**
  * Forgets the memories whose own time has come, and those of spaces whose policy has a time to live. They are forgotten like any others: through the log, on all replicas.
@@ -42,6 +51,9 @@ export const pageMax = 64;
 export class Expiry {
   readonly #options: ExpiryOptions;
   readonly #visits = new Map<SpaceId, Visit>();
+  /** Those that one turn did not finish. They may outlast a round. */
+  readonly #backlogs = new Map<string, Backlog>();
+  #endsRound = false;
   #lastMs = -Infinity;
   #stopped = false;
   #forgotten = 0;
@@ -56,8 +68,18 @@ export class Expiry {
     return this.#awaitsRestore;
   }
 
+  /** Whether the last round was ended early, so that the next should follow at once. */
+  get wasCutShort(): boolean {
+    return this.#endsRound && !this.#stopped && this.#backlogs.size > 0;
+  }
+
   stop(): void {
     this.#stopped = true;
+  }
+
+  /** Lets the current round leave its backlogs to the next one, which also finds what has become due meanwhile. */
+  endRound(): void {
+    this.#endsRound = true;
   }
 
   /** Must be called when memories were written that may be older than those of the last visit, as by a restore. */
@@ -71,24 +93,28 @@ export class Expiry {
    */
   async round(): Promise<number> {
     const { store, leads } = this.#options;
+    this.#endsRound = false;
     const nowMs = await this.#options.believedMs();
     if (nowMs === undefined || this.#stopped) return 0;
-    // Visits that were planned by a clock that was ahead would come too late.
-    if (nowMs < this.#lastMs) this.#visits.clear();
+    // Visits that were planned by a clock that was ahead would come too late, and its backlogs too early.
+    if (nowMs < this.#lastMs) {
+      this.#visits.clear();
+      this.#backlogs.clear();
+    }
     this.#lastMs = nowMs;
     [this.#forgotten, this.#awaitsRestore] = [0, false];
     let failure: unknown;
     const pace = paceOn(this.#options.clock);
+    const turn = async (key: string, backlog: Backlog): Promise<void> => {
+      const hasMore = await this.#turn(backlog, pace).catch((error: unknown) => void (failure ??= error));
+      if (hasMore === true) this.#backlogs.set(key, backlog);
+      else this.#backlogs.delete(key);
+    };
     const isDue = (memory: Memory): boolean => !isPinned(memory) && (expiryOf(memory) ?? Infinity) <= nowMs;
     const due = [...store.expired(nowMs)].map(([space, ids]) => [space, ids, this.#generationOf(space)] as const);
     for (const [space, ids, generation] of due) {
       if (pace.isDue) await pace.step();
-      try {
-        for (let at = 0; at < ids.length; at += pageMax)
-          if (!(await this.#forget(space, ids.slice(at, at + pageMax), { generation, isDue }))) break;
-      } catch (error) {
-        failure ??= error;
-      }
+      if (!this.#backlogs.has(space)) await turn(space, { space, reason: { generation, isDue }, steps: inPages(ids) });
     }
     const { lifetimes } = store;
     await eachInTurns(this.#visits.keys(), pace, (space) => {
@@ -98,37 +124,43 @@ export class Expiry {
       if (pace.isDue) await pace.step();
       const known = this.#visits.get(space);
       if (!leads(space) || (known?.ttlMs === ttlMs && known.atMs > nowMs)) continue;
+      const key = `${space} ttl`;
+      if (this.#backlogs.get(key)?.reason.ttlMs === ttlMs) continue;
       const visit = { ttlMs, atMs: -Infinity };
       this.#visits.set(space, visit);
-      try {
-        const nextMs = await this.#expire(space, ttlMs, nowMs, pace);
-        // What is stored from now on expires later than this.
-        if (nextMs !== undefined) visit.atMs = Math.min(nextMs, nowMs) + ttlMs;
-      } catch (error) {
-        failure ??= error;
-      }
+      const reason = { generation: this.#generationOf(space), ttlMs, isDue: isStoredUntil(nowMs - ttlMs) };
+      await turn(key, { space, reason, steps: this.#outlived(space, visit, nowMs) });
     }
+    do {
+      for (const [key, backlog] of this.#backlogs) await turn(key, backlog);
+    } while (this.#backlogs.size > 0 && !this.#endsRound);
     if (failure !== undefined) throw failure;
     return this.#forgotten;
   }
 
-  /** Forgets what has outlived `ttlMs`. Returns when the oldest of the others was stored, or undefined if it had to stop. */
-  async #expire(space: SpaceId, ttlMs: number, nowMs: number, pace: Pace): Promise<number | undefined> {
-    const isDue = (memory: Memory): boolean => !isPinned(memory) && memory.storedAtMs <= nowMs - ttlMs;
-    const reason = { generation: this.#generationOf(space), ttlMs, isDue };
-    let nextMs = Infinity;
-    const pages = this.#options.store.storedUntil(space, nowMs - ttlMs, pageMax);
-    while (!this.#stopped) {
-      const page = pages.next();
-      if (page.done === true) return Math.min(nextMs, page.value);
-      const memories = page.value;
-      for (const memory of memories)
-        if (!isPinned(memory) && !isDue(memory)) nextMs = Math.min(nextMs, memory.storedAtMs);
-      const ids = memories.filter(isDue).map(({ id }) => id);
-      if (ids.length > 0 && !(await this.#forget(space, ids, reason))) break;
-      if (memories.length === pageMax || pace.isDue) await pace.step();
+  /** Returns whether another turn must follow. */
+  async #turn({ space, reason, steps }: Backlog, pace: Pace): Promise<boolean> {
+    for (let step = 0; step < stepsPerTurn; step++) {
+      const ids = this.#stopped ? undefined : steps.next().value;
+      if (ids === undefined || (ids.length > 0 && !(await this.#forget(space, ids, reason)))) return false;
+      if (step > 0 || pace.isDue) await pace.step();
     }
-    return undefined;
+    return true;
+  }
+
+  /** What has outlived the time to live. Plans the next visit if it is iterated to its end. */
+  *#outlived(space: SpaceId, visit: Visit, nowMs: number): Backlog['steps'] {
+    const isDue = isStoredUntil(nowMs - visit.ttlMs);
+    // What is stored from now on is no older than this.
+    let nextMs = nowMs;
+    const pages = this.#options.store.storedUntil(space, nowMs - visit.ttlMs, pageMax);
+    let page = pages.next();
+    for (; page.done !== true; page = pages.next()) {
+      for (const memory of page.value)
+        if (!isPinned(memory) && !isDue(memory)) nextMs = Math.min(nextMs, memory.storedAtMs);
+      yield page.value.filter(isDue).map(({ id }) => id);
+    }
+    visit.atMs = Math.min(nextMs, page.value) + visit.ttlMs;
   }
 
   /** One step. Returns whether the next one may follow. */
@@ -147,6 +179,14 @@ export class Expiry {
 }
 
 const isPinned = ({ tags }: Memory): boolean => tags.includes(pinnedTag);
+
+function isStoredUntil(untilMs: number): ExpiryReason['isDue'] {
+  return (memory) => !isPinned(memory) && memory.storedAtMs <= untilMs;
+}
+
+function* inPages(ids: readonly MemoryId[]): Backlog['steps'] {
+  for (let at = 0; at < ids.length; at += pageMax) yield ids.slice(at, at + pageMax);
+}
 
 /** A shorter time to live would forget memories before anybody can recall them, and is most likely a mistake. */
 const lifetimeMsMin = 1_000;

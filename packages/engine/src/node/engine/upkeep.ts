@@ -45,6 +45,7 @@ export class Upkeep {
         this.#consolidating ??= this.#consolidate().finally(() => (this.#consolidating = undefined));
       }),
       every(clock, options.expireEveryMs ?? expireEveryMs, () => {
+        this.#expiry.endRound();
         this.#expiring ??= this.#expire().finally(() => (this.#expiring = undefined));
       }),
     ];
@@ -110,8 +111,10 @@ export class Upkeep {
   }
 
   async #expire(): Promise<void> {
+    let hasRun = false;
     try {
       if (this.#parts.commitLog() !== undefined) await this.#parts.deletions.round();
+      hasRun = true;
       const hasWarned = this.#expiry.awaitsRestore;
       const forgotten = await this.#expiry.round();
       if (this.#expiry.awaitsRestore && !hasWarned) this.#options.log?.warn({}, awaitsRestore);
@@ -121,5 +124,6 @@ export class Upkeep {
       if (!(error instanceof EngramError) || !error.retryable)
         this.#options.log?.warn({ err: error }, 'expired memories could not be forgotten; retrying');
     }
+    if (hasRun && this.#expiry.wasCutShort) await this.#expire();
   }
 }
