@@ -337,3 +337,14 @@ test('a backlog gives way to what becomes due meanwhile, and goes on where it wa
   expect(state.steps.indexOf('small')).toBeLessThan(40);
   expect(state.scans).toBe(3);
 });
+
+test.each([640, 20_000])('a scan of %i memories serves many rounds, and each memory expires on time', async (size) => {
+  const { expiry, state } = scanned({ notes: size });
+  const rounds = 2 * Math.floor(size / 64);
+  for (state.nowMs = dayMs; state.nowMs < dayMs + rounds; state.nowMs++) {
+    expect(await expiry.round()).toBe(1);
+    expect(state.scans).toBeLessThanOrEqual(3);
+  }
+  state.nowMs += dayMs;
+  expect(await expiry.round()).toBe(size - rounds);
+});

@@ -30,7 +30,11 @@ export interface ExpiryOptions {
 interface Visit {
   readonly ttlMs: number;
   atMs: number;
+  /** The memories that expire before then, the oldest first. Without an index, they save a scan in each round. */
+  soon: readonly Aged[];
 }
+
+type Aged = Pick<Memory, 'id' | 'storedAtMs'>;
 
 /** What a space has yet to forget for one reason. */
 interface Backlog {
@@ -43,6 +47,8 @@ interface Backlog {
 export const pageMax = 64;
 /** After so many pages, the other spaces have their turn. */
 const stepsPerTurn = 16;
+/** A space without an index is short of RAM, so a visit notes only this share of the memories that it has read in vain. */
+const noted = { share: 1 / 64, max: 4_096 } as const;
 
 /**
  * Forgets the memories whose own time has come, and those of spaces whose policy has a time to live. They are forgotten like any others: through the log, on all replicas.
@@ -123,13 +129,14 @@ export class Expiry {
     for (const [space, ttlMs] of lifetimes) {
       if (pace.isDue) await pace.step();
       const known = this.#visits.get(space);
-      if (!leads(space) || (known?.ttlMs === ttlMs && known.atMs > nowMs)) continue;
+      const planned = known?.ttlMs === ttlMs && known.atMs > nowMs ? known : undefined;
+      if (!leads(space) || (planned && (planned.soon[0]?.storedAtMs ?? Infinity) > nowMs - ttlMs)) continue;
       const key = `${space} ttl`;
       if (this.#backlogs.get(key)?.reason.ttlMs === ttlMs) continue;
-      const visit = { ttlMs, atMs: -Infinity };
+      const visit = planned ?? { ttlMs, atMs: -Infinity, soon: [] };
       this.#visits.set(space, visit);
       const reason = { generation: this.#generationOf(space), ttlMs, isDue: isStoredUntil(nowMs - ttlMs) };
-      await turn(key, { space, reason, steps: this.#outlived(space, visit, nowMs) });
+      await turn(key, { space, reason, steps: planned ? dueOf(planned, nowMs) : this.#outlived(space, visit, nowMs) });
     }
     do {
       for (const [key, backlog] of this.#backlogs) await turn(key, backlog);
@@ -153,13 +160,26 @@ export class Expiry {
     const isDue = isStoredUntil(nowMs - visit.ttlMs);
     // What is stored from now on is no older than this.
     let nextMs = nowMs;
+    let spared = 0;
+    const soon: Aged[] = [];
+    const keepOldest = (count: number): void => {
+      const [next] = soon.sort((a, b) => a.storedAtMs - b.storedAtMs).splice(count);
+      nextMs = Math.min(nextMs, next?.storedAtMs ?? Infinity);
+    };
     const pages = this.#options.store.storedUntil(space, nowMs - visit.ttlMs, pageMax);
     let page = pages.next();
     for (; page.done !== true; page = pages.next()) {
-      for (const memory of page.value)
-        if (!isPinned(memory) && !isDue(memory)) nextMs = Math.min(nextMs, memory.storedAtMs);
+      for (const memory of page.value) {
+        if (isDue(memory)) continue;
+        spared++;
+        const { id, storedAtMs } = memory;
+        if (!isPinned(memory) && storedAtMs < nextMs) soon.push({ id, storedAtMs });
+      }
+      if (soon.length >= 2 * noted.max) keepOldest(noted.max);
       yield page.value.filter(isDue).map(({ id }) => id);
     }
+    keepOldest(Math.min(noted.max, Math.floor(spared * noted.share)));
+    visit.soon = soon;
     visit.atMs = Math.min(nextMs, page.value) + visit.ttlMs;
   }
 
@@ -182,6 +202,14 @@ const isPinned = ({ tags }: Memory): boolean => tags.includes(pinnedTag);
 
 function isStoredUntil(untilMs: number): ExpiryReason['isDue'] {
   return (memory) => !isPinned(memory) && memory.storedAtMs <= untilMs;
+}
+
+/** The noted memories that are due. They stay noted unless it is iterated to its end. */
+function* dueOf(visit: Visit, nowMs: number): Backlog['steps'] {
+  const due = visit.soon.filter(({ storedAtMs }) => storedAtMs <= nowMs - visit.ttlMs);
+  // A visit during which the index was dropped has read some twice.
+  yield* inPages([...new Set(due.map(({ id }) => id))]);
+  visit.soon = visit.soon.slice(due.length);
 }
 
 function* inPages(ids: readonly MemoryId[]): Backlog['steps'] {

@@ -235,7 +235,9 @@ export class WritePath {
       const atMs = this.#parts.wallClockMs();
       const writes = ids.flatMap((id) => {
         const found = store.lookup(space, id);
-        const isDue = found.kind === 'memory' ? reason.isDue(found.memory) : found.kind === 'damaged';
+        // A time to live waits for the repair: the id may have got another version since it was listed.
+        const isDue =
+          found.kind === 'memory' ? reason.isDue(found.memory) : found.kind === 'damaged' && reason.ttlMs === undefined;
         return isDue ? [newWrite(store, { kind: 'forget', space, id, atMs }, [])] : [];
       });
       if (writes.length > 0) await this.commit(writes, level, () => {});
