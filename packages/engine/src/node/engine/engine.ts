@@ -218,7 +218,10 @@ export class Engine {
       log: options.log,
     });
     this.warnings.add('clock', () => this.wallClock.warning());
-    this.scrub = new Scrub(store.integrity, this.#time, options.log);
+    this.scrub = new Scrub(store.integrity, this.#time, options.log, () => {
+      const names = this.spaceDirectory.names();
+      return names.length > 1 ? options.random.fork('scrub').pick(names) : undefined;
+    });
     this.#logScrub = new LogScrub(log, this.#time, options.log);
     this.warnings.add('log', () => this.#logScrub.warning);
     this.warnings.add('failover', () => provisionalWarning(this.#commitLog, partitions.all()));

@@ -1,4 +1,4 @@
-import { every, type Clock, type Log } from '@engram/kernel';
+import { every, type Clock, type Log, type SpaceId } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
 import type { StoreIntegrity, VerifiedUntil } from '@engram/memory';
 
@@ -17,13 +17,21 @@ export class Scrub {
   #slow: Promise<void> | undefined;
   #fast: Promise<void> | undefined;
 
-  constructor(integrity: Pick<StoreIntegrity, 'verify' | 'verifyKeys'>, clock: Clock, log: Log | undefined) {
+  /** @param anySpace Rounds in the background begin behind it, so that restarts do not always cut off the same spaces. */
+  constructor(
+    integrity: Pick<StoreIntegrity, 'verify' | 'verifyKeys'>,
+    clock: Clock,
+    log: Log | undefined,
+    anySpace?: () => SpaceId | undefined,
+  ) {
     this.#integrity = integrity;
     this.#clock = clock;
     this.#log = log;
+    let last: SpaceId | undefined;
     this.#stopTimer = every(clock, everyMs, () => {
+      last ??= anySpace?.();
       const pause = (): Promise<void> => sleep(clock, pauseMs, this.#stopped.signal);
-      this.#slow ??= this.#round(pause).finally(() => (this.#slow = undefined));
+      this.#slow ??= this.#round(pause, last).finally(() => (this.#slow = undefined));
     });
   }
 
@@ -38,14 +46,16 @@ export class Scrub {
     this.#stopped.abort();
   }
 
-  async #round(pause: () => Promise<void>): Promise<void> {
-    let until: VerifiedUntil | undefined;
+  async #round(pause: () => Promise<void>, last?: SpaceId): Promise<void> {
+    let until: VerifiedUntil | undefined = last && { space: last };
     try {
-      do {
-        await pause();
-        if (this.#stopped.signal.aborted) return;
-        until = this.#integrity.verify(until);
-      } while (until !== undefined);
+      // To the end of the store, and then from its beginning.
+      for (const end of last === undefined ? [undefined] : [undefined, last])
+        do {
+          await pause();
+          if (this.#stopped.signal.aborted) return;
+          until = this.#integrity.verify(until);
+        } while (until !== undefined && (end === undefined || until.space <= end));
       await this.#integrity.verifyKeys?.();
     } catch (error) {
       if (this.#stopped.signal.aborted) return;
