@@ -1,11 +1,11 @@
 import { parseMemoryId } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { keyed, KeyTable, travel } from '../../../test/key-table.js';
 import { simulatedDatabase, SimulatedTables } from '../../testing/index.js';
 import { openMemoryStore } from '../memory-store.js';
 import { idempotencyRecord } from '../records/record-codec.js';
-import { hashOfText } from './key-slots.js';
+import { hashOfText, KeySlots } from './key-slots.js';
 
 const idsOf = ({ table }: KeyTable, key: string) => table.find(key, 0)?.results.map(({ id }) => id);
 
@@ -149,4 +149,40 @@ test('a database that can only list its keys still recognises retries', async ()
     expect(['first', key].map((each) => store.findIdempotencyRecord(each, 0)?.key)).toEqual(['first', key]);
     await store.close();
   }
+});
+
+test('a snapshot collects the keys of a deleted space once for all its parts, also between writes', () => {
+  const keys = filled(100, 1_000);
+  keys.generation = 1;
+  const searches = vi.spyOn(KeySlots.prototype, 'with');
+  onTestFinished(() => searches.mockRestore());
+  for (let after = 0; after < 100; after++) {
+    const [first] = keys.table.marksOf(travel).deleted!(after);
+    expect(first![0]).toBe(after + 1);
+    if (after % 10 === 0) keys.note(keyed(`new${after}`, 'm'));
+  }
+  expect(searches.mock.calls.filter(([column]) => column === 'space').length).toBe(1);
+});
+
+test.each<[string, (keys: KeyTable) => void, string[]]>([
+  ['a key is used again', (keys) => keys.note(keyed('k1', 'm')), ['k0', 'k2']],
+  ['an old key is merged', (keys) => keys.table.merge(keyed('old', 'm')), ['old', 'k0', 'k1', 'k2']],
+  ['it is deleted again', (keys) => keys.generation++, ['k0', 'k1', 'k2', 'new']],
+  [
+    'the slots move',
+    (keys) => {
+      for (let at = 0; at < 40; at++) keys.note(keyed(`k${at % 2}`, 'm', `f${at}`));
+    },
+    ['k2'],
+  ],
+])('the keys of a deleted space are current if %s during a snapshot', (_, change, expected) => {
+  const keys = filled(3, 100);
+  keys.note(keyed('k2', 'second'));
+  keys.generation = 1;
+  keys.note(keyed('new', 'm'));
+  const deleted = () => keys.table.marksOf(travel).deleted!(-Infinity);
+  const [first] = deleted();
+  expect(first![0]).toBe(1);
+  change(keys);
+  expect([...deleted()].map(([, forget]) => forget.idempotency!.key)).toEqual(expected);
 });

@@ -138,15 +138,10 @@ export class IdempotencyTable {
   }
 
   *#deletedOf(space: SpaceId, after: number): Iterable<readonly [number, ForgetOperation]> {
-    const [slots, present] = [this.#slots, this.#options.generationOf(space)];
+    const present = this.#options.generationOf(space);
     if (present === 0) return;
-    const orders = slots
-      .with('space', this.#hashOf(space))
-      .filter((slot) => slots.orderOf(slot) > after && !slots.isOfGeneration(slot, present))
-      .map((slot) => slots.orderOf(slot))
-      .sort((a, b) => a - b);
-    for (const [at, order] of orders.entries()) {
-      const record = order === orders[at - 1] ? undefined : this.#records.get(order);
+    for (const order of this.#slots.deletedOrders(this.#hashOf(space), present, after)) {
+      const record = this.#records.get(order);
       if (record?.results[0]?.space !== space) continue;
       const forget = { kind: 'forget', space, id: record.results[0].id, atMs: 0, idempotency: markOf(record) } as const;
       yield [order, inGeneration<ForgetOperation>(forget, record.generation ?? 0)];

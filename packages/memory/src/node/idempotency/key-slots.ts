@@ -12,6 +12,14 @@ export interface Slot {
   readonly resultHash: number;
 }
 
+/** The slots of a space that are not of the generation `present`, by ascending order. */
+interface DeletedSlots {
+  readonly present: number;
+  readonly slots: Int32Array;
+  /** A copy, because a slot loses its order when it is removed. */
+  readonly orders: Float64Array;
+}
+
 const slotsMin = 16;
 
 /**
@@ -24,6 +32,8 @@ export class KeySlots {
   #orders = new Float64Array(0);
   #expiries = new Float64Array(0);
   #generations = new Int32Array(0);
+  /** By the hash of the space. A snapshot reads a list in many parts, so it is kept until its end is read or the slots move. */
+  readonly #deleted = new Map<number, DeletedSlots>();
   #oldest = 0;
   #end = 0;
   #size = 0;
@@ -42,12 +52,9 @@ export class KeySlots {
     return this.#expiries[slot]!;
   }
 
-  isOfGeneration(slot: number, generation: number): boolean {
-    return this.#generations[slot] === (generation | 0);
-  }
-
   add({ order, expiresAtMs, generation, keyHash, spaceHash, resultHash }: Slot): void {
     if (this.#end === this.#orders.length) this.#makeRoom();
+    if (this.#deleted.size > 0 && this.#deleted.get(spaceHash)?.present !== generation) this.#deleted.delete(spaceHash);
     const slot = this.#end++;
     this.#size++;
     this.#orders[slot] = order;
@@ -64,6 +71,20 @@ export class KeySlots {
     return slots.length === 0 ? slots : slots.filter((slot) => !this.#isRemoved(slot));
   }
 
+  /** The orders above `after` of a space's records that are not of the generation `present`, ascending. Holds until the next `add`. */
+  *deletedOrders(spaceHash: number, present: number, after: number): Iterable<number> {
+    const { slots, orders } = this.#deletedSlots(spaceHash, present);
+    let at = 0;
+    for (let end = orders.length; at < end; ) {
+      const middle = (at + end) >>> 1;
+      if (orders[middle]! > after) end = middle;
+      else at = middle + 1;
+    }
+    for (; at < orders.length; at++)
+      if (orders[at] !== orders[at - 1] && !this.#isRemoved(slots[at]!)) yield orders[at]!;
+    this.#deleted.delete(spaceHash);
+  }
+
   /** Removes a slot, and the others of its record. */
   removeRecord(slot: number): void {
     const [order, { key }] = [this.#orders[slot], this.#hashes];
@@ -74,12 +95,25 @@ export class KeySlots {
     }
   }
 
+  #deletedSlots(spaceHash: number, present: number): DeletedSlots {
+    const known = this.#deleted.get(spaceHash);
+    if (known?.present === present) return known;
+    const slots = this.with('space', spaceHash)
+      .filter((slot) => this.#generations[slot] !== (present | 0))
+      .sort((a, b) => this.orderOf(a) - this.orderOf(b));
+    const orders = new Float64Array(slots.map((slot) => this.orderOf(slot)));
+    const deleted = { present, slots: new Int32Array(slots), orders };
+    this.#deleted.set(spaceHash, deleted);
+    return deleted;
+  }
+
   #isRemoved(slot: number): boolean {
     return Number.isNaN(this.#orders[slot]);
   }
 
   /** Closes the gaps, and leaves a fifth free at least. So each `add` pays for moving a few slots. */
   #makeRoom(): void {
+    this.#deleted.clear();
     const hashes = Object.values(this.#hashes);
     const columns = [this.#orders, this.#expiries, this.#generations, ...hashes.map(({ values }) => values)];
     for (let [from, kept] = [this.#oldest, 0]; from < this.#end; from++) {
