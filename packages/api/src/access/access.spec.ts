@@ -199,3 +199,22 @@ test('a path that others may change is not trusted', async ({ skip }) => {
     expect(await isOwn(path)).toBe(mode === 0o755);
   }
 });
+
+test('callers that come during a check of the audit log share the next one, also after a failure', async () => {
+  const { access } = await node();
+  const verify = vi.spyOn(access.audit, 'verify');
+  let failed: Promise<unknown> | undefined;
+  const fail = await new Promise<(error: Error) => void>((begun) => {
+    verify.mockImplementationOnce(() => new Promise((_, reject) => begun(reject)));
+    failed = access.verifyAudit();
+  });
+  const waiting = [access.verifyAudit(), access.verifyAudit()];
+  await access.audit.record({ key: 'k1', what: 'createKey', result: 'done' });
+  expect(verify).toHaveBeenCalledTimes(1);
+  fail(new Error('unreadable'));
+  await expect(failed).rejects.toThrow('unreadable');
+  expect(await Promise.all(waiting)).toMatchObject([{ entries: 1 }, { entries: 1 }]);
+  expect(verify).toHaveBeenCalledTimes(2);
+  await access.verifyAudit();
+  expect(verify).toHaveBeenCalledTimes(3);
+});

@@ -72,6 +72,10 @@ export class Access {
   readonly #checked = new Map<string, CheckedKey>();
   readonly #limited = new WeakMap<ApiKey, ApiKey>();
   readonly #stopNoting: () => void;
+  /** Resolves when the last check of the audit log that was asked for has ended. */
+  #verified: Promise<unknown> = Promise.resolve();
+  /** The check that has not begun yet. */
+  #nextReport: Promise<AuditReport> | undefined;
 
   constructor(options: AccessOptions) {
     this.#options = options;
@@ -95,11 +99,21 @@ export class Access {
     return this.#options.audit;
   }
 
-  /** Checks whether the audit log of this node is whole. @throws EngramError when the cluster cannot be asked */
-  async verifyAudit(): Promise<AuditReport> {
-    const sealed = await this.#options.seal?.read();
-    const report = await this.audit.verify(sealed && [sealed]);
-    return { ...report, problem: sealed?.problem ?? report.problem };
+  /**
+   * Checks whether the audit log of this node is whole. A check reads all of it, so one runs at a time. Callers that come
+   * meanwhile share the next, because the running one may have passed an edit.
+   *
+   * @throws EngramError when the cluster cannot be asked
+   */
+  verifyAudit(): Promise<AuditReport> {
+    this.#nextReport ??= this.#verified.then(async () => {
+      this.#nextReport = undefined;
+      const sealed = await this.#options.seal?.read();
+      const report = await this.audit.verify(sealed && [sealed]);
+      return { ...report, problem: sealed?.problem ?? report.problem };
+    });
+    this.#verified = this.#nextReport.catch(() => undefined);
+    return this.#nextReport;
   }
 
   /** Takes the audit log as it is now for whole, once somebody has looked at what was wrong. */
