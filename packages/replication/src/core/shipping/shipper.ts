@@ -246,7 +246,7 @@ export class Shipper {
     if (next > copy.durable || (!skipsLog && this.#shared.recent.get(copy.partition, next) !== undefined)) {
       cursor.mode = 'live';
       peer.ready.add(copy.partition);
-    } else if (!skipsLog && copy.logIndex.floor(next) !== undefined) {
+    } else if (!skipsLog && copy.logIndex.searchFrom(next) !== undefined) {
       sometimes('a copy is served from the log');
       cursor.mode = 'log';
       peer.logging.add(copy.partition);
@@ -372,7 +372,7 @@ export class Shipper {
       const { logIndex } = this.#shared.replicas.get(partition)!;
       const { sent, uncompared } = this.#cursor(peer, partition)!;
       const toCompare = uncompared?.seq === sent ? logIndex.floor(sent) : undefined;
-      at = Math.min(at, toCompare ?? logIndex.floor(sent + 1) ?? 0);
+      at = Math.min(at, toCompare ?? logIndex.searchFrom(sent + 1) ?? 0);
     }
     return lsn(at);
   }

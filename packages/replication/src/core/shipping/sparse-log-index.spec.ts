@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest';
+import { CoreCluster, entryOf } from '../../../test/core-cluster.js';
+import { lsn } from '../lsn.js';
+import { SparseLogIndex } from './sparse-log-index.js';
+
+test.each(['trim', 'clear'] as const)('after an import and a %s, the index is exact again', (shrink) => {
+  const index = new SparseLogIndex();
+  for (let seq = 1; seq <= 300_000; seq++) index.add(seq, lsn(seq));
+  index[shrink](lsn(300_001));
+  for (const seq of [300_001, 300_002]) index.add(seq, lsn(seq));
+  expect(index.floor(300_002)).toBe(300_002);
+});
+
+test('an entry whose mark was trimmed is searched for, but not known to be in the log', () => {
+  const index = new SparseLogIndex();
+  for (let seq = 1; seq <= 600; seq++) index.add(seq, lsn(seq));
+  index.trim(lsn(598));
+  expect([index.from(599), index.floor(599)]).toEqual([598, undefined]);
+  expect([index.searchFrom(597), index.searchFrom(599)]).toEqual([undefined, 598]);
+  index.trim(lsn(601));
+  expect(index.searchFrom(600)).toBeUndefined();
+});
+
+test('a follower gets an entry from the log although the mark before it was trimmed', () => {
+  const three = ['a', 'b', 'c'];
+  const cluster = new CoreCluster(three, { options: { ringEntries: 1 } });
+  cluster.lead(entryOf(1, 'a', three));
+  for (let seq = 2; seq <= 259; seq++) cluster.append('a', seq, `w${seq}`, 'quorum');
+  cluster.onWire = (_from, to, bytes) => (to === 'c' ? undefined : bytes);
+  for (const seq of [260, 261]) cluster.append('a', seq, `w${seq}`, 'quorum');
+  cluster.dispatch('a', { kind: 'log-trimmed', first: lsn(260) });
+  cluster.onWire = (_from, _to, bytes) => bytes;
+  cluster.append('a', 262, 'w262', 'quorum');
+  cluster.advance(5_000);
+  expect([cluster.position('c'), cluster.takeEffects('a', 'open-snapshot')]).toEqual(['1/262', []]);
+});
