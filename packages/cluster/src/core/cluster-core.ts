@@ -421,8 +421,10 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   replicationCounters(): CountersSnapshot | undefined {
     return this.#replicas.core?.counters();
   }
-  /** What a purge and the store ask of the replicas of this node. @internal */
-  get replicas(): Pick<ReplicationCore, 'hasData' | 'keepsData' | 'slowestFollower' | 'primaryIn'> | undefined {
+  /** What a purge, the log and the store ask of the replicas of this node. @internal */
+  get replicas():
+    | Pick<ReplicationCore, 'hasData' | 'keepsData' | 'slowestFollower' | 'neededAfterSnapshots' | 'primaryIn'>
+    | undefined {
     return this.#replicas.core;
   }
   /** The log positions from which entries are still needed. */

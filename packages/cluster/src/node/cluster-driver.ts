@@ -38,6 +38,7 @@ import {
   type ReplicationInput,
   type ReplicationStatus,
   type SessionToken,
+  type Lsn,
 } from '@engram/replication/core';
 import type { LeavePlan } from '../core/leaving/departure.js';
 import { adminError } from './admin/admin-error.js';
@@ -54,7 +55,7 @@ import type { PeerRefusals, PlacementView } from './admin/placement-view.js';
 import type { Primaries } from './replicas/replica-contents.js';
 import { checkCopies } from './replicas/replica-count.js';
 import { PrimaryWrites } from './replicas/primary-writes.js';
-import { diskIsFull, logHasFailed, RoomWatch } from './replicas/room-watch.js';
+import { diskIsFull, diskIsLow, logHasFailed, RoomWatch } from './replicas/room-watch.js';
 import { replicationFailureOf } from './replication-failure.js';
 import { SleepWatch } from './turns/sleep-watch.js';
 import type { Durability, NewWrite, ReplicatedLog } from './replicas/replicated-log.js';
@@ -179,6 +180,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       canBeSpared: () => this.#writes.fullDisks.canBeSpared(),
       onChanged: (lack) => {
         this.#dispatch({ kind: 'room-changed', lack });
+        if (this.#isShortOfDisk) this.#releaseHeldLog();
         options.onRoomChanged?.();
       },
     });
@@ -396,6 +398,9 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       replicatedLog: this.#writes.open(core, performer, ack),
       driver: new Driver(core, this.#clock, (effect) => this.#perform(effect)),
     };
+    this.#parts.log.hold?.(() =>
+      this.#isShortOfDisk ? undefined : core.replicas?.neededAfterSnapshots(this.#clock.now()),
+    );
     // The members come first: the bootstrap node places replicas on the nodes that it sees.
     this.#dispatch({ kind: 'members-changed', nodes: this.#network.seen });
     if (this.lackOfRoom) this.#dispatch({ kind: 'room-changed', lack: this.lackOfRoom });
@@ -616,6 +621,19 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   close(): Promise<void> {
     this.#closed ??= this.#runClose();
     return this.#closed;
+  }
+
+  get #isShortOfDisk(): boolean {
+    return this.lackOfRoom?.cannotWrite === true || this.lackOfRoom?.reason === diskIsLow;
+  }
+
+  /** Deletes what earlier checkpoints have kept for snapshots. A new one would first have to write to the disk. */
+  #releaseHeldLog(): void {
+    this.#parts.log.checkpoint(0 as Lsn).then(
+      () => this.trimmed(),
+      // The next checkpoint retries the deletion, and reports a failure.
+      () => undefined,
+    );
   }
 
   async #runClose(): Promise<void> {

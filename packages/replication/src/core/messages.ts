@@ -35,7 +35,13 @@ export type LogEvent =
   | { readonly kind: 'segment-deleted'; readonly segment: Lsn }
   | { readonly kind: 'segment-delete-failed'; readonly message: string }
   /** With `discards`, the segments that it covers are deleted regardless of `retainBytes`. */
-  | { readonly kind: 'checkpoint'; readonly applied: Lsn; readonly discards?: boolean }
+  | {
+      readonly kind: 'checkpoint';
+      readonly applied: Lsn;
+      readonly discards?: boolean;
+      /** Until the next checkpoint, more than `retainBytes` is kept from here on. @internal */
+      readonly heldFrom?: Lsn | undefined;
+    }
   /** Finish the newest segment if it has entries. Answer: rolled. */
   | { readonly kind: 'roll' }
   | { readonly kind: 'close' };

@@ -43,6 +43,16 @@ const noSpace: LogEvent = { kind: 'write-failed', cause: 'no-space', message: 'n
 const bytesOf = (first: number, ...entries: LogEntry[]): Uint8Array =>
   segmentOf({ first, groups: [entries] }).subarray(H);
 
+test.each([
+  { gib: 3, discards: false, kind: 'retention-settled' },
+  { gib: 3, discards: true, kind: 'delete-segment' },
+  { gib: 4, discards: false, kind: 'delete-segment' },
+])('a hold yields only to its limit and to a discard: %o', ({ gib, discards, kind }) => {
+  const segments = [H, gib * 2 ** 30, H].map((bytes, at) => ({ firstLsn: lsn(at + 1), lastLsn: lsn(at + 1), bytes }));
+  const { feed } = newLog(small, segments);
+  expect(feed({ kind: 'checkpoint', applied: lsn(3), discards, heldFrom: lsn(1) })).toMatchObject([{ kind }]);
+});
+
 describe('an append', () => {
   test('is written, synced, and only then acknowledged', () => {
     const { feed } = newLog();

@@ -8,6 +8,9 @@ import { FrameWriter, SYNC_MARKER_BYTES } from './record.js';
 import { deletableSegments, type SegmentSummary } from './retention.js';
 import { encodeSegmentHeader, frameSeed, SEGMENT_HEADER_BYTES } from './segment-header.js';
 
+/** How far a hold lets the log grow beyond `retainBytes`. It is less than the growth that ends a backup. */
+const heldBytesMax = 4 * 2 ** 30;
+
 /** State of the log when the core starts: the result of recovery, after repair and sync. */
 export interface LogStart {
   readonly logId: bigint;
@@ -73,6 +76,7 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
   #deleting: Lsn | undefined;
   /** The highest checkpoint that `retainBytes` does not apply to. */
   #discarded = lsn(0);
+  #heldFrom = Infinity;
   #isRolling = false;
 
   constructor(checksum: Checksum, start: LogStart, options: LogOptions = {}) {
@@ -152,6 +156,7 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
       case 'segment-delete-failed':
         return this.#deleteFailed(event.message);
       case 'checkpoint':
+        this.#heldFrom = event.heldFrom ?? Infinity;
         return this.#deleteCovered(event.applied, event.discards === true);
       case 'roll':
         this.#isRolling = true;
@@ -360,7 +365,9 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
    * A segment that is still being written stays until the next checkpoint.
    */
   #deleteNext(): void {
-    const retainBytes = this.#segments[0]!.lastLsn <= this.#discarded ? 0 : this.#options.retainBytes;
+    const { lastLsn } = this.#segments[0]!;
+    const heldBytes = lastLsn >= this.#heldFrom ? heldBytesMax : 0;
+    const retainBytes = lastLsn <= this.#discarded ? 0 : this.#options.retainBytes + heldBytes;
     const [oldest] = this.#step === 'finished' ? [] : deletableSegments(this.#segments, this.#applied, retainBytes);
     this.#deleting = oldest && oldest.firstLsn !== this.#group?.segment.firstLsn ? oldest.firstLsn : undefined;
     this.#effects.push(

@@ -489,6 +489,11 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     return { needed: lower(needed, mustKeep), mustKeep };
   }
 
+  /** The first log position without which a snapshot would have to be repeated. @internal */
+  neededAfterSnapshots(now: Instant): Lsn | undefined {
+    return this.#shipper.neededAfterSnapshots(now);
+  }
+
   /** Returns the connected follower that needs the oldest entry of the log, and the position of that entry. */
   slowestFollower(): { readonly node: NodeId; readonly lsn: Lsn } | undefined {
     let slowest: { readonly node: NodeId; readonly lsn: Lsn } | undefined;

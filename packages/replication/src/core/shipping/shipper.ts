@@ -1,6 +1,6 @@
 import { assert, plusMs, sometimes, type Instant, type NodeId } from '@engram/kernel';
 import type { LogEntry } from '../entry.js';
-import { lsn } from '../lsn.js';
+import { lsn, type Lsn } from '../lsn.js';
 import { encodeMessage } from './codec.js';
 import { endComparison } from './entry-comparison.js';
 import { EpochHistory, type Position } from './epoch-history.js';
@@ -20,6 +20,16 @@ interface BatchGroup extends Omit<EntryGroup, 'firstSeq' | 'entries'> {
   readonly entries: LogEntry[];
   bytes: number;
 }
+
+/** A replica needs the log after `seq`. */
+interface LogHold {
+  readonly seq: number;
+  /** Set while the assignment does not name the replica. */
+  endsAt?: Instant | undefined;
+}
+
+/** A node with a new disk leaves the assignment, returns as a learner, and resumes its snapshot. */
+const unassignedHoldMs = 60_000;
 
 /** A message that is being assembled. */
 interface Batch {
@@ -43,6 +53,11 @@ export class Shipper {
   #shipped: { readonly groups: readonly BatchGroup[]; readonly bytes: Uint8Array } | undefined;
   /** The replicas that get a snapshot when they attach next, even if the log has their entries. */
   readonly #prefersSnapshot = new WeakSet<ReplicaCursor>();
+  /**
+   * By peer and partition, from the start of a snapshot until its replica has caught up. A hold outlasts the cursor,
+   * because the promotion of a learner opens a new epoch.
+   */
+  readonly #afterSnapshot = new Map<Peer, Map<number, LogHold>>();
 
   constructor(shared: ReplicationContext, peers: Peers) {
     this.#shared = shared;
@@ -90,11 +105,32 @@ export class Shipper {
   acked(peer: Peer, cursor: ReplicaCursor, seq: number): void {
     cursor.acked = Math.max(cursor.acked, seq);
     cursor.sent = Math.max(cursor.sent, cursor.acked);
+    const held = this.#afterSnapshot.get(peer);
+    if (held?.has(cursor.partition) && cursor.mode !== 'snapshot') {
+      if (cursor.acked >= this.#shared.replicas.get(cursor.partition)!.committed) held.delete(cursor.partition);
+      else held.set(cursor.partition, { seq: cursor.acked });
+    }
     while (cursor.inFlight.length > 0 && cursor.inFlight[0]!.lastSeq <= cursor.acked) {
       const { entries, bytes } = cursor.inFlight.shift()!;
       peer.inFlightEntries -= entries;
       peer.inFlightBytes -= bytes;
     }
+  }
+
+  /** The first log position without which a snapshot would have to be repeated. @internal */
+  neededAfterSnapshots(now: Instant): Lsn | undefined {
+    let first: Lsn | undefined;
+    for (const [peer, held] of this.#afterSnapshot)
+      for (const [partition, hold] of held) {
+        const copy = this.#shared.replicas.get(partition);
+        hold.endsAt = copy?.reign?.cursors.has(peer.node) ? undefined : (hold.endsAt ?? plusMs(now, unassignedHoldMs));
+        if (copy?.reign === undefined || (hold.endsAt ?? Infinity) <= now) held.delete(partition);
+        else if (hold.seq < copy.durable) {
+          const at = copy.logIndex.searchFrom(hold.seq + 1);
+          if (at !== undefined && at < (first ?? Infinity)) first = at;
+        }
+      }
+    return first;
   }
 
   /** Sends nothing to the replica until it attaches again. */
@@ -106,6 +142,7 @@ export class Shipper {
 
   /** The stream to the peer has closed. The messages in flight are lost. */
   lost(peer: Peer): void {
+    this.#afterSnapshot.delete(peer);
     for (const { reign } of this.#shared.replicas.values()) {
       const cursor = reign?.cursors.get(peer.node);
       if (cursor === undefined) continue;
@@ -429,6 +466,8 @@ export class Shipper {
       sendAt: 0 as Instant,
     };
     peer.snapshot = snapshot;
+    const held = this.#afterSnapshot.get(peer) ?? new Map<number, LogHold>();
+    this.#afterSnapshot.set(peer, held.set(copy.partition, { seq: at.seq }));
     this.#shared.counters.snapshotsSent++;
     this.#shared.effects.push({ kind: 'open-snapshot', id, partition: copy.partition, seq: at.seq });
     this.#peers.send(peer, {
