@@ -2,6 +2,7 @@ import type { ErrorCode } from '@engram/kernel';
 import type { CleanShutdownMarker } from './clean-shutdown-marker.js';
 import type { LogEntry } from './entry.js';
 import type { Lsn } from './lsn.js';
+import type { LogHold } from './retention.js';
 
 /** One call of `append`. The driver chooses `id`. */
 export interface AppendCall {
@@ -39,8 +40,8 @@ export type LogEvent =
       readonly kind: 'checkpoint';
       readonly applied: Lsn;
       readonly discards?: boolean;
-      /** Until the next checkpoint, more than `retainBytes` is kept from here on. @internal */
-      readonly heldFrom?: Lsn | undefined;
+      /** It applies until the next checkpoint. @internal */
+      readonly hold?: LogHold | undefined;
     }
   /** Finish the newest segment if it has entries. Answer: rolled. */
   | { readonly kind: 'roll' }

@@ -27,3 +27,9 @@ export function deletableSegments(
   }
   return deletable;
 }
+
+/** The entries from `from` on stay while the log is at most `bytes` beyond `retainBytes`. */
+export interface LogHold {
+  readonly from: Lsn;
+  readonly bytes: number;
+}

@@ -50,7 +50,8 @@ test.each([
 ])('a hold yields only to its limit and to a discard: %o', ({ gib, discards, kind }) => {
   const segments = [H, gib * 2 ** 30, H].map((bytes, at) => ({ firstLsn: lsn(at + 1), lastLsn: lsn(at + 1), bytes }));
   const { feed } = newLog(small, segments);
-  expect(feed({ kind: 'checkpoint', applied: lsn(3), discards, heldFrom: lsn(1) })).toMatchObject([{ kind }]);
+  const hold = { from: lsn(1), bytes: 4 * 2 ** 30 };
+  expect(feed({ kind: 'checkpoint', applied: lsn(3), discards, hold })).toMatchObject([{ kind }]);
 });
 
 describe('an append', () => {

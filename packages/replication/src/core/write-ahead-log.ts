@@ -5,11 +5,8 @@ import { lsn, plus, type Lsn } from './lsn.js';
 import type { AppendCall, DiskFault, LogEffect, LogEvent, LogState, Refusal } from './messages.js';
 import { resolveLogOptions, type LogOptions } from './options.js';
 import { FrameWriter, SYNC_MARKER_BYTES } from './record.js';
-import { deletableSegments, type SegmentSummary } from './retention.js';
+import { deletableSegments, type LogHold, type SegmentSummary } from './retention.js';
 import { encodeSegmentHeader, frameSeed, SEGMENT_HEADER_BYTES } from './segment-header.js';
-
-/** How far a hold lets the log grow beyond `retainBytes`. It is less than the growth that ends a backup. */
-const heldBytesMax = 4 * 2 ** 30;
 
 /** State of the log when the core starts: the result of recovery, after repair and sync. */
 export interface LogStart {
@@ -76,7 +73,7 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
   #deleting: Lsn | undefined;
   /** The highest checkpoint that `retainBytes` does not apply to. */
   #discarded = lsn(0);
-  #heldFrom = Infinity;
+  #hold: LogHold | undefined;
   #isRolling = false;
 
   constructor(checksum: Checksum, start: LogStart, options: LogOptions = {}) {
@@ -156,7 +153,7 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
       case 'segment-delete-failed':
         return this.#deleteFailed(event.message);
       case 'checkpoint':
-        this.#heldFrom = event.heldFrom ?? Infinity;
+        this.#hold = event.hold;
         return this.#deleteCovered(event.applied, event.discards === true);
       case 'roll':
         this.#isRolling = true;
@@ -366,7 +363,7 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
    */
   #deleteNext(): void {
     const { lastLsn } = this.#segments[0]!;
-    const heldBytes = lastLsn >= this.#heldFrom ? heldBytesMax : 0;
+    const heldBytes = this.#hold && lastLsn >= this.#hold.from ? this.#hold.bytes : 0;
     const retainBytes = lastLsn <= this.#discarded ? 0 : this.#options.retainBytes + heldBytes;
     const [oldest] = this.#step === 'finished' ? [] : deletableSegments(this.#segments, this.#applied, retainBytes);
     this.#deleting = oldest && oldest.firstLsn !== this.#group?.segment.firstLsn ? oldest.firstLsn : undefined;

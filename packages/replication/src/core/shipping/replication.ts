@@ -13,6 +13,7 @@ import {
 import type { Checksum } from '../checksum.js';
 import type { LogEntry } from '../entry.js';
 import { lsn, plus, type Lsn } from '../lsn.js';
+import type { LogHold } from '../retention.js';
 import { readMessage } from './codec.js';
 import { Counters, type CountersSnapshot } from './counters.js';
 import { DriverDialect, isLegacyEvent } from './deprecated-messages.js';
@@ -489,9 +490,9 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     return { needed: lower(needed, mustKeep), mustKeep };
   }
 
-  /** The first log position without which a snapshot would have to be repeated. @internal */
-  neededAfterSnapshots(now: Instant): Lsn | undefined {
-    return this.#shipper.neededAfterSnapshots(now);
+  /** The log without which a snapshot would have to be repeated. @internal */
+  neededAfterSnapshots(now: Instant): LogHold | undefined {
+    return this.#shipper.holds.needed(now);
   }
 
   /** Returns the connected follower that needs the oldest entry of the log, and the position of that entry. */

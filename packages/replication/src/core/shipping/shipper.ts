@@ -1,7 +1,8 @@
 import { assert, plusMs, sometimes, type Instant, type NodeId } from '@engram/kernel';
 import type { LogEntry } from '../entry.js';
-import { lsn, type Lsn } from '../lsn.js';
+import { lsn } from '../lsn.js';
 import { encodeMessage } from './codec.js';
+import { SnapshotHolds } from './snapshot-holds.js';
 import { endComparison } from './entry-comparison.js';
 import { EpochHistory, type Position } from './epoch-history.js';
 import { weightOf } from './log-writer.js';
@@ -20,16 +21,6 @@ interface BatchGroup extends Omit<EntryGroup, 'firstSeq' | 'entries'> {
   readonly entries: LogEntry[];
   bytes: number;
 }
-
-/** A replica needs the log after `seq`. */
-interface LogHold {
-  readonly seq: number;
-  /** Set while the assignment does not name the replica. */
-  endsAt?: Instant | undefined;
-}
-
-/** A node with a new disk leaves the assignment, returns as a learner, and resumes its snapshot. */
-const unassignedHoldMs = 60_000;
 
 /** A message that is being assembled. */
 interface Batch {
@@ -53,14 +44,12 @@ export class Shipper {
   #shipped: { readonly groups: readonly BatchGroup[]; readonly bytes: Uint8Array } | undefined;
   /** The replicas that get a snapshot when they attach next, even if the log has their entries. */
   readonly #prefersSnapshot = new WeakSet<ReplicaCursor>();
-  /**
-   * By peer and partition, from the start of a snapshot until its replica has caught up. A hold outlasts the cursor,
-   * because the promotion of a learner opens a new epoch.
-   */
-  readonly #afterSnapshot = new Map<Peer, Map<number, LogHold>>();
+  /** @internal */
+  readonly holds: SnapshotHolds;
 
   constructor(shared: ReplicationContext, peers: Peers) {
     this.#shared = shared;
+    this.holds = new SnapshotHolds(shared.replicas);
     this.#peers = peers;
   }
 
@@ -78,15 +67,12 @@ export class Shipper {
     cursor.sent = seq;
     if (cursor.target === Infinity) cursor.target = copy.durable;
     if (peer.snapshot?.partition === copy.partition) this.#endSnapshot(peer);
-    this.#route(peer, copy, cursor, this.#prefersSnapshot.delete(cursor) && seq < copy.committed);
-    if (
-      cursor.mode === 'snapshot' &&
-      resume !== undefined &&
-      copy.lineage.has(resume.at) &&
-      resume.at.seq <= copy.durable &&
-      resume.at.seq > seq
-    )
-      this.#beginSnapshot(peer, copy, resume);
+    const isPreferred = this.#prefersSnapshot.delete(cursor) && seq < copy.committed;
+    const canResume =
+      resume !== undefined && copy.lineage.has(resume.at) && resume.at.seq <= copy.durable && resume.at.seq > seq;
+    // A search of the log that finds nothing would begin the snapshot anew.
+    this.#route(peer, copy, cursor, isPreferred || (canResume && copy.logIndex.floor(seq + 1) === undefined));
+    if (cursor.mode === 'snapshot' && canResume) this.#beginSnapshot(peer, copy, resume);
   }
 
   preferSnapshots(node: NodeId): void {
@@ -105,32 +91,12 @@ export class Shipper {
   acked(peer: Peer, cursor: ReplicaCursor, seq: number): void {
     cursor.acked = Math.max(cursor.acked, seq);
     cursor.sent = Math.max(cursor.sent, cursor.acked);
-    const held = this.#afterSnapshot.get(peer);
-    if (held?.has(cursor.partition) && cursor.mode !== 'snapshot') {
-      if (cursor.acked >= this.#shared.replicas.get(cursor.partition)!.committed) held.delete(cursor.partition);
-      else held.set(cursor.partition, { seq: cursor.acked });
-    }
+    if (cursor.mode !== 'snapshot') this.holds.acked(peer.node, cursor.partition, cursor.acked);
     while (cursor.inFlight.length > 0 && cursor.inFlight[0]!.lastSeq <= cursor.acked) {
       const { entries, bytes } = cursor.inFlight.shift()!;
       peer.inFlightEntries -= entries;
       peer.inFlightBytes -= bytes;
     }
-  }
-
-  /** The first log position without which a snapshot would have to be repeated. @internal */
-  neededAfterSnapshots(now: Instant): Lsn | undefined {
-    let first: Lsn | undefined;
-    for (const [peer, held] of this.#afterSnapshot)
-      for (const [partition, hold] of held) {
-        const copy = this.#shared.replicas.get(partition);
-        hold.endsAt = copy?.reign?.cursors.has(peer.node) ? undefined : (hold.endsAt ?? plusMs(now, unassignedHoldMs));
-        if (copy?.reign === undefined || (hold.endsAt ?? Infinity) <= now) held.delete(partition);
-        else if (hold.seq < copy.durable) {
-          const at = copy.logIndex.searchFrom(hold.seq + 1);
-          if (at !== undefined && at < (first ?? Infinity)) first = at;
-        }
-      }
-    return first;
   }
 
   /** Sends nothing to the replica until it attaches again. */
@@ -142,7 +108,7 @@ export class Shipper {
 
   /** The stream to the peer has closed. The messages in flight are lost. */
   lost(peer: Peer): void {
-    this.#afterSnapshot.delete(peer);
+    this.holds.lost(peer.node);
     for (const { reign } of this.#shared.replicas.values()) {
       const cursor = reign?.cursors.get(peer.node);
       if (cursor === undefined) continue;
@@ -466,8 +432,7 @@ export class Shipper {
       sendAt: 0 as Instant,
     };
     peer.snapshot = snapshot;
-    const held = this.#afterSnapshot.get(peer) ?? new Map<number, LogHold>();
-    this.#afterSnapshot.set(peer, held.set(copy.partition, { seq: at.seq }));
+    this.holds.begun(peer.node, copy.partition, at.seq);
     this.#shared.counters.snapshotsSent++;
     this.#shared.effects.push({ kind: 'open-snapshot', id, partition: copy.partition, seq: at.seq });
     this.#peers.send(peer, {
@@ -496,6 +461,7 @@ export class Shipper {
     const { bytes, next } = snapshot.chunk!;
     snapshot.state = 'unacknowledged';
     this.#shared.counters.snapshotBytesSent += bytes.length;
+    this.holds.sent(peer.node, snapshot.partition, bytes.length);
     this.#peers.send(peer, {
       kind: 'snapshot-chunk',
       partition: snapshot.partition,

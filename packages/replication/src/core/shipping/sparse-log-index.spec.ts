@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { CoreCluster, entryOf } from '../../../test/core-cluster.js';
+import { CoreCluster, entryOf, messageIn } from '../../../test/core-cluster.js';
 import { lsn } from '../lsn.js';
 import { SparseLogIndex } from './sparse-log-index.js';
 
@@ -33,4 +33,37 @@ test('a follower gets an entry from the log although the mark before it was trim
   cluster.append('a', 262, 'w262', 'quorum');
   cluster.advance(5_000);
   expect([cluster.position('c'), cluster.takeEffects('a', 'open-snapshot')]).toEqual(['1/262', []]);
+});
+
+/** The log of `a` may hold the next entry of `c`, and does not. `c` has merged the first chunk of its snapshot. */
+function stalledSnapshot() {
+  const three = ['a', 'b', 'c'];
+  const cluster = new CoreCluster(three, { options: { ringEntries: 1 } });
+  const primary = cluster.members.get('a')!;
+  cluster.lead(entryOf(1, 'a', three));
+  for (let seq = 2; seq <= 517; seq++) cluster.append('a', seq, `w${seq}`, 'quorum');
+  cluster.onWire = (_from, to, bytes) => (to === 'c' ? undefined : bytes);
+  for (const seq of [518, 519, 520]) cluster.append('a', seq, `w${seq}`, 'quorum');
+  primary.log.splice(0, 518);
+  cluster.dispatch('a', { kind: 'log-trimmed', first: lsn(519) });
+  let chunks = 0;
+  cluster.onWire = (_from, _to, bytes) =>
+    messageIn(bytes).kind === 'snapshot-chunk' && ++chunks > 1 ? undefined : bytes;
+  cluster.cut('a', 'c');
+  for (let step = 0; step < 500 && chunks < 2; step++) cluster.advance(10);
+  return { cluster, core: primary.core };
+}
+
+test('a snapshot resumes although the log may hold the next entry', () => {
+  const { cluster } = stalledSnapshot();
+  cluster.clearEffects();
+  cluster.cut('a', 'c');
+  cluster.advance(2_000);
+  expect(cluster.takeEffects('a', 'read-snapshot')[0]!.cursor).not.toBe('');
+});
+
+test('a stalled snapshot holds only four times the bytes that it has sent', () => {
+  const { cluster, core } = stalledSnapshot();
+  cluster.append('a', 521, 'w521', 'quorum');
+  expect(core.neededAfterSnapshots(cluster.now)).toEqual({ from: 521, bytes: 4 * core.counters().snapshotBytesSent });
 });
