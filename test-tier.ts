@@ -15,9 +15,12 @@ export function seeds(...fixed: number[]): number[] {
   return fixed.map((seed) => seed + offset);
 }
 
-/** How many cases a costly property checks. The quick tier checks the first tenth, and at least ten. */
+const isComplete = (): boolean => Boolean(process.env['TEST_NIGHTLY']) || process.env['TEST_TIER'] === undefined;
+
+/** How many cases a costly property checks: the first tenth in the quick tier and the first third in the slow one, but at least ten. */
 export function cases(all: number): number {
-  return process.env['TEST_TIER'] === 'quick' ? Math.min(all, Math.max(10, Math.ceil(all / 10))) : all;
+  const divisor = process.env['TEST_TIER'] === 'quick' ? 10 : isComplete() ? 1 : 3;
+  return Math.min(all, Math.max(10, Math.ceil(all / divisor)));
 }
 
 /** The seeds or sizes with which a costly test is repeated. The quick tier takes only the first. */
@@ -27,5 +30,5 @@ export function someOf<Each>(all: readonly Each[]): readonly Each[] {
 
 /** Further seeds of a costly test, which both tiers leave to the nightly run. A seed that has failed does not belong here. */
 export function nightly<Each>(...further: Each[]): Each[] {
-  return process.env['TEST_NIGHTLY'] || process.env['TEST_TIER'] === undefined ? further : [];
+  return isComplete() ? further : [];
 }

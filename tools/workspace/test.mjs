@@ -39,7 +39,6 @@ const tiers = {
     examples: 'examples',
     releases: 'releases',
     'released-examples': 'released-examples',
-    cookbook: 'cookbook',
     start: 'start',
     checkout: 'checkout',
     upgrade: 'upgrade',
@@ -48,6 +47,7 @@ const tiers = {
     longer: 'longer',
   },
   nightly: {
+    cookbook: 'cookbook',
     fuzz: 'fuzz',
     'kill-slow': 'kill-slow',
     'older-upgrade': 'older-upgrade',

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { after, ManualClock, Random } from '@engram/kernel';
 import { forSeeds } from '@engram/kernel/sim';
+import { nightly } from '../../../../test-tier.js';
 import { isLinearizable } from '../../test/linearizable.js';
 import { runClients, type Histories } from '../../test/maelstrom-clients.js';
 import { MaelstromNetwork } from '../../test/maelstrom-network.js';
@@ -34,7 +35,7 @@ function simulate(seed: number, nodes: number): Histories {
 
 // The last has more nodes than the register has voters.
 test.each([3, 5, 9])('%i simulated nodes are linearizable through loss and partitions', (nodes) =>
-  forSeeds(1, 6, (seed) => {
+  forSeeds(1, nightly(6)[0] ?? 2, (seed) => {
     const histories = [...simulate(seed, nodes).values()];
     expect(histories.map(isLinearizable)).toEqual(Array(6).fill(true));
     const count = (outcome: string): number => histories.flat().filter((each) => each.outcome === outcome).length;
