@@ -41,8 +41,7 @@ test.concurrent('a node has its own flags, except while it starts and while it s
 });
 
 test.concurrent('the flags of the operator stay', async () => {
-  const reducer = process.version.startsWith('v20.') ? [] : ['--memory-reducer-gc-count=1'];
-  const seen = await flagsUnchanged('--heap_growing_percent=20', ...reducer);
+  const seen = await flagsUnchanged('--heap_growing_percent=20');
   expect(seen).toEqual({ starting: true, running: true, saving: true, saved: true });
 });
 

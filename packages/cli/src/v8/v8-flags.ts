@@ -3,7 +3,7 @@ import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
 import type { Log } from '@engram/kernel';
 
 /** The flags that a node changes, with V8's own values. */
-const defaults = { 'heap-growing-percent': 0, 'memory-reducer-gc-count': 2, 'semi-space-growth-factor': 2 };
+const defaults = { 'heap-growing-percent': 0, 'semi-space-growth-factor': 2 };
 
 type Flag = keyof typeof defaults;
 

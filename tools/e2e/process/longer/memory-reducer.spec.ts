@@ -1,18 +1,27 @@
-/** On Node.js 20, the launcher must reach V8's memory reducer before anything else starts its timer. */
-import { spawn } from 'node:child_process';
+/** The launcher must reach V8's memory reducer before anything else starts its timer. */
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
+import { installNode } from '../../../workspace/node-versions.mjs';
+import { fromSource } from '../../harness/server-process.js';
 
 const program = join(import.meta.dirname, '../../../../apps/server/bin/engram.js');
 
 /** Starts a node. The result tells how often the timer of the reducer has fired. */
-function start(...args: string[]): () => number {
+async function start(version: string, ...args: string[]): Promise<() => number> {
+  const binary = join(await installNode(version), 'node');
   const directory = mkdtempSync(join(tmpdir(), 'engram-reducer-'));
   const flags = ['--data-dir', directory, '--http-port', '0', '--grpc-port', '0', ...args];
-  const node = spawn(process.execPath, ['--trace-gc-verbose', program, 'start', ...flags]);
+  const node = spawn(binary, [
+    version === '20' ? '--trace-gc-verbose' : '--trace-memory-reducer',
+    program,
+    'start',
+    ...flags,
+  ]);
   const exited = once(node, 'exit');
   let trace = '';
   node.stdout.on('data', (part) => (trace += part));
@@ -24,12 +33,31 @@ function start(...args: string[]): () => number {
   return () => trace.match(/Memory reducer: \w+ alloc/g)?.length ?? 0;
 }
 
-test.skipIf(!process.version.startsWith('v20.'))(
-  'the memory reducer runs in the node of agents, but not in a server',
-  { meta: { skipReason: 'later versions have a flag for it' } },
-  async () => {
-    const [ofServer, ofAgents] = [start(), start('--stop-when-idle', '1h')];
+test.each(['20', '22', '24', '26'])(
+  'on Node.js %s, the memory reducer runs in the node of agents, but not in a server',
+  async (version) => {
+    const [ofServer, ofAgents] = [await start(version), await start(version, '--stop-when-idle', '1h')];
     await expect.poll(ofAgents, { timeout: 60_000 }).toBeGreaterThan(1);
     expect(ofServer()).toBe(0);
   },
 );
+
+test('a node survives if the memory reducer has begun during its slow start', async () => {
+  // The reducer's first collection is followed by another, which each full collection puts off.
+  const script = `
+    import { constants, PerformanceObserver } from 'node:perf_hooks';
+    import { keepHeapSteady } from '@engram/cli/v8';
+    setInterval(() => {}, 1_000);
+    Reflect.set({}, ' '.repeat(2 ** 21), 0);
+    const isOfReducer = ({ detail }) => detail.flags & constants.NODE_PERFORMANCE_GC_FLAGS_ALL_EXTERNAL_MEMORY;
+    await new Promise((resolve) => {
+      new PerformanceObserver((list) => list.getEntries().some(isOfReducer) && resolve()).observe({ type: 'gc' });
+    });
+    gc();
+    keepHeapSteady(['start'], { limitBytes: 2 ** 24, collectGarbage: gc }, console);
+    setTimeout(() => (gc(), process.stdout.write('alive', () => process.exit())), 1_100);`;
+  const binary = join(await installNode('24'), 'node');
+  const args = ['--expose-gc', fromSource, '--input-type=module', '--eval', script];
+  const { stdout } = await promisify(execFile)(binary, args, { cwd: import.meta.dirname, timeout: 200_000 });
+  expect(stdout).toBe('alive');
+});
