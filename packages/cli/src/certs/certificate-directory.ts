@@ -2,12 +2,12 @@
  * The files that `engram certs create` writes: an authority, a certificate and a key for each node, and the list of revoked
  * certificates.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { certificatesIn, certifiedNode, serverNames } from '@engram/cluster/internal/node';
 import { EngramError } from '@engram/kernel';
-import { replaceFileSync, syncName } from '@engram/kernel/internal/node';
 import { createAuthority, issueCertificate, revokeCertificates, type CertificateAndKey } from './authority.js';
+import { createPrivateFile, replacePrivateFile } from './private-file.js';
 
 /** A node that needs a certificate, and the names and addresses at which clients call it. */
 export interface NamedNode {
@@ -57,20 +57,20 @@ export async function createCertificates(
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     authority = await createAuthority(`Engram cluster ${options.cluster}`, { ...options, days: authorityDays });
     // The key is written first: an authority without its key could never issue anything.
-    writeNew(keyFile, authority.key);
-    writeNew(certFile, authority.cert);
+    createPrivateFile(keyFile, authority.key);
+    createPrivateFile(certFile, authority.cert);
     written.push(certFile, keyFile);
   }
   const listFile = join(directory, 'ca.crl');
   if (!existsSync(listFile)) {
-    writeNew(listFile, await revokeCertificates(authority, undefined, [], options.nowMs));
+    createPrivateFile(listFile, await revokeCertificates(authority, undefined, [], options.nowMs));
     written.push(listFile);
   }
   for (const { node, names } of nodes) {
     const issued = await issue(authority, { node, names: [...new Set([...names, ...ownNames])] }, options);
     const [cert, key] = filesOf(directory, node);
-    writeNew(key, issued.key);
-    writeNew(cert, issued.cert);
+    createPrivateFile(key, issued.key);
+    createPrivateFile(cert, issued.cert);
     written.push(cert, key);
   }
   return written;
@@ -93,9 +93,9 @@ export async function renewCertificates(
   for (const { cluster, node, names } of certified) {
     const issued = await issue(authority, { node, names }, { cluster, days, nowMs });
     const [cert, key] = filesOf(directory, node);
-    await replace(replacedFile(directory, node), validOf(directory, node, nowMs).join(''));
-    await replace(key, issued.key);
-    await replace(cert, issued.cert);
+    await replacePrivateFile(replacedFile(directory, node), validOf(directory, node, nowMs).join(''));
+    await replacePrivateFile(key, issued.key);
+    await replacePrivateFile(cert, issued.cert);
     written.push(cert, key);
   }
   return written;
@@ -112,7 +112,7 @@ export async function revokeNodes(directory: string, nodes: readonly string[], n
   const listFile = join(directory, 'ca.crl');
   const list = existsSync(listFile) ? readFileSync(listFile, 'utf8') : undefined;
   const revoked = certified.flatMap(({ node }) => validOf(directory, node, nowMs));
-  await replace(listFile, await revokeCertificates(authority, list, revoked, nowMs));
+  await replacePrivateFile(listFile, await revokeCertificates(authority, list, revoked, nowMs));
   return listFile;
 }
 
@@ -193,17 +193,4 @@ function readAuthority(directory: string): CertificateAndKey | undefined {
 /** The files of the certificate and of the key. */
 function filesOf(directory: string, name: string): readonly [cert: string, key: string] {
   return [join(directory, `${name}.crt`), join(directory, `${name}.key`)];
-}
-
-function writeNew(file: string, text: string): void {
-  writeFileSync(file, text, { mode: 0o600, flag: 'wx', flush: true });
-}
-
-/** A running node may read the file at any moment, so it always is complete. */
-async function replace(file: string, text: string): Promise<void> {
-  const next = `${file}.new`;
-  rmSync(next, { force: true });
-  writeNew(next, text);
-  replaceFileSync(next, file);
-  await syncName(file);
 }

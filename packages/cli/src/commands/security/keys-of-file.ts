@@ -1,9 +1,9 @@
 /** Changes the file that holds the keys of a cluster. Keys are named by their ids, and never printed. */
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { EngramError } from '@engram/kernel';
-import { replaceFileSync, syncName } from '@engram/kernel/internal/node';
 import { generateKey, Keyring } from '@engram/swim';
 import type { Wire } from '@engram/api/http/types';
+import { replacePrivateFile } from '../../certs/private-file.js';
 import { UsageError } from '../output/failures.js';
 
 /** Adds a new key at the end of the file. @returns its id */
@@ -63,10 +63,6 @@ function idOf(key: string): string {
   return new Keyring(key).ids[0]!;
 }
 
-async function write(file: string, keys: readonly string[]): Promise<void> {
-  const next = `${file}.new`;
-  rmSync(next, { force: true });
-  writeFileSync(next, `${keys.join('\n')}\n`, { mode: 0o600, flag: 'wx', flush: true });
-  replaceFileSync(next, file);
-  await syncName(file);
+function write(file: string, keys: readonly string[]): Promise<void> {
+  return replacePrivateFile(file, `${keys.join('\n')}\n`);
 }
