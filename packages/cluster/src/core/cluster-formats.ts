@@ -13,7 +13,7 @@ export type ReadableFormats = Readonly<Record<number, string>>;
  * The formats that this release reads. It must read all of the release before. Code that writes something new adds a format here, and
  * asks `ClusterDriver.mayWrite` first.
  */
-export const readableFormats: ReadableFormats = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0', 4: '0.4.0' };
+export const readableFormats: ReadableFormats = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0', 4: '0.4.0', 5: '0.5.0' };
 
 /** From this format on, a follower can tell entries that are not on their primary's disk yet. */
 export const earlyShippingFormat = 3;

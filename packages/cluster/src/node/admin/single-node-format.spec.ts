@@ -26,14 +26,14 @@ async function withFormat<Result>(use: (format: SingleNodeFormat) => Result): Pr
 
 test('a new directory begins in the newest format, which the release before refuses', async () => {
   expect(await withFormat((format) => format.mayWrite(2))).toBe(true);
-  await expect(openAs(releaseBefore)).rejects.toMatchObject({ hint: 'Install Engram 0.4.0 or newer.' });
+  await expect(openAs(releaseBefore)).rejects.toMatchObject({ hint: 'Install Engram 0.5.0 or newer.' });
 });
 
 test('a directory of the release before can go back to it until the upgrade is finalized', async () => {
   await openAs(releaseBefore);
   expect(await withFormat((format) => format.mayWrite(2))).toBe(false);
   await openAs(releaseBefore);
-  expect(await withFormat((format) => format.finalize())).toEqual({ changed: true, format: 4 });
-  expect(await withFormat((format) => format.finalize())).toEqual({ changed: false, format: 4 });
+  expect(await withFormat((format) => format.finalize())).toEqual({ changed: true, format: 5 });
+  expect(await withFormat((format) => format.finalize())).toEqual({ changed: false, format: 5 });
   await expect(openAs(releaseBefore)).rejects.toMatchObject({ code: 'invalid_config' });
 });
