@@ -49,3 +49,10 @@ function patternOf(line) {
     .replaceAll('*', '[^/]*');
   return new RegExp(`${/\/./.test(line) ? '^' : '(^|/)'}${body}/?$`);
 }
+
+/** The Markdown pages at the top of a package: its README, and then its reference pages. */
+export function pagesIn(directory) {
+  return namesIn(directory)
+    .filter((name) => name.endsWith('.md'))
+    .sort((one, other) => Number(other === 'README.md') - Number(one === 'README.md'));
+}

@@ -6,13 +6,13 @@
  * was tested with, in its exact version, because npm 12, pnpm and yarn read no lock file from a package.
  */
 import { execSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, relative, resolve, toNamespacedPath } from 'node:path';
 import { packedPage } from './packed-pages.mjs';
 import { requireBuild } from './require-build.mjs';
 import { root } from './ensure-installed.mjs';
-import { isLitter, packageFolders } from './checkout.mjs';
+import { isLitter, packageFolders, pagesIn } from './checkout.mjs';
 
 const readJson = (file) => JSON.parse(readFileSync(file, 'utf8'));
 
@@ -69,16 +69,16 @@ export function pack(destination, adapt = (manifest) => manifest) {
   }
 }
 
-/** Makes the links of the pages in `copy` work there. Returns the manifest, with the examples that they need. */
+/** Makes the links of the pages in `copy` work there. Returns the manifest, with these pages and their examples. */
 function packPages(copy, folder, manifest) {
-  let { files } = manifest;
-  for (const name of readdirSync(copy).filter((file) => file.endsWith('.md'))) {
-    const { text, examples } = packedPage(readFileSync(join(copy, name), 'utf8'), folder, manifest.files);
+  const files = new Set([...manifest.files, ...pagesIn(copy)]);
+  for (const name of pagesIn(copy)) {
+    const { text, examples } = packedPage(readFileSync(join(copy, name), 'utf8'), folder, [...files]);
     writeFileSync(join(copy, name), text);
     for (const path of examples) cpSync(join(root, path), join(copy, 'examples', basename(path)));
-    if (examples.length > 0) files = [...manifest.files, 'examples'];
+    if (examples.length > 0) files.add('examples');
   }
-  return { ...manifest, files };
+  return { ...manifest, files: [...files] };
 }
 
 /**

@@ -1,6 +1,7 @@
 /** What the READMEs of this clone show. A folder is named from the root: `packages/swim`. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { pagesIn } from '../../workspace/checkout.mjs';
 import { root } from '../releases/releases.js';
 import { blocksOf } from '../runbooks/page.js';
 
@@ -10,10 +11,20 @@ export interface Example {
   readonly output?: string | undefined;
 }
 
-/** @param heading of the only section to return */
+/** @param heading of the only section to return, from the README or else from a reference page */
 export function readmeOf(folder: string, heading?: string): string {
-  const page = readFileSync(join(root, folder, 'README.md'), 'utf8');
-  return heading === undefined ? page : page.split(/^## /m).find((section) => section.startsWith(`${heading}\n`))!;
+  if (heading === undefined) return readFileSync(join(root, folder, 'README.md'), 'utf8');
+  return manualOf(folder)
+    .split(/^## /m)
+    .find((section) => section.startsWith(`${heading}\n`))!;
+}
+
+/** The README of a package, followed by its reference pages. */
+export function manualOf(folder: string): string {
+  if (folder === '.') return readmeOf(folder);
+  return pagesIn(join(root, folder))
+    .map((page) => readFileSync(join(root, folder, page), 'utf8'))
+    .join('\n');
 }
 
 /** The lines of each block of `sh`. */
@@ -27,9 +38,9 @@ export function examplesIn(page: string): Example[] {
     .map(({ text, output }) => ({ code: `${text}\n`, output: output && `${output.text}\n` }));
 }
 
-/** The examples in a README, then those in `docs/examples` that it links to. */
+/** The examples in the pages of a package, then those in `docs/examples` that they link to. */
 export function examplesOf(folder: string): Example[] {
-  const page = readmeOf(folder);
+  const page = manualOf(folder);
   const linked = [...page.matchAll(/\]\((\S*docs\/examples\/\S+\.ts)\)/g)].map(([, link]) => {
     const code = readFileSync(join(root, folder, link!), 'utf8');
     return { code, output: /\/\* It prints:\n([^]*)\*\/\n$/.exec(code)?.[1] };

@@ -58,7 +58,7 @@ const withOutput = [['Engram', '.'], ...libraries.map((name) => [name, `packages
     .map((example, at) => ({ name, nth: at + 1, ...example })),
 );
 
-test.concurrent.for(withOutput)('example $nth with output in the README of $name', async (example, { expect }) => {
+test.concurrent.for(withOutput)('example $nth with output in the pages of $name', async (example, { expect }) => {
   expect(await runExample(example.code, root)).toBe(example.output);
 });
 

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { examplesIn, type Example } from '../examples/readme.js';
 import { asksOtherServices, runExample } from '../examples/run-example.js';
-import { namesIn, packageFolders } from '../../workspace/checkout.mjs';
+import { namesIn, packageFolders, pagesIn } from '../../workspace/checkout.mjs';
 
 interface Recorded extends Example {
   /** `packages/swim/README.md 2` for the second block of JavaScript or TypeScript in that file. */
@@ -44,7 +44,9 @@ export function readExamples(file: string): Recorded[] {
 }
 
 function readmeExamplesIn(checkout: string): Recorded[] {
-  const readmes = packageFolders(checkout).map((folder) => `${folder}/README.md`);
+  const readmes = packageFolders(checkout).flatMap((folder) =>
+    pagesIn(join(checkout, folder)).map((page) => `${folder}/${page}`),
+  );
   return ['README.md', ...readmes]
     .filter((file) => existsSync(join(checkout, file)))
     .flatMap((file) =>

@@ -2,14 +2,15 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { manualOf } from '../examples/readme.js';
 import { needlessExports } from './needless-exports.js';
 import { entryPointsOf, recordOf, releases, root } from './releases.js';
 
-test('a README names each new public export, or a public signature uses it', () => {
+test('a page of its package names each new public export, or a public signature uses it', () => {
   const records = releases.map((release) => readFileSync(recordOf(release, 'declarations.txt'), 'utf8'));
   const today = entryPointsOf(root).map((entryPoint) => ({
     ...entryPoint,
-    readme: readFileSync(join(root, 'packages', entryPoint.name.split('/')[1]!, 'README.md'), 'utf8'),
+    readme: manualOf(`packages/${entryPoint.name.split('/')[1]}`),
   }));
   expect(needlessExports(records, today), 'Move them to an `internal/` entry point.').toEqual([]);
 });

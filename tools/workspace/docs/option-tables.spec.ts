@@ -1,21 +1,20 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { withCurrentTables } from './option-tables.js';
-import { packagesIn } from '../checkout.mjs';
+import { packagesIn, pagesIn } from '../checkout.mjs';
 
 const packages = resolve(import.meta.dirname, '../../../packages');
-const readmeOf = (name: string): string => join(packages, name, 'README.md');
-const textOf = (name: string): string => readFileSync(readmeOf(name), 'utf8').replaceAll('\r\n', '\n');
-const withTables = packagesIn(packages).filter(
-  (name) => readdirSync(join(packages, name)).includes('README.md') && textOf(name).includes('<!-- options:'),
-);
+const textOf = (name, page) => readFileSync(join(packages, name, page), 'utf8').replaceAll('\r\n', '\n');
+const withTables = packagesIn(packages)
+  .flatMap((name) => pagesIn(join(packages, name)).map((page) => [name, page]))
+  .filter(([name, page]) => textOf(name, page).includes('<!-- options:'));
 
-test.each(withTables)('the README of %s has the options of its source', (name) => {
-  const current = withCurrentTables(textOf(name), name);
-  if (process.env['UPDATE']) writeFileSync(readmeOf(name), current);
+test.each(withTables)('%s/%s has the options of its source', (name, page) => {
+  const current = withCurrentTables(textOf(name, page), name);
+  if (process.env['UPDATE']) writeFileSync(join(packages, name, page), current);
 
-  expect(textOf(name), 'run `UPDATE=1 npx vitest run option-tables`').toBe(current);
+  expect(textOf(name, page), 'run `UPDATE=1 npx vitest run option-tables`').toBe(current);
 });
 
 test('a stale table is replaced, with the choices of a type, nested options and those that are required', () => {
