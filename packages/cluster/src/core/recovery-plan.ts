@@ -1,18 +1,12 @@
 /** Makes a cluster of the nodes that are left, when the majority of its voters is gone for good. */
 import { EngramError, growingMax, type ClusterId, type NodeId } from '@engram/kernel';
-import {
-  contentOf,
-  isQuorum,
-  removedMax,
-  replicasOf,
-  voterKey,
-  type MapContent,
-  type PartitionPlacement,
-  type RegisterState,
-} from '@engram/placement/core';
+import { contentOf, isQuorum, removedMax, voterKey, type MapContent, type RegisterState } from '@engram/placement/core';
 import { voterCount } from './controller.js';
 import { isKeptOutside } from './coordinator.js';
+import { planPartitions, type PartitionOutlook, type ReplicaEnd } from './recovery/partition-plan.js';
 import { areThreeSafer, leastCrowded } from './voter-spread.js';
+
+export { missedEpochsMax, type PartitionOutlook, type ReplicaEnd } from './recovery/partition-plan.js';
 
 /** What is on the disk of a node that is left. */
 export interface Survivor {
@@ -22,30 +16,6 @@ export interface Survivor {
   readonly accepted: RegisterState<MapContent> | undefined;
   /** The end of each replica on this disk, by partition. */
   readonly replicas: ReadonlyMap<number, ReplicaEnd>;
-}
-
-/** The last entry of a replica, and the highest epoch that it knows. */
-export interface ReplicaEnd {
-  readonly epoch: number;
-  readonly seq: number;
-  readonly promised: number;
-}
-
-/**
- * What is left of a partition, as far as the survivors know.
- *
- * - `whole`: every acknowledged write is there. Its primary is left, or so many replicas that one of them has each write.
- * - `behind`: writes that were acknowledged last may be missing.
- * - `gone`: no replica is left.
- */
-export interface PartitionOutlook {
-  readonly partition: number;
-  readonly state: 'whole' | 'behind' | 'gone';
-  /** How many replicas are left, and how many there were. */
-  readonly left: number;
-  readonly copies: number;
-  /** The last entry that is left. */
-  readonly end: Pick<ReplicaEnd, 'epoch' | 'seq'> | undefined;
 }
 
 /** The cluster that the survivors become. */
@@ -81,43 +51,18 @@ export function planRecovery(survivors: readonly Survivor[], clusterId: ClusterI
   const left = new Map(survivors.map((survivor) => [survivor.node, survivor]));
   const hasStaying = (id: NodeId): boolean => left.has(id);
   const roster = map.roster.filter(({ id }) => hasStaying(id)).map((node) => ({ ...node, state: 'active' as const }));
-  const load = new Map(roster.map(({ id }) => [id, 0]));
-  const outlook: PartitionOutlook[] = [];
-  const table = map.table.map((placement, partition) => {
-    const copies = replicasOf(placement);
-    const ends = copies
-      .filter(hasStaying)
-      .map((id) => ({ id, end: left.get(id)!.replicas.get(partition) ?? nothingYet }))
-      .sort((a, b) => b.end.epoch - a.end.epoch || b.end.seq - a.end.seq || load.get(a.id)! - load.get(b.id)!);
-    const [best] = ends;
-    const lostCopies = copies.length - ends.length;
-    outlook.push({
-      partition,
-      state:
-        best === undefined
-          ? 'gone'
-          : hasStaying(placement.primary) || 2 * lostCopies <= copies.length - 1
-            ? 'whole'
-            : 'behind',
-      left: ends.length,
-      copies: copies.length,
-      end: best && { epoch: best.end.epoch, seq: best.end.seq },
-    });
-    const primary = best?.id ?? leastLoaded(load);
-    load.set(primary, load.get(primary)! + 1);
-    const promised = survivors.map(({ replicas }) => replicas.get(partition)?.promised ?? 0);
-    return {
-      epoch: Math.max(placement.epoch, ...promised) + missedEpochsMax,
-      primary,
-      followers: ends.map(({ id }) => id).filter((id) => id !== primary),
-    } satisfies PartitionPlacement;
+  const plans = planPartitions(map.table, new Map(roster.map(({ id }) => [id, left.get(id)!.replicas])), {
+    isLeft: hasStaying,
+    arePrimariesAtWork: false,
+    mayFormerReplicaLead: false,
   });
+  const table = plans.map(({ placement }) => placement);
   const lost = map.roster.filter(({ id }) => !hasStaying(id));
   const removed = [...(map.removed ?? []), ...lost.map(({ id, storageId }) => ({ id, storageId }))].slice(-removedMax);
   const content = { ...contentOf(map), clusterId, roster, removed, table };
   return {
     state: recoveredState(content, versionAfter(known.version, wallClockMs)),
-    partitions: outlook,
+    partitions: plans.map(({ outlook }) => outlook),
     lost: [...new Set([...lost.map(({ id }) => id), ...[...voters, ...previousVoters].map(({ id }) => id)])]
       .filter((id) => !hasStaying(id))
       .sort(),
@@ -132,11 +77,6 @@ export function recoveredState(value: MapContent, version: number): RegisterStat
   return { version, votersVersion: version, changeId: 'recovered', voters, previousVoters: undefined, value };
 }
 
-/**
- * Epoch and position identify an entry. If the lost nodes have used an epoch of the recovered cluster, the replicas differ
- * unnoticed after an undo. A replica refuses a step above `growingStepMax`, also from 0, so this leaves room for 256 recoveries.
- */
-export const missedEpochsMax = 2 ** 14;
 /** Two years of one change a second. A voter that has missed a sixteenth of this cannot follow its cluster any more. */
 const missedChangesMax = 2 ** 26;
 
@@ -148,8 +88,6 @@ export function versionAfter(known: number, wallClockMs: number): number {
   const byTime = Math.min(Math.floor(wallClockMs) * 1_000, growingMax - 2 ** 40);
   return byTime > known + missedChangesMax ? byTime : known + missedChangesMax;
 }
-
-const nothingYet: ReplicaEnd = { epoch: 0, seq: 0, promised: 0 };
 
 function checkSurvivors(survivors: readonly Survivor[], known: RegisterState<MapContent>): void {
   const { value } = known;
@@ -178,8 +116,4 @@ function checkSurvivors(survivors: readonly Survivor[], known: RegisterState<Map
         hint: 'Start them. They take writes as soon as they reach each other.',
       },
     );
-}
-
-export function leastLoaded(load: ReadonlyMap<NodeId, number>): NodeId {
-  return [...load].reduce((least, each) => (each[1] < least[1] ? each : least))[0];
 }

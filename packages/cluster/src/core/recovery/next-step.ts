@@ -13,8 +13,9 @@ import { readableFormats } from '../cluster-formats.js';
 import type { BootstrapPolicies } from '../cluster-messages.js';
 import { firstMap } from '../first-map.js';
 import { markOf } from '../leaving/leave-marks.js';
-import { leastLoaded, missedEpochsMax, recoveredState, versionAfter } from '../recovery-plan.js';
+import { recoveredState, versionAfter } from '../recovery-plan.js';
 import { decodeQueue, queuePrefix, QueueValues } from '../turns/turn-queue.js';
+import { missedEpochsMax, planPartitions } from './partition-plan.js';
 import {
   hasDisk,
   newestStates,
@@ -135,46 +136,30 @@ function withoutLostNodes(
   const roster = survivors.map(({ card }) => ({ ...card, state: 'active' as const }));
   const lost = map.roster.filter((node) => !hasDisk(roster, node)).map(({ id, storageId }) => ({ id, storageId }));
   const isLeft = (id: NodeId): boolean => mapState !== 'gone' && !lost.some((node) => node.id === id);
-  const load = new Map(roster.map(({ id }) => [id, 0]));
-  const placed = map.table.map((placement, partition): [PartitionPlacement, DataState] => {
-    const replicas = replicasOf(placement);
-    const counted = replicas.filter(isLeft);
-    if (mapState === 'whole' && counted.length === replicas.length && isLeft(placement.moving?.to ?? placement.primary))
-      return [placement, 'whole'];
-    const ends = survivors.map(({ card: { id }, replicas }) => ({ id, ...(replicas.get(partition) ?? noReplica) }));
-    // A learner, or a node that has yet to remove its former replica, may have more than the replicas of the map.
-    const [best] = ends
-      .filter(({ id, hasEntries }) => hasEntries || counted.includes(id))
-      .sort((a, b) => b.epoch - a.epoch || b.seq - a.seq || load.get(a.id)! - load.get(b.id)!);
-    const hasPrimary = isLeft(placement.primary);
-    const primary = mapState === 'whole' && hasPrimary ? placement.primary : (best?.id ?? leastLoaded(load));
-    load.set(primary, load.get(primary)! + 1);
-    const deposed = new Set([...(placement.previousPrimaries?.nodes ?? []), placement.primary]);
-    deposed.delete(primary);
-    const next = {
-      epoch: Math.max(placement.epoch, ...ends.map(({ promised }) => promised)) + missedEpochsMax,
-      primary,
-      followers: counted.filter((id) => id !== primary),
-      ...(deposed.size > 0 && { previousPrimaries: { nodes: [...deposed], since: version } }),
-    };
-    if (best === undefined) return [next, 'gone'];
-    // The replicas may have moved in a map that only the lost nodes knew.
-    const isOutdated = mapState !== 'whole' && (best.hasEntries ? best.epoch : best.promised) > placement.epoch;
-    return [next, !isOutdated && (hasPrimary || 2 * counted.length > replicas.length) ? 'whole' : 'behind'];
+  const plans = planPartitions(map.table, new Map(survivors.map(({ card, replicas }) => [card.id, replicas])), {
+    isLeft,
+    arePrimariesAtWork: mapState === 'whole',
+    mayFormerReplicaLead: true,
   });
+  const table = plans.map(({ placement }, at) => withDeposed(placement, map.table[at]!, version));
   const removed = [...(map.removed ?? []), ...lost].slice(-removedMax);
   return {
-    value: { ...contentOf(map), roster, ...(removed.length > 0 && { removed }), table: placed.map(([next]) => next) },
+    value: { ...contentOf(map), roster, ...(removed.length > 0 && { removed }), table },
     losses: {
       survivors: roster.map(({ id }) => id),
       lostNodes: lost.map(({ id }) => id).sort(),
-      partitions: placed.map(([, state]) => state),
+      partitions: plans.map(({ outlook }) => outlook.state),
       values: mapState,
     },
   };
 }
 
-const noReplica = { epoch: 0, seq: 0, promised: 0, hasEntries: false };
+/** A new primary waits for the leases of those before it. */
+function withDeposed(next: PartitionPlacement, before: PartitionPlacement, since: number): PartitionPlacement {
+  const deposed = new Set([...(before.previousPrimaries?.nodes ?? []), before.primary]);
+  deposed.delete(next.primary);
+  return next === before || deposed.size === 0 ? next : { ...next, previousPrimaries: { nodes: [...deposed], since } };
+}
 
 /**
  * Waiting nodes queue again, because the lost voters may have granted higher tokens than theirs. A turn with a lease of its

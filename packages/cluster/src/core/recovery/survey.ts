@@ -2,7 +2,7 @@ import type { NodeId } from '@engram/kernel';
 import type { Accepted, MapContent, RegisterState } from '@engram/placement/core';
 import type { NodeInfo } from '../cluster-messages.js';
 import { saysMore } from '../map-source.js';
-import type { PartitionOutlook, ReplicaEnd } from '../recovery-plan.js';
+import type { PartitionOutlook, ReplicaEnd } from './partition-plan.js';
 
 export type MapState = RegisterState<MapContent>;
 
