@@ -9,6 +9,9 @@ export const anyVersion = -1;
 /** As a ttl: the key expires when it would have. */
 export const sameExpiry = -1;
 
+/** How long `await-change` waits before it responds with `unmet`. */
+export const awaitChangeMs = 10_000;
+
 export interface Request {
   readonly verb: (typeof verbs)[number];
   readonly key: Binary;

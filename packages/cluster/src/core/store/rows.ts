@@ -94,19 +94,6 @@ export class Rows {
     this.#firstExpiry = this.#blockExpiries.reduce((first, each) => Math.min(first, each), never);
   }
 
-  /** The first `count` keys after `after` that have the prefix and have not expired, in their order. */
-  keysAfter(after: Binary, prefix: Binary, count: number, now: number): readonly Binary[] {
-    let found: Binary[] = [];
-    let below: Binary | undefined;
-    this.#keys.forEach((key, index) => {
-      if (!key.startsWith(prefix) || key <= after || (below !== undefined && key > below)) return;
-      if (this.#expiries[index]! <= now || found.push(key) < 2 * count) return;
-      found = found.sort().slice(0, count);
-      below = found.at(-1);
-    });
-    return found.sort().slice(0, count);
-  }
-
   #put(index: number, version: number, expiresAt: number): void {
     this.#versions[index] = version;
     this.#expiries[index] = expiresAt;

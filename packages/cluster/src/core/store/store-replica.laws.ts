@@ -57,9 +57,7 @@ test('rows keep exactly the keys that have not expired', () => {
       if (now % 50 === 0) rows.removeExpired(now, 3);
     });
     const live = [...model.keys()].filter((key) => model.get(key)! > 2_000).sort();
-    expect(rows.keysAfter('12', '1', 20, 2_000)).toEqual(
-      live.filter((key) => key > '12' && key[0] === '1').slice(0, 20),
-    );
+    expect(rows.keys.filter((key) => rows.get(key, 2_000)).sort()).toEqual(live);
     while (rows.firstExpiry <= 2_000) rows.removeExpired(2_000, 3);
     expect([rows.keys.toSorted(), rows.bytes]).toEqual([live, live.length * rowOverheadBytes + live.join('').length]);
   });

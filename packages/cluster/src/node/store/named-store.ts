@@ -13,24 +13,30 @@ import { anyVersion, packNumber, sameExpiry, type Request } from '../../core/sto
 import { never, type Binary } from '../../core/store/rows.js';
 import { checkTimeout } from '../calls/open-calls.js';
 import type { ValueOptions } from '../turns/replicated-value.js';
-import { requestOf, type StoreCaller } from './store-caller.js';
-import { decodePage, type Response } from './store-codec.js';
-import type { StorePorts } from './store-ports.js';
+import type { CallerPorts } from './caller-ports.js';
+import { RowScan } from './row-scan.js';
+import { requestOf, StoreCaller } from './store-caller.js';
+import type { Response } from './store-codec.js';
 import { packValue, unpackValue } from './store-values.js';
-import type { StoreWatches } from './store-watches.js';
+import { StoreWatches } from './store-watches.js';
 import type { Store, StoreDeleteOptions, StoreEntry, StoreSetOptions, StoreWriteOptions } from './store.js';
 
 const nameBytesMax = 255;
 const keyBytesMax = 1_024;
-/** How many partitions a scan reads at once. */
-const scanWidth = 8;
 
-export interface NamedStorePorts extends StorePorts {
+export interface NamedStorePorts extends CallerPorts {
   readonly caller: StoreCaller;
   readonly watches: StoreWatches;
   readonly jitter: Random;
   /** By key, the end of the last `update` of this process. Its updates take turns, because all but one would fail. */
   readonly updates: Map<Binary, Promise<unknown>>;
+}
+
+/** Assembles what the stores of one process share. */
+export function namedStorePorts(ports: CallerPorts): NamedStorePorts {
+  const caller = new StoreCaller(ports);
+  const [watches, jitter] = [new StoreWatches(ports, caller), ports.host.random.fork('store jitter')];
+  return { ...ports, caller, watches, jitter, updates: new Map() };
 }
 
 /** The keys of one name. It checks what the program passes, and turns results into values and errors. */
@@ -96,11 +102,11 @@ export class NamedStore<Value> implements Store<Value> {
     return this.#watched('store.update', async () => {
       checkOptions('update', options, { ttlMs: true, timeoutMs: true });
       checkFunction('change', change);
-      const { updates, host, node } = this.#ports;
+      const { updates, host, calls } = this.#ports;
       const [bytes, ttlMs, timeoutMs] = [this.#keyOf(key), ttlOf(options) ?? sameExpiry, timeoutOf(options)];
       const endsAtMs = nowMs(host.clock) + timeoutMs;
       const work = Promise.resolve(updates.get(bytes)).then(() => this.#compareAndSet(key, change, ttlMs, endsAtMs));
-      const done = node.calls.settle(work, {
+      const done = calls.settle(work, {
         timeoutMs,
         late: `The update did not end within ${timeoutMs} ms.`,
         isWrite: true,
@@ -123,20 +129,12 @@ export class NamedStore<Value> implements Store<Value> {
 
   async *scan(prefix = '', options: ValueOptions = {}): AsyncIterableIterator<[key: string, value: Value]> {
     checkOptions('scan', options, { timeoutMs: true });
-    const { caller, partitions } = this.#ports;
     const [bytes, timeoutMs] = [this.#prefix + binaryOf('prefix', prefix, keyBytesMax), timeoutOf(options)];
-    const cursors = Array.from({ length: partitions }, (_, partition) => ({ partition, last: '' }));
-    while (cursors.length > 0) {
-      const pages = cursors.splice(0, scanWidth).map(async ({ partition, last }) => {
-        const { outcome, value } = await caller.call(partition, requestOf('scan', bytes, last), timeoutMs);
-        const rows = decodePage(value);
-        if (outcome === 'full') cursors.push({ partition, last: rows.at(-1)!.key });
-        return rows;
-      });
-      const read = Promise.all(pages);
+    for (const scan = new RowScan(this.#ports, bytes, timeoutMs); !scan.isDone; ) {
+      const read = scan.next();
       // A trace gets the result, and the rows have keys.
       await this.#watched('store.scan', async () => void (await read));
-      for (const { key, value } of (await read).flat())
+      for (const { key, value } of (await read).flatMap(({ rows }) => rows))
         yield [Buffer.from(key.slice(this.#prefix.length), 'latin1').toString(), unpackValue(value) as Value];
     }
   }
@@ -187,7 +185,7 @@ export class NamedStore<Value> implements Store<Value> {
 
   /** Traces get the name and not the key, which may be the secret of a session. */
   #watched<Result>(method: string, call: () => Promise<Result>): Promise<Result> {
-    return this.#ports.node.watch.calls.run(method, this.#name, call);
+    return this.#ports.callWatch.run(method, this.#name, call);
   }
 
   #keyOf(key: string): Binary {

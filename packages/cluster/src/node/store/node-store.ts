@@ -5,41 +5,42 @@ import { never } from '../../core/store/rows.js';
 import { answerPeers } from '../calls/peer-calls.js';
 import type { WriterPorts } from './batch-writer.js';
 import { ForkRepair } from './fork-repair.js';
-import { NamedStore, type NamedStorePorts } from './named-store.js';
+import { NamedStore, namedStorePorts, type NamedStorePorts } from './named-store.js';
+import { NodePrimaries } from './node-primaries.js';
 import { PeerClocks } from './peer-clocks.js';
-import { StoreCaller } from './store-caller.js';
 import { decodeRequest, encodeResponse, type Response } from './store-codec.js';
 import type { StorePorts } from './store-ports.js';
 import { StorePrimary } from './store-primary.js';
-import { StoreWatches } from './store-watches.js';
 import type { Store } from './store.js';
 
 const tendEveryMs = 2_000;
 
 /** Assembles the store of a node, and does what is due without a call. An unused store writes nothing and has no timer. */
 export class NodeStore {
-  readonly #ports: WriterPorts & NamedStorePorts;
+  readonly primaries: NodePrimaries;
+  readonly clocks: PeerClocks;
+  readonly #ports: WriterPorts;
+  readonly #named: NamedStorePorts;
   readonly #primaries = new Map<number, StorePrimary>();
   #stopTending: (() => void) | undefined;
 
   constructor(ports: StorePorts) {
-    const { node, host } = ports;
-    const caller = new StoreCaller(ports, (partition, command) => this.#serve(partition, command));
-    this.#ports = {
+    const { node } = ports;
+    this.primaries = new NodePrimaries(ports, (partition, command) => this.#serve(partition, command));
+    this.clocks = new PeerClocks(ports);
+    this.#ports = { ...ports, clocks: this.clocks, forks: new ForkRepair(ports) };
+    this.#named = namedStorePorts({
       ...ports,
-      caller,
-      clocks: new PeerClocks(ports),
-      forks: new ForkRepair(ports),
-      watches: new StoreWatches(ports, caller),
-      jitter: host.random.fork('store jitter'),
-      updates: new Map(),
-    };
+      primaries: this.primaries,
+      calls: node.calls,
+      callWatch: node.watch.calls,
+    });
     answerPeers(node, 'Store', (request) => {
       const { partition, command } = decodeRequest(request);
       return this.#serve(partition, command).then(encodeResponse);
     });
     node.on('primary-changed', ({ partition }) => {
-      caller.primaryChanged(partition);
+      this.#named.caller.primaryChanged(partition);
       this.#primaries.get(partition)?.wakeWatchers();
     });
   }
@@ -52,7 +53,7 @@ export class NodeStore {
   }
 
   named<Value>(name: string): Store<Value> {
-    return new NamedStore(name, this.#ports);
+    return new NamedStore(name, this.#named);
   }
 
   prepareFor(entries: readonly LogEntry[]): Promise<void> | undefined {
@@ -70,11 +71,11 @@ export class NodeStore {
   }
 
   async close(): Promise<void> {
-    const { state, caller, forks } = this.#ports;
+    const { state, forks } = this.#ports;
     state.onFirstUse = undefined;
     this.#stopTending?.();
     for (const primary of this.#primaries.values()) primary.wakeWatchers();
-    await Promise.all([caller.close(), forks.close()]);
+    await Promise.all([this.primaries.close(), forks.close()]);
   }
 
   #serve(partition: number, command: Command): Promise<Response> {

@@ -1,12 +1,9 @@
 import { EngramError, nowMs, type NodeId } from '@engram/kernel';
-import { storeFormat } from '../../core/cluster-formats.js';
 import { anyVersion, isWrite, type Command, type Request } from '../../core/store/commands.js';
 import { never, type Binary } from '../../core/store/rows.js';
-import { callPeer } from '../calls/peer-calls.js';
-import { RequestStreams } from '../transport/request-streams.js';
 import { CallWindow } from './call-window.js';
-import { commandBytes, decodeResponse, encodeRequest, type Response } from './store-codec.js';
-import type { StorePorts } from './store-ports.js';
+import type { CallerPorts } from './caller-ports.js';
+import { commandBytes, type Response } from './store-codec.js';
 
 const openCallsMax = 100_000;
 const openBytesMax = 256 * 1024 * 1024;
@@ -36,19 +33,15 @@ class Route {
 
 /** Takes each call of this process to the primary of its partition, and repeats it under the same number until it has a result. */
 export class StoreCaller {
-  readonly #ports: StorePorts;
-  readonly #serveHere: (partition: number, command: Command) => Promise<Response>;
+  readonly #ports: CallerPorts;
   readonly #id: number;
   readonly #routes: Route[] = [];
   readonly #windows = new Map<NodeId, CallWindow>();
-  /** Watches wait for seconds, and would use up the other streams. */
-  #watchStreams: RequestStreams | undefined;
   #openCalls = 0;
   #openBytes = 0;
 
-  constructor(ports: StorePorts, serveHere: (partition: number, command: Command) => Promise<Response>) {
+  constructor(ports: CallerPorts) {
     this.#ports = ports;
-    this.#serveHere = serveHere;
     const random = ports.host.random.fork('store caller');
     this.#id = random.below(2 ** 21) * 2 ** 32 + random.uint32();
   }
@@ -58,12 +51,12 @@ export class StoreCaller {
     if (this.#openCalls >= openCallsMax || this.#openBytes >= openBytesMax)
       throw new EngramError(
         'overloaded',
-        `${this.#openCalls} calls of the store wait on this node, with ${this.#openBytes} bytes.`,
+        `${this.#openCalls} calls of the store wait in this process, with ${this.#openBytes} bytes.`,
         {
           hint: 'Await some calls before you make more.',
         },
       );
-    return this.#ports.node.calls.settle(this.#repeat(partition, request, timeoutMs), {
+    return this.#ports.calls.settle(this.#repeat(partition, request, timeoutMs), {
       timeoutMs,
       late: 'A majority did not confirm this call of the store in time.',
       isWrite: isWrite(request),
@@ -80,12 +73,8 @@ export class StoreCaller {
     for (const end of attempts) end(error);
   }
 
-  async close(): Promise<void> {
-    await this.#watchStreams?.close(0);
-  }
-
   async #repeat(partition: number, request: Request, timeoutMs: number): Promise<Response> {
-    const { host, node } = this.#ports;
+    const { host, primaries } = this.#ports;
     const route = (this.#routes[partition] ??= new Route());
     const endsAtMs = nowMs(host.clock) + timeoutMs;
     const writes = isWrite(request);
@@ -112,10 +101,10 @@ export class StoreCaller {
         } catch (error) {
           if (!(error instanceof EngramError)) throw error;
           isInDoubt ||= isSent && error.details['indeterminate'] === true;
-          const mayRepeat = error.retryable || (error.code === 'log_failed' && node.driver.map()?.roster.length !== 1);
-          if (!mayRepeat || node.isClosing || nowMs(host.clock) + pauseMs >= endsAtMs)
+          const mayRepeat = error.retryable || (error.code === 'log_failed' && primaries.nodes.length !== 1);
+          if (!mayRepeat || primaries.isClosing || nowMs(host.clock) + pauseMs >= endsAtMs)
             throw failureOf(error, isInDoubt);
-          await node.driver.mapChanged(pauseMs);
+          await primaries.changed(pauseMs);
         }
       }
     } finally {
@@ -144,7 +133,7 @@ export class StoreCaller {
 
   #attempt(partition: number, route: Route, command: Command, endsAtMs: number): Promise<Response> {
     return new Promise((resolve, reject) => {
-      const primary = this.#primaryOf(partition);
+      const primary = this.#ports.primaries.primaryOf(partition);
       route.attempts.add(reject);
       this.#send(primary, partition, command, endsAtMs).then(
         (response) => {
@@ -161,56 +150,27 @@ export class StoreCaller {
   }
 
   async #send(primary: NodeId, partition: number, command: Command, endsAtMs: number): Promise<Response> {
-    const { id, host } = this.#ports;
+    const { host, primaries } = this.#ports;
     const window = command.verb === 'await-change' ? undefined : this.#windowTo(primary);
     const turn = window?.enter(commandBytes(command));
     try {
       if (turn) await turn;
       const leftMs = endsAtMs - nowMs(host.clock);
-      if (leftMs <= 0 || (turn && this.#primaryOf(partition) !== primary))
+      if (leftMs <= 0 || (turn && primaries.primaryOf(partition) !== primary))
         throw new EngramError('deadline_exceeded', `This call has waited too long for node ${primary}.`);
-      if (primary === id) return await this.#serveHere(partition, command);
-      const streams = window ? this.#ports.streams : this.#streamsOfWatches();
-      const request = encodeRequest(partition, command);
-      const call = { method: 'Store', request, timeoutMs: leftMs, isWrite: isWrite(command) };
-      return decodeResponse(await callPeer(streams, primary, call));
+      return await primaries.send(primary, partition, command, leftMs);
     } finally {
       window?.leave(commandBytes(command));
     }
   }
 
-  #primaryOf(partition: number): NodeId {
-    const { node } = this.#ports;
-    if (node.isClosing) throw new EngramError('shutting_down', 'This node is closed.');
-    const map = node.driver.map();
-    if (!map)
-      throw new EngramError('not_ready', node.failure ?? `This node is not ready; it waits for: ${node.waitsFor}.`, {
-        hint: 'Await node.ready().',
-      });
-    if ((map.format?.number ?? 1) < storeFormat)
-      throw new EngramError('precondition_failed', 'This cluster has no store until its upgrade is finalized.', {
-        hint: 'Call node.finalizeUpgrade() once all nodes run 0.4.0 or newer.',
-      });
-    return map.table[partition]!.primary;
-  }
-
   #windowTo(primary: NodeId): CallWindow {
     let window = this.#windows.get(primary);
     if (window) return window;
-    const roster = this.#ports.node.driver.map()?.roster;
-    for (const [node, { isIdle }] of this.#windows)
-      if (isIdle && !roster?.some(({ id }) => id === node)) this.#windows.delete(node);
+    const { nodes } = this.#ports.primaries;
+    for (const [node, { isIdle }] of this.#windows) if (isIdle && !nodes.includes(node)) this.#windows.delete(node);
     this.#windows.set(primary, (window = new CallWindow()));
     return window;
-  }
-
-  #streamsOfWatches(): RequestStreams {
-    const { node, host } = this.#ports;
-    return (this.#watchStreams ??= new RequestStreams({
-      dialer: node.driver.links.dialer,
-      connectTimeoutMs: 1_000,
-      clock: host.clock,
-    }));
   }
 }
 

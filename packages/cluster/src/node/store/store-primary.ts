@@ -1,11 +1,10 @@
 import { after } from '@engram/kernel';
-import { isWrite, resultOf, type Command, type Result } from '../../core/store/commands.js';
+import { awaitChangeMs, isWrite, resultOf, type Command, type Result } from '../../core/store/commands.js';
 import { never, type Binary } from '../../core/store/rows.js';
+import { Scans } from '../../core/store/scans.js';
 import { BatchWriter, unconfirmed, type WriterPorts } from './batch-writer.js';
 import { encodePage, type KeyedRow, type Response } from './store-codec.js';
 
-/** How long `await-change` waits before it responds with `unmet`. */
-export const awaitChangeMs = 10_000;
 const pageKeysMax = 1_000;
 const pageBytes = 256 * 1024;
 
@@ -15,6 +14,7 @@ export class StorePrimary {
   readonly #partition: number;
   readonly #ports: WriterPorts;
   readonly #watchers = new Map<Binary, Set<() => void>>();
+  readonly #scans = new Scans();
 
   constructor(partition: number, ports: WriterPorts) {
     this.writer = new BatchWriter(partition, ports);
@@ -67,10 +67,11 @@ export class StorePrimary {
     const { rows, head } = this.writer.replica.image;
     const page: KeyedRow[] = [];
     let bytes = 0;
-    for (const key of rows.keysAfter(last, prefix, pageKeysMax, head.now)) {
-      const row = rows.get(key, head.now)!;
+    for (const key of this.#scans.keysAfter(last, prefix, rows.keys, this.writer.settledIn)) {
+      const row = rows.get(key, head.now);
+      if (!row) continue;
       page.push({ key, ...row });
-      if ((bytes += key.length + row.value.length) >= pageBytes) break;
+      if ((bytes += key.length + row.value.length) >= pageBytes || page.length === pageKeysMax) break;
     }
     const isFull = bytes >= pageBytes || page.length === pageKeysMax;
     return resultOf(isFull ? 'full' : 'done', { value: encodePage(page), version: 0, expiresAt: never });

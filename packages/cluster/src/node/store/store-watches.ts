@@ -1,12 +1,11 @@
 import { EngramError } from '@engram/kernel';
 import { inContextOfCaller } from '@engram/kernel/internal/node';
 import { sleep } from '@engram/kernel/node';
-import type { Request } from '../../core/store/commands.js';
+import { awaitChangeMs, type Request } from '../../core/store/commands.js';
 import type { Binary } from '../../core/store/rows.js';
+import type { CallerPorts } from './caller-ports.js';
 import { requestOf, type StoreCaller } from './store-caller.js';
 import type { Response } from './store-codec.js';
-import type { StorePorts } from './store-ports.js';
-import { awaitChangeMs } from './store-primary.js';
 
 /** Each key has a call in flight, and a stream takes 1024. */
 const keysMax = 1_000;
@@ -27,12 +26,12 @@ interface WatchedKey {
 
 /** The watches of this process. Those of one key share a long poll at its primary, and a read after each change. */
 export class StoreWatches {
-  readonly #ports: StorePorts;
+  readonly #ports: CallerPorts;
   readonly #caller: StoreCaller;
   readonly #keys = new Map<Binary, WatchedKey>();
   #hasWarned = false;
 
-  constructor(ports: StorePorts, caller: StoreCaller) {
+  constructor(ports: CallerPorts, caller: StoreCaller) {
     this.#ports = ports;
     this.#caller = caller;
   }
@@ -41,7 +40,7 @@ export class StoreWatches {
   add(partition: number, key: Binary, report: Watch['report']): () => void {
     const known = this.#keys.get(key);
     if (!known && this.#keys.size >= keysMax)
-      throw new EngramError('overloaded', `A node can watch at most ${keysMax} keys of the store.`, {
+      throw new EngramError('overloaded', `A process can watch at most ${keysMax} keys of the store.`, {
         hint: `End some watches. A key counts for up to ${awaitChangeMs / 1_000} s after its last one.`,
       });
     const watched = known ?? { watches: new Set() };
@@ -56,7 +55,7 @@ export class StoreWatches {
   async #follow(partition: number, key: Binary, watched: WatchedKey): Promise<void> {
     const { watches } = watched;
     let poll: Promise<void> | undefined;
-    while (watches.size > 0 && !this.#ports.node.isClosing) {
+    while (watches.size > 0 && !this.#ports.primaries.isClosing) {
       const woken = new Promise<void>((resolve) => (watched.wake = resolve));
       // A watch that begins later may know of a newer value than this read returns.
       const earlier = [...watches];

@@ -1,0 +1,28 @@
+import type { Clock, Log, NodeId, Random } from '@engram/kernel';
+import type { Command } from '../../core/store/commands.js';
+import type { OpenCalls } from '../calls/open-calls.js';
+import type { CallWatch } from '../watch/call-watch.js';
+import type { Response } from './store-codec.js';
+
+/** How a process reaches the primaries of the store, as a node or as a client. */
+export interface Primaries {
+  readonly isClosing: boolean;
+  /** The nodes of the cluster, as far as they are known. */
+  readonly nodes: readonly NodeId[];
+  /** @throws EngramError if no call can be sent now */
+  primaryOf(partition: number): NodeId;
+  /** Makes one attempt. @throws EngramError For a write, `details.indeterminate` says whether the primary may have acted. */
+  send(primary: NodeId, partition: number, command: Command, timeoutMs: number): Promise<Response>;
+  /** Resolves when another attempt may succeed, and at the latest after the limit. */
+  changed(limitMs: number): Promise<void>;
+}
+
+/** What the calling side of the store takes from its process. */
+export interface CallerPorts {
+  readonly host: { readonly clock: Clock; readonly random: Random };
+  readonly log: Log;
+  readonly partitions: number;
+  readonly primaries: Primaries;
+  readonly calls: Pick<OpenCalls, 'settle'>;
+  readonly callWatch: Pick<CallWatch, 'run'>;
+}
