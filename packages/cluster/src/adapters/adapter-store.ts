@@ -1,9 +1,11 @@
 /** What the adapters on the store have in common. */
 import { createHash } from 'node:crypto';
 import { describeValue, OptionsError, wrongArgument } from '@engram/kernel';
+import type { ServiceHost } from '@engram/kernel/node';
 import { checkTimeout } from '../node/calls/open-calls.js';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
 import type { Store } from '../node/store/store.js';
+import type { Cluster } from '../open/cluster.js';
 
 /** Options of every adapter on the store. */
 export interface AdapterOptions {
@@ -15,10 +17,14 @@ const keyBytesMax = 1_024;
 const hashMark = '\0';
 const deletesAtOnce = 256;
 
-export function checkNode(adapter: string, node: ClusterNodeHandle): void {
+export function checkNode(adapter: string, node: Cluster | ClusterNodeHandle): void {
   if (typeof node?.store !== 'function')
-    throw wrongArgument(`${adapter} takes the node that startClusterNode resolves with, not ${describeValue(node)}`);
+    throw wrongArgument(
+      `${adapter} takes the result of openCluster, or the node that startClusterNode resolves with, not ${describeValue(node)}`,
+    );
 }
+
+export const hostOf = (node: Cluster | ClusterNodeHandle): ServiceHost => ('swim' in node ? node.swim.host : node.host);
 
 export function checkName(name: string): void {
   if (typeof name !== 'string' || name === '' || Buffer.byteLength(name) > 200)

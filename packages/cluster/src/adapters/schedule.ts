@@ -12,7 +12,8 @@ import { partsOf } from '@engram/kernel/internal/node';
 import { unlessAborted } from '@engram/kernel/node';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
 import type { Turn, TurnOptions } from '../node/turns/turn.js';
-import { checkName, checkNode } from './adapter-store.js';
+import type { Cluster } from '../open/cluster.js';
+import { checkName, checkNode, hostOf } from './adapter-store.js';
 import { AgreedClock } from './schedule/agreed-clock.js';
 import { cronTimetable } from './schedule/cron-timetable.js';
 import { nextTick, withTick, type StartedTicks } from './schedule/started-ticks.js';
@@ -44,7 +45,7 @@ const retryMs = 1_000;
 const claimMs = 300_000;
 
 /** The names of the schedules that each node follows. */
-const followed = new WeakMap<ClusterNodeHandle, Set<string>>();
+const followed = new WeakMap<Cluster | ClusterNodeHandle, Set<string>>();
 
 /**
  * Starts `job` once for each tick of a cron pattern, on one of the nodes that call this with the same name. A tick is recorded
@@ -53,7 +54,7 @@ const followed = new WeakMap<ClusterNodeHandle, Set<string>>();
  * @param pattern Five fields, or six with the seconds first.
  */
 export function schedule(
-  node: ClusterNodeHandle,
+  node: Cluster | ClusterNodeHandle,
   name: string,
   pattern: string,
   job: (run: ScheduledRun) => unknown,
@@ -65,7 +66,7 @@ export function schedule(
   const { timeZone = 'UTC', leaseMs, onError = (error) => console.error(`The schedule ${name}:`, error) } = options;
   for (const [what, given] of Object.entries({ job, onError }))
     if (typeof given !== 'function') throw new OptionsError(what, `must be a function, not ${describeValue(given)}`);
-  const { host } = node.swim;
+  const host = hostOf(node);
   const timetable = cronTimetable(pattern, timeZone, host.now());
   const store = node.store<StartedTicks>('engram:schedules');
   const names = followed.get(node) ?? new Set();
@@ -76,7 +77,8 @@ export function schedule(
       `${describeValue(name)} has a schedule on this node already; stop that, or use another`,
     );
   followed.set(node, names.add(name));
-  const [agreed, monotonic] = [AgreedClock.of(node.swim), partsOf(host).clock];
+  const agreed = 'swim' in node ? AgreedClock.of(node.swim) : { now: () => node.timeOfDay(), follow: () => undefined };
+  const monotonic = partsOf(host).clock;
   const beganAtMs = nowMs(monotonic);
 
   /** Returns the tick that this node must start. If there is none yet, it waits for a while. */

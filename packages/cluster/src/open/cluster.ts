@@ -1,0 +1,65 @@
+import type { ServiceHost } from '@engram/kernel/node';
+import type { Store } from '../node/store/store.js';
+import type { LockAttempt, Turn, TurnOptions } from '../node/turns/turn.js';
+import type { CallMetrics } from '../node/watch/call-watch.js';
+
+/** When a call of `lead` or `lock` gives up, and how long a silent holder keeps the name. */
+export interface ClusterLockOptions extends TurnOptions {
+  /**
+   * A holder that has crashed, stalled or lost its cluster loses the name after this many milliseconds, 500 at least. The
+   * lease is renewed after a third of that. @default 10000
+   */
+  readonly leaseMs?: number | undefined;
+}
+
+/** What one process knows of its use of the cluster. Later releases may add fields. */
+export interface ClusterMetrics {
+  /** Whether the node of the directory runs in this process. */
+  readonly holdsNode: boolean;
+  /** Open connections to nodes. */
+  readonly connections: number;
+  /** By method, such as `store.get` or `lock`. A method appears with its first call. */
+  readonly calls: Readonly<Record<string, CallMetrics>>;
+}
+
+/** What `openCluster` returns. Later releases may add members, so do not implement it. */
+export interface Cluster extends AsyncDisposable {
+  /** Keys and values that all processes share. Each name has keys of its own. */
+  store<Value = unknown>(name?: string): Store<Value>;
+  /**
+   * Runs `work` once, while no other call has this name, and returns its result. A lock is not reentrant.
+   *
+   * @throws What `work` throws. EngramError `unavailable` with `details.indeterminate` if the lock was lost before `work`
+   *   returned; `deadline_exceeded`, `overloaded`, `shutting_down`
+   */
+  lock<Result>(
+    name: string,
+    work: (turn: Turn) => Result | PromiseLike<Result>,
+    options?: ClusterLockOptions,
+  ): Promise<Result>;
+  /** Like `lock`, but `work` does not run if another call has the name. `timeoutMs` is 10000 by default. */
+  tryLock<Result>(
+    name: string,
+    work: (turn: Turn) => Result | PromiseLike<Result>,
+    options?: ClusterLockOptions,
+  ): Promise<LockAttempt<Result>>;
+  /**
+   * Runs `work` in one of the processes that call `lead` with this name. When the signal aborts, `work` must return; it is
+   * called again when this process leads again. Resolves when `work` returns while it leads, and at `close`.
+   */
+  lead(name: string, work: (turn: Turn) => unknown, options?: ClusterLockOptions): Promise<void>;
+  /**
+   * Connects, and resolves when the cluster takes writes. With a directory, it also waits until that node has caught up.
+   *
+   * @throws EngramError for what waiting cannot mend, such as a wrong key; or the reason of the signal
+   */
+  ready(options?: { readonly signal?: AbortSignal }): Promise<void>;
+  /** Returns the counters of this process. It asks no node, and opens nothing. */
+  metrics(): ClusterMetrics;
+  /** Lets open calls finish, releases the locks, and stops the node if this process holds it. No data depends on it. */
+  close(): Promise<void>;
+  /** The machine that this process runs on. */
+  readonly host: ServiceHost;
+  /** The time of day by the clocks of the nodes, never ahead of them. @internal */
+  timeOfDay(): Promise<number>;
+}
