@@ -50,13 +50,17 @@ export function socketIoAdapter(
     const [other] = adapters.values();
     if (other && other.nsp.server !== namespace.server)
       throw wrongArgument('Each Socket.IO server needs its own socketIoAdapter, with another topic');
-    if (!other)
-      peers = new Peers<Message>(
-        swim,
-        topic,
-        (message, reply) => adapters.get(message.namespace)?.receive(message, reply) ?? reply?.(undefined),
+    if (!other) {
+      peers = Peers.open<Message>(swim, topic, {
+        onMessage: (message, reply) => adapters.get(message.namespace)?.receive(message, reply) ?? reply?.(undefined),
         onError,
-      );
+      });
+      if (namespace.server._opts?.connectionStateRecovery)
+        process.emitWarning(
+          'socketIoAdapter does not support connectionStateRecovery: a client that reconnects gets a new session. Remove the option, and send such a client its state.',
+          { code: 'ENGRAM_IGNORED_OPTION' },
+        );
+    }
     const adapter: NamespaceAdapter = new NamespaceAdapter(namespace, {
       peers,
       clock: partsOf(swim.host).backgroundClock,

@@ -5,7 +5,7 @@ import type { Peers, Reply } from './peers.js';
 /** What this adapter uses of Socket.IO's classes, which the types of socket.io-adapter leave open. */
 export interface Namespace {
   readonly name: string;
-  readonly server: object;
+  readonly server: { readonly _opts?: { readonly connectionStateRecovery?: unknown } };
   readonly sockets: ReadonlyMap<string, Socket>;
   _onServerSideEmit(packet: unknown[]): void;
 }
@@ -115,6 +115,11 @@ export class NamespaceAdapter extends Adapter {
     return new Set(((await this.fetchSockets({ rooms })) as Socket[]).map(({ id }) => id));
   }
 
+  /** The rooms of all processes, as with the Redis adapter. */
+  async allRooms(): Promise<Set<Room>> {
+    return new Set(((await this.fetchSockets(everybody)) as Socket[]).flatMap(({ rooms }) => [...rooms]));
+  }
+
   override serverSideEmit(packet: unknown[]): void {
     const ack = packet.at(-1);
     if (typeof ack !== 'function') return this.#tell({ kind: 'server-side-emit', packet }, everybody);
@@ -174,6 +179,10 @@ export class NamespaceAdapter extends Adapter {
     const replies: unknown[] = [];
     this.#ports.peers.ask(this.#messageOf(command, options), {
       timeoutMs: timeoutOf(options),
+      timeoutWords: (asked) =>
+        command.kind === 'fetch'
+          ? 'timeout reached while waiting for fetchSockets response'
+          : `timeout reached: only ${replies.length} responses received out of ${asked}`,
       onReply: (value) => replies.push(value),
       onEnd: (error) => done(error, replies),
     });

@@ -11,6 +11,8 @@ export interface OutboxPorts {
   nextId(): Pick<Batch, 'sender' | 'number'>;
   /** Nothing takes requests at the member's address. */
   onAbsent(): void;
+  /** This process's own node has left or is closed. */
+  onNodeStopped(error: unknown): void;
   onError(error: unknown): void;
 }
 
@@ -66,11 +68,12 @@ export class Outbox {
   }
 
   async #send(bytes: Buffer): Promise<void> {
-    const { host, member, request, nextId, onAbsent, onError } = this.#ports;
+    const { host, member, request, nextId, onAbsent, onNodeStopped, onError } = this.#ports;
     const { signal } = this.#closing;
     const batch = encodeBatch({ ...nextId(), continues: this.#continues, bytes });
     const endsAtMs = nowMs(host.clock) + giveUpMs;
     for (let pauseMs = 10; !signal.aborted; pauseMs = Math.min(2 * pauseMs, retryMsMax)) {
+      const waiting = this.#lines.length;
       try {
         await request(batch, signal);
         if (bytes.length > 0) this.#continues = bytes.at(-1) !== newline;
@@ -79,9 +82,11 @@ export class Outbox {
         if (signal.aborted) return;
         const { code, details } = error as EngramError;
         if (code === 'payload_too_large' && bytes.length > 1) return this.#putBack(bytes);
+        if (code === 'not_ready' || (code === 'shutting_down' && !details['member'])) onNodeStopped(error);
         const hasNoAdapter = code === 'route_not_found' || code === 'precondition_failed' || code === 'shutting_down';
         if (hasNoAdapter || (code === 'unavailable' && details['mayHaveRun'] === false)) onAbsent();
-        if (hasNoAdapter) return this.#discard();
+        // A later line may be the reply to a question, for which the member has begun to listen meanwhile.
+        if (hasNoAdapter) return this.#discard(waiting);
         if (nowMs(host.clock) >= endsAtMs) {
           this.#discard();
           return onError(new EngramError(code, `Messages of Socket.IO for ${member} were dropped.`, { cause: error }));
@@ -98,8 +103,9 @@ export class Outbox {
     this.#bytes += bytes.length;
   }
 
-  #discard(): void {
-    [this.#lines, this.#bytes, this.#continues] = [[], 0, false];
+  #discard(count: number = this.#lines.length): void {
+    for (const line of this.#lines.splice(0, count)) this.#bytes -= line.length;
+    this.#continues = false;
   }
 
   #overflow(): void {

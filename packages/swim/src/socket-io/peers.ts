@@ -1,4 +1,4 @@
-import { after, EngramError } from '@engram/kernel';
+import { after, EngramError, nowMs, wrongArgument } from '@engram/kernel';
 import { partsOf, type HostParts } from '@engram/kernel/internal/node';
 import { sleep } from '@engram/kernel/node';
 import type { SwimHandle } from '../node/create-swim.js';
@@ -15,10 +15,18 @@ export type Reply = (value: unknown, isLast?: boolean) => void;
 
 export interface Question {
   readonly timeoutMs: number;
+  /** How the message of a timeout begins. */
+  timeoutWords?(asked: number): string;
   onReply(value: unknown, member: string): void;
   /** The member has sent its last reply, or is absent. */
   onDone?(member: string): void;
   onEnd?(error: EngramError | undefined): void;
+}
+
+/** The Socket.IO server that gets the messages of the other members. */
+export interface Receiver<Message> {
+  onMessage(message: Message, reply: Reply | undefined): unknown;
+  onError(error: unknown): void;
 }
 
 interface OpenQuestion {
@@ -35,44 +43,54 @@ type Line<Message> =
 const checkEveryMs = 200;
 const flushMs = 2_000;
 
-/** Messages and questions to all other members, in the order in which this process sends them. */
+/** A closed server still sends, and a member reads one stream per node and topic. So the next server continues that stream. */
+const streams = new WeakMap<AdapterSwim, Map<string, unknown>>();
+
+/**
+ * Messages and questions to all other members, in the order in which this process sends them.
+ *
+ * Both work after `close` too, because Socket.IO closes its adapter while the handlers of `disconnect` still run.
+ * Invariant: this listens on the node exactly while its server is open or a question awaits replies.
+ */
 export class Peers<Message> {
   readonly #swim: AdapterSwim;
   readonly #host: HostParts;
   readonly #topic: string;
-  readonly #onMessage: (message: Message, reply: Reply | undefined) => unknown;
-  readonly #onError: (error: unknown) => void;
+  readonly #onError = (error: unknown): void => this.#receiver.onError(error);
   readonly #outboxes = new Map<string, Outbox>();
   readonly #inboxes = new Map<string, Inbox>();
   readonly #questions = new Map<number, OpenQuestion>();
-  readonly #stopListening: readonly (() => void)[];
   readonly #sender: number;
   /** Numbers batches and questions. It begins at random, so that a reply to an earlier process fits no question. */
   #count: number;
   #cancelCheck: (() => void) | undefined;
-  #isClosed = false;
+  #stopListening: readonly (() => void)[] | undefined;
+  #receiver: Receiver<Message>;
+  #state: 'open' | 'closed' | 'node-stopped' = 'closed';
 
-  constructor(
-    swim: AdapterSwim,
-    topic: string,
-    onMessage: (message: Message, reply: Reply | undefined) => unknown,
-    onError: (error: unknown) => void,
-  ) {
+  static open<Message>(swim: AdapterSwim, topic: string, receiver: Receiver<Message>): Peers<Message> {
+    const topics = streams.get(swim) ?? new Map<string, unknown>();
+    const peers = (topics.get(topic) as Peers<Message> | undefined) ?? new Peers(swim, topic, receiver);
+    if (peers.#state === 'open')
+      throw wrongArgument(`A Socket.IO server of this node has the topic ${topic} already; use another topic`);
+    peers.#listen();
+    peers.#receiver = receiver;
+    peers.#state = 'open';
+    streams.set(swim, topics.set(topic, peers));
+    return peers;
+  }
+
+  private constructor(swim: AdapterSwim, topic: string, receiver: Receiver<Message>) {
     this.#swim = swim;
     this.#host = partsOf(swim.host);
     this.#topic = topic;
-    this.#onMessage = onMessage;
-    this.#onError = onError;
+    this.#receiver = receiver;
     this.#sender = this.#count = Math.floor(swim.host.random() * 2 ** 47);
-    this.#stopListening = [
-      swim.handle((bytes, { from }) => this.#inboxOf(from).take(decodeBatch(bytes)), { topic }),
-      ...(['dead', 'left', 'restarted'] as const).map((type) => swim.on(type, ({ member }) => this.#drop(member.name))),
-    ];
   }
 
   get names(): string[] {
     const { members, name: self } = this.#swim;
-    return this.#isClosed ? [] : members.reachable.map(({ name }) => name).filter((name) => name !== self);
+    return members.reachable.map(({ name }) => name).filter((name) => name !== self);
   }
 
   tell(message: Message): void {
@@ -83,29 +101,78 @@ export class Peers<Message> {
     const [names, id] = [this.names, ++this.#count];
     if (names.length === 0) return queueMicrotask(() => question.onEnd?.(undefined));
     this.#send(names, { message, id });
+    try {
+      this.#listen();
+    } catch (error) {
+      // Something else has taken the topic of this closed server, and gets the replies.
+      this.#onError(error);
+      return queueMicrotask(() => question.onEnd?.(undefined));
+    }
     const awaited = new Set(names);
     const cancelTimeout = after(this.#host.clock, question.timeoutMs, () => {
       const text = `${[...awaited].join(', ')} did not respond within ${question.timeoutMs} ms.`;
-      this.#end(id, new EngramError('deadline_exceeded', text));
+      // Programs look for the words of the other adapters.
+      const words = question.timeoutWords?.(names.length) ?? 'timeout reached';
+      // A rejection in a handler of `disconnect` would end the process before it has left.
+      this.#end(id, this.#state === 'open' ? new EngramError('deadline_exceeded', `${words}: ${text}`) : undefined);
     });
     this.#questions.set(id, { question, awaited, cancelTimeout });
     this.#checkLater();
   }
 
-  /** Takes no more messages, and gives those that wait a moment to arrive. */
+  /** Waits for open questions and unsent messages, so that the node can leave next. Questions that take too long end with the replies that they have. */
   async close(): Promise<void> {
-    this.#isClosed = true;
-    for (const stop of this.#stopListening) stop();
+    this.#state = 'closed';
+    this.#releaseIfUnused();
+    if (!this.#isFlushing && this.names.length === 0) return;
+    const endsAtMs = nowMs(this.#host.clock) + flushMs;
+    // Each look follows a timer, so a handler has gone on from its last reply by then.
+    do await sleep(this.#host.clock, 1);
+    while (this.#isFlushing && nowMs(this.#host.clock) < endsAtMs);
+    if (this.#isFlushing) await this.#giveUp();
+  }
+
+  get #isFlushing(): boolean {
+    if (this.#state === 'open') return false;
+    return this.#questions.size > 0 || [...this.#outboxes.values()].some(({ sending }) => sending);
+  }
+
+  /** What the handlers emit next still reaches the members that respond. */
+  async #giveUp(): Promise<void> {
+    for (const name of this.#outboxes.keys()) this.#absent(name);
+    await sleep(this.#host.clock, checkEveryMs);
+    if (this.#isFlushing) for (const name of this.#outboxes.keys()) this.#drop(name);
+  }
+
+  #listen(): void {
+    const swim = this.#swim;
+    this.#stopListening ??= [
+      swim.handle((bytes, { from }) => this.#inboxOf(from).take(decodeBatch(bytes)), { topic: this.#topic }),
+      ...(['dead', 'left', 'restarted'] as const).map((type) => swim.on(type, ({ member }) => this.#drop(member.name))),
+    ];
+  }
+
+  #releaseIfUnused(): void {
+    if (this.#state === 'open' || this.#questions.size > 0) return;
+    for (const stop of this.#stopListening ?? []) stop();
     this.#cancelCheck?.();
-    for (const id of this.#questions.keys()) this.#end(id, new EngramError('shutting_down', 'Socket.IO is closed.'));
-    const flushed = new AbortController();
-    void Promise.all([...this.#outboxes.values()].map(({ sending }) => sending)).then(() => flushed.abort());
-    await sleep(this.#host.clock, flushMs, flushed.signal);
-    for (const name of this.#outboxes.keys()) this.#drop(name);
+    this.#stopListening = this.#cancelCheck = undefined;
+  }
+
+  /** The node of a closed server will not join again, so nothing waits for it. */
+  #onNodeStopped(member: string, cause: unknown): void {
+    if (this.#state === 'open') return;
+    this.#drop(member);
+    if (this.#state === 'node-stopped') return;
+    this.#state = 'node-stopped';
+    const hint = 'Await io.close() and your handlers of disconnect before the node leaves.';
+    this.#onError(
+      new EngramError('shutting_down', 'Messages of Socket.IO were dropped: the node has stopped.', { cause, hint }),
+    );
   }
 
   #send(names: readonly string[], line: Line<Message>): void {
-    if (names.length === 0 || this.#isClosed) return;
+    if (names.length === 0) return;
     const bytes = encodeLine(line);
     for (const name of names) this.#outboxOf(name).push(bytes);
   }
@@ -122,9 +189,9 @@ export class Peers<Message> {
       return;
     }
     const { message, id: replyTo } = line;
-    if (replyTo === undefined) return void (await this.#onMessage(message, undefined));
+    if (replyTo === undefined) return void (await this.#receiver.onMessage(message, undefined));
     try {
-      await this.#onMessage(message, (value, isLast = true) => this.#send([from], { replyTo, value, isLast }));
+      await this.#receiver.onMessage(message, (value, isLast = true) => this.#send([from], { replyTo, value, isLast }));
     } catch (error) {
       this.#send([from], { replyTo, isLast: true, error: String(error) });
       throw error;
@@ -142,6 +209,7 @@ export class Peers<Message> {
     const open = this.#questions.get(id);
     this.#questions.delete(id);
     open?.cancelTimeout();
+    this.#releaseIfUnused();
     this.#guarded(() => open?.question.onEnd?.(error));
   }
 
@@ -183,6 +251,7 @@ export class Peers<Message> {
       request: (bytes, signal) => this.#swim.request(member, bytes, { topic: this.#topic, signal }),
       nextId: () => ({ sender: this.#sender, number: ++this.#count }),
       onAbsent: () => this.#absent(member),
+      onNodeStopped: (error) => this.#onNodeStopped(member, error),
       onError: this.#onError,
     });
     this.#outboxes.set(member, outbox);
