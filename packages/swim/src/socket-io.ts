@@ -10,10 +10,11 @@
 import { checkOptions, describeValue, OptionsError, wrongArgument } from '@engram/kernel';
 import { partsOf } from '@engram/kernel/internal/node';
 import type { Adapter } from 'socket.io-adapter';
+import type { AdapterBus, AdapterSwim } from './socket-io/bus.js';
 import { NamespaceAdapter, type Message, type Namespace } from './socket-io/namespace-adapter.js';
-import { Peers, type AdapterSwim } from './socket-io/peers.js';
+import { Peers } from './socket-io/peers.js';
 
-export type { AdapterSwim };
+export type { AdapterBus, AdapterSwim };
 
 /** Which servers belong together, and where errors go. */
 export interface SocketIoAdapterOptions {
@@ -27,15 +28,16 @@ export interface SocketIoAdapterOptions {
  * Makes the option `adapter` of one Socket.IO server. What that emits reaches the clients of all reachable members, at most
  * once and in the order in which it was emitted.
  *
- * @param swim A node of `createSwim`, or `node.swim` of a cluster node. Closing the server does not close it.
+ * @param node The result of `openCluster` or `createSwim`, or `node.swim` of a cluster node. Closing the server does not close it.
  */
 export function socketIoAdapter(
-  swim: AdapterSwim,
+  node: AdapterSwim | { readonly bus: AdapterBus },
   options: SocketIoAdapterOptions = {},
 ): (namespace: object) => Adapter {
+  const swim: AdapterBus = (node as { readonly bus?: AdapterBus } | undefined)?.bus ?? (node as AdapterSwim);
   if (typeof swim?.handle !== 'function')
     throw wrongArgument(
-      `socketIoAdapter takes the node that createSwim resolves with, or node.swim of a cluster node, not ${describeValue(swim)}`,
+      `socketIoAdapter takes the result of openCluster, the node that createSwim resolves with, or node.swim of a cluster node, not ${describeValue(node)}`,
     );
   checkOptions('socketIoAdapter', options, { topic: true, onError: true });
   const { topic = 'socket.io', onError = (error) => console.error('The Socket.IO adapter:', error) } = options;

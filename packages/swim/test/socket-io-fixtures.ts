@@ -54,3 +54,14 @@ export async function member(name, seed, protocol = {}) {
 
 /** Resolves when all that the server has emitted has reached the clients. */
 export const drain = ({ io }) => io.timeout(120_000).emitWithAck('ask');
+
+/** Replaces a server by one on a bus that knows no members until `join`. */
+export async function joiningServer({ io, seen, errors }) {
+  await io.close();
+  let resolve;
+  const bus = { ...seen, members: { reachable: [] }, joining: new Promise((given) => (resolve = given)) };
+  return {
+    io: new Server({ adapter: socketIoAdapter({ bus }, { onError: (error) => errors.push(error) }) }),
+    join: () => resolve(void Object.assign(bus, { members: seen.members, joining: undefined })),
+  };
+}

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { drain, servers } from './socket-io-fixtures.js';
+import { drain, joiningServer, servers } from './socket-io-fixtures.js';
 
 test('a burst of 20 000 and messages of 1 MB arrive whole, in the order of each sender', async () => {
   const [a, b, c] = await servers(3);
@@ -19,4 +19,14 @@ test('what does not fit the queue of a member is reported, and later messages ar
   a.io.emit('news', 'later');
   await drain(a);
   expect([a.errors.map(({ code }) => code), b.heard]).toEqual([['overloaded'], ['later']]);
+});
+
+test('what waits for a bus to know its members is bounded too', async () => {
+  const [a, b] = await servers(2);
+  const { io, join } = await joiningServer(a);
+  io.serverSideEmit('large', 'x'.repeat(64 * 1024 * 1024));
+  io.emit('news', 'later');
+  expect(a.errors.map(({ code }) => code)).toEqual(['overloaded']);
+  join();
+  await expect.poll(() => b.heard).toEqual(['later']);
 });

@@ -3,7 +3,7 @@ import { EngramError } from '@engram/kernel';
 import { Server } from 'socket.io';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { socketIoAdapter } from '../src/socket-io.js';
-import { drain, member, servers } from './socket-io-fixtures.js';
+import { drain, joiningServer, member, servers } from './socket-io-fixtures.js';
 
 test('rooms, exceptions, local emits and namespaces work across processes', async () => {
   const [a, b, c] = await servers(3);
@@ -130,7 +130,7 @@ test('a closed server frees its topic, and no call rejects when something else h
   expect(() => new Server({ adapter: socketIoAdapter(a.seen) })).toThrow('use another topic');
   await a.io.close();
   await a.io.fetchSockets();
-  a.swim.handle(() => '', { topic: 'socket.io' });
+  await vi.waitFor(() => a.swim.handle(() => '', { topic: 'socket.io' }), 30_000);
   expect([await a.io.fetchSockets(), a.errors.length]).toEqual([[], 1]);
 });
 
@@ -180,4 +180,17 @@ test('connectionStateRecovery gets one warning, and the options of the Redis ada
     [expect.stringContaining('connectionStateRecovery'), { code: 'ENGRAM_IGNORED_OPTION' }],
   ]);
   expect(() => socketIoAdapter(swim, { requestsTimeout: 1 })).toThrow('requestsTimeout');
+});
+
+test('what is sent before a bus knows its members waits in order, and close waits for it', async () => {
+  const [a, b] = await servers(2);
+  const { io, join } = await joiningServer(a);
+  const value = { at: 1 };
+  io.emit('news', value);
+  value.at = 2;
+  const calls = [drain({ io }), drain({ io: io.local }), io.allSockets(), io.sockets.adapter.close()];
+  join();
+  io.emit('news', value);
+  expect(await Promise.all(calls)).toEqual([[1], [], new Set([b.socket.id]), undefined]);
+  await expect.poll(() => b.heard).toEqual([{ at: 1 }, { at: 2 }]);
 });

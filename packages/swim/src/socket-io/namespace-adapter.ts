@@ -60,8 +60,8 @@ export class NamespaceAdapter extends Adapter {
     return this.#ports.close();
   }
 
-  override async serverCount(): Promise<number> {
-    return this.#ports.peers.names.length + 1;
+  override serverCount(): Promise<number> {
+    return new Promise((resolve) => this.#ports.peers.withMembers(({ length }) => resolve(length + 1)));
   }
 
   override broadcast(packet: Packet, options: BroadcastOptions): void {
@@ -77,13 +77,14 @@ export class NamespaceAdapter extends Adapter {
     onAck: (value: unknown) => void,
   ): void {
     const { peers } = this.#ports;
-    const uncounted = new Set(peers.names);
-    if (options.flags?.local) uncounted.forEach(() => onCount(0));
+    const counted = new Set<string>();
+    const isFirstOf = (member: string): boolean => counted.size < counted.add(member).size;
+    if (options.flags?.local) peers.withMembers((names) => names.forEach(() => onCount(0)));
     else
       peers.ask(this.#messageOf({ kind: 'broadcast', packet }, options), {
         timeoutMs: timeoutOf(options),
-        onReply: (value, member) => (uncounted.delete(member) ? onCount(value as number) : onAck(unwrap(value))),
-        onDone: (member) => void (uncounted.delete(member) && onCount(0)),
+        onReply: (value, member) => (isFirstOf(member) ? onCount(value as number) : onAck(unwrap(value))),
+        onDone: (member) => void (isFirstOf(member) && onCount(0)),
       });
     super.broadcastWithAck(packet, options, onCount, onAck);
   }

@@ -13,6 +13,7 @@ export interface OutboxPorts {
   onAbsent(): void;
   /** This process's own node has left or is closed. */
   onNodeStopped(error: unknown): void;
+  onIdle(): void;
   onError(error: unknown): void;
 }
 
@@ -55,6 +56,7 @@ export class Outbox {
     while (this.#lines.length > 0) await this.#send(this.#cut());
     this.#hasOverflowed = false;
     this.sending = undefined;
+    this.#ports.onIdle();
   }
 
   #cut(): Buffer {

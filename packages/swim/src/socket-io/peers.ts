@@ -1,14 +1,11 @@
 import { after, EngramError, nowMs, wrongArgument } from '@engram/kernel';
 import { partsOf, type HostParts } from '@engram/kernel/internal/node';
 import { sleep } from '@engram/kernel/node';
-import type { SwimHandle } from '../node/create-swim.js';
-import { decodeBatch } from './batch.js';
+import { decodeBatch, queueBytesMax } from './batch.js';
+import type { AdapterBus } from './bus.js';
 import { Inbox } from './inbox.js';
 import { decodeLine, encodeLine } from './lines.js';
 import { Outbox } from './outbox.js';
-
-/** What the adapter needs of a node. The result of `createSwim` has it, and so has `node.swim` of a cluster node. */
-export type AdapterSwim = Pick<SwimHandle<unknown>, 'name' | 'host' | 'members' | 'on' | 'request' | 'handle'>;
 
 /** Sends one of the replies to a question. Undefined only ends them. */
 export type Reply = (value: unknown, isLast?: boolean) => void;
@@ -44,16 +41,16 @@ const checkEveryMs = 200;
 const flushMs = 2_000;
 
 /** A closed server still sends, and a member reads one stream per node and topic. So the next server continues that stream. */
-const streams = new WeakMap<AdapterSwim, Map<string, unknown>>();
+const streams = new WeakMap<AdapterBus, Map<string, unknown>>();
 
 /**
  * Messages and questions to all other members, in the order in which this process sends them.
  *
  * Both work after `close` too, because Socket.IO closes its adapter while the handlers of `disconnect` still run.
- * Invariant: this listens on the node exactly while its server is open or a question awaits replies.
+ * Invariant: this listens on the node until `close` has ended, and after that only while something is under way.
  */
 export class Peers<Message> {
-  readonly #swim: AdapterSwim;
+  readonly #swim: AdapterBus;
   readonly #host: HostParts;
   readonly #topic: string;
   readonly #onError = (error: unknown): void => this.#receiver.onError(error);
@@ -66,9 +63,11 @@ export class Peers<Message> {
   #cancelCheck: (() => void) | undefined;
   #stopListening: readonly (() => void)[] | undefined;
   #receiver: Receiver<Message>;
-  #state: 'open' | 'closed' | 'node-stopped' = 'closed';
+  /** What waits for the members to be known, in order. */
+  #held: { readonly sends: (() => void)[]; bytes: number; hasOverflowed?: true } | undefined;
+  #state: 'open' | 'closing' | 'closed' | 'node-stopped' = 'closed';
 
-  static open<Message>(swim: AdapterSwim, topic: string, receiver: Receiver<Message>): Peers<Message> {
+  static open<Message>(swim: AdapterBus, topic: string, receiver: Receiver<Message>): Peers<Message> {
     const topics = streams.get(swim) ?? new Map<string, unknown>();
     const peers = (topics.get(topic) as Peers<Message> | undefined) ?? new Peers(swim, topic, receiver);
     if (peers.#state === 'open')
@@ -80,7 +79,7 @@ export class Peers<Message> {
     return peers;
   }
 
-  private constructor(swim: AdapterSwim, topic: string, receiver: Receiver<Message>) {
+  private constructor(swim: AdapterBus, topic: string, receiver: Receiver<Message>) {
     this.#swim = swim;
     this.#host = partsOf(swim.host);
     this.#topic = topic;
@@ -88,26 +87,66 @@ export class Peers<Message> {
     this.#sender = this.#count = Math.floor(swim.host.random() * 2 ** 47);
   }
 
-  get names(): string[] {
+  get #names(): string[] {
     const { members, name: self } = this.#swim;
     return members.reachable.map(({ name }) => name).filter((name) => name !== self);
   }
 
+  /** Calls `use` with the other members once they are known. Consecutive calls of this and `ask` see the same ones. */
+  withMembers(use: (names: readonly string[]) => void, bytes: number = 0): void {
+    // Something else may have taken the topic of a closed server, and would get its replies.
+    this.#guarded(() => this.#listen());
+    if (!this.#stopListening) return use([]);
+    const joining = this.#held ? undefined : this.#swim.joining;
+    if (joining) void this.#holdUntil(joining);
+    const held = this.#held;
+    if (!held) {
+      use(this.#names);
+      return this.#releaseIfUnused();
+    }
+    if (held.bytes + bytes <= queueBytesMax) {
+      held.bytes += bytes;
+      return void held.sends.push(() => use(this.#names));
+    }
+    if (!held.hasOverflowed)
+      this.#onError(
+        new EngramError('overloaded', 'Messages of Socket.IO are dropped: at most 64 MiB can wait for the cluster.'),
+      );
+    held.hasOverflowed = true;
+    use([]);
+  }
+
   tell(message: Message): void {
-    this.#send(this.names, { message });
+    if (this.#isAlone) return;
+    const bytes = encodeLine({ message });
+    this.withMembers((names) => this.#send(names, bytes), bytes.length);
   }
 
   ask(message: Message, question: Question): void {
-    const [names, id] = [this.names, ++this.#count];
+    if (this.#isAlone) return queueMicrotask(() => question.onEnd?.(undefined));
+    const id = ++this.#count;
+    const bytes = encodeLine({ message, id });
+    this.withMembers((names) => {
+      this.#send(names, bytes);
+      this.#awaitReplies(id, names, question);
+    }, bytes.length);
+  }
+
+  /** A process that is known to be alone need not encode anything. */
+  get #isAlone(): boolean {
+    return this.#state === 'open' && !this.#held && !this.#swim.joining && this.#names.length === 0;
+  }
+
+  async #holdUntil(joining: Promise<void>): Promise<void> {
+    this.#held = { sends: [], bytes: 0 };
+    await joining;
+    for (const send of this.#held.sends) this.#guarded(send);
+    this.#held = undefined;
+    this.#releaseIfUnused();
+  }
+
+  #awaitReplies(id: number, names: readonly string[], question: Question): void {
     if (names.length === 0) return queueMicrotask(() => question.onEnd?.(undefined));
-    this.#send(names, { message, id });
-    try {
-      this.#listen();
-    } catch (error) {
-      // Something else has taken the topic of this closed server, and gets the replies.
-      this.#onError(error);
-      return queueMicrotask(() => question.onEnd?.(undefined));
-    }
     const awaited = new Set(names);
     const cancelTimeout = after(this.#host.clock, question.timeoutMs, () => {
       const text = `${[...awaited].join(', ')} did not respond within ${question.timeoutMs} ms.`;
@@ -122,9 +161,14 @@ export class Peers<Message> {
 
   /** Waits for open questions and unsent messages, so that the node can leave next. Questions that take too long end with the replies that they have. */
   async close(): Promise<void> {
-    this.#state = 'closed';
+    this.#state = 'closing';
+    if (this.#held) await this.#swim.joining;
+    if (this.#isFlushing || this.#names.length > 0) await this.#flush();
+    if (this.#state === 'closing') this.#state = 'closed';
     this.#releaseIfUnused();
-    if (!this.#isFlushing && this.names.length === 0) return;
+  }
+
+  async #flush(): Promise<void> {
     const endsAtMs = nowMs(this.#host.clock) + flushMs;
     // Each look follows a timer, so a handler has gone on from its last reply by then.
     do await sleep(this.#host.clock, 1);
@@ -134,7 +178,11 @@ export class Peers<Message> {
 
   get #isFlushing(): boolean {
     if (this.#state === 'open') return false;
-    return this.#questions.size > 0 || [...this.#outboxes.values()].some(({ sending }) => sending);
+    return (
+      this.#held !== undefined ||
+      this.#questions.size > 0 ||
+      [...this.#outboxes.values()].some(({ sending }) => sending)
+    );
   }
 
   /** What the handlers emit next still reaches the members that respond. */
@@ -153,7 +201,7 @@ export class Peers<Message> {
   }
 
   #releaseIfUnused(): void {
-    if (this.#state === 'open' || this.#questions.size > 0) return;
+    if (this.#state === 'open' || this.#state === 'closing' || this.#isFlushing) return;
     for (const stop of this.#stopListening ?? []) stop();
     this.#cancelCheck?.();
     this.#stopListening = this.#cancelCheck = undefined;
@@ -171,9 +219,7 @@ export class Peers<Message> {
     );
   }
 
-  #send(names: readonly string[], line: Line<Message>): void {
-    if (names.length === 0) return;
-    const bytes = encodeLine(line);
+  #send(names: readonly string[], bytes: Buffer): void {
     for (const name of names) this.#outboxOf(name).push(bytes);
   }
 
@@ -191,9 +237,11 @@ export class Peers<Message> {
     const { message, id: replyTo } = line;
     if (replyTo === undefined) return void (await this.#receiver.onMessage(message, undefined));
     try {
-      await this.#receiver.onMessage(message, (value, isLast = true) => this.#send([from], { replyTo, value, isLast }));
+      await this.#receiver.onMessage(message, (value, isLast = true) =>
+        this.#send([from], encodeLine({ replyTo, value, isLast })),
+      );
     } catch (error) {
-      this.#send([from], { replyTo, isLast: true, error: String(error) });
+      this.#send([from], encodeLine({ replyTo, isLast: true, error: String(error) }));
       throw error;
     }
   }
@@ -252,6 +300,7 @@ export class Peers<Message> {
       nextId: () => ({ sender: this.#sender, number: ++this.#count }),
       onAbsent: () => this.#absent(member),
       onNodeStopped: (error) => this.#onNodeStopped(member, error),
+      onIdle: () => this.#releaseIfUnused(),
       onError: this.#onError,
     });
     this.#outboxes.set(member, outbox);

@@ -1,0 +1,28 @@
+import type { ServiceHost } from '@engram/kernel/node';
+import type { SwimHandle } from '../node/create-swim.js';
+
+/** What the adapter needs of a node. The result of `createSwim` has it, and so has `node.swim` of a cluster node. */
+export type AdapterSwim = Pick<SwimHandle<unknown>, 'name' | 'host' | 'members' | 'on' | 'request' | 'handle'>;
+
+/** The part of {@link AdapterSwim} that a process can have without being a member. */
+export interface AdapterBus {
+  readonly name: string;
+  readonly host: ServiceHost;
+  readonly members: { readonly reachable: readonly { readonly name: string }[]; get(name: string): unknown };
+  /** Present from the first `handle` until the members are known. It never rejects, and is read only before sending. */
+  readonly joining?: Promise<void> | undefined;
+  on(
+    type: 'dead' | 'left' | 'restarted',
+    listener: (event: { readonly member: { readonly name: string } }) => void,
+  ): () => void;
+  /** Rejects with an `EngramError`: `route_not_found` if the member has no handler for the topic. */
+  request(
+    member: string,
+    bytes: Uint8Array,
+    options: { readonly topic: string; readonly signal: AbortSignal },
+  ): Promise<unknown>;
+  handle(
+    handler: (bytes: Uint8Array, context: { readonly from: string }) => Promise<void>,
+    options: { readonly topic: string },
+  ): () => void;
+}
