@@ -39,7 +39,7 @@ function testsOf(folder: string): string[] {
  * that code again for each. Other folders are in the group `server`.
  */
 const groups: Readonly<Record<string, RegExp>> = {
-  libraries: /\/(kernel|swim|discovery|placement|replication|gossip|conflict|query|rpc|examples)$/,
+  libraries: /\/(kernel|swim|discovery|placement|replication|gossip|conflict|query|peers|rpc|examples)$/,
   memory: /\/(memory|embedder)$/,
   nodes: /\/(cluster|engine|netsim)$/,
   tools: /^tools$/,

@@ -33,7 +33,7 @@ test('importing @engram/cluster loads only the kernel, the cores that it exports
 
 test('a running node loads neither grpc-js, an adapter nor another heavy module', async () => {
   const files = await loadedBy('index.ts');
-  expect(files).toEqual(expect.arrayContaining(['packages/rpc/src/frame-stream.ts', 'node:net']));
+  expect(files).toEqual(expect.arrayContaining(['packages/peers/src/frame-stream.ts', 'node:net']));
   const heavy = /grpc-js|protobufjs|src\/adapters\/|socket.io|croner|express|merkletreejs|msgpackr-extract/;
   expect(files.filter((file) => heavy.test(file))).toEqual([]);
   // An import runs every getter of a module. Those of `node:util` load worker threads, and those of `node:http` undici.

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { openSharedMap } from '@engram/gossip';
 import { parseClusterId } from '@engram/kernel';
 import { openLog } from '@engram/replication';
-import { callPeer, PeerKeys } from '@engram/rpc';
+import { callPeer, PeerKeys } from '@engram/peers';
 import { createSwim, generateKey } from '@engram/swim';
 import { expect, onTestFinished, test } from 'vitest';
 import { someOf } from '../../../test-tier.js';

@@ -2,12 +2,12 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, sep } from 'node:path';
-import { generateInto } from './generate-into.mjs';
+import { generated, generateInto } from './generate-into.mjs';
 
 const fresh = mkdtempSync(join(tmpdir(), 'engram-rpc-'));
 try {
   generateInto(fresh);
-  const stale = differences(filesIn(join(fresh, 'src/gen')), filesIn('src/gen'));
+  const stale = generated.flatMap((folder) => differences(filesIn(join(fresh, folder)), filesIn(join('..', folder))));
   if (stale.length > 0) {
     console.error(`src/gen is not what proto/ generates:\n${stale.map((line) => `  ${line}`).join('\n')}`);
     console.error('Run `npm run generate -w @engram/rpc` and commit what it changes.');

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 
@@ -8,21 +8,30 @@ const buf = createRequire(import.meta.url).resolve('@bufbuild/buf/bin/buf');
 /** @param {string[]} args */
 const run = (...args) => execFileSync(process.execPath, [buf, ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
 
+/** Where the generated code lies, relative to `packages`. */
+export const generated = ['rpc/src/gen', 'peers/src/gen'];
+
 /**
- * Writes `src/gen` under `root`: the codecs of the contracts and of the standard services, and the descriptors that
+ * Writes these folders: the codecs of the contracts and of the standard services, and the descriptors that
  * reflection serves.
  *
- * @param {string} root
+ * @param {string} packages
  */
-export function generateInto(root) {
+export function generateInto(packages) {
+  const root = join(packages, 'rpc');
   const sets = ['.', 'standard-proto'].map((input) => {
     run('generate', input, '-o', root);
     return run('build', input, '--as-file-descriptor-set', '--exclude-source-info', '-o', '-');
   });
   for (const contract of ['memory', 'types']) {
     const file = join(root, `src/gen/engram/v1/${contract}.ts`);
-    writeFileSync(file, withDefaultsForAbsentFields(readFileSync(file, 'utf8')));
+    const code = readFileSync(file, 'utf8').replace('"./error.js"', '"@engram/peers"');
+    writeFileSync(file, withDefaultsForAbsentFields(code));
   }
+  // Library nodes need these two, and do not install this package.
+  const [ofRpc, ofPeers] = generated.map((folder) => join(packages, folder, 'engram/v1'));
+  mkdirSync(ofPeers, { recursive: true });
+  for (const file of ['error.ts', 'peer.ts']) renameSync(join(ofRpc, file), join(ofPeers, file));
   // Concatenated messages merge into one.
   const base64 = Buffer.concat(sets).toString('base64');
   writeFileSync(

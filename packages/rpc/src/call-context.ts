@@ -1,6 +1,6 @@
 import { EngramError, msBetween, type Clock, type Instant } from '@engram/kernel';
 import { systemClock, wallClockMs } from '@engram/kernel/node';
-import type { Deadline, MetadataValue } from '@grpc/grpc-js';
+import type { ServedCall } from '@engram/peers';
 import { givenRequestId, requestIdHeader } from './request-id.js';
 
 /** What a handler knows about the call that it serves. */
@@ -84,20 +84,4 @@ export interface CallTime {
   readonly clock: Clock;
   /** Milliseconds since 1970. */
   readonly wallClockMs: () => number;
-}
-
-/** The part of a grpc-js server call that is used here. */
-export interface ServedCall {
-  /** Whether the caller has cancelled the call or disconnected. */
-  readonly cancelled: boolean;
-  readonly metadata: {
-    /** The values of a key. */
-    get(key: string): readonly MetadataValue[];
-  };
-  /** Address of the client, or id of the node that forwarded the call. */
-  getPeer(): string;
-  /** The deadline of the client: a date, or milliseconds since 1970; infinite without a deadline. */
-  getDeadline(): Deadline;
-  /** Calls the listener when the caller cancels or disconnects. */
-  once(event: 'cancelled', listener: () => void): unknown;
 }

@@ -1,9 +1,9 @@
 import { EngramError, type ErrorCode } from '@engram/kernel';
 import { isBytes } from '@engram/kernel/internal/realms';
 import { Metadata, status, type StatusObject } from '@grpc/grpc-js';
-import { asEngramError, detailToError, errorToDetail, type FailureContext } from './error-detail.js';
+import { asEngramError } from '@engram/peers/internal/node';
+import { detailToError, errorToDetail, type FailureContext, ErrorDetail } from '@engram/peers';
 import { codeOfStatus, errorStatus } from './error-status.js';
-import { ErrorDetail } from './gen/engram/v1/error.js';
 import { encodeRichStatus, richStatusKey } from './rich-status.js';
 
 /** Trailing metadata under which a failed call carries its encoded {@link ErrorDetail}. */

@@ -1,8 +1,8 @@
 import { EngramError } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { decodeMessage, encodeMessage } from '@engram/peers/internal/node';
 import { cases } from '../../../test-tier.js';
-import { decodeMessage, encodeMessage } from './codec.js';
 import { StoreStreamRequest } from './gen/engram/v1/memory.js';
 
 /** Decodes the bytes or refuses them. Any error other than `invalid_argument` fails the test. */

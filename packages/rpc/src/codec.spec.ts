@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { decodeMessage, encodeMessage, encodePartial } from './codec.js';
+import { decodeMessage, encodeMessage, encodePartial } from '@engram/peers/internal/node';
 import { GetRequest, StoreRequest } from './gen/engram/v1/memory.js';
 
 const invalid = (message: string) =>

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { decodeMessage } from './codec.js';
+import { decodeMessage } from '@engram/peers/internal/node';
 import { decodeInParts } from './decode-in-parts.js';
 import { StoreRequest, StoreStreamRequest } from './gen/engram/v1/memory.js';
 

@@ -1,6 +1,6 @@
 import { BinaryReader } from '@bufbuild/protobuf/wire';
-import { decodeMessage } from './codec.js';
-import type { MessageCodec } from './definition.js';
+import { decodeMessage } from '@engram/peers/internal/node';
+import type { MessageCodec } from '@engram/peers';
 
 /** Long work that is done in steps, so that other work can run in between. */
 export interface Turns {

@@ -1,6 +1,5 @@
 import { Metadata, Server, ServerCredentials, status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
-import { identity } from '../test/peers.js';
 import {
   answerForwarded,
   createMemoryClient,
@@ -20,6 +19,8 @@ import {
   toGrpcService,
   type PartialHandlers,
 } from './index.js';
+
+const identity = (nodeId, clusterId = 'blue') => ({ nodeId, clusterId });
 
 async function clientOf(handlers: PartialHandlers<typeof MemoryDefinition>) {
   const { definition, implementation } = toGrpcService(MemoryDefinition, handlers);

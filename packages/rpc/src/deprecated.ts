@@ -1,10 +1,19 @@
 /** Exports under the names of earlier releases. */
 import type { NodeId } from '@engram/kernel';
 import { Metadata } from '@grpc/grpc-js';
-import { serveForwardedCalls, type ServeForwardedOptions } from './call-receiver.js';
-import { resolveFrameStreamOptions as resolve, type CloseReason, type FrameStreamOptions } from './frame-stream.js';
-import { toCallHandler, type CallHandler, type CallResult } from './grpc-service.js';
-import { greetingOf, peerHeaders, peerOf, peerProtocolVersion, type PeerIdentity } from './peer-identity.js';
+import {
+  serveForwardedCalls,
+  type ServeForwardedOptions,
+  resolveFrameStreamOptions as resolve,
+  type CallHandler,
+  type CallResult,
+  greetingOf,
+  peerHeaders,
+  peerOf,
+  peerProtocolVersion,
+} from '@engram/peers/internal/node';
+import type { CloseReason, FrameStreamOptions, PeerIdentity } from '@engram/peers';
+import { toCallHandler } from './grpc-service.js';
 import { SessionTracker } from './session-token.js';
 
 /** @deprecated Use `toCallHandler`. */

@@ -1,10 +1,9 @@
 import { EngramError, errorCodes, type ErrorCode } from '@engram/kernel';
 import { Metadata, status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
+import { errorToDetail, ErrorDetail } from '@engram/peers';
 import { errorDetailKey, errorToStatus, statusToError } from './call-status.js';
-import { errorToDetail } from './error-detail.js';
 import { errorStatus } from './error-status.js';
-import { ErrorDetail } from './gen/engram/v1/error.js';
 
 test.each(Object.keys(errorCodes) as ErrorCode[])(
   '%s keeps code, message, hint and retryability on the wire',

@@ -52,3 +52,5 @@ test('a message over the limit of grpc-js is distinguished from an overload by i
   );
   expect(codeOfStatus(status.RESOURCE_EXHAUSTED, 'queue full')).toBe('overloaded');
 });
+
+test('a node that is not ready responds with 503', () => expect(errorStatus.not_ready.http).toBe(503));

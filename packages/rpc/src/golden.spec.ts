@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { decodeMessage, encodeMessage } from './codec.js';
-import type { MessageCodec } from './definition.js';
+import { decodeMessage, encodeMessage } from '@engram/peers/internal/node';
+import type { MessageCodec } from '@engram/peers';
 import { RecallResponse, StoreRequest } from './gen/engram/v1/memory.js';
 import { AckLevel } from './gen/engram/v1/types.js';
 

@@ -9,12 +9,17 @@ import type {
   ServiceDefinition,
   UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import { CallContext, type CallTime, type ServedCall } from './call-context.js';
-import { decodeMessage, defaultMessageBytesMax, encodeMessage } from './codec.js';
+import { defaultMessageBytesMax, type MethodDefinition, type ServiceContract } from '@engram/peers';
+import {
+  decodeMessage,
+  encodeMessage,
+  methodPath,
+  type CallHandler,
+  type CallResult,
+} from '@engram/peers/internal/node';
+import { CallContext, type CallTime } from './call-context.js';
 import { decodeInParts, partBytes, type Turns } from './decode-in-parts.js';
-import { methodPath, type MethodDefinition, type ServiceContract } from './definition.js';
 import { errorToStatus } from './call-status.js';
-import type { FailureContext } from './error-detail.js';
 import type { Handlers, PartialHandlers, StreamHandler, UnaryHandler, UnaryHandlers } from './handlers.js';
 import { writeWithBackpressure } from './backpressure.js';
 import { messageTaken } from './read-ahead.js';
@@ -52,18 +57,6 @@ export interface GrpcService {
   readonly definition: ServiceDefinition;
   readonly implementation: UntypedServiceImplementation;
 }
-
-/** The result of a call with one request and one answer. */
-export type CallResult =
-  | {
-      readonly outcome: 'answered';
-      readonly response: Buffer;
-      readonly metadata: ReadonlyMap<string, string> | undefined;
-    }
-  | { readonly outcome: 'failed'; readonly error: unknown; readonly context: FailureContext };
-
-/** Answers a call that did not arrive through grpc-js. Never rejects. */
-export type CallHandler = (method: string, request: Buffer, call: ServedCall) => Promise<CallResult>;
 
 /**
  * Serves the methods of a contract that have one request and one answer, as {@link toGrpcService} does, for calls that

@@ -1,6 +1,7 @@
 /** The types of what a server implements. */
+import type { RequestOf, ResponseOf } from '@engram/peers/internal/node';
+import type { ServiceContract } from '@engram/peers';
 import type { CallContext } from './call-context.js';
-import type { RequestOf, ResponseOf, ServiceContract } from './definition.js';
 
 /** Handles one request with one answer. An error that it throws becomes the status of the call. */
 export type UnaryHandler<Request, Response> = (request: Request, call: CallContext) => Promise<Response> | Response;

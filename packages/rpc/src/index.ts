@@ -69,7 +69,7 @@ export {
   StoreStreamResponse,
   type DeepPartial,
 } from './gen/engram/v1/memory.js';
-export { ErrorDetail } from './gen/engram/v1/error.js';
+export { ErrorDetail } from '@engram/peers';
 export {
   AckLevel,
   Cue,
@@ -97,7 +97,7 @@ export {
 } from './session-token.js';
 export { partialHeader } from './partial-header.js';
 export { requestIdHeader } from './request-id.js';
-export { PeerKeys, type PeerStatement } from './peer-keys.js';
+export { PeerKeys, type PeerStatement } from '@engram/peers';
 export { Timestamp } from './gen/google/protobuf/timestamp.js';
 export { msFromTimestamp, timestampFromMs } from './timestamp.js';
 export type { JsonObject, JsonValue } from './json-struct.js';
@@ -114,13 +114,14 @@ export type {
 } from './handlers.js';
 export { standardServices, type StandardServicesOptions } from './standard-services.js';
 export type { Turns } from './decode-in-parts.js';
-export type { CallContext, CallTime, ServedCall } from './call-context.js';
-export { defaultMessageBytesMax } from './codec.js';
-export type { MessageCodec, MethodDefinition, ServiceContract } from './definition.js';
+export type { ServedCall } from '@engram/peers';
+export type { CallContext, CallTime } from './call-context.js';
+export { defaultMessageBytesMax } from '@engram/peers';
+export type { MessageCodec, MethodDefinition, ServiceContract } from '@engram/peers';
 
 // Between nodes.
-export { callPeer, servePeer, type FrameChannel, type PeerCall, type PeerServiceOptions } from './peer-connections.js';
-export type { ByteStream } from './frame-socket.js';
+export { callPeer, servePeer, type FrameChannel, type PeerCall, type PeerServiceOptions } from '@engram/peers';
+export type { ByteStream } from '@engram/peers';
 export {
   FrameStream,
   type FrameListener,
@@ -128,14 +129,14 @@ export {
   type FrameStreamStats,
   type SendOutcome,
   type CloseReason,
-} from './frame-stream.js';
-export type { PeerIdentity } from './peer-identity.js';
+} from '@engram/peers';
+export type { PeerIdentity } from '@engram/peers';
 
 // Errors on the wire.
 export { codeOfStatus, errorStatus, type WireStatus } from './error-status.js';
 export { errorDomain, richStatusKey } from './rich-status.js';
 export { errorDetailKey, errorToStatus, statusToError } from './call-status.js';
-export { detailToError, errorToDetail, type FailureContext } from './error-detail.js';
+export { detailToError, errorToDetail, type FailureContext } from '@engram/peers';
 
 // Names of earlier releases.
 export * from './deprecated.js';

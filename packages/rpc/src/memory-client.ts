@@ -7,9 +7,9 @@ import {
   type ChannelCredentials,
   type ServiceError,
 } from '@grpc/grpc-js';
+import { decodeMessage, encodePartial, type PartialCodec, methodPath } from '@engram/peers/internal/node';
+import { defaultMessageBytesMax, type MethodDefinition } from '@engram/peers';
 import { CallWindow } from './call-window.js';
-import { decodeMessage, defaultMessageBytesMax, encodePartial, type PartialCodec } from './codec.js';
-import { methodPath, type MethodDefinition } from './definition.js';
 import { statusToError, writeStatusToError } from './call-status.js';
 import {
   ForgetMatchingRequest,

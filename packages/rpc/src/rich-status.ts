@@ -3,7 +3,7 @@
  * `ErrorInfo`, and a `RetryInfo` if a retry can help (github.com/googleapis/googleapis, google/rpc; AIP-193).
  */
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
-import type { ErrorDetail } from './gen/engram/v1/error.js';
+import type { ErrorDetail } from '@engram/peers';
 
 /** The key of trailing metadata in which these libraries look for the status. */
 export const richStatusKey = 'grpc-status-details-bin';

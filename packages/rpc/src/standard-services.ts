@@ -9,8 +9,8 @@ import {
   type ServerWritableStream,
   type StatusObject,
 } from '@grpc/grpc-js';
-import { decodeMessage, encodeMessage } from './codec.js';
-import { methodPath, type ServiceContract } from './definition.js';
+import { decodeMessage, encodeMessage, methodPath } from '@engram/peers/internal/node';
+import type { ServiceContract } from '@engram/peers';
 import { errorToStatus } from './call-status.js';
 import { MemoryDefinition } from './gen/engram/v1/memory.js';
 import {

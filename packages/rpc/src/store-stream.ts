@@ -1,6 +1,6 @@
 import { assert, checkOptions, EngramError, OptionsError } from '@engram/kernel';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
-import { decodeMessage, encodePartial } from './codec.js';
+import { decodeMessage, encodePartial } from '@engram/peers/internal/node';
 import { writeStatusToError } from './call-status.js';
 import { writeWithBackpressure } from './backpressure.js';
 import { StoreStreamRequest, StoreStreamResponse, type DeepPartial } from './gen/engram/v1/memory.js';

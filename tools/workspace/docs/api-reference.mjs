@@ -35,6 +35,7 @@ const unnamed = {
   '@engram/discovery': ['Failure'],
   '@engram/kernel': ['Id', 'RingKey'],
   '@engram/memory': ['Database'],
+  '@engram/peers': ['MessageFns'],
   '@engram/replication': ['EffectKinds', 'LegacyEvent', 'LegacyWireMessage', 'Renamed'],
   '@engram/rpc': [
     'HandlerOf',

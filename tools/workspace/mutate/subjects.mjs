@@ -47,7 +47,7 @@ export const subjects = {
   access: [
     'api/src/access/{access,api-key,client,guarded-operations,key-admin,local-access,roles,space-pattern}.ts',
     'api/src/http/{authorize,cross-origin,known-hosts}.ts',
-    'rpc/src/{peer-encryption,peer-identity,peer-keys}.ts',
+    'peers/src/{peer-encryption,peer-identity,peer-keys}.ts',
     'kernel/src/node/keyring.ts',
     'swim/src/node/{frame-guard,replay-*,seal}.ts',
     'gossip/src/node/message-seal.ts',

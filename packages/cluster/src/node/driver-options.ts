@@ -2,7 +2,7 @@ import type { Clock, Log, NodeId, Random, SpaceId } from '@engram/kernel';
 import type { ClusterMap, MapChange } from '@engram/placement';
 import type { LogFileSystem } from '@engram/replication';
 import type { AckLevel, PeerLag, ReplicationOptions } from '@engram/replication/core';
-import type { PeerKeys } from '@engram/rpc';
+import type { PeerKeys } from '@engram/peers';
 import type { BootstrapPolicies, ClusterCoreOptions, ReadableFormats } from '../core/index.js';
 import type { ExternalEngine } from './etcd/external-engine.js';
 import type { Host } from './host.js';

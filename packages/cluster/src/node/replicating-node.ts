@@ -12,7 +12,7 @@ import { checkSignal } from '@engram/kernel/internal/node';
 import { abortAfter, CloseStack, sleep } from '@engram/kernel/node';
 import type { WriteAheadLog } from '@engram/replication';
 import type { SessionToken } from '@engram/replication/core';
-import type { CallHandler } from '@engram/rpc/internal/node';
+import type { CallHandler } from '@engram/peers/internal/node';
 import type { LeavePlan } from '../core/leaving/departure.js';
 import { ClusterDriver } from './cluster-driver.js';
 import type { ClusterMembership } from './membership/cluster-membership.js';

@@ -3,7 +3,7 @@ import { methodsInContextOfCaller, resolveHost } from '@engram/kernel/internal/n
 import { CloseStack, type ServiceHost } from '@engram/kernel/node';
 import { openWriteAheadLog, type Lsn, type WriteAheadLog } from '@engram/replication';
 import { ackLevels, type AckLevel, type SessionToken } from '@engram/replication/core';
-import type { CallResult } from '@engram/rpc/internal/node';
+import type { CallResult } from '@engram/peers/internal/node';
 import type { SwimHandle } from '@engram/swim';
 import { storeFormat } from '../core/cluster-formats.js';
 import { appendMethod, decodeAppend, encodeAppend, escapedAppendMethod } from './calls/append-request.js';

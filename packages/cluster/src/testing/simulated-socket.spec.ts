@@ -11,7 +11,7 @@ import {
   type FrameListener,
   type FrameStream,
   type PeerIdentity,
-} from '@engram/rpc';
+} from '@engram/peers';
 import { describe, expect, test } from 'vitest';
 import { connectTcp, type Accept } from '../node/transport/tcp.js';
 import { simulatedListen, SimulatedSocket } from './simulated-socket.js';

@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import type { ByteStream } from '@engram/rpc';
+import type { ByteStream } from '@engram/peers';
 import type { SimStream, SimStreams, StreamClosed, StreamHandlers } from '@engram/kernel/sim';
 import type { Accept, Listen } from '../node/transport/tcp.js';
 

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { EngramError, Random } from '@engram/kernel';
 import { ReplicationCore } from '@engram/replication/core';
-import { callPeer, PeerKeys } from '@engram/rpc';
+import { callPeer, PeerKeys } from '@engram/peers';
 import { expect, onTestFinished, test } from 'vitest';
 import { decodeControl, encodeControl } from '../../src/core/control-codec.js';
 import { ClusterDriver } from '../../src/node/cluster-driver.js';

@@ -4,7 +4,7 @@
  */
 import { connect } from 'node:http2';
 import { setTimeout as pause } from 'node:timers/promises';
-import { peerHeaders, peerProtocolVersion } from '@engram/rpc/internal/peers';
+import { peerHeaders, peerProtocolVersion } from '@engram/peers/internal/node';
 import type { MemberView } from './member-view.js';
 
 /** Status codes of gRPC. */

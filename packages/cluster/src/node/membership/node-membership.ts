@@ -8,7 +8,7 @@
 import { createDiscovery, type Discovery } from '@engram/discovery';
 import { EngramError, nowMs, type Clock, type ClusterId, type Log, type NodeId, type Random } from '@engram/kernel';
 import { abortAfter, CloseStack, sleep } from '@engram/kernel/node';
-import type { PeerKeys } from '@engram/rpc';
+import type { PeerKeys } from '@engram/peers';
 import { createSwim, Keyring, type Joined, type SwimMember, type SwimNode } from '@engram/swim';
 import type { FormationRecord, JoinedHow } from '../../core/index.js';
 import type { ClusterDriver } from '../cluster-driver.js';

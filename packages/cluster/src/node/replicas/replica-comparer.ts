@@ -2,7 +2,7 @@ import { answerRange, reconcileRanges, type RangeAnswer, type RangeRequest } fro
 import { EngramError, every, plusMs, type Clock, type Instant, type NodeId } from '@engram/kernel';
 import { replicasOf, type ClusterMap } from '@engram/placement';
 import type { Position, SessionToken } from '@engram/replication/core';
-import type { CallHandler, CallResult, CallSender } from '@engram/rpc/internal/node';
+import type { CallHandler, CallResult, CallSender } from '@engram/peers/internal/node';
 import type { PeerLog } from '../transport/peer-links.js';
 import type { DigestAt, KeyFingerprint, Primaries, ReplicaContents } from './replica-contents.js';
 

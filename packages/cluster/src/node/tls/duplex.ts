@@ -1,5 +1,5 @@
 import { Duplex } from 'node:stream';
-import type { ByteStream } from '@engram/rpc';
+import type { ByteStream } from '@engram/peers';
 
 /** `node:tls` takes any duplex stream in place of a socket. */
 export function duplexOf(connection: ByteStream): Duplex {

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { generateKey, Keyring } from '@engram/swim';
-import { PeerKeys } from '@engram/rpc';
+import { PeerKeys } from '@engram/peers';
 import { expect, onTestFinished, test } from 'vitest';
 import { PeerNode } from '../../../test/peer-nodes.js';
 import { machineHost } from '../host.js';

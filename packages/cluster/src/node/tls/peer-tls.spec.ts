@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { parseNodeId } from '@engram/kernel';
-import { peerTlsMark } from '@engram/rpc';
+import { peerTlsMark } from '@engram/peers/internal/node';
 import { expect, onTestFinished, test } from 'vitest';
 import { issue, revocationList, type Issued } from '../../../test/certificates.js';
 import { connectTcp, listenTcp } from '../transport/tcp.js';

@@ -10,7 +10,7 @@ import {
   type TLSSocket,
 } from 'node:tls';
 import { EngramError, type NodeId } from '@engram/kernel';
-import { peerTlsMark, refusePeer } from '@engram/rpc/internal/peers';
+import { peerTlsMark, refusePeer } from '@engram/peers/internal/node';
 import type { NodeCertificateFiles } from '../cluster-node-options.js';
 import type { Host } from '../host.js';
 import { handshakeMsMax } from '../transport/handshake-timeouts.js';

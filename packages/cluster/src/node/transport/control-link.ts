@@ -1,6 +1,6 @@
 import { nowMs, type Clock, type NodeId } from '@engram/kernel';
-import type { FrameStream, FrameStreamOptions, CloseReason } from '@engram/rpc';
-import { isRefusal } from '@engram/rpc/internal/peers';
+import type { FrameStream, FrameStreamOptions, CloseReason } from '@engram/peers';
+import { isRefusal } from '@engram/peers/internal/node';
 import type { PeerDialer } from './peer-dialer.js';
 import type { PeerLog, PeerTimings } from './peer-links.js';
 

@@ -1,15 +1,15 @@
 import { nowMs, type Clock, type NodeId } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/node';
-import type {
-  ByteStream,
-  CloseReason,
-  FrameListener,
-  FrameStream,
-  FrameStreamOptions,
-  PeerCall,
-  PeerIdentity,
-} from '@engram/rpc';
-import { callPeer } from '@engram/rpc/internal/peers';
+import {
+  type ByteStream,
+  type CloseReason,
+  type FrameListener,
+  type FrameStream,
+  type FrameStreamOptions,
+  type PeerCall,
+  type PeerIdentity,
+  callPeer,
+} from '@engram/peers';
 import { Detours, type DetourPorts } from './detours.js';
 import { HandshakeTimeouts } from './handshake-timeouts.js';
 import { Tunnel } from './relay.js';

@@ -1,7 +1,7 @@
 import { createServer } from 'node:net';
 import { parseClusterId, parseNodeId, type NodeId } from '@engram/kernel';
+import { PeerKeys } from '@engram/peers';
 import type { PeerLinksOptions } from './peer-links.js';
-import { PeerKeys } from '@engram/rpc';
 import fc from 'fast-check';
 import { afterEach, expect, test } from 'vitest';
 import { TcpProxy, PeerNode } from '../../../test/peer-nodes.js';

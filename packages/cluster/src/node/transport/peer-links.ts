@@ -11,18 +11,18 @@ import {
   type NodeId,
 } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/node';
-import type {
-  ByteStream,
-  FrameChannel,
-  FrameListener,
-  FrameStream,
-  FrameStreamOptions,
-  FrameStreamStats,
-  PeerIdentity,
-  PeerKeys,
-} from '@engram/rpc';
-import type { CallHandler } from '@engram/rpc/internal/node';
-import { peerHeaders, peerProtocolVersion, serveForwardedCalls, servePeer } from '@engram/rpc/internal/peers';
+import {
+  type ByteStream,
+  type FrameChannel,
+  type FrameListener,
+  type FrameStream,
+  type FrameStreamOptions,
+  type FrameStreamStats,
+  type PeerIdentity,
+  type PeerKeys,
+  servePeer,
+} from '@engram/peers';
+import { type CallHandler, peerHeaders, peerProtocolVersion, serveForwardedCalls } from '@engram/peers/internal/node';
 import { ControlLink, type CallProblem, type ControlLinkStats } from './control-link.js';
 import { HandshakeTimeouts } from './handshake-timeouts.js';
 import { PeerDialer, type Relaying } from './peer-dialer.js';

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseClusterId, parseNodeId } from '@engram/kernel';
-import { callPeer } from '@engram/rpc';
+import { callPeer } from '@engram/peers';
 import { Keyring } from '@engram/swim';
 import { expect, onTestFinished, test } from 'vitest';
 import { issue } from '../../../test/certificates.js';

@@ -8,8 +8,8 @@
  */
 import { EventEmitter } from 'node:events';
 import { after, EngramError, isNodeId, utf8Encode, type Clock, type NodeId } from '@engram/kernel';
-import type { ByteStream, FrameListener, FrameStream } from '@engram/rpc';
-import { isPeerConnection } from '@engram/rpc/internal/peers';
+import type { ByteStream, FrameListener, FrameStream } from '@engram/peers';
+import { isPeerConnection } from '@engram/peers/internal/node';
 
 /** Below the smallest limit of a message between nodes. */
 const pieceBytes = 32 * 1024;

@@ -1,7 +1,7 @@
 import { every, type Clock, type NodeId } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
-import type { FrameStreamOptions } from '@engram/rpc';
-import { CallSender } from '@engram/rpc/internal/peers';
+import type { FrameStreamOptions } from '@engram/peers';
+import { CallSender } from '@engram/peers/internal/node';
 import type { PeerDialer } from './peer-dialer.js';
 
 /** How streams for forwarded requests are opened, and when idle ones are closed. */

@@ -1,6 +1,6 @@
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import type { NodeId } from '@engram/kernel';
-import type { ByteStream } from '@engram/rpc';
+import type { ByteStream } from '@engram/peers';
 
 /**
  * Opens a connection to `host:port` or `[IPv6]:port`. It can be written to at once. With certificates, only the named node

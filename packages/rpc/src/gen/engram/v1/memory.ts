@@ -8,7 +8,7 @@
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { Struct } from "../../../json-struct.js";
 import { Timestamp } from "../../google/protobuf/timestamp.js";
-import { ErrorDetail } from "./error.js";
+import { ErrorDetail } from "@engram/peers";
 import {
   AckLevel,
   Cue,

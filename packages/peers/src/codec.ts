@@ -2,7 +2,7 @@ import type { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { EngramError, nearest, describeValue } from '@engram/kernel';
 import { isDate, isError, isMap, isPlainObject } from '@engram/kernel/internal/realms';
 import type { MessageCodec } from './definition.js';
-import type { DeepPartial } from './gen/engram/v1/memory.js';
+import type { DeepPartial } from './gen/engram/v1/peer.js';
 import { StrictReader, StrictWriter } from './strict-wire.js';
 
 /** The largest message that either end accepts by default, in bytes. */

@@ -3,17 +3,10 @@ import { afterEach, expect, test } from 'vitest';
 import { encodeMessage } from './codec.js';
 import { ForwardedCalls, type ForwardedCall } from './gen/engram/v1/peer.js';
 import { connectTo, identity, startPeer, type PeerLoopback } from '../test/peers.js';
-import {
-  callPeer,
-  serveForwardedCalls,
-  CallSender,
-  type ServeForwardedOptions,
-  type CallHandler,
-  type CallSenderOptions,
-  type FrameStream,
-  type PeerCall,
-  type SentCall,
-} from './index.js';
+import { serveForwardedCalls, type ServeForwardedOptions } from './call-receiver.js';
+import { CallSender, type CallSenderOptions, type SentCall } from './call-sender.js';
+import type { CallHandler } from './served-call.js';
+import { callPeer, type FrameStream, type PeerCall } from './index.js';
 
 const open: { close(): unknown }[] = [];
 afterEach(async () => {

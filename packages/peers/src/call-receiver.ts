@@ -1,12 +1,11 @@
 import type { BinaryReader } from '@bufbuild/protobuf/wire';
 import { EngramError, nowMs, type NodeId } from '@engram/kernel';
 import { wallClockMs as machineWallClockMs } from '@engram/kernel/node';
-import type { ServedCall } from './call-context.js';
 import { decodeMessage, encodeMessage } from './codec.js';
 import { errorToDetail, asEngramError, type FailureContext } from './error-detail.js';
 import type { FrameListener, FrameStream } from './frame-stream.js';
 import { ForwardedAnswers, ForwardedCalls, type ForwardedAnswer, type ForwardedCall } from './gen/engram/v1/peer.js';
-import type { CallHandler } from './grpc-service.js';
+import type { CallHandler, ServedCall } from './served-call.js';
 import { FrameBatcher } from './frame-batcher.js';
 import { TransitDelay } from './transit-delay.js';
 

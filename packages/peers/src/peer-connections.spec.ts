@@ -11,7 +11,8 @@ import {
   startPeer,
   type PeerLoopback,
 } from '../test/peers.js';
-import { callPeer, errorStatus, PeerKeys, peerProtocolVersion } from './index.js';
+import { peerProtocolVersion } from './peer-identity.js';
+import { callPeer, PeerKeys } from './index.js';
 
 const open: { close(): unknown }[] = [];
 afterEach(() => open.splice(0).forEach((opened) => opened.close()));
@@ -87,7 +88,6 @@ test('a node that belongs to no cluster refuses calls with a retryable error', a
   const error = await refusalOf(n2.address, {});
 
   expect(error).toMatchObject({ code: 'not_ready', retryable: true });
-  expect(errorStatus[error!.code].http).toBe(503);
 });
 
 test('an error that accept throws reaches the caller without its text', async () => {

@@ -1,0 +1,3 @@
+import { library } from '../../tsup.library.mjs';
+
+export default library(['src/index.ts', 'src/internal.ts']);
