@@ -8,7 +8,7 @@ import { eventually, inGroups, inOwnProcess, type Subject, type Workload } from 
 export const libraryNode: Subject = {
   usualSize: 5_000,
   unit: 'keys',
-  growsBecause: { RAM: 'the service holds its state in RAM' },
+  excuses: { RAM: { used: 10, because: 'the service holds its state in RAM' } },
   start: inOwnProcess(import.meta.url),
 };
 

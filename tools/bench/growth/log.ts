@@ -3,12 +3,17 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { openLog } from '@engram/replication';
 import { freePorts } from '../../e2e/harness/free-ports.js';
-import { eventually, inGroups, inOwnProcess, type Subject, type Workload } from './subject.js';
+import { eventually, inGroups, inOwnProcess, linear, type Subject, type Workload } from './subject.js';
 
 export const log: Subject = {
   usualSize: 10_000,
   unit: 'entries',
-  growsBecause: { 'follow from anywhere': 'only the latest entries are in RAM, and the others are read in chunks' },
+  excuses: {
+    'follow from anywhere': {
+      used: linear,
+      because: 'only the latest entries are in RAM, and the others are read in chunks',
+    },
+  },
   start: inOwnProcess(import.meta.url),
 };
 

@@ -7,16 +7,17 @@ import { parseArgs } from 'node:util';
 import { complaintAboutBuild } from '../build-check.js';
 import { libraryNode } from './library-node.js';
 import { log } from './log.js';
-import { grows, renderGrowth, type Cost } from './report.js';
+import { renderGrowth, unexcused, type Cost } from './report.js';
 import { server } from './server.js';
 import { sharedMap } from './shared-map.js';
+import { store } from './store.js';
 import type { Running, Subject } from './subject.js';
 
-const subjects: Readonly<Record<string, Subject>> = { server, node: libraryNode, log, map: sharedMap };
+const subjects: Readonly<Record<string, Subject>> = { server, node: libraryNode, store, log, map: sharedMap };
 
 const help = `npm run bench -- growth [${Object.keys(subjects).join(' ')}] [options]
 
-Needs Linux, and a build for the server.
+Needs Linux, and a build for the server. Exits with 1 if a cost grows without an excuse.
 
 --scale 10   multiplies the sizes; at least 0.1
 --idle 60    the seconds for which idle processes are watched
@@ -89,8 +90,8 @@ async function costsOf(pair: readonly Running[], operation: string): Promise<Cos
 /** A checkpoint or segment that earlier operations have caused may fall into these rounds. The row of a day's churn counts such work. */
 async function confirmedCostsOf({ name, pair, rows }: Trial, operation: string): Promise<Cost[]> {
   const costs = await costsOf(pair, operation);
-  const isExpected = operation in subjects[name]!.growsBecause || !grows([...(rows.get(operation) ?? costs), ...costs]);
-  return isExpected ? costs : costsOf(pair, operation);
+  const faults = unexcused([...(rows.get(operation) ?? costs), ...costs], subjects[name]!.excuses[operation]);
+  return faults.length === 0 ? costs : costsOf(pair, operation);
 }
 
 /** Lets a day pass. The churn is in proportion to the size, so its cost is divided by that. */
@@ -152,7 +153,11 @@ try {
     );
   }
   await measure(trials, 'old');
-  for (const { name, size, rows } of trials) console.log(renderGrowth(name, subjects[name]!, size, rows));
+  for (const { name, size, rows } of trials) {
+    const subject = subjects[name]!;
+    console.log(renderGrowth(name, subject, size, rows));
+    if ([...rows].some(([row, costs]) => unexcused(costs, subject.excuses[row]).length > 0)) process.exitCode = 1;
+  }
 } finally {
   await Promise.all(trials.flatMap(({ pair }) => pair.map((running) => running.process.kill())));
 }

@@ -1,4 +1,4 @@
-import type { Subject } from './subject.js';
+import type { Excuse, Subject } from './subject.js';
 
 export interface Cost {
   readonly cpuMs?: number;
@@ -13,8 +13,21 @@ const writtenBytesMin = 100;
 const usedBy = ({ cpuMs, ramBytes }: Cost): number => cpuMs ?? ramBytes! / 1e6;
 const writtenBy = ({ writtenBytes = 0 }: Cost): number => Math.max(writtenBytes, writtenBytesMin);
 
-export function grows(costs: readonly Cost[]): boolean {
-  return [usedBy, writtenBy].some((of) => Math.max(...ratiosOf(costs.map(of))) > ratioMax);
+/** Names each column of a row that grows beyond its bound, and with what. */
+export function unexcused(costs: readonly Cost[], excuse?: Excuse): string[] {
+  return (['used', 'written'] as const).flatMap((column) => {
+    const [fresh, old, age] = ratiosOf(costs.map(column === 'used' ? usedBy : writtenBy));
+    return [
+      ...(Math.max(fresh!, old!) > (excuse?.[column] ?? ratioMax) ? [`${column}, by size`] : []),
+      ...(age! > ratioMax ? [`${column}, by age`] : []),
+    ];
+  });
+}
+
+function verdictOn(costs: readonly Cost[], excuse: Excuse | undefined): string {
+  const faults = unexcused(costs, excuse);
+  if (faults.length > 0) return `**unexcused: ${faults.join('; ')}**`;
+  return unexcused(costs).length > 0 ? excuse!.because : '';
 }
 
 /** @param rows The costs of each: fresh at the usual size and at ten times that, and then the same when old. */
@@ -30,7 +43,7 @@ export function renderGrowth(
     const [ofUse, ofWrites] = [ratiosOf(used), ratiosOf(costs.map(writtenBy))];
     const cells = [row, `${Number(used[0]!.toPrecision(2))} ${isRam ? 'MB' : 'ms'}`, ...ofUse.map(shown)];
     cells.push(...(isRam ? ['', '', '', ''] : [`${Math.round(costs[0]!.writtenBytes!)} B`, ...ofWrites.map(shown)]));
-    return `| ${cells.join(' | ')} | ${grows(costs) ? (subject.growsBecause[row] ?? '**unexplained**') : ''} |`;
+    return `| ${cells.join(' | ')} | ${verdictOn(costs, subject.excuses[row])} |`;
   });
   const ratios = '10 × data | the same, old | old ÷ fresh';
   return [

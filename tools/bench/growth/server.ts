@@ -9,23 +9,26 @@ import { mix32 } from '@engram/kernel';
 import { freePorts } from '../../e2e/harness/free-ports.js';
 import { createCorpus } from '../corpus.js';
 import { MeasuredProcess } from './measured-process.js';
-import { driven, eventually, type Subject, type Workload } from './subject.js';
+import { driven, eventually, linear, type Subject, type Workload } from './subject.js';
 
 const ranksMatches = 'it ranks the matches, and there are ten times as many';
 
 export const server: Subject = {
   usualSize: 10_000,
   unit: 'memories',
-  growsBecause: {
-    'an idle minute': 'the hourly scrub reads all records at a fixed pace, so it lasts longer',
-    RAM: 'the recall index is in RAM',
-    'recall by text': ranksMatches,
-    'recall as a stream': ranksMatches,
-    'recall by vector': 'it scans the vectors of the space',
-    'recall in all spaces': 'it asks each space',
-    'store and update patterns': 'it ranks the topics of the whole space',
-    'back up': 'it copies all memories',
-    purge: 'it copies the store',
+  excuses: {
+    'an idle minute': {
+      used: linear,
+      because: 'the hourly scrub reads all records at a fixed pace, so it lasts longer',
+    },
+    RAM: { used: 10, because: 'the recall index is in RAM' },
+    'recall by text': { used: linear, because: ranksMatches },
+    'recall as a stream': { used: linear, because: ranksMatches },
+    'recall by vector': { used: linear, because: 'it scans the vectors of the space' },
+    'recall in all spaces': { used: linear, because: 'it asks each space' },
+    'store and update patterns': { used: linear, because: 'it ranks the topics of the whole space' },
+    'back up': { used: linear, written: linear, because: 'it copies all memories' },
+    purge: { used: linear, written: linear, because: 'it copies the store' },
   },
   async start(size, directory) {
     const [http, grpc] = (await freePorts(2)).map(String);

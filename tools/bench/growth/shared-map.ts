@@ -3,15 +3,15 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { openSharedMap } from '@engram/gossip';
-import { eventually, inOwnProcess, type Subject, type Workload } from './subject.js';
+import { eventually, inOwnProcess, linear, type Subject, type Workload } from './subject.js';
 
 export const sharedMap: Subject = {
   usualSize: 5_000,
   unit: 'keys',
-  growsBecause: {
-    RAM: 'a map holds its keys in RAM',
-    get: "a lookup misses the CPU's cache more often, as in a plain Map",
-    'list the keys': 'it returns all of them',
+  excuses: {
+    RAM: { used: 10, because: 'a map holds its keys in RAM' },
+    get: { used: 4, because: "a lookup misses the CPU's cache more often, as in a plain Map" },
+    'list the keys': { used: linear, because: 'it returns all of them' },
   },
   start: inOwnProcess(import.meta.url),
 };

@@ -6,11 +6,22 @@ export interface Subject {
   readonly usualSize: number;
   /** What the size counts. */
   readonly unit: string;
-  /** For the rows whose job itself grows: why. */
-  readonly growsBecause: Readonly<Record<string, string>>;
+  /** For the rows whose job itself grows with the data. */
+  readonly excuses: Readonly<Record<string, Excuse>>;
   /** Resolves when it holds that much. */
   start(size: number, directory: string): Promise<Running>;
 }
+
+/** The highest ratio that ten times the data may cause in each column. Nothing excuses growth with age. */
+export interface Excuse {
+  /** CPU time, or RAM. */
+  readonly used?: number;
+  readonly written?: number;
+  readonly because: string;
+}
+
+/** The bound for work in proportion to the data, with the same margin of 2 as for constant work. */
+export const linear = 20;
 
 export interface Workload {
   /** By name: the most calls in a round, and one call. It throws if the result is wrong. */
