@@ -22,10 +22,4 @@ jobs:
         with:
           node-version: 24
       - run: npm ci && npm run build
-      # npm accepts provenance only from the repository that the manifest names.
-      - run: npm pkg set --workspaces repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
-      - run: node tools/workspace/pack.mjs tarballs
-      # All are tried, so that the job can be run again when npm refused one of them.
-      - run: |
-          for tarball in ./tarballs/*.tgz; do npm publish "$tarball" || failed=1; done
-          exit "${failed:-0}"
+      - run: node tools/workspace/publish.mjs "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"

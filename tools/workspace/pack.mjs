@@ -2,14 +2,14 @@
  * Packs everything that is published, in the form for a registry: `node tools/workspace/pack.mjs DIRECTORY`. Needs the
  * build. `tarballs.mjs` makes the form that is installed from files.
  *
- * Libraries are packed unchanged, except for the links of their pages. An application also lists every package that it
+ * Libraries are packed unchanged, except for their pages and source maps. An application also lists every package that it
  * was tested with, in its exact version, because npm 12, pnpm and yarn read no lock file from a package.
  */
 import { execSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join, relative, resolve, toNamespacedPath } from 'node:path';
-import { packedPage } from './packed-pages.mjs';
+import { basename, join, relative, resolve, sep, toNamespacedPath } from 'node:path';
+import { packedPage, publishedPage } from './packed-pages.mjs';
 import { requireBuild } from './require-build.mjs';
 import { root } from './ensure-installed.mjs';
 import { isLitter, packageFolders, pagesIn } from './checkout.mjs';
@@ -30,10 +30,12 @@ export const published = packageFolders()
 
 /**
  * @param {string} destination a directory that exists
- * @param {(manifest: object) => object} [adapt] changes each manifest before it is packed
+ * @param {object} [options]
+ * @param {(manifest: object) => object} [options.adapt] changes each manifest before it is packed
+ * @param {string} [options.repository] its URL, for a publication: the pages then link to it, and install by name
  * @returns {{ manifest: object, file: string, contents: string[] }[]} in the order of `published`
  */
-export function pack(destination, adapt = (manifest) => manifest) {
+export function pack(destination, { adapt = (manifest) => manifest, repository } = {}) {
   const scratch = mkdtempSync(join(tmpdir(), 'engram-pack-'));
   try {
     const manifests = published.map(({ manifest, application, folder }) =>
@@ -47,7 +49,8 @@ export function pack(destination, adapt = (manifest) => manifest) {
         !isLitter(basename(path)) &&
         !/^(node_modules|out-tsc|test)$/.test(relative(toNamespacedPath(directory), toNamespacedPath(path)));
       cpSync(directory, copy, { recursive: true, filter });
-      manifests[index] = packPages(copy, folder, manifests[index]);
+      manifests[index] = packPages(copy, folder, manifests[index], repository);
+      if (manifests[index].files.includes('src')) dropEmbeddedSources(copy);
       writeFileSync(join(copy, 'package.json'), `${JSON.stringify(manifests[index], null, 2)}\n`);
       return `./${basename(copy)}`;
     });
@@ -70,15 +73,39 @@ export function pack(destination, adapt = (manifest) => manifest) {
 }
 
 /** Makes the links of the pages in `copy` work there. Returns the manifest, with these pages and their examples. */
-function packPages(copy, folder, manifest) {
+function packPages(copy, folder, manifest, repository) {
   const files = new Set([...manifest.files, ...pagesIn(copy)]);
   for (const name of pagesIn(copy)) {
-    const { text, examples } = packedPage(readFileSync(join(copy, name), 'utf8'), folder, [...files]);
+    const page = readFileSync(join(copy, name), 'utf8');
+    const linked = repository ? publishedPage(page, folder, `${repository}/blob/v${manifest.version}`) : page;
+    const { text, examples } = packedPage(linked, folder, [...files]);
     writeFileSync(join(copy, name), text);
     for (const path of examples) cpSync(join(root, path), join(copy, 'examples', basename(path)));
     if (examples.length > 0) files.add('examples');
   }
-  return { ...manifest, files: [...files] };
+  // npm accepts provenance only from the repository that the manifest names.
+  const origin = repository && { repository: { type: 'git', url: `git+${repository}.git`, directory: folder } };
+  return { ...manifest, ...origin, files: [...files] };
+}
+
+/** A source map needs no copy of the files that are packed in `src`. */
+function dropEmbeddedSources(copy) {
+  for (const name of readdirSync(join(copy, 'dist'), { recursive: true }).filter((file) => file.endsWith('.js.map'))) {
+    const file = join(copy, 'dist', name);
+    const map = readJson(file);
+    const isPacked = (at) => resolve(file, '..', map.sources[at]).startsWith(join(copy, 'src', sep));
+    const sourcesContent = map.sourcesContent?.map((text, at) => (isPacked(at) ? null : text));
+    writeFileSync(file, JSON.stringify({ ...map, sourcesContent }));
+  }
+}
+
+/** Puts each package after those that it depends on. */
+export function inDependencyOrder(packages) {
+  const withNeeded = (one) => [
+    ...packages.filter(({ manifest }) => one.manifest.dependencies?.[manifest.name]).flatMap(withNeeded),
+    one,
+  ];
+  return [...new Set(packages.flatMap(withNeeded))];
 }
 
 /**

@@ -29,6 +29,26 @@ export function packedPage(text, folder, files) {
   return { text: packed, examples };
 }
 
+/**
+ * A page as a registry shows it: it installs by name, and links to the repository.
+ *
+ * @param {string} text a page at the top of a package
+ * @param {string} folder of the package
+ * @param {string} tree the URL of the release's files
+ */
+export function publishedPage(text, folder, tree) {
+  const scoped = (names) => names.replaceAll(/\S+/g, '@engram/$&');
+  const globally = `npm install --global ${scoped(posix.basename(folder))}`;
+  return text
+    .replace(/^# Not on npm yet.*\nnpm run tarballs -- (.*)/m, (_, names) => `npm install ${scoped(names)}`)
+    .replace(/<!-- from a clone -->[^]*?<!-- end -->/, ['```sh', globally, '```'].join('\n'))
+    .replaceAll(codeOrLink, (whole, _, link) =>
+      link === undefined || isExternal(link)
+        ? whole
+        : whole.replace(`](${link})`, `](${tree}/${posix.join(folder, link)})`),
+    );
+}
+
 /** The links of a page at the top of a package that lead to none of its files. */
 export function brokenLinks(text, contents) {
   return [...text.matchAll(codeOrLink)]

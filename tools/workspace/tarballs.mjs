@@ -85,7 +85,7 @@ function main() {
   // Tarballs of other versions stay: a project may have been installed from them.
   mkdirSync(directory, { recursive: true });
   rmSync(record, { force: true });
-  const packed = pack(directory, withoutRegistry).map((one) => ({ ...one, file: basename(one.file) }));
+  const packed = pack(directory, { adapt: withoutRegistry }).map((one) => ({ ...one, file: basename(one.file) }));
   writeFileSync(record, JSON.stringify({ builds: currentBuilds(), packed }));
   if (!values.quiet) console.log(lines.join('\n'));
 }
