@@ -2,13 +2,17 @@ import { msBetween, type Instant, type NodeId } from '@engram/kernel';
 import type { ClusterMap, MapChange } from '@engram/placement/core';
 import type { TargetStanding } from './controller.js';
 import { markOf } from './leaving/leave-marks.js';
+import { stalledMs } from './move-watch.js';
 import type { NodeDirectory } from './node-directory.js';
 import type { RoomDirectory } from './room-directory.js';
 
-/** How long moves for balance avoid a node after moves to it were given up. It doubles with each further failure. */
-const backOffMs = 30_000;
+/**
+ * How long moves for balance avoid a node after moves to it were given up. The map does not say why they were, and only
+ * another attempt shows whether the node has recovered. So this begins short, and is four times as long after each further failure.
+ */
+const backOffMs = 2_000;
 const backOffMsMax = 600_000;
-/** The same for a missing replica that no other node can take. */
+/** The longest for a missing replica that no other node can take. */
 const repairBackOffMs = 5_000;
 /** A node to which moves are under way, and none has ended for this long, is slow. */
 const slowMs = 10_000;
@@ -67,7 +71,7 @@ export class MoveTargets {
     for (const node of map.roster) if (markOf(node)) failed.delete(node.id);
     // A node that has failed or lacks room gets no replicas anyway. Each primary gives up by itself, but that is one round.
     const stalled = [...failed].filter(
-      (node) => this.#neighbours.isAlive(node) && !this.#room.lackOf(node) && this.#retryInMs(node, now) === 0,
+      (node) => this.#neighbours.isAlive(node) && !this.#room.lackOf(node) && this.#isNewRound(node, now),
     );
     for (const node of stalled) this.#doubt(node, (this.#doubtOf(node)?.failures ?? 0) + 1, now);
     return stalled;
@@ -80,8 +84,8 @@ export class MoveTargets {
     if (!this.#doubtOf(node) && msBetween(this.#waiting.get(node) ?? now, now) > slowMs)
       this.#doubt(node, 0, undefined);
     const doubt = this.#doubtOf(node);
-    if (doubt?.at !== undefined && msBetween(doubt.at, now) < repairBackOffMs) return 'paused';
-    if (this.#retryInMs(node, now) > 0 || this.#room.isRecovering(node, now)) return 'repairs-only';
+    if (this.#retryInMs(node, now) > 0) return msBetween(doubt!.at!, now) < repairBackOffMs ? 'paused' : 'repairs-only';
+    if (this.#room.isRecovering(node, now)) return 'repairs-only';
     return doubt && 'doubtful';
   }
 
@@ -99,6 +103,12 @@ export class MoveTargets {
     );
   }
 
+  /** A move that began after the last round cannot have stalled sooner. */
+  #isNewRound(node: NodeId, now: Instant): boolean {
+    const at = this.#doubtOf(node)?.at;
+    return at === undefined || (msBetween(at, now) >= stalledMs && this.#retryInMs(node, now) === 0);
+  }
+
   #doubt(node: NodeId, failures: number, at: Instant | undefined): void {
     this.#doubts.set(node, { generation: this.#neighbours.generationOf(node), failures, at });
   }
@@ -111,6 +121,6 @@ export class MoveTargets {
   #retryInMs(node: NodeId, now: Instant): number {
     const { failures = 0, at } = this.#doubtOf(node) ?? {};
     if (at === undefined) return 0;
-    return Math.max(0, Math.min(backOffMs * 2 ** (failures - 1), backOffMsMax) - msBetween(at, now));
+    return Math.max(0, Math.min(backOffMs * 4 ** (failures - 1), backOffMsMax) - msBetween(at, now));
   }
 }

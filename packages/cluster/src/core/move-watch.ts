@@ -3,7 +3,7 @@ import { msBetween, type Instant, type NodeId } from '@engram/kernel';
 /** How long a move continues while its target node is not alive. */
 const absentMs = 10_000;
 /** How long a move continues while its target stores nothing that this primary sends for any move. */
-const stalledMs = 20_000;
+export const stalledMs = 20_000;
 
 interface WatchedMove {
   readonly epoch: number;

@@ -43,16 +43,15 @@ describe('the back-off of a target', () => {
     return { state, targets, end };
   }
 
-  test('doubles with each round of failures, and is forgotten after a success', () => {
+  test('begins short, grows with each round of failures, and is forgotten after a success', () => {
     const { targets, end } = bench();
-    for (const second of [0, 1]) end(['b', 'c'], second);
-    expect([1, 10, 31].map((second) => targets.standingOf(d, at(second)))).toEqual([
-      'paused',
-      'repairs-only',
-      'doubtful',
-    ]);
-    end(['b', 'c'], 50);
-    expect(targets.stalled(at(50)).get(d)).toEqual({ failures: 2, retryInMs: 60_000 });
+    const standings = (...seconds: number[]) => seconds.map((second) => targets.standingOf(d, at(second)));
+    end(['b', 'c'], 0);
+    expect(standings(1, 2)).toEqual(['paused', 'doubtful']);
+    for (const second of [19, 22]) end(['b', 'c'], second);
+    expect(standings(26, 27, 30)).toEqual(['paused', 'repairs-only', 'doubtful']);
+    for (const second of [50, 75]) end(['b', 'c'], second);
+    expect(targets.stalled(at(75)).get(d)).toEqual({ failures: 3, retryInMs: 7_000 });
     end(['c', 'd', 'b'], 120);
     expect([targets.standingOf(d, at(120)), targets.stalled(at(120)).size]).toEqual([undefined, 0]);
   });
