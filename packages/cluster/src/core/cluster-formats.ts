@@ -18,6 +18,9 @@ export const readableFormats: ReadableFormats = { 1: '0.1.0', 2: '0.2.0', 3: '0.
 /** From this format on, a follower can tell entries that are not on their primary's disk yet. */
 export const earlyShippingFormat = 3;
 
+/** From this format on, no primary commits through a replica that awaits the entries after its snapshot. */
+export const awaitedEntriesFormat = 5;
+
 /** From this format on, nodes that have keys refuse a peer that does not encrypt. */
 export const encryptedFormat = 4;
 

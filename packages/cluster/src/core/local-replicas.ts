@@ -2,7 +2,7 @@ import { wake, type Instant, type NodeId } from '@engram/kernel';
 import type { ClusterMap } from '@engram/placement/core';
 import type { ReplicationCore, ReplicationEffect, ReplicationEvent } from '@engram/replication/core';
 import { Assignments } from './assignments.js';
-import { earlyShippingFormat } from './cluster-formats.js';
+import { awaitedEntriesFormat, earlyShippingFormat } from './cluster-formats.js';
 import type { Coordinator } from './coordinator.js';
 import { DiskWatch } from './disk-watch.js';
 import type { FailureSigns } from './failure-signs.js';
@@ -101,6 +101,7 @@ export class LocalReplicas {
   start(core: ReplicationCore): void {
     this.#core = core;
     core.earlyShipping.policy = { allows: (_, at) => this.#shipsEarly(at), announcesSyncs: true };
+    core.awaitAllEntriesIf(() => (this.#ports.map()?.format?.number ?? 1) >= awaitedEntriesFormat);
   }
 
   isCurrentPrimary(partition: number, now: Instant): boolean {

@@ -9,7 +9,7 @@ import type { ReplicaRecord } from '@engram/replication/core';
  * ```text
  * [1, partition, promised, seq, lsn, [[epoch, firstSeq] …],
  *  [[epoch, from, to, originalEpoch, originalSeq, lsn] …], [[epoch, from, to, at] …], [[since, replicas]?]?, [offered away, like set aside]?,
- *  awaitsEntries as 0 or 1?, refillTo?]
+ *  awaitsEntries as 0 or 1?, refillTo?, [[after, to] of the awaited entries]?]
  * ```
  *
  * A release ignores the trailing fields that it does not know.
@@ -28,10 +28,17 @@ export function encodeReplicaRecord({
   offeredAway,
   awaitsEntries,
   refillTo,
+  awaited,
 }: ReplicaRecord): Uint8Array {
   const mark = provisional ? [[provisional.since, provisional.replicas]] : [];
-  const optional = [mark, offeredAway?.map(rangeToRow) ?? [], awaitsEntries ? 1 : 0, refillTo];
-  const needed = [provisional, offeredAway, awaitsEntries, refillTo].findLastIndex(Boolean) + 1;
+  const optional = [
+    mark,
+    offeredAway?.map(rangeToRow) ?? [],
+    awaitsEntries ? 1 : 0,
+    refillTo ?? 0,
+    awaited && [[awaited.after, awaited.to]],
+  ];
+  const needed = [provisional, offeredAway, awaitsEntries, refillTo, awaited].findLastIndex(Boolean) + 1;
   return Buffer.from(
     JSON.stringify([
       version,
@@ -53,7 +60,7 @@ export function decodeReplicaRecord(bytes: Uint8Array, name: string): ReplicaRec
   if (fields[0] !== version)
     throw damaged(name, `is in version ${String(fields[0])}; this release reads version ${version}`);
   const [, partition, promised, seq, at, lineage, setAside, takenUp, ...optional] = fields;
-  const [provisional = [], away = [], awaits, refillTo] = optional;
+  const [provisional = [], away = [], awaits, refillTo = 0, awaitedRows = []] = optional;
   const number = (value: unknown): number => {
     if (!Number.isSafeInteger(value) || (value as number) < 0)
       throw damaged(name, 'has a field that should be a whole number');
@@ -67,6 +74,7 @@ export function decodeReplicaRecord(bytes: Uint8Array, name: string): ReplicaRec
     });
   };
   const [mark] = rows(provisional, 2);
+  const [awaited] = rows(awaitedRows, 2);
   const offeredAway = rows(away, 6).map(rangeOfRow);
   return {
     partition: number(partition),
@@ -79,7 +87,8 @@ export function decodeReplicaRecord(bytes: Uint8Array, name: string): ReplicaRec
     ...(mark && { provisional: { since: mark[0]!, replicas: mark[1]! } }),
     ...(offeredAway.length > 0 && { offeredAway }),
     ...(awaits === 1 && { awaitsEntries: true }),
-    ...(refillTo !== undefined && { refillTo: number(refillTo) }),
+    ...(awaited && { awaited: { after: awaited[0]!, to: awaited[1]! } }),
+    ...(refillTo !== 0 && { refillTo: number(refillTo) }),
   };
 }
 

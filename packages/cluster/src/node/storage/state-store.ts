@@ -262,8 +262,22 @@ class LoggedStateStore implements StateStore {
   }
 }
 
-const isPlain = ({ setAside, takenUp, provisional, offeredAway, awaitsEntries, refillTo }: ReplicaRecord): boolean =>
-  setAside.length === 0 && takenUp.length === 0 && !provisional && !offeredAway && !awaitsEntries && !refillTo;
+const isPlain = ({
+  setAside,
+  takenUp,
+  provisional,
+  offeredAway,
+  awaitsEntries,
+  awaited,
+  refillTo,
+}: ReplicaRecord): boolean =>
+  setAside.length === 0 &&
+  takenUp.length === 0 &&
+  !provisional &&
+  !offeredAway &&
+  !awaitsEntries &&
+  !awaited &&
+  !refillTo;
 
 function isAtSamePosition(a: ReplicaRecord, b: ReplicaRecord): boolean {
   return (

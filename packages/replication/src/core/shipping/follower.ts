@@ -26,6 +26,8 @@ const entriesAheadMax = 2 ** 40;
 
 /** What this node does as a follower: each replica follows one primary at a time and keeps its epoch promises. */
 export class Follower {
+  /** See `ReplicationCore.awaitAllEntriesIf`. */
+  awaitsAllEntries = (): boolean => false;
   readonly #shared: ReplicationContext;
   readonly #peers: Peers;
   readonly #leader: PrimaryRole;
@@ -269,7 +271,7 @@ export class Follower {
     }
     copy.install = undefined;
     if (copy.following?.epoch !== install.epoch || install.at.seq <= copy.durable) return undefined;
-    copy.installed(install);
+    copy.installed(install, this.awaitsAllEntries());
     this.#shared.counters.snapshotsReceived++;
     copy.waiting.push({
       kind: 'answer-position',
@@ -404,6 +406,7 @@ export class Follower {
       this.#refuse(stream, copy, item.epoch, 'not-attached');
       return undefined;
     }
+    const awaitsLess = copy.awaitAtMost(item.seq);
     const wasStale = copy.isStale;
     copy.refillTo = wasStale ? item.seq : 0;
     if (aside) {
@@ -428,7 +431,7 @@ export class Follower {
     copy.primarySeq = item.seq;
     copy.committed = Math.max(copy.committed, item.committed);
     copy.confirmed = Math.max(Math.min(copy.confirmed, copy.durable), item.committed);
-    const hasChanged = aside || wasStale || copy.promisedEpoch > copy.promiseRecorded;
+    const hasChanged = aside || awaitsLess || wasStale || copy.promisedEpoch > copy.promiseRecorded;
     const record = hasChanged ? persist(this.#shared, copy) : copy.recordAsked;
     return { kind: 'answer-position', stream, epoch: item.epoch, record };
   }
@@ -442,9 +445,7 @@ export class Follower {
 
   #answerFence(copy: PartitionReplica, stream: number | undefined, epoch: number, granted: boolean): void {
     const { promisedEpoch: promised, partition } = copy;
-    const lineage = new EpochHistory(copy.lineage.steps, copy.lineage.seq);
-    // Every majority has a replica with all committed entries, which then wins the failover against this one.
-    lineage.cut(copy.awaitsEntriesAt === copy.durable ? copy.durable - 1 : copy.durable);
+    const lineage = copy.electableLog;
     const position = lineage.end;
     const { nodeId, storageId } = this.#shared.self;
     if (stream === undefined)

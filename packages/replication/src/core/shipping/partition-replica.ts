@@ -88,6 +88,8 @@ export class PartitionReplica {
    * have destroyed at the primary, so until they arrive this replica should not become the primary.
    */
   awaitsEntriesAt: number | undefined;
+  /** The last of those entries. Undefined if only the first is awaited, because a primary may count each one toward a quorum. */
+  awaitsEntriesTo: number | undefined;
   /** Since when this replica is not needed any more. */
   spareSince: Instant | undefined;
   /** Whether chunks of a snapshot were merged. The store then has data to remove, even if the snapshot never ended. */
@@ -123,12 +125,35 @@ export class PartitionReplica {
     this.offeredAway = record.offeredAway ?? [];
     this.hadDiverged = this.offeredAway.length > 0;
     if (record.awaitsEntries) this.awaitsEntriesAt = record.seq;
+    if (record.awaited) [this.awaitsEntriesAt, this.awaitsEntriesTo] = [record.awaited.after, record.awaited.to];
     this.refillTo = record.refillTo ?? 0;
   }
 
   /** True while the replica may lack entries that it has acknowledged. @internal */
   get isStale(): boolean {
     return this.durable < this.refillTo;
+  }
+
+  /** True while the store may lack something that the log up to `durable` has written. @internal */
+  get awaitsEntries(): boolean {
+    const { awaitsEntriesAt: after, awaitsEntriesTo: to, durable } = this;
+    return after !== undefined && durable >= after && durable < (to ?? after + 1);
+  }
+
+  /** The log that counts in a failover. Every majority has a complete replica with all committed entries, which must win. @internal */
+  get electableLog(): EpochHistory {
+    const lineage = new EpochHistory(this.lineage.steps, this.lineage.seq);
+    lineage.cut(this.awaitsEntries ? this.awaitsEntriesAt! - 1 : this.durable);
+    return lineage;
+  }
+
+  /** A primary whose log ends at `seq` counts this replica from there on. Returns whether the record has changed. @internal */
+  awaitAtMost(seq: number): boolean {
+    const before = this.awaitsEntriesTo;
+    if (before === undefined) return false;
+    if (!this.awaitsEntries) this.awaitsEntriesAt = this.awaitsEntriesTo = undefined;
+    else this.awaitsEntriesTo = Math.min(before, seq);
+    return this.awaitsEntriesTo !== before;
   }
 
   /** True if no entry is in flight to the log. */
@@ -180,6 +205,8 @@ export class PartitionReplica {
       ...(this.provisional && { provisional: this.provisional }),
       ...(this.offeredAway.length > 0 && { offeredAway: this.offeredAway }),
       ...(this.hasStore && this.awaitsEntriesAt === this.durable && { awaitsEntries: true }),
+      ...(this.awaitsEntries &&
+        this.awaitsEntriesTo !== undefined && { awaited: { after: this.awaitsEntriesAt!, to: this.awaitsEntriesTo } }),
       ...(this.isStale && { refillTo: this.refillTo }),
     };
   }
@@ -268,12 +295,12 @@ export class PartitionReplica {
     this.stamps.clear();
     this.logIndex.clear();
     this.durable = this.committed = this.confirmed = this.primarySeq = 0;
-    this.following = this.install = this.awaitsEntriesAt = this.spareSince = undefined;
+    this.following = this.install = this.awaitsEntriesAt = this.awaitsEntriesTo = this.spareSince = undefined;
     this.hasChunks = this.hadDiverged = false;
   }
 
   /** The store has a snapshot of the primary's log up to `install.at`. The log continues after it. */
-  installed({ at, isCommitted, lineage, takenUp: reappended }: SnapshotInstall): void {
+  installed({ at, isCommitted, lineage, takenUp: reappended }: SnapshotInstall, awaitsAll = false): void {
     assert(this.isIdle, 'a snapshot is installed when nothing is in flight to the log', {
       partition: this.partition,
     });
@@ -283,6 +310,7 @@ export class PartitionReplica {
     this.durable = at.seq;
     this.primarySeq = Math.max(this.primarySeq, at.seq);
     this.awaitsEntriesAt = isCommitted && this.primarySeq > at.seq ? at.seq : undefined;
+    this.awaitsEntriesTo = awaitsAll && this.awaitsEntriesAt !== undefined ? this.primarySeq : undefined;
     this.logIndex.clear();
     for (const { epoch, firstSeq } of lineage)
       this.diverged.removeAll(epoch, firstSeq, this.lineage.lastLike(firstSeq));

@@ -8,7 +8,7 @@ import type { PartitionReplica } from './partition-replica.js';
 import { epochOpenPayload, operationPayload, reappendedPayload } from './payload.js';
 import { firstEpochInDoubt, trimmedOfferId } from './provisional-primary.js';
 import type { Peer, Peers } from './peers.js';
-import { heartbeatItem, newReplicaCursor, type PrimaryState, type ReplicaCursor } from './primary-state.js';
+import { countedSeq, heartbeatItem, newReplicaCursor, type PrimaryState, type ReplicaCursor } from './primary-state.js';
 import { fromWire, persist, type ReplicationContext } from './context.js';
 import type { Shipper } from './shipper.js';
 import {
@@ -167,6 +167,7 @@ export class PrimaryRole {
       if (item.seq > Math.max(copy.durable, copy.shippedEarly)) this.#endEpochAfterLoss(copy, item.epoch, peer.node);
       if (item.seq > copy.durable || !beginComparison(this.#shared, copy, cursor, item)) continue;
       cursor.countsTowardQuorum = peer.storage === cursor.storage;
+      if (copy.hasStore) cursor.countsFrom = copy.durable;
       this.#shipper.attached(peer, copy, cursor, item.seq, item.resume);
       this.#checkReady(peer, copy, cursor);
       this.#count(copy, now);
@@ -478,7 +479,7 @@ export class PrimaryRole {
     copy.reign = reign;
     const wasStale = copy.isStale;
     copy.refillTo = 0;
-    if (wasStale) persist(this.#shared, copy);
+    if (copy.awaitAtMost(0) || wasStale) persist(this.#shared, copy);
     if (copy.durable >= openSeq) {
       this.#opened(copy, reign);
       this.#count(copy, now);
@@ -591,7 +592,7 @@ export class PrimaryRole {
     return ({ node, storageId: storage }) => {
       if (node === this.#shared.self.nodeId) return copy.durable;
       const cursor = reign.cursors.get(node);
-      return cursor?.countsTowardQuorum === true && cursor.storage === storage ? cursor.acked : 0;
+      return cursor?.storage === storage ? countedSeq(cursor, reign) : 0;
     };
   }
 
@@ -612,7 +613,12 @@ export class PrimaryRole {
   }
 
   #checkReady(peer: Peer, copy: PartitionReplica, cursor: ReplicaCursor): void {
-    if (cursor.readyReported || cursor.acked < cursor.target || (cursor.countsTowardQuorum && !cursor.learner)) return;
+    if (
+      cursor.readyReported ||
+      cursor.acked < (cursor.countsFrom ?? cursor.target) ||
+      (cursor.countsTowardQuorum && !cursor.learner)
+    )
+      return;
     cursor.readyReported = true;
     this.#shared.effects.push({
       kind: 'learner-ready',

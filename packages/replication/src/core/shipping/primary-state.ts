@@ -28,6 +28,8 @@ export interface ReplicaCursor {
   inFlight: { readonly lastSeq: number; readonly entries: number; readonly bytes: number }[];
   /** The end of the primary's log when the replica attached. A learner is ready once it has everything up to here. */
   target: number;
+  /** The end of that log when the replica last reported its position, which it also does after a snapshot. */
+  countsFrom?: number;
   readyReported: boolean;
   /** What the replica has told a provisional primary about its diverged entries. */
   diverged?: 'none' | 'trimmed';
@@ -88,4 +90,16 @@ export function heartbeatItem({ epoch, committed }: PrimaryState, cursor: Replic
   cursor.sentCommitted = committed;
   cursor.sentSeq = seq;
   return { partition: cursor.partition, epoch, committed, seq };
+}
+
+/**
+ * How far a replica counts toward an ack level. While it catches up, it may await the entries after a snapshot, and would then
+ * withhold its own in a failover. So it commits nothing. New writes need it to catch up anyway.
+ */
+export function countedSeq(
+  { acked, countsFrom = 0, countsTowardQuorum }: ReplicaCursor,
+  { committed }: PrimaryState,
+): number {
+  if (!countsTowardQuorum) return 0;
+  return acked >= countsFrom ? acked : Math.min(acked, committed);
 }

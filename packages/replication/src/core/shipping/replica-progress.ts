@@ -3,6 +3,7 @@ import type { Identity } from './context.js';
 import type { Position } from './epoch-history.js';
 import { reachedSeq, type AckLevel } from './partition-assignment.js';
 import type { PartitionReplica } from './partition-replica.js';
+import { countedSeq } from './primary-state.js';
 
 /** What a node knows at one moment about the entries that its replica has applied. */
 export interface ReplicaProgress {
@@ -32,7 +33,7 @@ export function progressOf(copy: PartitionReplica): ReplicaProgress {
       : reachedSeq(reign.entry, level, ({ node }) => {
           const cursor = reign.cursors.get(node);
           if (cursor === undefined) return durable;
-          return cursor.countsTowardQuorum ? cursor.acked : 0;
+          return countedSeq(cursor, reign);
         });
   return {
     position: copy.position,
@@ -57,6 +58,7 @@ function seqOf({ lineage, diverged, reappended }: PartitionReplica, position: Po
  * knows that a quorum has it, and need not wait to be told.
  */
 export function confirmAsFollower(copy: PartitionReplica, self: Identity): void {
+  if (copy.awaitsEntries && copy.durable !== copy.awaitsEntriesAt) return;
   const { entry, following } = copy;
   const durable = Math.min(copy.durable, copy.primarySeq);
   if (entry === undefined || following?.epoch !== entry.epoch || copy.lineage.epochAt(durable) !== entry.epoch) return;

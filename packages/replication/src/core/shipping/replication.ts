@@ -410,6 +410,14 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     return acked + (snapshot?.partition === partition ? snapshot.chunks : 0);
   }
 
+  /**
+   * Lets the receiver of a snapshot yield in failovers until it has all entries that its sender had. Every possible primary
+   * must then keep to `countedSeq`, which those before release 0.5.0 do not. @internal
+   */
+  awaitAllEntriesIf(isSafe: () => boolean): void {
+    this.#follower.awaitsAllEntries = isSafe;
+  }
+
   /** A stale replica may lack entries that it has acknowledged, and grants no fence until it has caught up. @internal */
   setStale(partition: number, isStale: boolean): readonly ReplicationEffect[] {
     const copy = replicaOf(this.#shared, partition);
