@@ -84,6 +84,9 @@ export class BuiltInCoordinator implements Coordinator {
   get mayFound(): boolean {
     return !this.#hasVoted && this.#register.acceptedVersion === 0;
   }
+  get withholdsVote(): boolean {
+    return this.#register.check?.isDisproved === true;
+  }
   get staleVote(): number | undefined {
     return this.#register.staleVote;
   }

@@ -375,7 +375,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   }
   /** What this node knows about its own disk. @internal */
   get disk(): DiskCondition {
-    return this.#replicas.disk.condition;
+    const { condition } = this.#replicas.disk;
+    return this.#coordinator.withholdsVote ? { ...condition, withholdsVote: true } : condition;
   }
   /** Whether this node was decommissioned. It has no duties left and can be stopped. */
   get isRemoved(): boolean {

@@ -46,6 +46,8 @@ export interface Coordinator {
   readonly mayFound: boolean;
   /** The version on the disk of a voter that has missed the last change. 0 if it never voted. */
   readonly staleVote?: number | undefined;
+  /** True after `suspendVote`, until those voters have answered. */
+  readonly withholdsVote?: boolean;
   /** The last vote of this node, where nodes vote. */
   readonly vote?: Accepted<MapContent> | undefined;
   /** Leaves the register for the one that a recovery has begun, where nodes vote. */

@@ -24,6 +24,8 @@ export interface DiskCondition {
   readonly state: 'ok' | 'slow' | 'stalled';
   /** About how long a sync takes, in milliseconds. It changes only by a factor of two or more. Undefined while it is short. */
   readonly syncMs: number | undefined;
+  /** It has gone back in time, so this node gives no vote until more voters have answered. */
+  readonly withholdsVote?: true;
 }
 
 interface DiskWatchPorts {

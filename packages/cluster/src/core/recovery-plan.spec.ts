@@ -37,6 +37,7 @@ const survivor = (name: string, seqOf: (partition: number) => number = () => 5):
     ),
   ),
 });
+const hasWhole = ({ partitions }) => partitions.some(({ state }) => state === 'whole');
 const next = parseClusterId('new');
 
 test('the survivors become a cluster of their own, with the keys and policies of the old one', () => {
@@ -65,11 +66,11 @@ test('the new map is above every version that the survivors may have missed, wha
 
 test('without the engine that kept their map, all nodes together become a cluster that votes', () => {
   const outside = { ...accepted, voters: [externalVoter] };
-  const { state, lost } = planRecovery(
+  const { state, lost, partitions } = planRecovery(
     names.map((name) => ({ ...survivor(name), accepted: outside })),
     next,
   );
-  expect(lost).toEqual([]);
+  expect([lost, hasWhole({ partitions })]).toEqual([[], true]);
   expect(state.voters.map(({ id }) => id)).toEqual(names);
 });
 
@@ -90,9 +91,7 @@ test('each partition is led by the longest replica, in an epoch above all promis
           expect(epoch).toBeGreaterThan((ends.length > 0 ? 4 : before.epoch) + 10_000);
           if (ends.length === 0) expect([outlook, end]).toEqual(['gone', undefined]);
           else expect(end?.seq).toBe(Math.max(...ends));
-          // With one of three replicas, an acknowledged write may have been on the other two.
-          if (ends.length === 1) expect(outlook).toBe(left.includes(before.primary) ? 'whole' : 'behind');
-          if (ends.length === 2) expect(outlook).toBe('whole');
+          if (ends.length > 0) expect(outlook).toBe('behind');
         }
       },
     ),
@@ -100,7 +99,7 @@ test('each partition is led by the longest replica, in an epoch above all promis
 });
 
 test.each([
-  ['a majority', [survivor('n1'), survivor('n2'), survivor('n3')], 'precondition_failed', /majority/],
+  ['a majority of everything', names.slice(1).map((name) => survivor(name)), 'precondition_failed', /majority/],
   ['a node twice', [survivor('n1'), survivor('n1')], 'invalid_argument', /twice/],
   ['a replaced disk', [{ ...survivor('n1'), storageId: 'new' }], 'invalid_argument', /another disk/],
   ['no voter', [{ ...survivor('n1'), accepted: undefined }], 'invalid_argument', /knows the map/],
@@ -109,7 +108,7 @@ test.each([
   expect(() => planRecovery(survivors, next)).toThrow(message);
 });
 
-test('a majority of the new voters is recovered while the change still needs the old ones', () => {
+test('a majority of the new voters proves nothing while the change still needs the old ones', () => {
   const settled = { ...accepted, voters: accepted.voters.slice(1, 4) };
   const joint = { ...settled, previousVoters: accepted.voters.slice(0, 3) };
   const planWith = (state: typeof accepted) =>
@@ -121,5 +120,17 @@ test('a majority of the new voters is recovered while the change still needs the
       next,
     );
   expect(planWith(joint).lost).toEqual(['n1', 'n3', 'n5']);
-  expect(() => planWith(settled)).toThrow('nothing needs to be recovered');
+  expect([joint, settled].map((state) => hasWhole(planWith(state)))).toEqual([false, true]);
+});
+
+test('three of five nodes recover the partitions that had two replicas on the others', () => {
+  const { partitions } = planRecovery([survivor('n1'), survivor('n2'), survivor('n3')], next);
+  expect(new Set(partitions.map(({ state, left }) => `${left} ${state}`))).toEqual(
+    new Set(['1 behind', '2 whole', '3 whole']),
+  );
+});
+
+test.each([{ isStale: true }, { epoch: 2 }])('a replica with %o shows an older disk, so nothing is whole', (sign) => {
+  const third = { ...survivor('n3'), replicas: new Map([[0, { epoch: 1, seq: 5, promised: 4, ...sign }]]) };
+  expect(hasWhole(planRecovery([survivor('n1'), survivor('n2'), third], next))).toBe(false);
 });

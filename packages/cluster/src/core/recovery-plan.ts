@@ -1,4 +1,4 @@
-/** Makes a cluster of the nodes that are left, when the majority of its voters is gone for good. */
+/** Makes a cluster of the nodes that are left, when the majority of its voters or of a partition is gone for good. */
 import { EngramError, growingMax, type ClusterId, type NodeId } from '@engram/kernel';
 import { contentOf, isQuorum, removedMax, voterKey, type MapContent, type RegisterState } from '@engram/placement/core';
 import { voterCount } from './controller.js';
@@ -34,7 +34,7 @@ export interface RecoveryPlan {
  * @param wallClockMs The time since 1970. It keeps the tokens of `lead` and `lock` above those of an earlier recovery that
  *   these survivors were no part of.
  * @throws EngramError `invalid_argument` when the survivors do not belong together, or know no map; `precondition_failed`
- *   when they are a majority and need no recovery
+ *   when they are a majority of the voters and of each partition
  */
 export function planRecovery(survivors: readonly Survivor[], clusterId: ClusterId, wallClockMs = 0): RecoveryPlan {
   const known = survivors
@@ -51,11 +51,19 @@ export function planRecovery(survivors: readonly Survivor[], clusterId: ClusterI
   const left = new Map(survivors.map((survivor) => [survivor.node, survivor]));
   const hasStaying = (id: NodeId): boolean => left.has(id);
   const roster = map.roster.filter(({ id }) => hasStaying(id)).map((node) => ({ ...node, state: 'active' as const }));
+  const hasVoters = hasQuorum(survivors, known);
   const plans = planPartitions(map.table, new Map(roster.map(({ id }) => [id, left.get(id)!.replicas])), {
     isLeft: hasStaying,
+    isMapCurrent: (hasVoters || roster.length === map.roster.length) && !isOutdated(map, survivors),
     arePrimariesAtWork: false,
     mayFormerReplicaLead: false,
   });
+  if (hasVoters && plans.every(({ hasMajority }) => hasMajority))
+    throw new EngramError(
+      'precondition_failed',
+      'These nodes are a majority of their cluster and of each partition, so nothing needs to be recovered.',
+      { hint: 'Start them. They take writes as soon as they reach each other.' },
+    );
   const table = plans.map(({ placement }) => placement);
   const lost = map.roster.filter(({ id }) => !hasStaying(id));
   const removed = [...(map.removed ?? []), ...lost.map(({ id, storageId }) => ({ id, storageId }))].slice(-removedMax);
@@ -108,12 +116,15 @@ function checkSurvivors(survivors: readonly Survivor[], known: RegisterState<Map
         },
       );
   }
-  if (isQuorum(known, new Set(survivors.map(({ node: id, storageId }) => voterKey({ id, storageId })))))
-    throw new EngramError(
-      'precondition_failed',
-      'These nodes are a majority of their cluster, so nothing needs to be recovered.',
-      {
-        hint: 'Start them. They take writes as soon as they reach each other.',
-      },
-    );
+}
+
+/** A disk that has lost entries may have lost votes too. */
+function hasQuorum(survivors: readonly Survivor[], known: RegisterState<MapContent>): boolean {
+  const sound = survivors.filter(({ replicas }) => ![...replicas.values()].some(({ isStale }) => isStale));
+  return isQuorum(known, new Set(sound.map(({ node: id, storageId }) => voterKey({ id, storageId }))));
+}
+
+/** Entries of an epoch that the map lacks show that its voters have come back from older disks. */
+function isOutdated({ table }: MapContent, survivors: readonly Survivor[]): boolean {
+  return survivors.some(({ replicas }) => table.some(({ epoch }, at) => (replicas.get(at)?.epoch ?? 0) > epoch));
 }

@@ -100,7 +100,7 @@ export class RegisterParticipant {
   }
 
   /** The check of the vote that this node has found on its disk. */
-  get check(): Pick<VoteCheck, 'isHolding' | 'hold' | 'disprove'> | undefined {
+  get check(): Pick<VoteCheck, 'isHolding' | 'isDisproved' | 'hold' | 'disprove'> | undefined {
     return this.#check;
   }
 

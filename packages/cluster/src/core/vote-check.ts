@@ -66,6 +66,10 @@ export class VoteCheck {
     return this.#phase === 'asking' || this.#phase === 'disproved';
   }
 
+  get isDisproved(): boolean {
+    return this.#phase === 'disproved';
+  }
+
   get nextWake(): Instant | undefined {
     if (!this.isHolding || this.#askAt === undefined) return undefined;
     return this.#presumeAt !== undefined && this.#presumeAt < this.#askAt ? this.#presumeAt : this.#askAt;

@@ -1,9 +1,10 @@
 /**
- * A cluster under load loses any of its nodes, perhaps while voters and replicas move to new ones. Survivors call `recover`,
+ * A cluster under load loses any of its nodes, perhaps while voters and replicas move to new ones. A survivor may have
+ * dropped out before, or come back from an older copy of its disk. Survivors call `recover`,
  * one may crash meanwhile, and lost nodes may return. A write may be missing only if a report said so and no survivor had it.
  */
-import type { RecoveryReport } from '../../src/index.js';
 import type { SweptRun } from '../../src/testing/sweep.js';
+import { RecoveryReports } from './recovery-reports.js';
 import { keys, RecoveryWorld, type Node } from './recovery-world.js';
 
 type Outcome = Omit<SweptRun, 'scenario' | 'seed' | 'again'>;
@@ -27,6 +28,7 @@ export async function runRecoveryTrial({
 
 async function play(world: RecoveryWorld, note: (fact: string) => void): Promise<void> {
   const random = world.world.random('recovery');
+  const pasts = world.world.random('past of the survivor');
   const anyOf = <Item>(items: readonly Item[]): Item => items[random.below(items.length)]!;
   const runUnderLoad = async (ms: number, until = (): boolean => false): Promise<void> => {
     for (let left = ms; left > 0 && !until(); left -= 250) {
@@ -46,8 +48,30 @@ async function play(world: RecoveryWorld, note: (fact: string) => void): Promise
     await world.run(random.below(30));
     if (world.running.some(isChanging)) note('a change was half done');
 
-    const lost = world.running.filter((node) => node !== spared && random.below(4) > 0);
+    const past = pasts.pick(['none', 'none', 'none', 'was cut off', 'was down', 'has an older disk'] as const);
+    const others = world.running.filter((node) => node !== spared);
+    let restore: (() => void) | undefined;
+    // Nothing can notice that the only copy has gone back.
+    if (past !== 'none' && spared.node!.driver.map()!.table.every(({ followers }) => followers.length > 1)) {
+      note(`a survivor ${past}`);
+      if (past === 'was cut off') world.partition([spared], others);
+      else if (past === 'was down') spared.kill();
+      else restore = spared.copyDisk();
+      await runUnderLoad(2_000 + pasts.below(4_000));
+      for (const key of keys) world.write(pasts.pick(others), key).catch(() => undefined);
+      // Nor can anything notice an older disk beside a replica that has yet to get the same writes.
+      await world.run(1_000);
+    }
+
+    const isSole = past.startsWith('was') && pasts.chance(0.5);
+    const lost = others.filter(() => random.below(4) > 0 || isSole);
     for (const node of lost) node.kill('power');
+    restore?.();
+    world.heal();
+    if (!spared.isAlive) {
+      spared.restart();
+      await world.run(10_000, () => spared.node !== undefined);
+    }
     const held = new Map(world.running.filter(({ node }) => node).map((node) => [node, node.state]));
     for (const node of held.keys()) if (random.below(5) === 0) node.restart();
     for (const node of lost) if (random.below(4) === 0) node.restart('empty');
@@ -57,23 +81,19 @@ async function play(world: RecoveryWorld, note: (fact: string) => void): Promise
       [...held].map(([node, state]) => [node, keys.flatMap((key) => Object.keys(state.totals(key)))]),
     );
 
-    const doubtful = new Set<number>();
-    let hasBegun = false;
+    const reports = new RecoveryReports();
+    const hasBegun = (): boolean => reports.logged.length > 0;
     for (const node of world.running) {
-      node.diskSyncMs = anyOf([1, 1, 30]);
-      node.onWarning = (message, details) => {
-        if (!message.startsWith('recovering')) return;
-        const { partitions, values } = details as RecoveryReport;
-        for (const partition of [...partitions.behind, ...partitions.gone]) doubtful.add(partition);
-        hasBegun = true;
-        note(`recovered with values ${values}`);
-      };
+      node.diskSyncMs = anyOf([1, 1, 30, 100]);
+      if (node !== spared && pasts.chance(0.2)) node.hangDisk(2_000);
+      reports.listenTo(node);
     }
+    const { running } = world;
     const callers = [spared, ...world.running.filter(() => random.below(3) === 0)];
     const calls = callers.map((node) => node.within((handle) => handle.recover()));
     for (const call of calls) call.catch(() => undefined);
-    await runUnderLoad(10_000, () => hasBegun);
-    if (hasBegun && random.below(2) === 0) {
+    await runUnderLoad(10_000, hasBegun);
+    if (hasBegun() && random.below(2) === 0) {
       note('crashed meanwhile');
       await world.run(random.below(anyOf([20, 200, 1_500])));
       const victim = anyOf(world.running);
@@ -82,13 +102,18 @@ async function play(world: RecoveryWorld, note: (fact: string) => void): Promise
       if (victim === spared || random.below(2) === 0) victim.restart();
       else lost.push(victim);
       await runUnderLoad(7_000);
-    } else await world.settle(calls[0]!, 190_000);
+    } else {
+      await world.expectTrue(await world.settle(calls[0]!, 190_000), spared);
+      const excluded = running.find(({ node }) => node?.failure !== undefined);
+      if (excluded) throw new Error(`${excluded.id} ran throughout, and was given up`);
+    }
     const survivors = world.running.filter(({ node }) => node?.driver.core);
     await world.recover(anyOf(survivors));
 
     const kept = new Set(world.running.flatMap((node) => copies.get(node) ?? []));
     const { driver } = survivors[0]!.node!;
-    world.excuse({ stateOf: (key) => (doubtful.has(driver.partitionOf(key as never)) ? 'behind' : 'whole') }, kept);
+    world.excuse({ stateOf: (key) => (reports.isWhole(driver.partitionOf(key as never)) ? 'whole' : 'behind') }, kept);
+    for (const { values } of reports.logged) note(`recovered with values ${values}`);
     for (const node of world.nodes) node.diskSyncMs = 1;
     const recovered = world.running;
     for (const node of lost) if (!node.isAlive && random.below(2) === 0) node.restart();

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import type { ClusterNodeOptions, RecoverOptions, RecoveryReport } from '../../src/index.js';
 import { Cluster, type Machine } from '../../src/testing/simulate-cluster.js';
 import { pageView, PageViews } from '../page-views.js';
+import { falseClaims } from './recovery-reports.js';
 
 class ReadableViews extends PageViews {
   readKey(page: string): Uint8Array {
@@ -49,6 +50,12 @@ export class RecoveryWorld extends Cluster<ReadableViews> {
       node.within((handle) => handle.recover(options)),
       190_000,
     );
+  }
+
+  async expectTrue(report: Pick<RecoveryReport, 'stateOf'>, reader: Node): Promise<void> {
+    const read = async (key: string) => Object.keys(JSON.parse(Buffer.from(await reader.read(key)).toString()));
+    const claims = await this.settle(falseClaims(report, this.#acknowledged, read));
+    if (claims.length > 0) throw new Error(claims.join('; '));
   }
 
   /** Stops expecting the writes that a report gives up, except those in `kept`. */

@@ -170,9 +170,12 @@ test('a survivor that knows no recovery is named, and nothing is changed', async
   await expect(world.recover(a)).rejects.toThrow(/n2 runs an earlier release/);
 });
 
-test.for([3, 7, 60])('recoveries under load and crashes lose only what no survivor had: seed %i', async (seed) => {
-  expect((await runRecoveryTrial({ seed })).violations).toEqual([]);
-});
+test.for([3, 5, 7, 11, 17, 60])(
+  'recoveries under load and crashes lose only what no survivor had: seed %i',
+  async (seed) => {
+    expect((await runRecoveryTrial({ seed })).violations).toEqual([]);
+  },
+);
 
 test('a running node is not given up because a restarted one has yet to meet it', async () => {
   const world = await RecoveryWorld.formed(1, 1);

@@ -25,6 +25,8 @@ interface SurveyFile {
   readonly accepted?: string;
   /** Partition, epoch, sequence number and promised epoch of each replica. */
   readonly replicas: readonly (readonly [number, number, number, number])[];
+  /** The partitions whose replicas are known to have lost entries. */
+  readonly stale?: readonly number[];
   readonly spaces: Readonly<Record<string, number>>;
 }
 
@@ -43,6 +45,8 @@ export interface LossReport {
   readonly partitions: number;
   /** Partitions without any copy. */
   readonly gone: number;
+  /** Partitions that may lack writes, and with them whole spaces that no survivor has heard of. */
+  readonly behind: number;
   readonly spaces: readonly (Omit<PartitionOutlook, 'partition'> & {
     readonly space: string;
     /** Memories on the disk that has the most. */
@@ -67,6 +71,7 @@ export async function survey(
       cluster_id: clusterId,
       ...(accepted && { accepted: textOf(accepted) }),
       replicas: [...replicas].map(([partition, { epoch, seq, promised }]) => [partition, epoch, seq, promised]),
+      stale: [...replicas].flatMap(([partition, { isStale }]) => (isStale ? partition : [])),
       spaces,
     } satisfies SurveyFile);
     return { node, cluster, spaces: Object.keys(spaces).length };
@@ -77,11 +82,16 @@ export async function plan(files: readonly string[], output: string): Promise<Lo
   const surveys = await Promise.all(files.map((file) => read<SurveyFile>(file, 'engram-survey-1', 'survey')));
   const [first] = surveys as [SurveyFile];
   const { state, partitions, lost } = planRecovery(
-    surveys.map(({ node, storage_id: storageId, accepted, replicas }) => ({
+    surveys.map(({ node, storage_id: storageId, accepted, replicas, stale = [] }) => ({
       node: parseNodeId(node),
       storageId,
       accepted: accepted === undefined ? undefined : stateOf(accepted),
-      replicas: new Map(replicas.map(([partition, epoch, seq, promised]) => [partition, { epoch, seq, promised }])),
+      replicas: new Map(
+        replicas.map(([partition, epoch, seq, promised]) => [
+          partition,
+          { epoch, seq, promised, isStale: stale.includes(partition) },
+        ]),
+      ),
     })),
     newClusterId(systemRandom()),
     Date.now(),
@@ -101,6 +111,7 @@ export async function plan(files: readonly string[], output: string): Promise<Lo
     lost,
     partitions: partitions.length,
     gone: partitions.filter((each) => each.state === 'gone').length,
+    behind: partitions.filter((each) => each.state === 'behind').length,
     spaces: [...memories].sort().flatMap(([space, count]) => {
       const { partition: _, ...outlook } = partitions[partitionOf(parseSpaceId(space), partitions.length)]!;
       // Every node knows the default space, also when it has no replica of it.

@@ -21,7 +21,7 @@ interface ApplyOptions {
 export function recoverCommand(cluster: Command, cli: Cli, exit: (code: number) => void): void {
   const recover = cluster
     .command('recover')
-    .description('form a cluster from the surviving nodes after a majority of voters is permanently lost');
+    .description('form a cluster from the surviving nodes after a majority of voters or replicas is permanently lost');
   recover
     .command('survey')
     .description('record the state of a stopped node; changes nothing')
@@ -43,9 +43,7 @@ export function recoverCommand(cluster: Command, cli: Cli, exit: (code: number) 
       const { plan } = await import('./recover-files.js');
       const report = await plan(surveys, output);
       print(cli.stdout, json === true ? jsonText(report) : renderReport(report, output));
-      exit(
-        report.spaces.every(({ state }) => state === 'whole') && report.gone === 0 ? exitCodes.ok : exitCodes.partial,
-      );
+      exit(report.behind + report.gone === 0 ? exitCodes.ok : exitCodes.partial);
     });
   recover
     .command('apply')
@@ -95,7 +93,7 @@ const meanings: Readonly<Record<LossReport['spaces'][number]['state'], string>> 
   gone: 'lost',
 };
 
-function renderReport({ survivors, lost, spaces, gone, partitions }: LossReport, output: string): string {
+function renderReport({ survivors, lost, spaces, behind, gone, partitions }: LossReport, output: string): string {
   const uncertain = spaces.filter(({ state }) => state !== 'whole');
   return [
     `left: ${survivors.join(', ')}; gone: ${lost.join(', ') || 'none'}`,
@@ -117,6 +115,9 @@ function renderReport({ survivors, lost, spaces, gone, partitions }: LossReport,
           ),
           ...(uncertain.length > listedMax ? [`and ${uncertain.length - listedMax} more; --json lists all`] : []),
         ]),
+    ...(behind === 0
+      ? []
+      : [`${behind} of ${partitions} partitions may lack their latest writes, and any space that those created.`]),
     ...(gone === 0
       ? []
       : [

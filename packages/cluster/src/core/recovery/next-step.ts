@@ -4,7 +4,6 @@ import {
   contentOf,
   isQuorum,
   removedMax,
-  replicasOf,
   voterKey,
   type MapContent,
   type PartitionPlacement,
@@ -21,6 +20,7 @@ import {
   newestStates,
   type Attempt,
   type DataState,
+  type Disk,
   type Losses,
   type MapState,
   type Survey,
@@ -40,6 +40,8 @@ export type RecoveryStep =
 
 export interface RecoveryFacts {
   readonly self: NodeId;
+  /** Live members that gave no survey, and have yet to say that they belong to a cluster. */
+  readonly joining: readonly Disk[];
   readonly clusterId: ClusterId;
   /** For a cluster whose map no survivor knows. */
   readonly founding: BootstrapPolicies;
@@ -61,10 +63,12 @@ export function nextRecoveryStep(surveys: readonly Survey[], facts: RecoveryFact
     return { kind: 'wait', reason: 'some nodes have yet to follow the last recovery' };
   const newest = newestStates(members);
   const [known] = newest;
+  const awaited = facts.joining.find((disk) => hasDisk(known?.value.roster, disk));
+  if (awaited) return { kind: 'wait', reason: `${awaited.id} is joining the cluster` };
   const survivors = members.filter(({ card }) => !hasDisk(known?.value.removed, card));
   if (!survivors.some(({ card }) => card.id === facts.self))
     return { kind: 'refuse', reason: 'the cluster has gone on without this node' };
-  const disks = new Set(survivors.map(({ card }) => voterKey(card)));
+  const disks = new Set(survivors.flatMap(({ card, withholdsVote }) => (withholdsVote ? [] : voterKey(card))));
   // Nodes ask only the voters that they know to be chosen, even if their successors have a majority.
   const chosen = newestChosen(survivors);
   const needed = chosen && chosen.version >= survivors[0]!.era ? [...newest, chosen] : newest;
@@ -100,10 +104,8 @@ function stepWithVoters(survivors: readonly Survey[]): RecoveryStep {
   if (known === undefined || known.version < survivors[0]!.era)
     return { kind: 'wait', reason: 'the voters have yet to confirm the map' };
   const version = known.version + 1;
-  const { value, losses } = withoutLostNodes(known.value, survivors, version, 'whole');
-  const hasMajority = (placement: PartitionPlacement): boolean =>
-    2 * replicasOf(placement).filter((id) => losses.lostNodes.includes(id)).length < replicasOf(placement).length;
-  return known.value.table.every(hasMajority)
+  const { value, losses, hasMajorities } = withoutLostNodes(known.value, survivors, version, 'whole');
+  return hasMajorities
     ? { kind: 'none', losses: { ...losses, lostNodes: [] } }
     : { kind: 'change-map', losses, state: { ...known, version, value } };
 }
@@ -132,12 +134,13 @@ function withoutLostNodes(
   survivors: readonly Survey[],
   version: number,
   mapState: DataState,
-): { readonly value: MapContent; readonly losses: Losses } {
+): { readonly value: MapContent; readonly losses: Losses; readonly hasMajorities: boolean } {
   const roster = survivors.map(({ card }) => ({ ...card, state: 'active' as const }));
   const lost = map.roster.filter((node) => !hasDisk(roster, node)).map(({ id, storageId }) => ({ id, storageId }));
   const isLeft = (id: NodeId): boolean => mapState !== 'gone' && !lost.some((node) => node.id === id);
   const plans = planPartitions(map.table, new Map(survivors.map(({ card, replicas }) => [card.id, replicas])), {
     isLeft,
+    isMapCurrent: mapState === 'whole',
     arePrimariesAtWork: mapState === 'whole',
     mayFormerReplicaLead: true,
   });
@@ -151,6 +154,7 @@ function withoutLostNodes(
       partitions: plans.map(({ outlook }) => outlook.state),
       values: mapState,
     },
+    hasMajorities: plans.every(({ hasMajority }) => hasMajority),
   };
 }
 

@@ -7,12 +7,14 @@ export interface ReplicaEnd {
   readonly epoch: number;
   readonly seq: number;
   readonly promised: number;
+  /** Its disk is known to have gone back in time, and it has not caught up since. */
+  readonly isStale?: boolean | undefined;
 }
 
 /**
- * What is left of a partition, as far as the survivors know.
+ * What is left of a partition.
  *
- * - `whole`: every acknowledged write is there. Its primary is left, or so many replicas that one of them has each write.
+ * - `whole`: every write that a quorum acknowledged is there, because a majority of its current replicas is left.
  * - `behind`: writes that were acknowledged last may be missing.
  * - `gone`: no replica is left.
  */
@@ -30,11 +32,15 @@ export interface PartitionPlan {
   /** The very object that was passed, if nothing has to change. */
   readonly placement: PartitionPlacement;
   readonly outlook: PartitionOutlook;
+  /** Whether its replicas need no recovery to take writes again. */
+  readonly hasMajority: boolean;
 }
 
 export interface PlanTerms {
   /** Whether a node of the map is left, with the disk that the map names. */
   isLeft(node: NodeId): boolean;
+  /** Whether the lost nodes cannot have chosen a later map. In one, they may have replaced any replica that is left. */
+  readonly isMapCurrent: boolean;
   /** Whether the surviving primaries hold leases. They keep their roles then. */
   readonly arePrimariesAtWork: boolean;
   /** A learner or a former replica may have the most. For memories it must not lead, because forgotten ones could return. */
@@ -54,12 +60,15 @@ const noReplica: SurveyedEnd = { epoch: 0, seq: 0, promised: 0 };
 /**
  * Each partition is led by the replica that has the most, in an epoch far above all that are known.
  *
+ * It is `whole` by the proof on which a failover rests: any two majorities share a replica. A surviving primary proves
+ * nothing by itself, because it may have been deposed, or its disk may be an older copy.
+ *
  * @param survivors The replicas of each node that is left, by partition.
  */
 export function planPartitions(
   table: readonly PartitionPlacement[],
   survivors: ReadonlyMap<NodeId, ReadonlyMap<number, SurveyedEnd>>,
-  { isLeft, arePrimariesAtWork, mayFormerReplicaLead }: PlanTerms,
+  { isLeft, isMapCurrent, arePrimariesAtWork, mayFormerReplicaLead }: PlanTerms,
 ): readonly PartitionPlan[] {
   const ids = [...survivors.keys()];
   const load = new Map(ids.map((id) => [id, 0]));
@@ -68,32 +77,28 @@ export function planPartitions(
     const replicas = replicasOf(placement);
     const left = replicas.filter(isLeft);
     const candidates = mayFormerReplicaLead ? ids.filter((id) => endOf(id).hasEntries || left.includes(id)) : left;
-    const ranked = candidates.toSorted(
+    const [best] = candidates.toSorted(
       (a, b) => endOf(b).epoch - endOf(a).epoch || endOf(b).seq - endOf(a).seq || load.get(a)! - load.get(b)!,
     );
-    const [best] = ranked;
     const end = best && endOf(best);
-    const isOutdated =
-      end &&
-      mayFormerReplicaLead &&
-      !arePrimariesAtWork &&
-      (end.hasEntries ? end.epoch : end.promised) > placement.epoch;
-    const isWhole = !isOutdated && (isLeft(placement.primary) || 2 * left.length > replicas.length);
+    // A stale replica has no say in a failover, so it counts only beside a primary that can refill it.
+    const counted = isLeft(placement.primary) ? left : left.filter((id) => !endOf(id).isStale);
+    const hasMajority = 2 * counted.length > replicas.length;
     const outlook: PartitionOutlook = {
       partition,
-      state: end === undefined ? 'gone' : isWhole ? 'whole' : 'behind',
+      state: end === undefined ? 'gone' : isMapCurrent && hasMajority ? 'whole' : 'behind',
       left: left.length,
       copies: replicas.length,
       end: end && { epoch: end.epoch, seq: end.seq },
     };
     const keepsPrimary = arePrimariesAtWork && isLeft(placement.primary);
     if (keepsPrimary && left.length === replicas.length && (!placement.moving || isLeft(placement.moving.to)))
-      return { placement, outlook };
+      return { placement, outlook, hasMajority };
     const primary = keepsPrimary ? placement.primary : (best ?? leastLoaded(load));
     load.set(primary, load.get(primary)! + 1);
     const epoch = Math.max(placement.epoch, ...ids.map((id) => endOf(id).promised)) + missedEpochsMax;
-    const followers = (mayFormerReplicaLead ? left : ranked).filter((id) => id !== primary);
-    return { placement: { epoch, primary, followers }, outlook };
+    const followers = left.filter((id) => id !== primary);
+    return { placement: { epoch, primary, followers }, outlook, hasMajority };
   });
 }
 

@@ -15,6 +15,17 @@ export interface Losses {
   readonly values: DataState;
 }
 
+/** What two recoveries in a row have given up. The second cannot make whole what the first has lost. */
+export function addLosses(first: Losses, second: Losses): Losses {
+  const worse = (a: DataState, b: DataState): DataState => (a === 'whole' || b === 'gone' ? b : a);
+  return {
+    survivors: second.survivors,
+    lostNodes: [...new Set([...first.lostNodes, ...second.lostNodes])].sort(),
+    partitions: second.partitions.map((state, at) => worse(first.partitions[at] ?? state, state)),
+    values: worse(first.values, second.values),
+  };
+}
+
 /** A plan that a node has begun to carry out. */
 export interface Attempt {
   readonly losses: Losses;
@@ -35,6 +46,8 @@ export interface Survey {
   /** The other members that it takes for alive. */
   readonly sees: readonly NodeId[];
   readonly holdsLease: boolean;
+  /** Whether its disk has gone back in time, so that it gives no vote until absent voters answer. */
+  readonly withholdsVote?: boolean | undefined;
   /** The partitions for which it takes writes. */
   readonly leads: readonly number[];
   /** How many of its entries the primaries have yet to append. */
@@ -55,7 +68,7 @@ export function newestStates(surveys: readonly Survey[]): readonly MapState[] {
   return states.filter((state) => !states.some((other) => saysMore(other, state)));
 }
 
-type Disk = Pick<NodeInfo, 'id' | 'storageId'>;
+export type Disk = Pick<NodeInfo, 'id' | 'storageId'>;
 
 /** Whether a list has this node with this disk. */
 export function hasDisk(disks: readonly Disk[] | undefined, { id, storageId }: Disk): boolean {

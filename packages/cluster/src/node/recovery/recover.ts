@@ -1,7 +1,7 @@
 /** The call `recover`: surveys the live members and takes the next step, until their cluster takes writes and has its replicas. */
 import { checkOptions, describeValue, EngramError, nowMs, OptionsError, type SpaceId } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
-import { ballotZero, checkMap, type MapContent } from '@engram/placement/core';
+import { ballotZero, checkMap, voterKey, type MapContent } from '@engram/placement/core';
 import {
   hasEnoughReplicas,
   hasTakenEffect,
@@ -10,7 +10,15 @@ import {
   type PlannedRecovery,
   type RecoveryStep,
 } from '../../core/recovery/next-step.js';
-import { hasDisk, newestStates, type Attempt, type Losses, type Survey } from '../../core/recovery/survey.js';
+import {
+  addLosses,
+  hasDisk,
+  newestStates,
+  type Attempt,
+  type Disk,
+  type Losses,
+  type Survey,
+} from '../../core/recovery/survey.js';
 import { checkTimeout } from '../calls/open-calls.js';
 import type { RecoveryMember } from './recovery-member.js';
 import type { RecoveredState, RecoverOptions, RecoveryReport } from './recovery-report.js';
@@ -25,7 +33,9 @@ export async function recover(member: RecoveryMember, options: RecoverOptions = 
   if (typeof dryRun !== 'boolean')
     throw new OptionsError('dryRun', `must be true or false, not ${describeValue(dryRun)}`);
   checkTimeout(timeoutMs);
-  return new RecoverCall(member, dryRun, timeoutMs).run();
+  const report = await new RecoverCall(member, dryRun, timeoutMs).run();
+  if (!dryRun) member.unreported = undefined;
+  return report;
 }
 
 class RecoverCall {
@@ -35,8 +45,12 @@ class RecoverCall {
   readonly #writable = new Set<number>();
   readonly #mapBefore: MapContent | undefined;
   readonly #awaited = new Set<string>();
+  /** Disks, because a node may have come back under its name with an empty one. */
   readonly #confirmedLost = new Set<string>();
-  #done: Attempt | undefined;
+  /** What the recoveries that have taken effect have given up. */
+  #givenUp: Losses | undefined;
+  /** A call changes the cluster at most once. */
+  #hasActed = false;
   #attempt: Attempt | undefined;
   /** The report of a recovery that only waits for new replicas. They go on filling after the timeout. */
   #refilling: RecoveryReport | undefined;
@@ -47,6 +61,7 @@ class RecoverCall {
   constructor(member: RecoveryMember, isDryRun: boolean, timeoutMs: number) {
     this.#member = member;
     this.#mapBefore = member.parts.node.driver.map();
+    this.#givenUp = member.unreported;
     this.#isDryRun = isDryRun;
     this.#timeoutMs = timeoutMs;
   }
@@ -82,12 +97,14 @@ class RecoverCall {
 
   /** Returns the report, or why another round is needed. */
   async #round(): Promise<RecoveryReport | string> {
-    const surveys = await this.#surveyAll();
-    const step = this.#nextStep(surveys);
+    const { surveys, joining } = await this.#surveyAll();
+    this.#checkActive();
+    const step = this.#nextStep(surveys, joining);
     const map = newestChosen(surveys)?.value;
-    const done = (this.#done ??= [this.#attempt, ...surveys.map(({ attempt }) => attempt)].find(
+    const done = [this.#attempt, ...surveys.map(({ attempt }) => attempt)].find(
       (attempt) => attempt && hasTakenEffect(attempt, map) && !hasTakenEffect(attempt, this.#mapBefore),
-    ));
+    );
+    if (done) this.#tookEffect(done);
     this.#refilling = undefined;
     switch (step.kind) {
       case 'wait':
@@ -98,23 +115,34 @@ class RecoverCall {
         for (const { leads } of surveys) for (const partition of leads) this.#writable.add(partition);
         if (!this.#isDryRun && this.#writable.size < step.losses.partitions.length)
           return 'some partitions take no writes yet';
-        if (this.#isDryRun || !done) return this.#report((done ?? step).losses, done !== undefined);
-        this.#refilling = this.#report(done.losses, true);
+        if (!this.#givenUp) return this.#report(step.losses, false);
+        if (this.#isDryRun) return this.#report(this.#givenUp, true);
+        this.#refilling = this.#report(this.#givenUp, true);
         return hasEnoughReplicas(map!, (id) => step.losses.survivors.includes(id)) && !this.#awaitsOffers(surveys)
           ? this.#refilling
           : 'replicas are being filled';
       default:
-        if (step.losses.lostNodes.some((id) => !this.#confirmedLost.has(id)))
-          return this.#callLost(step.losses, surveys);
-        if (this.#isDryRun) return this.#report(step.losses, true);
+        if (this.#unconfirmed(step.losses, surveys).length > 0) return this.#callLost(step.losses, surveys);
+        if (this.#isDryRun) return this.#report(this.#plus(step.losses), true);
         // They may only be restarting, so giving them up takes another call.
-        if (done && done === this.#attempt)
+        if (this.#hasActed)
           throw this.#unfinished(
             'precondition_failed',
             `${step.losses.lostNodes.join(', ')} failed during the recovery.`,
           );
         return this.#perform(step, surveys);
     }
+  }
+
+  #tookEffect(attempt: Attempt): void {
+    if (this.#hasActed) return;
+    this.#hasActed = attempt === this.#attempt;
+    this.#givenUp = this.#plus(attempt.losses);
+    if (this.#hasActed) this.#member.unreported = this.#givenUp;
+  }
+
+  #plus(losses: Losses): Losses {
+    return this.#givenUp ? addLosses(this.#givenUp, losses) : losses;
   }
 
   /** Whether survivors still hand over entries that the new primaries lack. */
@@ -126,11 +154,12 @@ class RecoverCall {
   }
 
   /** The surveys of all live members, in the order of their ids. */
-  async #surveyAll(): Promise<readonly Survey[]> {
+  async #surveyAll(): Promise<{ readonly surveys: readonly Survey[]; readonly joining: readonly Disk[] }> {
     const member = this.#member;
     const { id } = member.parts.node;
     const { others } = member;
     for (const { name } of others) this.#awaited.add(name);
+    const joining: Disk[] = [];
     const answers = await Promise.all(
       others.map(({ name, metadata }) =>
         member
@@ -138,8 +167,9 @@ class RecoverCall {
           .finally(() => this.#awaited.delete(name))
           .catch((error: unknown) => {
             // A node that belongs to no cluster has no data, and joins later.
-            if (metadata && metadata.clusterId === undefined) return [];
-            throw error;
+            if (!metadata || metadata.clusterId !== undefined) throw error;
+            joining.push({ id: name, storageId: metadata.storageId ?? '' });
+            return [];
           }),
       ),
     );
@@ -147,24 +177,33 @@ class RecoverCall {
     const asked = new Set([id, ...others.map(({ name }) => name)]);
     const missed = surveys.flatMap(({ sees }) => sees).find((name) => !asked.has(name));
     if (missed) throw new EngramError('unavailable', `the nodes do not agree on whether ${missed} is alive`);
-    return surveys.sort((a, b) => (a.card.id < b.card.id ? -1 : 1));
+    return { surveys: surveys.sort((a, b) => (a.card.id < b.card.id ? -1 : 1)), joining };
   }
 
   /** After a restart or a split, membership may lack a running node for a while. So each is called before it is given up. */
-  async #callLost({ lostNodes }: Losses, surveys: readonly Survey[]): Promise<string> {
-    const roster = newestStates(surveys)[0]?.value.roster ?? [];
-    this.#member.parts.node.driver.recovery.useAddresses(roster);
+  async #callLost(losses: Losses, surveys: readonly Survey[]): Promise<string> {
+    this.#member.parts.node.driver.recovery.useAddresses(newestStates(surveys)[0]?.value.roster ?? []);
     await Promise.all(
-      lostNodes.map(async (id) => {
-        const answer = await this.#member.survey(id).catch(() => undefined);
-        if (!answer || answer.isExcluded || !hasDisk(roster, answer.card)) this.#confirmedLost.add(id);
+      this.#unconfirmed(losses, surveys).map(async (disk) => {
+        const isRunning = await this.#member.survey(disk.id).then(
+          ({ isExcluded, card }) => !isExcluded && hasDisk([disk], card),
+          (error: unknown) => error instanceof EngramError && error.details.isRunning === true,
+        );
+        if (!isRunning) this.#confirmedLost.add(voterKey(disk));
       }),
     );
-    const running = lostNodes.find((id) => !this.#confirmedLost.has(id));
+    const running = this.#unconfirmed(losses, surveys)[0]?.id;
     return running ? `${running} runs, and membership has yet to find it` : 'the lost nodes were slow to time out';
   }
 
-  #nextStep(surveys: readonly Survey[]): RecoveryStep {
+  #unconfirmed({ lostNodes }: Losses, surveys: readonly Survey[]): readonly Disk[] {
+    const rosters = [newestStates(surveys)[0], newestChosen(surveys)].flatMap((state) => state?.value.roster ?? []);
+    return lostNodes
+      .flatMap((id) => rosters.find((disk) => disk.id === id) ?? [])
+      .filter((disk) => !this.#confirmedLost.has(voterKey(disk)));
+  }
+
+  #nextStep(surveys: readonly Survey[], joining: readonly Disk[]): RecoveryStep {
     const { host, node } = this.#member.parts;
     const { recovery, coordinator } = node.driver;
     const clusterId = recovery.clusterId();
@@ -172,6 +211,7 @@ class RecoverCall {
     if (clusterId === undefined) return { kind: 'wait', reason: `this node has met no cluster (${node.waitsFor})` };
     return nextRecoveryStep(surveys, {
       self: node.id,
+      joining,
       clusterId,
       founding: recovery.founding,
       wallClockMs: host.wallClockMs(),
@@ -192,7 +232,6 @@ class RecoverCall {
       log.warn(details, 'recovering the cluster without its lost nodes');
     }
     this.#attempt = { losses, epochs: state.value.table.map(({ epoch }) => epoch) };
-    this.#done = undefined;
     member.show(this.#attempt);
     this.#writable.clear();
     if (plan.kind === 'change-map') {
@@ -203,7 +242,7 @@ class RecoverCall {
     for (const id of losses.survivors)
       if (!(await member.reserve(id, era, state.version))) return `${id} takes part in another recovery`;
     this.#checkActive();
-    await member.enter(era, state.version, { ballot: ballotZero, state });
+    if (await member.enter(era, state.version, { ballot: ballotZero, state })) this.#tookEffect(this.#attempt);
     return 'the other nodes have yet to follow';
   }
 

@@ -3,7 +3,7 @@ import { sleep } from '@engram/kernel/node';
 import type { Accepted, MapContent } from '@engram/placement/core';
 import type { SwimMember } from '@engram/swim';
 import { EraReservation, meetEra } from '../../core/recovery/eras.js';
-import { hasDisk, type Attempt, type Survey } from '../../core/recovery/survey.js';
+import { hasDisk, type Attempt, type Losses, type Survey } from '../../core/recovery/survey.js';
 import { answerPeers } from '../calls/peer-calls.js';
 import type { Host } from '../host.js';
 import type { MemberMetadata } from '../membership/member-metadata.js';
@@ -35,6 +35,8 @@ type Member = SwimMember<MemberMetadata>;
 export class RecoveryMember {
   readonly parts: RecoveryParts;
   readonly startedAtMs: number;
+  /** What calls on this node have given up, until one of them has returned a report. */
+  unreported: Losses | undefined;
   readonly #reservation = new EraReservation();
   /** The generations of members that have stopped for good, so that they are not asked again. */
   readonly #excluded = new Map<NodeId, number>();
@@ -90,10 +92,12 @@ export class RecoveryMember {
     return id === by ? this.#reserve(by, from, era) : (await this.#call(id, reserveMethod, [by, from, era]))[0] === 1;
   }
 
-  /** Stores the first vote of an era, and then publishes it. Does nothing if another era has come first. */
-  async enter(from: number, era: number, vote: Accepted<MapContent>): Promise<void> {
-    if (this.#entering || from !== this.#era || !this.#reservation.allows(era, this.parts.host.clock.now())) return;
+  /** Stores the first vote of an era, and then publishes it. Returns false if another era has come first. */
+  async enter(from: number, era: number, vote: Accepted<MapContent>): Promise<boolean> {
+    if (this.#entering || from !== this.#era || !this.#reservation.allows(era, this.parts.host.clock.now()))
+      return false;
     await (this.#entering = this.#enter(era, vote).finally(() => (this.#entering = undefined)));
+    return true;
   }
 
   async #enter(era: number, vote: Accepted<MapContent>): Promise<void> {
@@ -167,7 +171,7 @@ export class RecoveryMember {
     const other = await this.survey(name);
     if (other.isExcluded) this.#excluded.set(name, generation);
     const verdict = meetEra(this.#ownSurvey(), other);
-    if (verdict.kind === 'enter') return this.enter(this.#era, other.era, verdict.vote);
+    if (verdict.kind === 'enter') return void (await this.enter(this.#era, other.era, verdict.vote));
     if (verdict.kind === 'stay') return;
     this.#isExcluded = true;
     this.parts.node.driver.recovery.stop(excludedReason);
@@ -194,16 +198,17 @@ export class RecoveryMember {
       failure: this.#failure,
       sees: this.others.map(({ name }) => name),
       holdsLease: core?.holdsLease(host.clock.now()) === true,
+      withholdsVote: core?.disk.withholdsVote,
       leads: partitions.map(({ partition }) => partition).filter((partition) => driver.leads(partition)),
       entriesSetAside: partitions.reduce((sum, { entriesSetAside }) => sum + entriesSetAside, 0),
       attempt: this.#latest && nowMs(host.clock) < this.#latest.untilMs ? this.#latest.attempt : undefined,
       chosen: core?.chosen,
       vote: core?.vote,
       replicas: new Map(
-        partitions.map(({ partition, position, promised, entriesSetAside, offeredAway }) => {
+        partitions.map(({ partition, position, promised, entriesSetAside, offeredAway, isStale }) => {
           const isCut = offeredAway && (offeredAway.epoch - position.epoch || offeredAway.to - position.seq) > 0;
           const end = isCut ? { epoch: offeredAway.epoch, seq: offeredAway.to } : position;
-          return [partition, { ...end, promised, hasEntries: end.seq + entriesSetAside > 0 }];
+          return [partition, { ...end, promised, isStale, hasEntries: end.seq + entriesSetAside > 0 }];
         }),
       ),
     };
@@ -214,7 +219,9 @@ export class RecoveryMember {
     const outcome = await this.parts.streams.to(id)?.call({ method, request, metadata: new Map(), timeoutMs: callMs });
     if (outcome?.kind === 'answered') return Buffer.from(outcome.response);
     if (outcome?.kind !== 'refused' || outcome.error.retryable)
-      throw new EngramError('unavailable', `${id} does not answer, and is not known to be dead`);
+      throw new EngramError('unavailable', `${id} does not answer, and is not known to be dead`, {
+        details: { isRunning: outcome?.kind === 'refused' },
+      });
     if (this.parts.node.membership.met.get(id)?.metadata?.era !== undefined) throw outcome.error;
     throw new EngramError(
       'precondition_failed',

@@ -9,8 +9,8 @@ export interface RecoverOptions {
 }
 
 /**
- * What is left of some data, as far as the survivors know. `whole`: every write that a quorum acknowledged. `behind`:
- * writes may be missing. `gone`: no replica, so it begins empty.
+ * What is left of some data. `whole`: every write that a quorum acknowledged, which takes a majority of the voters and of
+ * its replicas. `behind`: writes may be missing. `gone`: no replica, so it begins empty.
  */
 export type RecoveredState = 'whole' | 'behind' | 'gone';
 

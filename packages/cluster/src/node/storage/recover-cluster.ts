@@ -14,7 +14,8 @@ import {
   type RegisterState,
 } from '@engram/placement';
 import { openWriteAheadLog } from '@engram/replication';
-import type { ReplicaEnd, Survivor } from '../../core/index.js';
+import type { Survivor } from '../../core/index.js';
+import { storedEnds } from '../../core/recovery/stored-ends.js';
 import type { DataDirectory } from './data-directory.js';
 import { copyDurably, readText } from './durable-file.js';
 import { FormationFile } from './formation-file.js';
@@ -46,7 +47,7 @@ export async function surveyNode(directory: DataDirectory, random: Random): Prom
         cluster,
         clusterId,
         accepted,
-        replicas: endsOf(await recoverReplicas(log, state)),
+        replicas: storedEnds(await recoverReplicas(log, state)),
       };
     } finally {
       await log.close();
@@ -62,25 +63,6 @@ function acceptedIn(store: StateStore, owner: string): RegisterState<MapContent>
   if (decoded && decoded.kind !== 'decoded')
     throw new EngramError('store_damaged', `The last vote of ${owner} cannot be read: ${decoded.reason}.`);
   return decoded?.message.accepted?.state;
-}
-
-function endsOf({ records, entries }: Awaited<ReturnType<typeof recoverReplicas>>): ReadonlyMap<number, ReplicaEnd> {
-  const ends = new Map<number, ReplicaEnd>(
-    [...records].map(({ partition, promised, seq, lineage }) => [
-      partition,
-      { epoch: lineage.at(-1)?.epoch ?? 0, seq, promised },
-    ]),
-  );
-  for (const { entry } of entries) {
-    const known = ends.get(entry.partition);
-    if (known === undefined || entry.seq > known.seq)
-      ends.set(entry.partition, {
-        epoch: entry.epoch,
-        seq: entry.seq,
-        promised: Math.max(entry.epoch, known?.promised ?? 0),
-      });
-  }
-  return ends;
 }
 
 /** What a node needs to become a part of the recovered cluster. */
