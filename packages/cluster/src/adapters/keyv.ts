@@ -8,12 +8,19 @@
  * @packageDocumentation
  */
 import { EventEmitter } from 'node:events';
-import { checkOptions } from '@engram/kernel';
+import { checkOptions, describeValue, OptionsError } from '@engram/kernel';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
-import type { Store } from '../node/store/store.js';
+import type { NamedStore } from '../node/store/named-store.js';
+import type { Cluster } from '../open/cluster.js';
 import { callOptionsOf, checkNode, deleteAll, storeKeyOf, type AdapterOptions } from './adapter-store.js';
 
 export type { AdapterOptions };
+
+/** Whether a Keyv is a cache, and how long its calls may take. */
+export interface KeyvStoreOptions extends AdapterOptions {
+  /** Whether its oldest entries give way when the store is full. Pass false for data that you cannot compute again. @default true */
+  readonly evict?: boolean;
+}
 
 /** What Keyv calls. Errors are rejections, so it emits no events. */
 export interface KeyvStore extends EventEmitter {
@@ -24,7 +31,7 @@ export interface KeyvStore extends EventEmitter {
   get<Value>(key: string): Promise<Value | undefined>;
   /** Reads the keys concurrently. */
   getMany<Value>(keys: string[]): Promise<(Value | undefined)[]>;
-  /** Without a ttl, the key stays until it is deleted. */
+  /** Without a ttl, the key stays until it is deleted or evicted. */
   set(key: string, value: unknown, ttlMs?: number): Promise<boolean>;
   /** Returns whether the key existed. */
   delete(key: string): Promise<boolean>;
@@ -35,10 +42,12 @@ export interface KeyvStore extends EventEmitter {
 }
 
 /** Makes the store of one Keyv. Those with the same namespace share their keys, on all nodes. */
-export function keyvStore(node: ClusterNodeHandle, options: AdapterOptions = {}): KeyvStore {
+export function keyvStore(node: Cluster | ClusterNodeHandle, options: KeyvStoreOptions = {}): KeyvStore {
   checkNode('keyvStore', node);
-  checkOptions('keyvStore', options, { timeoutMs: true });
-  return new ClusterKeyvStore(node, callOptionsOf(options));
+  checkOptions('keyvStore', options, { evict: true, timeoutMs: true });
+  const { evict = true } = options;
+  if (typeof evict !== 'boolean') throw new OptionsError('evict', `must be true or false, not ${describeValue(evict)}`);
+  return new ClusterKeyvStore(node, evict, callOptionsOf(options));
 }
 
 /** It has the key if the store has only a hash of that. */
@@ -48,14 +57,29 @@ type Row = readonly [value: unknown, key?: string];
 class ClusterKeyvStore extends EventEmitter implements KeyvStore {
   /** Keyv 5 offers `iterator` only for the dialects in a list of its own. */
   readonly opts = { dialect: 'etcd', url: '' };
-  namespace: string | undefined;
-  readonly #node: ClusterNodeHandle;
+  #namespace: string | undefined;
+  readonly #evicts: boolean;
+  readonly #node: Cluster | ClusterNodeHandle;
   readonly #options: AdapterOptions;
 
-  constructor(node: ClusterNodeHandle, options: AdapterOptions) {
+  constructor(node: Cluster | ClusterNodeHandle, evicts: boolean, options: AdapterOptions) {
     super();
     this.#node = node;
+    this.#evicts = evicts;
     this.#options = options;
+  }
+
+  get namespace(): string | undefined {
+    return this.#namespace;
+  }
+
+  set namespace(namespace: string | undefined) {
+    // Each Keyv listens for the errors of its store.
+    if (this.#namespace !== undefined && namespace !== this.#namespace && this.listenerCount('error') > 1)
+      console.warn(
+        `Two Keyv instances share a keyvStore, so the namespace ${this.#namespace} is ignored. Make a store for each.`,
+      );
+    this.#namespace = namespace;
   }
 
   async get<Value>(key: string): Promise<Value | undefined> {
@@ -70,7 +94,10 @@ class ClusterKeyvStore extends EventEmitter implements KeyvStore {
     const storeKey = storeKeyOf(key);
     if (ttlMs !== undefined && ttlMs < 0) return this.delete(key).then(() => true);
     const row: Row = storeKey === key ? [value] : [value, key];
-    return this.#store().set(storeKey, row, { ...this.#options, ttlMs: ttlMs || undefined });
+    return this.#store()[this.#evicts ? 'setEvictable' : 'set'](storeKey, row, {
+      ...this.#options,
+      ttlMs: ttlMs || undefined,
+    });
   }
 
   async delete(key: string): Promise<boolean> {
@@ -86,7 +113,7 @@ class ClusterKeyvStore extends EventEmitter implements KeyvStore {
       yield [key, value as Awaited<Value>];
   }
 
-  #store(): Store<Row> {
-    return this.#node.store(`keyv:${this.namespace ?? ''}`);
+  #store(): NamedStore<Row> {
+    return this.#node.store(`keyv:${this.namespace ?? ''}`) as NamedStore<Row>;
   }
 }

@@ -1,8 +1,12 @@
 /** The commands of the store. Every replica runs them, so what they do can change only with a new format of the cluster. */
-import { never, rowOverheadBytes, type Binary, type Row, type Rows } from './rows.js';
+import type { MakeRoom } from './room.js';
+import { never, type Binary, type Row, type Rows } from './rows.js';
+
+/** From this format on, a command may be a sequence, and names share the room of a partition by `sharedRoom`. */
+export const sequencesFormat = 5;
 
 /** Both lists are stored by index. */
-export const verbs = ['set', 'delete', 'increment', 'get', 'scan', 'await-change', 'time'] as const;
+export const verbs = ['set', 'delete', 'increment', 'get', 'scan', 'await-change', 'time', 'sequence'] as const;
 export const outcomes = ['done', 'unmet', 'full', 'not-a-number', 'out-of-range', 'too-old'] as const;
 
 export const anyVersion = -1;
@@ -19,6 +23,8 @@ export interface Request {
   /** The version that the key must have. An absent key has version 0. */
   readonly ifVersion: number;
   readonly ttlMs: number;
+  /** The reads and writes of a `sequence`, all of its key. */
+  readonly steps?: readonly Request[] | undefined;
 }
 
 /** What all attempts of one call have in common. */
@@ -44,10 +50,13 @@ export interface Execution {
   readonly now: number;
   /** The last version that any key has got. */
   version: number;
-  roomBytes: number;
+  readonly makeRoom: MakeRoom;
 }
 
-export const isWrite = ({ verb }: Request): boolean => verb === 'set' || verb === 'delete' || verb === 'increment';
+export const isWrite = ({ verb }: Request): boolean =>
+  verb === 'set' || verb === 'delete' || verb === 'increment' || verb === 'sequence';
+/** Whether a call reads or writes the value of one key. */
+export const isStep = ({ verb }: Pick<Request, 'verb'>): boolean => verbs.indexOf(verb) <= verbs.indexOf('get');
 
 const absent: Row = { value: '', version: 0, expiresAt: never };
 
@@ -70,9 +79,7 @@ export function execute({ verb, key, value, ifVersion, ttlMs }: Request, executi
     if (Math.abs(sum) > Number.MAX_SAFE_INTEGER) return resultOf('out-of-range');
     value = packNumber(sum);
   }
-  const growth = value.length + (present ? -present.value.length : rowOverheadBytes + key.length);
-  if (growth > 0 && growth > execution.roomBytes) return resultOf('full');
-  execution.roomBytes -= growth;
+  if (!execution.makeRoom(key, value, present)) return resultOf('full');
   const expiresAt = isSum || ttlMs === sameExpiry ? (present?.expiresAt ?? never) : Math.min(now + ttlMs, never);
   const row = { value, version: ++execution.version, expiresAt };
   rows.set(key, row);

@@ -1,3 +1,4 @@
+import { isEvictable, NameUsage } from './name-usage.js';
 import { ValueColumn, type Binary } from './value-column.js';
 
 export type { Binary };
@@ -21,6 +22,7 @@ const blockRows = 256;
 
 /** The keys of one partition. They are kept in columns, because an object for each would double their RAM. */
 export class Rows {
+  readonly usage = new NameUsage((key) => this.#versions[this.#indexOf.get(key)!]!);
   readonly #indexOf = new Map<Binary, number>();
   readonly #keys: Binary[] = [];
   readonly #values = new ValueColumn();
@@ -58,11 +60,11 @@ export class Rows {
 
   set(key: Binary, row: Row): void {
     let index = this.#indexOf.get(key);
-    if (index === undefined) {
-      this.#indexOf.set(key, (index = this.#keys.push(key) - 1));
-      this.#bytes += rowOverheadBytes + key.length;
-    } else this.#bytes -= this.#values.lengthOf(index);
-    this.#bytes += row.value.length;
+    if (index === undefined) this.#indexOf.set(key, (index = this.#keys.push(key) - 1));
+    else this.#uncount(key, index);
+    const bytes = rowOverheadBytes + key.length + row.value.length;
+    this.#bytes += bytes;
+    this.usage.add(this.#keys[index]!, bytes, isEvictable(row.value));
     this.#values.set(index, row.value);
     this.#put(index, row.version, row.expiresAt);
   }
@@ -71,7 +73,7 @@ export class Rows {
     const index = this.#indexOf.get(key);
     if (index === undefined) return;
     const last = this.#keys.length - 1;
-    this.#bytes -= rowOverheadBytes + key.length + this.#values.lengthOf(index);
+    this.#uncount(key, index);
     this.#values.remove(index);
     this.#put(index, this.#versions[last]!, this.#expiries[last]!);
     this.#indexOf.set((this.#keys[index] = this.#keys[last]!), index);
@@ -92,6 +94,12 @@ export class Rows {
       if (from < this.#keys.length) this.#blockExpiries[block] = Math.min(...this.#expiries.slice(from, to));
     }
     this.#firstExpiry = this.#blockExpiries.reduce((first, each) => Math.min(first, each), never);
+  }
+
+  #uncount(key: Binary, index: number): void {
+    const bytes = rowOverheadBytes + key.length + this.#values.lengthOf(index);
+    this.#bytes -= bytes;
+    this.usage.remove(key, bytes);
   }
 
   #put(index: number, version: number, expiresAt: number): void {

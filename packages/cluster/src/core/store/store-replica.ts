@@ -1,6 +1,8 @@
 import { execute, type Command, type Result } from './commands.js';
 import { Receipts } from './receipts.js';
+import { firstComeRoom, sharedRoom } from './room.js';
 import { never, Rows } from './rows.js';
+import { executeSequence } from './sequences.js';
 
 /** Names a batch. Later epochs rank higher, and within an epoch later numbers. */
 export interface BatchId {
@@ -26,7 +28,10 @@ export interface Link extends BatchId {
 
 /** One entry of the log. */
 export interface Batch extends Stamp, Link {
+  /** The partition's share of the bound, less its bytes before this batch. */
   readonly roomBytes: number;
+  /** False in format 4. */
+  readonly sharesRoom: boolean;
   /** Keeps versions from repeating after a recovery has lost some. */
   readonly versionsAbove: number;
   readonly commands: readonly Command[];
@@ -128,12 +133,18 @@ export class StoreReplica {
     return branchOf(this.#pending, this.#image.head, tip);
   }
 
-  #run({ epoch, number, now, zeroAt, receivedAtMs, roomBytes, versionsAbove, commands }: Batch): readonly Result[] {
+  #run(batch: Batch): readonly Result[] {
+    const { epoch, number, now, zeroAt, receivedAtMs, roomBytes, versionsAbove, commands } = batch;
     const { rows, receipts, version } = this.#image;
-    const execution = { rows, now, roomBytes, version: Math.max(version, versionsAbove) };
+    const makeRoom = batch.sharesRoom ? sharedRoom(rows, Math.floor(roomBytes) + rows.bytes) : firstComeRoom(roomBytes);
+    const execution = { rows, now, makeRoom, version: Math.max(version, versionsAbove) };
     rows.removeExpired(now, removalsMax + commands.length);
     receipts.removeExpired(now);
-    const results = commands.map((command) => receipts.once(command, now, () => execute(command, execution)));
+    const results = commands.map((command) =>
+      receipts.once(command, now, () =>
+        command.steps ? executeSequence(command.steps, execution) : execute(command, execution),
+      ),
+    );
     this.#image = { head: { epoch, number, now, zeroAt, receivedAtMs }, version: execution.version, rows, receipts };
     return results;
   }

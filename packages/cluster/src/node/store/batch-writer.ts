@@ -1,12 +1,13 @@
 import { EngramError, nowMs } from '@engram/kernel';
 import { storeFormat } from '../../core/cluster-formats.js';
-import type { Command, Result } from '../../core/store/commands.js';
+import { sequencesFormat, type Command, type Request, type Result } from '../../core/store/commands.js';
 import { never } from '../../core/store/rows.js';
 import { isSame, type Batch, type BatchId, type StoreReplica } from '../../core/store/store-replica.js';
 import { timeAfter } from '../../core/store/store-time.js';
 import { firstVersionsAbove } from '../../core/store/versions.js';
 import { markIndeterminate } from '../calls/indeterminate.js';
 import type { ForkRepair } from './fork-repair.js';
+import type { Fullness } from './fullness.js';
 import type { PeerClocks } from './peer-clocks.js';
 import { commandBytes, encodeBatch } from './store-codec.js';
 import type { StorePorts } from './store-ports.js';
@@ -26,6 +27,7 @@ interface Waiting {
 export interface WriterPorts extends StorePorts {
   readonly clocks: PeerClocks;
   readonly forks: ForkRepair;
+  readonly fullness: Fullness;
 }
 
 /** Orders the writes of one partition on its primary. One batch is in flight, and what arrives meanwhile forms the next. */
@@ -70,6 +72,9 @@ export class BatchWriter {
   }
 
   write(command: Command): Promise<Result> {
+    // The caller may have heard of the end of an upgrade first.
+    if (command.steps && !this.#ports.node.driver.mayWrite(sequencesFormat))
+      return Promise.reject(unconfirmed(this.#partition));
     return this.#enqueue(command) as Promise<Result>;
   }
 
@@ -164,6 +169,7 @@ export class BatchWriter {
       now: Math.max(parent.now, this.now),
       zeroAt: this.#zeroAt(),
       roomBytes: bytesMax / partitions - rows.bytes,
+      sharesRoom: node.driver.mayWrite(sequencesFormat),
       versionsAbove: branch ? firstVersionsAbove(epoch, replica.image, branch, this.#timeOfDayMs()) : 0,
       commands,
       receivedAtMs: nowMs(host.clock),
@@ -179,7 +185,8 @@ export class BatchWriter {
       const results = token?.epoch === epoch && this.#epoch === epoch ? replica.commit(batch) : undefined;
       if (!results) throw markIndeterminate(unconfirmed(this.#partition));
       this.#last = replica.image.head;
-      this.#hasFreed = firstExpiry <= batch.now || commands.some(({ verb }) => verb === 'delete');
+      this.#hasFreed = firstExpiry <= batch.now || commands.some(deletes);
+      this.#ports.fullness.check(partition, replica.image.rows);
       return results;
     } catch (error) {
       if (!(error instanceof EngramError) || error.details['indeterminate']) this.#settledIn = undefined;
@@ -196,6 +203,8 @@ export class BatchWriter {
     return timeOfDay ? timeOfDay.latest - this.now : never;
   }
 }
+
+const deletes = ({ verb, steps }: Request): boolean => steps?.some(deletes) ?? verb === 'delete';
 
 export function unconfirmed(partition: number, cause?: unknown): EngramError {
   return new EngramError('unavailable', 'A majority has not confirmed the primary of this key.', {

@@ -9,6 +9,8 @@ export interface Primaries {
   readonly isClosing: boolean;
   /** The nodes of the cluster, as far as they are known. */
   readonly nodes: readonly NodeId[];
+  /** Whether the cluster is known to have a format without sequences. */
+  readonly lacksSequences?: boolean;
   /** @throws EngramError if no call can be sent now */
   primaryOf(partition: number): NodeId;
   /** Makes one attempt. @throws EngramError For a write, `details.indeterminate` says whether the primary may have acted. */

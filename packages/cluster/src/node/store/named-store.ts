@@ -15,20 +15,21 @@ import { checkTimeout } from '../calls/open-calls.js';
 import type { ValueOptions } from '../turns/replicated-value.js';
 import type { CallerPorts } from './caller-ports.js';
 import { RowScan } from './row-scan.js';
-import { requestOf, StoreCaller } from './store-caller.js';
+import { requestOf, StoreCaller, type DirectCall } from './store-caller.js';
 import type { Response } from './store-codec.js';
-import { packValue, unpackValue } from './store-values.js';
+import { packEvictable, packValue, unpackValue } from './store-values.js';
 import { StoreWatches } from './store-watches.js';
 import type { Store, StoreDeleteOptions, StoreEntry, StoreSetOptions, StoreWriteOptions } from './store.js';
 
 const nameBytesMax = 255;
 const keyBytesMax = 1_024;
+const refusals = new Set(['capacity_exhausted', 'payload_too_large', 'invalid_options']);
 
 export interface NamedStorePorts extends CallerPorts {
   readonly caller: StoreCaller;
   readonly watches: StoreWatches;
   readonly jitter: Random;
-  /** By key, the end of the last `update` of this process. Its updates take turns, because all but one would fail. */
+  /** By key, the end of the last `update` that has let other calls pass. Updates still take turns, because all but one would fail. */
   readonly updates: Map<Binary, Promise<unknown>>;
 }
 
@@ -71,6 +72,20 @@ export class NamedStore<Value> implements Store<Value> {
     });
   }
 
+  /** `set` for a cache. The entry may be evicted, and if it is refused, the one that it should replace is deleted. */
+  setEvictable(key: string, value: Value & readonly unknown[], options: StoreWriteOptions): Promise<boolean> {
+    return this.#watched('store.set', async () => {
+      const [bytes, timeoutMs] = [this.#keyOf(key), timeoutOf(options)];
+      try {
+        await this.#call(key, requestOf('set', bytes, packEvictable(value), anyVersion, ttlOf(options)), timeoutMs);
+        return true;
+      } catch (error) {
+        if (refusals.has((error as EngramError).code)) await this.#call(key, requestOf('delete', bytes), timeoutMs);
+        throw error;
+      }
+    });
+  }
+
   delete(key: string, options: StoreDeleteOptions = {}): Promise<boolean> {
     return this.#watched('store.delete', async () => {
       checkOptions('delete', options, { ifVersion: true, timeoutMs: true });
@@ -102,20 +117,33 @@ export class NamedStore<Value> implements Store<Value> {
     return this.#watched('store.update', async () => {
       checkOptions('update', options, { ttlMs: true, timeoutMs: true });
       checkFunction('change', change);
-      const { updates, host, calls } = this.#ports;
+      const { updates, host, calls, caller, partitions } = this.#ports;
       const [bytes, ttlMs, timeoutMs] = [this.#keyOf(key), ttlOf(options) ?? sameExpiry, timeoutOf(options)];
       const endsAtMs = nowMs(host.clock) + timeoutMs;
-      const work = Promise.resolve(updates.get(bytes)).then(() => this.#compareAndSet(key, change, ttlMs, endsAtMs));
+      let turn: Promise<unknown> | undefined;
+      const work = caller.hold(partitionOf(key as SpaceId, partitions), bytes, async (call, release): Promise<Next> => {
+        // An asynchronous `change` may itself await a call of this key, so nothing but updates waits for it.
+        const letPass = (): void => {
+          if (turn) return;
+          turn = done.catch(() => undefined).then(() => updates.get(bytes) === turn && updates.delete(bytes));
+          updates.set(bytes, turn);
+          release();
+        };
+        // `done` exists from here on.
+        await Promise.resolve();
+        const earlier = updates.get(bytes);
+        if (earlier) {
+          letPass();
+          await earlier;
+        }
+        return this.#compareAndSet(key, change, ttlMs, endsAtMs, call, letPass);
+      });
       const done = calls.settle(work, {
         timeoutMs,
         late: `The update did not end within ${timeoutMs} ms.`,
         isWrite: true,
       });
-      const turn: Promise<unknown> = done
-        .catch(() => undefined)
-        .then(() => updates.get(bytes) === turn && updates.delete(bytes));
-      updates.set(bytes, turn);
-      return done;
+      return done.finally(() => turn);
     });
   }
 
@@ -144,14 +172,18 @@ export class NamedStore<Value> implements Store<Value> {
     change: (present: Value | undefined) => Next | PromiseLike<Next>,
     ttlMs: number,
     endsAtMs: number,
+    direct: DirectCall,
+    letPass: () => void,
   ): Promise<Next> {
     const { host, jitter } = this.#ports;
     const bytes = this.#keyOf(key);
-    const call = (request: Request): Promise<Response> =>
-      this.#call(key, request, Math.max(0, endsAtMs - nowMs(host.clock)));
+    const call = async (request: Request): Promise<Response> =>
+      this.#checked(key, await direct(request, endsAtMs - nowMs(host.clock)));
     for (let conflicts = 0; ; conflicts++) {
       const present = await call(requestOf('get', bytes));
-      const next = await change(entryOf<Value>(present)?.value);
+      const changing = change(entryOf<Value>(present)?.value);
+      if (typeof (changing as PromiseLike<Next> | undefined)?.then === 'function') letPass();
+      const next = await changing;
       if (next === undefined && present.version === 0) return next;
       const [verb, value] = next === undefined ? (['delete', ''] as const) : (['set', packValue(next)] as const);
       if ((await call(requestOf(verb, bytes, value, present.version, ttlMs))).outcome === 'done') return next;
@@ -161,12 +193,15 @@ export class NamedStore<Value> implements Store<Value> {
 
   async #call(key: string, request: Request, timeoutMs: number): Promise<Response> {
     const { caller, partitions } = this.#ports;
-    const response = await caller.call(partitionOf(key as SpaceId, partitions), request, timeoutMs);
+    return this.#checked(key, await caller.call(partitionOf(key as SpaceId, partitions), request, timeoutMs));
+  }
+
+  #checked(key: string, response: Response): Response {
     switch (response.outcome) {
       case 'full':
         throw new EngramError(
           'capacity_exhausted',
-          `The store is full: the partition of this key has used its 1/${partitions} of storeBytesMax.`,
+          `The store is full: ${describeValue(this.#name)} has no room left in the partition of this key, which has 1/${this.#ports.partitions} of storeBytesMax.`,
           {
             hint: 'Delete keys, give them a ttl, or raise storeBytesMax on all nodes.',
           },

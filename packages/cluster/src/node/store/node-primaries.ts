@@ -1,6 +1,6 @@
 import { EngramError, type NodeId } from '@engram/kernel';
 import { storeFormat } from '../../core/cluster-formats.js';
-import { isWrite, type Command } from '../../core/store/commands.js';
+import { isWrite, sequencesFormat, type Command } from '../../core/store/commands.js';
 import { callPeer } from '../calls/peer-calls.js';
 import { RequestStreams } from '../transport/request-streams.js';
 import type { Primaries } from './caller-ports.js';
@@ -24,6 +24,11 @@ export class NodePrimaries implements Primaries {
 
   get nodes(): readonly NodeId[] {
     return this.#ports.node.driver.map()?.roster.map(({ id }) => id) ?? [];
+  }
+
+  get lacksSequences(): boolean {
+    const map = this.#ports.node.driver.map();
+    return map !== undefined && (map.format?.number ?? 1) < sequencesFormat;
   }
 
   /** For calls that wait for seconds, and would use up the other streams. */
@@ -52,6 +57,7 @@ export class NodePrimaries implements Primaries {
   }
 
   async send(primary: NodeId, partition: number, command: Command, timeoutMs: number): Promise<Response> {
+    if (command.steps && this.lacksSequences) throw new EngramError('unavailable', 'The upgrade is not finalized.');
     if (primary === this.#ports.id) return await this.#serveHere(partition, command);
     const streams = command.verb === 'await-change' ? this.waitStreams : this.#ports.streams;
     const call = { method: 'Store', request: encodeRequest(partition, command), timeoutMs, isWrite: isWrite(command) };

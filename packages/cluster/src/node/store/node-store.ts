@@ -5,6 +5,7 @@ import { never } from '../../core/store/rows.js';
 import { answerPeers } from '../calls/peer-calls.js';
 import type { WriterPorts } from './batch-writer.js';
 import { ForkRepair } from './fork-repair.js';
+import { Fullness } from './fullness.js';
 import { NamedStore, namedStorePorts, type NamedStorePorts } from './named-store.js';
 import { NodePrimaries } from './node-primaries.js';
 import { PeerClocks } from './peer-clocks.js';
@@ -28,7 +29,7 @@ export class NodeStore {
     const { node } = ports;
     this.primaries = new NodePrimaries(ports, (partition, command) => this.#serve(partition, command));
     this.clocks = new PeerClocks(ports);
-    this.#ports = { ...ports, clocks: this.clocks, forks: new ForkRepair(ports) };
+    this.#ports = { ...ports, clocks: this.clocks, forks: new ForkRepair(ports), fullness: new Fullness(ports) };
     this.#named = namedStorePorts({
       ...ports,
       primaries: this.primaries,
@@ -93,9 +94,11 @@ export class NodeStore {
 
   /** What fails here is due again in the next round. */
   #tend(): void {
-    const { state, node, forks, clocks } = this.#ports;
+    const { state, node, forks, clocks, fullness, partitions } = this.#ports;
     if (!node.driver.map() || node.failure !== undefined) return;
     if ([...state.replicas.values()].some(({ firstExpiry }) => firstExpiry < never)) void clocks.refresh();
+    for (let partition = 0; partition < partitions; partition++)
+      fullness.check(partition, state.replicas.get(partition)?.image.rows);
     for (const [partition, replica] of state.replicas) {
       if (replica.isForked) forks.repair(partition).catch(() => undefined);
       const writer = node.driver.leads(partition) ? this.#primaryOf(partition).writer : undefined;

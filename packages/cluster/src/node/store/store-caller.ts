@@ -1,8 +1,10 @@
 import { EngramError, nowMs, type NodeId } from '@engram/kernel';
-import { anyVersion, isWrite, type Command, type Request } from '../../core/store/commands.js';
+import { anyVersion, isStep, isWrite, type Command, type Request } from '../../core/store/commands.js';
 import { never, type Binary } from '../../core/store/rows.js';
+import { resultsOfSequence } from '../../core/store/sequences.js';
 import { CallWindow } from './call-window.js';
 import type { CallerPorts } from './caller-ports.js';
+import { dropEnded, takeGroup, type Call, type Hold, type KeyQueue } from './key-queue.js';
 import { commandBytes, type Response } from './store-codec.js';
 
 const openCallsMax = 100_000;
@@ -26,17 +28,27 @@ class Route {
   readonly attempts = new Set<(error: EngramError) => void>();
   lowestOpen = 0;
   nextNumber = 0;
+  /** The highest number of a write that was given up in doubt, and may still be on its way. */
+  abandoned = -1;
   /** The partition's time minus this node's monotonic time, as of the last response. */
   timeOffset: number | undefined;
   askingTime: Promise<unknown> | undefined;
 }
 
-/** Takes each call of this process to the primary of its partition, and repeats it under the same number until it has a result. */
+/** Makes a call out of turn. It may end after its timeout. */
+export type DirectCall = (request: Request, timeoutMs: number) => Promise<Response>;
+
+/**
+ * Takes each call of this process to the primary of its partition, and repeats it under the same number until it has a result.
+ * Each key has one command in flight, so its calls take effect in their order.
+ */
 export class StoreCaller {
   readonly #ports: CallerPorts;
   readonly #id: number;
   readonly #routes: Route[] = [];
   readonly #windows = new Map<NodeId, CallWindow>();
+  /** Only keys that have a command in flight, or are held. */
+  readonly #queues = new Map<Binary, KeyQueue>();
   #openCalls = 0;
   #openBytes = 0;
 
@@ -48,18 +60,23 @@ export class StoreCaller {
 
   /** @throws EngramError A write has not taken effect and never will, unless `details.indeterminate` is true. */
   call(partition: number, request: Request, timeoutMs: number): Promise<Response> {
-    if (this.#openCalls >= openCallsMax || this.#openBytes >= openBytesMax)
-      throw new EngramError(
-        'overloaded',
-        `${this.#openCalls} calls of the store wait in this process, with ${this.#openBytes} bytes.`,
-        {
-          hint: 'Await some calls before you make more.',
-        },
-      );
-    return this.#ports.calls.settle(this.#repeat(partition, request, timeoutMs), {
+    return this.#ports.calls.settle(this.#open(partition, request, timeoutMs, isStep(request)), {
       timeoutMs,
       late: 'A majority did not confirm this call of the store in time.',
       isWrite: isWrite(request),
+    });
+  }
+
+  /** Runs work after the earlier calls of a key. Later ones wait until it has ended, or has called `release`. */
+  hold<Result>(
+    partition: number,
+    key: Binary,
+    work: (call: DirectCall, release: () => void) => Promise<Result>,
+  ): Promise<Result> {
+    const call: DirectCall = (request, timeoutMs) => this.#open(partition, request, timeoutMs, false);
+    return new Promise((resolve, reject) => {
+      const hold: Hold = () => new Promise((release) => void work(call, release).then(resolve, reject).then(release));
+      this.#enqueue(partition, key, hold);
     });
   }
 
@@ -73,55 +90,134 @@ export class StoreCaller {
     for (const end of attempts) end(error);
   }
 
-  async #repeat(partition: number, request: Request, timeoutMs: number): Promise<Response> {
+  #open(partition: number, request: Request, timeoutMs: number, isInOrder: boolean): Promise<Response> {
+    if (this.#openCalls >= openCallsMax || this.#openBytes >= openBytesMax)
+      throw new EngramError(
+        'overloaded',
+        `${this.#openCalls} calls of the store wait in this process, with ${this.#openBytes} bytes.`,
+        { hint: 'Await some calls before you make more.' },
+      );
+    this.#openCalls++;
+    this.#openBytes += commandBytes(request);
+    return new Promise((resolve, reject) => {
+      const call = { request, endsAtMs: nowMs(this.#ports.host.clock) + timeoutMs, isOver: false, resolve, reject };
+      if (isInOrder) this.#enqueue(partition, request.key, call);
+      else void this.#drain(partition, [call]);
+    });
+  }
+
+  /** Returns the call, for its result. Undefined if it has one. */
+  #close(call: Call): Call | undefined {
+    if (call.isOver) return undefined;
+    call.isOver = true;
+    this.#openCalls--;
+    this.#openBytes -= commandBytes(call.request);
+    return call;
+  }
+
+  #enqueue(partition: number, key: Binary, next: Call | Hold): void {
+    if (this.#queues.get(key)?.push(next)) return;
+    const queue = [next];
+    this.#queues.set(key, queue);
+    void this.#drain(partition, queue, key);
+  }
+
+  async #drain(partition: number, queue: KeyQueue, key?: Binary): Promise<void> {
+    const { host, primaries } = this.#ports;
+    while (queue.length > 0) {
+      if (typeof queue[0] === 'function') {
+        await (queue.shift() as Hold)();
+        continue;
+      }
+      const [taken, now] = [takeGroup(queue), nowMs(host.clock)];
+      for (const call of taken)
+        if (call.endsAtMs <= now)
+          this.#close(call)?.reject(
+            new EngramError('deadline_exceeded', 'This call has waited too long for its turn.'),
+          );
+      const group = taken.filter(({ isOver }) => !isOver);
+      // Without sequences, the order would cost a hot key a sync for each call. Format 4 promises none.
+      if (key !== undefined && primaries.lacksSequences) for (const call of group) void this.#drain(partition, [call]);
+      else if (group.length > 0) await this.#repeat(partition, group, queue);
+    }
+    if (key !== undefined) this.#queues.delete(key);
+  }
+
+  /** Ends the calls of a group, or returns some to the queue if the group has certainly not run. */
+  async #repeat(partition: number, group: readonly Call[], queue: KeyQueue): Promise<void> {
     const { host, primaries } = this.#ports;
     const route = (this.#routes[partition] ??= new Route());
-    const endsAtMs = nowMs(host.clock) + timeoutMs;
-    const writes = isWrite(request);
+    const endsAtMs = group.reduce((last, call) => Math.max(last, call.endsAtMs), -Infinity);
+    const request = requestOfGroup(group);
+    const [writes, { abandoned }] = [isWrite(request), route];
     const number = writes ? route.nextNumber++ : -1;
     let [isInDoubt, beganAt] = [false, 0];
     if (writes) route.open.add(number);
-    this.#openCalls++;
-    this.#openBytes += commandBytes(request);
-    try {
-      for (let pauseMs = 10; ; pauseMs = Math.min(2 * pauseMs, 200)) {
-        let isSent = false;
-        try {
-          if (writes && route.timeOffset === undefined) await this.#askTime(partition, route, endsAtMs);
-          if (writes && !isInDoubt) beganAt = nowMs(host.clock) + route.timeOffset!;
-          isSent = writes;
-          const response = await this.#attempt(
-            partition,
-            route,
-            this.#commandOf(request, route, number, beganAt),
-            endsAtMs,
-          );
-          if (response.outcome !== 'too-old') return response;
-          throw new EngramError('deadline_exceeded', 'This call has taken too long for the store to know its result.');
-        } catch (error) {
-          if (!(error instanceof EngramError)) throw error;
-          isInDoubt ||= isSent && error.details['indeterminate'] === true;
-          const mayRepeat = error.retryable || (error.code === 'log_failed' && primaries.nodes.length !== 1);
-          if (!mayRepeat || primaries.isClosing || nowMs(host.clock) + pauseMs >= endsAtMs)
-            throw failureOf(error, isInDoubt);
-          await primaries.changed(pauseMs);
-        }
+    for (let pauseMs = 10; ; pauseMs = Math.min(2 * pauseMs, 200)) {
+      let isSent = false;
+      try {
+        if (writes && route.timeOffset === undefined) await this.#askTime(partition, route, endsAtMs);
+        // Only a higher `lowestOpen` keeps an abandoned write from running after this one.
+        if (writes && route.lowestOpen <= abandoned)
+          throw new EngramError('unavailable', 'A majority has not confirmed the earlier writes of this process.');
+        if (writes && !isInDoubt) beganAt = nowMs(host.clock) + route.timeOffset!;
+        isSent = writes;
+        const command = this.#commandOf(request, route, number, beganAt);
+        this.#answer(group, request, await this.#attempt(partition, route, command, endsAtMs));
+        isInDoubt = false;
+        break;
+      } catch (error) {
+        isInDoubt ||= isSent && error instanceof EngramError && error.details['indeterminate'] === true;
+        const mayRepeat = this.#mayRepeat(error);
+        this.#failUpTo(mayRepeat ? nowMs(host.clock) + pauseMs : Infinity, group, error, isInDoubt);
+        if (mayRepeat) this.#failUpTo(nowMs(host.clock) + pauseMs, queue, error, false);
+        dropEnded(queue);
+        if (group.some(({ isOver }) => !isOver)) await primaries.changed(pauseMs);
+        this.#failUpTo(nowMs(host.clock), group, error, isInDoubt);
       }
-    } finally {
-      this.#openCalls--;
-      this.#openBytes -= commandBytes(request);
-      route.open.delete(number);
-      while (route.lowestOpen < route.nextNumber && !route.open.has(route.lowestOpen)) route.lowestOpen++;
+      const left = group.filter(({ isOver }) => !isOver);
+      if (left.length === 0) break;
+      if (request.steps && !isInDoubt && (left.length < group.length || primaries.lacksSequences)) {
+        queue.unshift(...left);
+        break;
+      }
     }
+    if (isInDoubt) route.abandoned = Math.max(route.abandoned, number);
+    route.open.delete(number);
+    while (route.lowestOpen < route.nextNumber && !route.open.has(route.lowestOpen)) route.lowestOpen++;
+  }
+
+  #answer(group: readonly Call[], { steps }: Request, response: Response): void {
+    if (response.outcome === 'too-old')
+      throw new EngramError('deadline_exceeded', 'This call has taken too long for the store to know its result.');
+    const results = steps && resultsOfSequence(steps, response);
+    group.forEach((call, at) =>
+      this.#close(call)?.resolve(results ? { ...results[at]!, now: response.now } : response),
+    );
+  }
+
+  #mayRepeat(error: unknown): boolean {
+    const { primaries } = this.#ports;
+    if (!(error instanceof EngramError) || primaries.isClosing) return false;
+    return error.retryable || (error.code === 'log_failed' && primaries.nodes.length !== 1);
+  }
+
+  /** Rejects the calls whose time ends by then. */
+  #failUpTo(timeMs: number, calls: Readonly<KeyQueue>, error: unknown, isInDoubt: boolean): void {
+    for (const call of calls)
+      if (typeof call !== 'function' && call.endsAtMs <= timeMs)
+        this.#close(call)?.reject(
+          error instanceof EngramError ? failureOf(error, isInDoubt && isWrite(call.request)) : error,
+        );
   }
 
   #commandOf(
-    { verb, ifVersion, ttlMs, key, value }: Request,
+    { verb, ifVersion, ttlMs, key, value, steps }: Request,
     { lowestOpen }: Route,
     number: number,
     beganAt: number,
   ): Command {
-    return { verb, ifVersion, ttlMs, caller: this.#id, number, lowestOpen, beganAt, key, value };
+    return { verb, ifVersion, ttlMs, caller: this.#id, number, lowestOpen, beganAt, key, value, steps };
   }
 
   #askTime(partition: number, route: Route, endsAtMs: number): Promise<unknown> {
@@ -172,6 +268,12 @@ export class StoreCaller {
     this.#windows.set(primary, (window = new CallWindow()));
     return window;
   }
+}
+
+function requestOfGroup(group: readonly Call[]): Request {
+  const { request: first } = group[0]!;
+  if (group.length === 1 || !group.some(({ request }) => isWrite(request))) return first;
+  return { ...requestOf('sequence', first.key), steps: group.map(({ request }) => request) };
 }
 
 /** The last error of a call. Only the caller knows whether any of its attempts may have taken effect. */

@@ -3,8 +3,11 @@
  *
  * ```text
  * command   verb (u8) | ifVersion | ttlMs | caller | number | lowestOpen | beganAt | key | value
+ * sequence  command | count | step …                                                                      (format 5)
+ * step      verb (u8) | ifVersion | ttlMs | value
  * row       version | expiresAt | key | value
  * batch     mark | 1 | id | parent | committed | now | zeroAt | roomBytes | versionsAbove | command …     (an id is epoch | number)
+ *           mark | 4 | the same, if its names share the room                                              (format 5)
  * image     mark | 2 | id | index | parts, or 0 before the last | in part 0: JSON of the rest, in the others: row …
  * escaped   mark | 0 | bytes of the program
  * kept      mark | 3 | an entry of the program, in the snapshot of a node without a state machine
@@ -13,14 +16,15 @@
  * ```
  */
 import { EngramError } from '@engram/kernel';
-import { outcomes, verbs, type Command, type Result } from '../../core/store/commands.js';
+import { isStep, outcomes, verbs, type Command, type Request, type Result } from '../../core/store/commands.js';
 import { Receipts } from '../../core/store/receipts.js';
 import { Rows, type Binary, type Row, type RowView } from '../../core/store/rows.js';
+import { stepsMax } from '../../core/store/sequences.js';
 import { isSame, type Batch, type BatchId, type Image, type Link } from '../../core/store/store-replica.js';
 
 /** Tells the store's entries and snapshot parts from those of the program. No release has logged a payload that begins with 0xc1. */
 const mark = Buffer.from('c1e67a9d53c408b1', 'hex');
-const kinds = ['escaped', 'batch', 'image', 'kept-entry'] as const;
+const kinds = ['escaped', 'batch', 'image', 'kept-entry', 'sharing-batch'] as const;
 const partBytes = 128 * 1024;
 
 /** A result, with the time of its partition. */
@@ -59,9 +63,14 @@ class Writer {
     return this.number(epoch).number(number);
   }
 
-  command({ verb, ifVersion, ttlMs, caller, number, lowestOpen, beganAt, key, value }: Command): this {
+  command({ verb, ifVersion, ttlMs, caller, number, lowestOpen, beganAt, key, value, steps }: Command): this {
     this.byte(verbs.indexOf(verb)).number(ifVersion).number(ttlMs);
-    return this.number(caller).number(number).number(lowestOpen).number(beganAt).text(key).text(value);
+    this.number(caller).number(number).number(lowestOpen).number(beganAt).text(key).text(value);
+    if (!steps) return this;
+    this.number(steps.length);
+    for (const step of steps)
+      this.byte(verbs.indexOf(step.verb)).number(step.ifVersion).number(step.ttlMs).text(step.value);
+    return this;
   }
 
   row(key: Binary, { version, expiresAt, value }: RowView): this {
@@ -100,7 +109,7 @@ class Reader {
   }
 
   command(): Command {
-    return {
+    const command = {
       verb: this.oneOf(verbs),
       ifVersion: this.number(),
       ttlMs: this.number(),
@@ -111,6 +120,7 @@ class Reader {
       key: this.text(),
       value: this.text(),
     };
+    return command.verb === 'sequence' ? { ...command, steps: this.#steps(command.key) } : command;
   }
 
   row(): KeyedRow {
@@ -121,6 +131,15 @@ class Reader {
     const items: Item[] = [];
     while (this.hasMore) items.push(read.call(this));
     return items;
+  }
+
+  #steps(key: Binary): Request[] {
+    const length = this.number();
+    if (!Number.isInteger(length) || length < 1 || length > stepsMax) unreadable(`has ${length} steps`);
+    return Array.from({ length }, () => {
+      const step = { verb: this.oneOf(verbs), ifVersion: this.number(), ttlMs: this.number(), key, value: this.text() };
+      return isStep(step) ? step : unreadable(`has the step ${step.verb}`);
+    });
   }
 
   #take(length: number): number {
@@ -137,14 +156,17 @@ function unreadable(why: string): never {
   throw new EngramError('invalid_argument', `A record of the store ${why}.`);
 }
 
-export const commandBytes = ({ key, value }: Pick<Command, 'key' | 'value'>): number => 57 + key.length + value.length;
+export const commandBytes = ({ key, value, steps }: Pick<Command, 'key' | 'value' | 'steps'>): number =>
+  57 + key.length + value.length + (steps?.reduce((sum, step) => sum + 21 + step.value.length, 8) ?? 0);
 const rowBytes = (key: Binary, { value }: RowView): number => 24 + key.length + value.length;
 
 const isMarked = (bytes: Uint8Array): boolean => bytes[0] === mark[0] && mark.every((byte, at) => byte === bytes[at]);
 
 /** Undefined for bytes of the program that are stored as they are. */
 export function kindOf(bytes: Uint8Array): (typeof kinds)[number] | undefined {
-  return isMarked(bytes) ? (kinds[bytes[mark.length]!] ?? unreadable('is of an unknown kind')) : undefined;
+  if (!isMarked(bytes)) return undefined;
+  const kind = kinds[bytes[mark.length]!] ?? unreadable('is of an unknown kind');
+  return kind === 'sharing-batch' ? 'batch' : kind;
 }
 
 /** Bytes of the program, in a form that cannot be taken for the store's. */
@@ -193,7 +215,10 @@ export function decodePage(page: Binary): readonly KeyedRow[] {
 
 export function encodeBatch(batch: Batch): Buffer {
   const length = batch.commands.reduce((sum, command) => sum + commandBytes(command), 80);
-  const writer = new Writer(length, 'batch').id(batch).id(batch.parent).id(batch.committed);
+  const writer = new Writer(length, batch.sharesRoom ? 'sharing-batch' : 'batch')
+    .id(batch)
+    .id(batch.parent)
+    .id(batch.committed);
   writer.number(batch.now).number(batch.zeroAt).number(batch.roomBytes).number(batch.versionsAbove);
   for (const command of batch.commands) writer.command(command);
   return writer.bytes;
@@ -215,6 +240,7 @@ export function decodeBatch(bytes: Uint8Array, receivedAtMs: number): Batch {
     now: reader.number(),
     zeroAt: reader.number(),
     roomBytes: reader.number(),
+    sharesRoom: kinds[bytes[mark.length]!] === 'sharing-batch',
     versionsAbove: reader.number(),
     commands: reader.rest(Reader.prototype.command),
     receivedAtMs,

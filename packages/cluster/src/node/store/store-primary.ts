@@ -14,6 +14,8 @@ export class StorePrimary {
   readonly #partition: number;
   readonly #ports: WriterPorts;
   readonly #watchers = new Map<Binary, Set<() => void>>();
+  /** By key, the last write that has arrived and not ended. */
+  readonly #writing = new Map<Binary, Promise<unknown>>();
   readonly #scans = new Scans();
 
   constructor(partition: number, ports: WriterPorts) {
@@ -34,9 +36,12 @@ export class StorePrimary {
   }
 
   async #write(command: Command): Promise<Result> {
+    const writing = this.writer.write(command);
+    this.#writing.set(command.key, writing);
     try {
-      return await this.writer.write(command);
+      return await writing;
     } finally {
+      if (this.#writing.get(command.key) === writing) this.#writing.delete(command.key);
       if (this.#watchers.size > 0) this.#wake(command.key);
     }
   }
@@ -44,6 +49,8 @@ export class StorePrimary {
   async #read(command: Command): Promise<Result> {
     const { writer } = this;
     const { verb, key } = command;
+    // Programs written for Redis respond without awaiting a write, and expect the next request to see it on any process.
+    if (verb === 'get' && this.#writing.has(key)) await this.#writing.get(key)!.catch(() => undefined);
     if (writer.settledIn === undefined) await writer.tick();
     if (verb === 'time') return resultOf('done');
     if (verb === 'await-change') return resultOf((await this.#awaitChange(command)) ? 'done' : 'unmet');

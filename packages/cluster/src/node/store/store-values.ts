@@ -3,6 +3,7 @@ import types from 'node:util/types';
 import { describeValue, EngramError, OptionsError } from '@engram/kernel';
 import { Packr } from '@engram/kernel/internal/packr';
 import { packNumber } from '../../core/store/commands.js';
+import { evictableMark } from '../../core/store/name-usage.js';
 import type { Binary } from '../../core/store/rows.js';
 
 export const valueBytesMax = 1024 * 1024;
@@ -28,6 +29,13 @@ export function packValue(value: unknown): Binary {
   const bytes = codec().pack(plain);
   if (bytes.length > valueBytesMax) throw tooLarge();
   return prefix + (bytes as Buffer).toString('latin1');
+}
+
+/** Packs an array of up to 15 items as an entry of a cache. */
+export function packEvictable(items: readonly unknown[]): Binary {
+  const packed = packValue(items);
+  const at = packed[0] === escapedValue ? 1 : 0;
+  return packed.slice(0, at) + evictableMark + String.fromCharCode(items.length) + packed.slice(at + 1);
 }
 
 export function unpackValue(packed: Binary): unknown {

@@ -29,6 +29,7 @@ export interface StoreSetOptions extends StoreWriteOptions, StoreDeleteOptions {
 
 /**
  * Keys and values that all nodes share. Each key is linearizable, and a call takes effect once, also through a failover.
+ * The calls of one process on one key take effect in the order in which they were made.
  * A call that rejects has changed nothing, unless `details.indeterminate` of its error is true.
  *
  * Later releases may add members, so do not implement it.
@@ -54,7 +55,7 @@ export interface Store<Value = unknown> {
   increment(key: string, by?: number, options?: StoreWriteOptions): Promise<number>;
   /**
    * Replaces a value with what `change` returns, and returns that. Undefined deletes the key. `change` runs again if another call
-   * has come between. The key keeps its expiry unless `ttlMs` is given.
+   * has come between. The key keeps its expiry unless `ttlMs` is given. Later calls may overtake a `change` that is asynchronous.
    */
   update<Next extends Value | undefined>(
     key: string,
