@@ -11,7 +11,16 @@ import { checkOptions } from '@engram/kernel';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
 import type { NamedStore } from '../node/store/named-store.js';
 import type { StoreEntry } from '../node/store/store.js';
-import { callOptionsOf, checkName, checkNode, deleteAll, storeKeyOf, type AdapterOptions } from './adapter-store.js';
+import type { Cluster } from '../open/cluster.js';
+import {
+  callOptionsOf,
+  checkName,
+  checkNode,
+  deleteAll,
+  hostOf,
+  storeKeyOf,
+  type AdapterOptions,
+} from './adapter-store.js';
 
 export type { AdapterOptions };
 
@@ -43,25 +52,33 @@ export interface RateLimitStore {
  *
  * @param name Limiters of one name share their counts, on all nodes.
  */
-export function rateLimitStore(node: ClusterNodeHandle, name: string, options: AdapterOptions = {}): RateLimitStore {
+export function rateLimitStore(
+  node: Cluster | ClusterNodeHandle,
+  name: string,
+  options: AdapterOptions = {},
+): RateLimitStore {
   checkNode('rateLimitStore', node);
   checkName(name);
   checkOptions('rateLimitStore', options, { timeoutMs: true });
   const prefix = `express-rate-limit:${name}`;
   const store = node.store(prefix) as NamedStore<number>;
   const call = callOptionsOf(options);
-  let ttlMs = 60_000;
+  let [ttlMs, hasLimiter] = [60_000, false];
   // A `keyGenerator` may return a number, or nothing for a missing header. The limiter's own store counts those too.
   const keyOf = (key: unknown): string => storeKeyOf(String(key));
   const add = (key: string, by: number) => store.incrementEntry(keyOf(key), by, { ...call, ttlMs });
   const hitsOf = (entry: StoreEntry<number>, least: number): RateLimitHits => ({
     totalHits: Math.max(least, entry.value),
-    resetTime: new Date(node.swim.host.now() + (entry.ttlMs ?? ttlMs)),
+    resetTime: new Date(hostOf(node).now() + (entry.ttlMs ?? ttlMs)),
   });
   return {
     prefix,
     init({ windowMs }) {
-      ttlMs = windowMs;
+      if (hasLimiter && windowMs !== ttlMs)
+        console.warn(
+          `Two limiters share the rateLimitStore ${name}, so windowMs ${ttlMs} is ignored. Give each a store with its own name.`,
+        );
+      [ttlMs, hasLimiter] = [windowMs, true];
     },
     async get(key) {
       const entry = await store.getEntry(keyOf(key), call);

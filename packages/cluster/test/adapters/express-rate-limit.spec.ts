@@ -28,7 +28,7 @@ test('limiters count apart, any key counts, and a reset count does not fall belo
   await store.resetAll();
   expect(await statusOf({})).toBe(200);
   expect(() => rateLimitStore(node)).toThrow('name');
-  expect(() => rateLimitStore(Promise.resolve(node), 'api')).toThrow('takes the node');
+  expect(() => rateLimitStore(Promise.resolve(node), 'api')).toThrow('resolves with');
 });
 
 test('each request counts once through a failover, the window ends, and a minority admits nothing', async () => {

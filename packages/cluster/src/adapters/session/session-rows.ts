@@ -1,0 +1,130 @@
+import type { SessionData } from 'express-session';
+import type { Store } from '../../node/store/store.js';
+import type { AdapterOptions } from '../adapter-store.js';
+
+/** Both parts are JSON, as in other stores, so a session may hold instances of classes. */
+export interface Row {
+  readonly cookie: string;
+  readonly data: string;
+}
+
+/** What the store had for a session object, when that was loaded or last saved. */
+interface Known {
+  readonly id: string;
+  /** Such a session is only ever updated, so that a destroyed one does not come back. */
+  wasStored: boolean;
+  readonly cookie?: string;
+  /** Undefined until a save has succeeded. */
+  data?: string | undefined;
+}
+
+/** Throws if the present row must not be replaced. */
+type Check = (present: Row | undefined) => void;
+
+/** An expiry that would move by less than this share of the ttl stays, so that most requests write nothing. */
+const renewalShare = 0.01;
+
+/** Decides what a request writes of its session. Each change enters the order of its key at once, before anything is awaited. */
+export class SessionRows {
+  readonly #store: Store<Row>;
+  readonly #ttlMs: number;
+  readonly #options: AdapterOptions;
+  readonly #known = new WeakMap<object, Known>();
+
+  constructor(store: Store<Row>, ttlMs: number, options: AdapterOptions) {
+    this.#store = store;
+    this.#ttlMs = ttlMs;
+    this.#options = options;
+  }
+
+  sessionOf(id: string, { cookie, data }: Row): SessionData {
+    const session = { cookie: JSON.parse(cookie), ...JSON.parse(data) };
+    this.#known.set(session, { id, wasStored: true, cookie, data });
+    return session;
+  }
+
+  copied(loaded: object, copy: object): void {
+    const known = this.#known.get(loaded);
+    if (known) this.#known.set(copy, known);
+  }
+
+  async save(id: string, session: SessionData, check?: Check): Promise<void> {
+    const [row, before, ttlMs] = [rowOf(session), this.#knownOf(id, session), this.#ttlOf(session)];
+    const known: Known = { id, wasStored: before?.wasStored ?? false, cookie: row.cookie };
+    this.#known.set(session, known);
+    if (!known.wasStored && ttlMs > 0) await this.#store.set(id, row, { ...this.#options, ttlMs });
+    // With `resave`, a request that changed nothing would undo what another one has changed meanwhile.
+    else if (before?.data === row.data) await this.#renew(id, row.cookie, before.cookie, ttlMs, check);
+    else await this.#update(id, row, ttlMs, check);
+    known.wasStored = true;
+    known.data = row.data;
+  }
+
+  /** Saves a session of @fastify/session, which regenerates it under the same id with another generation. */
+  async replace(id: string, generation: string, session: SessionData & { isModified?(): boolean }): Promise<void> {
+    const isExpected = (data: object): boolean =>
+      ((data as { __fastifySessionMetadata?: { generation?: string } }).__fastifySessionMetadata?.generation ?? id) ===
+      generation;
+    if (!this.#knownOf(id, session)?.wasStored) {
+      const isAsLoaded = isExpected(session) && session.isModified?.() === false;
+      this.#known.set(session, { id, wasStored: true, data: isAsLoaded ? rowOf(session).data : undefined });
+    }
+    await this.save(id, session, (present) => {
+      if (!present || !isExpected(JSON.parse(present.data)))
+        throw Object.assign(new Error('This session has been destroyed or regenerated.'), { code: 'ENOENT' });
+    });
+  }
+
+  async touch(id: string, session: SessionData): Promise<void> {
+    await this.#renew(id, cookieOf(session), this.#knownOf(id, session)?.cookie, this.#ttlOf(session));
+  }
+
+  async #renew(id: string, cookie: string, loaded: string | undefined, ttlMs: number, check?: Check): Promise<void> {
+    if (ttlMs <= 0 || (loaded && !areAlike(cookie, loaded))) return this.#update(id, { cookie }, ttlMs, check);
+    const entry = await this.#store.getEntry(id, this.#options);
+    check?.(entry?.value);
+    if (!entry) return;
+    // A cookie that differs from the loaded one is the work of another request, and stays.
+    const isDue = areAlike(cookie, entry.value.cookie) ? !isNear(ttlMs, entry.ttlMs ?? ttlMs) : loaded === undefined;
+    // Any write that comes between has renewed the session too.
+    if (isDue)
+      await this.#store.set(id, { ...entry.value, cookie }, { ...this.#options, ttlMs, ifVersion: entry.version });
+  }
+
+  async #update(id: string, parts: Partial<Row>, ttlMs: number, check?: Check): Promise<void> {
+    const isOver = ttlMs <= 0;
+    const change = (present: Row | undefined): Row | undefined => {
+      check?.(present);
+      return present && !isOver ? { ...present, ...parts } : undefined;
+    };
+    await this.#store.update(id, change, { ...this.#options, ttlMs: isOver ? undefined : ttlMs });
+  }
+
+  #knownOf(id: string, session: object): Known | undefined {
+    const known = this.#known.get(session);
+    return known?.id === id ? known : undefined;
+  }
+
+  /** `expires` may come from the clock of another machine, so a duration is preferred. */
+  #ttlOf({ cookie }: SessionData): number {
+    if (typeof cookie?.originalMaxAge === 'number') return cookie.originalMaxAge;
+    return cookie?.expires ? new Date(cookie.expires).getTime() - Date.now() : this.#ttlMs;
+  }
+}
+
+const cookieOf = ({ cookie }: SessionData): string => JSON.stringify(cookie ?? {});
+const rowOf = (session: SessionData): Row => ({
+  cookie: cookieOf(session),
+  data: JSON.stringify({ ...session, cookie: undefined }),
+});
+const isNear = (ms: number, otherMs: number): boolean => Math.abs(ms - otherMs) < ms * renewalShare;
+
+/** Whether two cookies differ only in when they were renewed. Each renewal can take a millisecond off `originalMaxAge`. */
+function areAlike(cookie: string, other: string): boolean {
+  if (cookie === other) return true;
+  const [a, b] = [JSON.parse(cookie), JSON.parse(other)];
+  const moving = isNear(a.originalMaxAge, b.originalMaxAge) ? ['originalMaxAge', 'expires'] : [];
+  return Object.keys({ ...a, ...b }).every(
+    (name) => a[name] === b[name] || name === 'originalExpires' || moving.includes(name),
+  );
+}
