@@ -16,6 +16,7 @@ import { cachedPartitions } from './storage/cached-partitions.js';
 import { ackLevels, type AckLevel } from '@engram/replication/core';
 import type { SwimPreset } from '@engram/swim';
 import { checkKeys, isKeyring, type ClusterKeyring } from './membership/cluster-keyring.js';
+import { defaultStoreBytes, type MemoryLimits } from './store/default-bound.js';
 
 /** Options of `startClusterNode`. Only `id` and `dataDirectory` are required. */
 export interface ClusterNodeOptions {
@@ -25,7 +26,7 @@ export interface ClusterNodeOptions {
   readonly dataDirectory: string;
   /** How long the start waits while another process holds the data directory, as during `pm2 reload`. @default 0 */
   readonly waitForDirectoryMs?: number;
-  /** The most bytes in the store of the whole cluster. Each key counts 128 extra bytes. Each partition has an equal share. @default 268435456 */
+  /** The most bytes in the store of the whole cluster. Each key counts 128 extra bytes. Each partition has an equal share. @default 256 MiB, or less in a small process */
   readonly storeBytesMax?: number;
   /** `host:port` for membership, over UDP and TCP. Port 0 lets the system choose. @default '127.0.0.1:0' */
   readonly listen?: string;
@@ -235,7 +236,8 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
   };
 }
 
-export function storeBytesMaxOf({ storeBytesMax = 256 * 1024 * 1024 }: ClusterNodeOptions): number {
+export function storeBytesMaxOf(options: ClusterNodeOptions, memory: MemoryLimits | undefined): number {
+  const { storeBytesMax = defaultStoreBytes(memory) } = options;
   if (Number.isSafeInteger(storeBytesMax) && storeBytesMax > 0) return storeBytesMax;
   throw new OptionsError('storeBytesMax', `must be a positive whole number, not ${describeValue(storeBytesMax)}`);
 }

@@ -5,6 +5,7 @@ import { nodeFileSystem, type LogFileSystem } from '@engram/replication';
 import type { SwimMachine } from '@engram/swim';
 import type { ReadableFormats } from '../core/index.js';
 import { openDataDirectory, type DataDirectory } from './storage/data-directory.js';
+import { memoryLimits, type MemoryLimits } from './store/default-bound.js';
 import type { Relaying } from './transport/peer-dialer.js';
 import { connectTcp, listenTcp, type Connect, type Listen } from './transport/tcp.js';
 
@@ -29,6 +30,8 @@ export interface Host {
   readonly encryption?: Pick<Relaying, 'connectPlain' | 'encrypt'>;
   /** Whether keys encrypt the connections. A simulation could not replay TLS from a seed. @internal */
   readonly hasRealSockets?: boolean;
+  /** A simulated machine has none. @internal */
+  readonly memoryLimits?: () => MemoryLimits;
   /** Draws the random text of an authentication. @default 32 random bytes */
   readonly nonce?: () => string;
   /** Sockets and clocks of membership. @default the machine's */
@@ -54,5 +57,6 @@ export function machineHost(): Host {
     listen: listenTcp,
     connect: connectTcp,
     hasRealSockets: true,
+    memoryLimits,
   };
 }

@@ -70,7 +70,7 @@ export async function startClusterNodeOn(
       waitForDirectoryMs: true,
       storeBytesMax: true,
     }),
-    storeBytesMax: storeBytesMaxOf(options),
+    storeBytesMax: storeBytesMaxOf(options, host.memoryLimits?.()),
     host: resolveHost(options.host),
   };
   if (state !== undefined) checkStateMachineMethods(state);

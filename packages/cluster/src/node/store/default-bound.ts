@@ -11,8 +11,10 @@ export interface MemoryLimits {
   readonly ramBytes: number;
 }
 
+const unlimited: MemoryLimits = { heapBytes: Infinity, ramBytes: Infinity };
+
 /** The default of `storeBytesMax`. A full store may lie in the heap as a whole, and takes about three times its bound in RAM. */
-export function defaultStoreBytes({ heapBytes, ramBytes }: MemoryLimits): number {
+export function defaultStoreBytes({ heapBytes, ramBytes }: MemoryLimits = unlimited): number {
   const fitting = Math.floor(Math.min(heapBytes, ramBytes - baseBytes) / 4 / MiB);
   return Math.max(8, Math.min(fitting, 256)) * MiB;
 }
