@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { gzipSync } from 'node:zlib';
@@ -18,6 +19,8 @@ const config = library(
     'src/adapters/express-rate-limit.ts',
     'src/adapters/keyv.ts',
     'src/adapters/schedule.ts',
+    'src/adapters/socket-io.ts',
+    'src/open/command/main.ts',
   ],
   // With croner bundled, all nodes of a release find the same ticks.
   ['croner'],
@@ -35,10 +38,23 @@ function embeddedAddOns(): string {
   return `export const embeddedAddOns = ${JSON.stringify(Object.fromEntries(addOns))};`;
 }
 
+/** Compressed, because every process that loads the whole package keeps its source in RAM. */
+function threadCode(): string {
+  const print = "process.stdout.write((await import('./src/open/thread/thread-code.ts')).threadCode())";
+  const flags = ['--import=../../tools/workspace/typescript.mjs', '--input-type=module', '--eval', print];
+  const packed = gzipSync(execFileSync(process.execPath, flags, { maxBuffer: 2 ** 24 })).toString('base64');
+  return `import { gunzipSync } from 'node:zlib';
+    export const threadCode = () => gunzipSync(Buffer.from('${packed}', 'base64')).toString();`;
+}
+
 export default {
   ...config,
   esbuildPlugins: [
     ...config.esbuildPlugins,
+    {
+      name: 'thread-code',
+      setup: ({ onLoad }) => onLoad({ filter: /thread-code\.ts$/ }, () => ({ contents: threadCode() })),
+    },
     {
       name: 'embedded-add-ons',
       setup: ({ onLoad }) => onLoad({ filter: /embedded-add-ons\.ts$/ }, () => ({ contents: embeddedAddOns() })),

@@ -2,13 +2,15 @@
  * @engram/cluster: a store, locks and replicated state for the processes of a service, with failover.
  *
  * ```ts
- * const node = await startClusterNode({ id: 'a', dataDirectory: 'data/a' });
- * await node.ready();
- * await node.store().set('key', 'value');
+ * const cluster = openCluster({ peers: process.env.PEERS, key: process.env.CLUSTER_KEY });
+ * await cluster.store().set('key', 'value');
  * ```
  *
  * @packageDocumentation
  */
+export { openCluster } from './open/open-cluster.js';
+export type { Cluster, ClusterLockOptions, ClusterMetrics } from './open/cluster.js';
+export type { OpenClusterOptions } from './open/options.js';
 export { startClusterNode } from './node/start-cluster-node.js';
 export type { ClusterNodeLog, ClusterNodeOptions, NodeCertificateFiles } from './node/cluster-node-options.js';
 export {

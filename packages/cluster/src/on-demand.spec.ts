@@ -6,7 +6,11 @@ import * as whole from './index.js';
 import * as onDemand from './on-demand.js';
 
 test('both entry points export the same values', () => {
-  expect({ ...onDemand }).toEqual({ ...whole, startClusterNode: onDemand.startClusterNode });
+  expect({ ...onDemand }).toEqual({
+    ...whole,
+    openCluster: onDemand.openCluster,
+    startClusterNode: onDemand.startClusterNode,
+  });
 });
 
 class Settings {

@@ -7,11 +7,16 @@ import { resolve } from 'node:path';
 import { partsOf } from '@engram/kernel/internal/service-host';
 import type { ClusterNodeOptions } from './node/cluster-node-options.js';
 import type * as Whole from './node/start-cluster-node.js';
+import { openClient } from './open/open-client.js';
+import type * as Open from './open/open-cluster.js';
 
 export { Keyring } from '@engram/kernel/internal/keyring';
 export * from './core/index.js';
 export { ClusterNode } from './node/cluster-node.js';
 export { ClusterKeyring } from './node/membership/cluster-keyring.js';
+
+export const openCluster: typeof Open.openCluster = (options) =>
+  openClient(options, async (order) => (await import('./open/thread/hold-directory.js')).holdDirectory(order));
 
 export const startClusterNode: typeof Whole.startClusterNode = async (given, state) => {
   // Virtual time cannot wait for a file, so a simulated host brings the code along.

@@ -14,7 +14,7 @@ import type { AdapterBus, AdapterSwim } from './socket-io/bus.js';
 import { NamespaceAdapter, type Message, type Namespace } from './socket-io/namespace-adapter.js';
 import { Peers } from './socket-io/peers.js';
 
-export type { AdapterBus, AdapterSwim };
+export type { AdapterSwim };
 
 /** Which servers belong together, and where errors go. */
 export interface SocketIoAdapterOptions {
@@ -31,11 +31,10 @@ export interface SocketIoAdapterOptions {
  * @param node The result of `openCluster` or `createSwim`, or `node.swim` of a cluster node. Closing the server does not close it.
  */
 export function socketIoAdapter(
-  node: AdapterSwim | { readonly bus: AdapterBus },
+  node: AdapterSwim | { busOf(topic: string): object },
   options: SocketIoAdapterOptions = {},
 ): (namespace: object) => Adapter {
-  const swim: AdapterBus = (node as { readonly bus?: AdapterBus } | undefined)?.bus ?? (node as AdapterSwim);
-  if (typeof swim?.handle !== 'function')
+  if (typeof (node as AdapterSwim)?.handle !== 'function' && !('busOf' in Object(node)))
     throw wrongArgument(
       `socketIoAdapter takes the result of openCluster, the node that createSwim resolves with, or node.swim of a cluster node, not ${describeValue(node)}`,
     );
@@ -43,6 +42,7 @@ export function socketIoAdapter(
   const { topic = 'socket.io', onError = (error) => console.error('The Socket.IO adapter:', error) } = options;
   if (typeof onError !== 'function')
     throw new OptionsError('onError', `must be a function, not ${describeValue(onError)}`);
+  const swim: AdapterBus = 'busOf' in node ? (node.busOf(topic) as AdapterBus) : node;
   const adapters = new Map<string, NamespaceAdapter>();
   let peers: Peers<Message>;
 

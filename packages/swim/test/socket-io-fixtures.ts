@@ -61,7 +61,7 @@ export async function joiningServer({ io, seen, errors }) {
   let resolve;
   const bus = { ...seen, members: { reachable: [] }, joining: new Promise((given) => (resolve = given)) };
   return {
-    io: new Server({ adapter: socketIoAdapter({ bus }, { onError: (error) => errors.push(error) }) }),
+    io: new Server({ adapter: socketIoAdapter({ busOf: () => bus }, { onError: (error) => errors.push(error) }) }),
     join: () => resolve(void Object.assign(bus, { members: seen.members, joining: undefined })),
   };
 }

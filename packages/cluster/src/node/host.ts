@@ -2,6 +2,7 @@ import type { Clock, NodeId, Random } from '@engram/kernel';
 import { partsOf } from '@engram/kernel/internal/node';
 import { backgroundClock, systemRandom, wallClockMs, type ServiceHost } from '@engram/kernel/node';
 import { nodeFileSystem, type LogFileSystem } from '@engram/replication';
+import type { ByteStream } from '@engram/peers';
 import type { SwimMachine } from '@engram/swim';
 import type { ReadableFormats } from '../core/index.js';
 import { openDataDirectory, type DataDirectory } from './storage/data-directory.js';
@@ -36,6 +37,8 @@ export interface Host {
   readonly nonce?: () => string;
   /** Sockets and clocks of membership. @default the machine's */
   readonly swim?: SwimMachine;
+  /** Takes the connections of clients from the port of membership. @internal */
+  readonly divert?: { claims(first: Uint8Array): boolean; take(connection: ByteStream, first: Uint8Array): void };
 }
 
 /** What a node takes from its option `host`. */

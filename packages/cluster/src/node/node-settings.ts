@@ -51,6 +51,8 @@ export type ReplicationSettings = Omit<
 >;
 
 export interface NodeSettings {
+  /** @default that of a library node */
+  readonly version?: string | undefined;
   readonly membership: MembershipSettings;
   readonly replication: ReplicationSettings;
   /** Each part has its own stream, so that a draw in one does not shift the draws in the other. */
@@ -67,6 +69,7 @@ export function settingsOfOptions(
   const { id, cluster, expect, join, discovery = [], keyring, policies, log } = options;
   const [key, ...otherKeys] = options.keys.map((each) => each.toString('base64'));
   return {
+    version: tuning.version,
     membership: {
       cluster,
       expect,

@@ -2,13 +2,27 @@ import type { LogOptions } from '@engram/replication';
 import type { Clock, NodeId } from '@engram/kernel';
 import type { ReplicationOptions } from '@engram/replication/core';
 import type { BootstrapPolicies, ClusterCoreOptions, ReadableFormats } from '../core/index.js';
+import type { ClusterNodeHandle } from './cluster-node.js';
 import type { ExternalEngine } from './etcd/external-engine.js';
+import type { ReplicatingNode } from './replicating-node.js';
+import type { NodeStore } from './store/node-store.js';
+
+/** What `openCluster` serves its clients from. @internal */
+export interface NodeParts {
+  readonly handle: ClusterNodeHandle;
+  readonly node: ReplicatingNode;
+  readonly store: NodeStore;
+}
 
 /**
  * Limits and times that users of `startClusterNode` have no reason to change. Simulations set them low, so that every
  * limit is reached within seconds.
  */
 export interface NodeTuning {
+  /** The version that the node publishes. @internal */
+  readonly version?: string;
+  /** Adds to a node that does not listen yet. @internal */
+  readonly beforeListen?: (parts: NodeParts) => void;
   readonly replication?: ReplicationOptions;
   readonly log?: LogOptions;
   readonly core?: Pick<ClusterCoreOptions, 'stabilizationMs' | 'lostMs' | 'absentNodes'>;

@@ -256,7 +256,7 @@ export class ReplicatingNode {
     const { address } = this;
     await this.peers.announce({
       grpc: `${address.slice(0, address.lastIndexOf(':'))}:${port}`,
-      version: libraryVersion,
+      version: this.#settings.version ?? libraryVersion,
     });
     // Seeds that do not answer are contacted again and again, so a start does not wait for them.
     this.seedsContacted = this.peers

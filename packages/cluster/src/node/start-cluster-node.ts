@@ -146,6 +146,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     const node = new StateMachineNode(host, options, directory, log, state, machine, store, replicating, clock, tuning);
     opened.defer(() => node.#stopCheckpoints());
     await node.#recovery.open();
+    tuning.beforeListen?.({ handle: node, node: replicating, store: node.#store });
     await replicating.listen((method, request) => node.#answer(method, request));
     node.#store.start();
     return node;

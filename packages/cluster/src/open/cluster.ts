@@ -62,4 +62,6 @@ export interface Cluster extends AsyncDisposable {
   readonly host: ServiceHost;
   /** The time of day by the clocks of the nodes, never ahead of them. @internal */
   timeOfDay(): Promise<number>;
+  /** What `socketIoAdapter` sends its messages through. @internal */
+  busOf(topic: string): object;
 }

@@ -3,6 +3,7 @@ import { createHost } from '@engram/kernel/internal/node';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { SimEnv } from '@engram/kernel/sim';
 import { startClusterNode } from '../node/start-cluster-node.js';
+import { simulatedDevices, type SimulatedParts } from './simulated-devices.js';
 
 /** The time and the random numbers of a simulated process, and the devices that the libraries take from it. */
 export function serviceHostOf(env: SimEnv, devices: object = {}): ServiceHost {
@@ -16,8 +17,13 @@ export function serviceHostOf(env: SimEnv, devices: object = {}): ServiceHost {
     newRandom: () => libraries.fork(String(streams++)),
     nextTurn: () => new Promise<void>((resolve) => clock.soon(resolve)),
     startClusterNode,
+    clusterDevices: simulatedDevices(env, devices as SimulatedParts, () => host),
   };
-  return createHost({ ...devices, ...parts }, { random: () => own.float(), randomUUID: () => uuidOf(own) });
+  const host: ServiceHost = createHost(
+    { ...devices, ...parts },
+    { random: () => own.float(), randomUUID: () => uuidOf(own) },
+  );
+  return host;
 }
 
 export function uuidOf(random: Random): string {

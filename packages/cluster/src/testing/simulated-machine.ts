@@ -8,7 +8,7 @@ import { clusterNodeEventNames } from '../node/node-events.js';
 import type { ReplicatingNode } from '../node/replicating-node.js';
 import { diskLatency, Listeners } from './listeners.js';
 import type { SimulatedEvent } from './simulate-cluster.js';
-import { simulatedListen, SimulatedSocket } from './simulated-socket.js';
+import { diverted, simulatedListen, SimulatedSocket } from './simulated-socket.js';
 
 export const swimAddressOf = (number: number): string => `10.0.0.${number}:7946`;
 /** Begins the trace line of a process that cannot start. */
@@ -140,7 +140,11 @@ export abstract class SimulatedMachine<Process extends SimProcess = SimProcess> 
       listen: simulatedListen(listeners.at(this.grpcAddress)),
       connect: (address) => SimulatedSocket.connect(listeners.at('out'), address),
       nonce: () => `${env.id} ${env.bootNumber} ${++nonces}`,
-      swim: simulatedMachine(env, listeners.at(this.swimAddress)),
+      swim: {
+        ...simulatedMachine(env),
+        bind: (options) =>
+          simulatedMachine(env, diverted(listeners.at(this.swimAddress), options.divert)).bind(options),
+      },
       log: {
         info: note('info'),
         warn: (details, message) => (this.onWarning?.(message, details), note('warn')(details, message)),

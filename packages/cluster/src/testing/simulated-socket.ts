@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { ByteStream } from '@engram/peers';
 import type { SimStream, SimStreams, StreamClosed, StreamHandlers } from '@engram/kernel/sim';
+import type { Host } from '../node/host.js';
 import type { Accept, Listen } from '../node/transport/tcp.js';
 
 /** No write may exceed the buffer of a simulated connection. */
@@ -122,5 +123,26 @@ export function simulatedListen(streams: SimStreams): Listen {
       return {};
     });
     return { port: Number(address.slice(address.lastIndexOf(':') + 1)), close: () => void (isOpen = false) };
+  };
+}
+
+/** The connections of a port, without those that `divert` claims. */
+export function diverted(streams: SimStreams, divert: Host['divert']): SimStreams {
+  if (!divert) return streams;
+  return {
+    ...streams,
+    onAccept: (accept) =>
+      streams.onAccept((stream, from, at) => {
+        let handlers: StreamHandlers | undefined;
+        return {
+          onData(bytes) {
+            if (handlers || !divert.claims(bytes)) (handlers ??= accept(stream, from, at)).onData?.(bytes);
+            else handlers = SimulatedSocket.accepted(stream, (socket) => divert.take(socket, bytes));
+          },
+          onDrain: () => handlers?.onDrain?.(),
+          onEnd: () => (handlers ? handlers.onEnd?.() : stream.end()),
+          onClosed: (why) => handlers?.onClosed?.(why),
+        };
+      }),
   };
 }

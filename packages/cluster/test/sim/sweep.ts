@@ -5,12 +5,14 @@
  * withdraw from one account under `lock`. `--pods`: an orchestrator replaces and scales the nodes; `--timeline` prints what
  * happens, `--story NAME` plays one of `pods/stories.ts`, and `--only REGEXP` skips the seeds whose plan does not match.
  * `--recovery`: majorities are lost, and survivors call `recover`. `--account --older-disks`: a disk goes back in time.
- * `--store`: the nodes use the store under all faults. That trial and `--pods` need Go, for Porcupine.
+ * `--store`: the nodes use the store under all faults. `--clients`: processes of `openCluster` do, with locks and takeovers.
+ * These two and `--pods` need Go, for Porcupine.
  */
 import { parseArgs } from 'node:util';
 import { Sweep } from '../../src/testing/sweep.js';
 import { runAccountTrial } from './account-trial.js';
 import { runTrial } from './cluster-trial.js';
+import { runClientTrial } from './open/client-trial.js';
 import { runPodTrial } from './pods/pod-trial.js';
 import { setUpInWords, setUpOf } from './pods/stories.js';
 import { runRecoveryTrial } from './recovery-trial.js';
@@ -30,6 +32,7 @@ const { values } = parseArgs({
     recovery: { type: 'boolean', default: false },
     pods: { type: 'boolean', default: false },
     store: { type: 'boolean', default: false },
+    clients: { type: 'boolean', default: false },
     story: { type: 'string' },
     only: { type: 'string', default: '' },
     timeline: { type: 'boolean', default: false },
@@ -47,9 +50,10 @@ const scenarios = [
   ['pods', 'pod-trial'],
   ['recovery', 'recovery-trial'],
   ['store', 'store-trial'],
+  ['clients', 'client-trial'],
 ] as const;
 const scenario = scenarios.find(([flag]) => values[flag])?.[1] ?? 'cluster-trial';
-const flags = (['external', 'turns', 'turn-cores', 'account', 'older-disks', 'recovery', 'store'] as const)
+const flags = (['external', 'turns', 'turn-cores', 'account', 'older-disks', 'recovery', 'store', 'clients'] as const)
   .map((flag) => (values[flag] ? ` --${flag}` : ''))
   .join('');
 const sweep = new Sweep([scenario], console.log, values.verbose);
@@ -66,6 +70,7 @@ for (let seed = from; seed <= to; seed++) {
   else if (values['turn-cores']) sweep.add({ ...runTurnCores(seed), scenario, seed, again });
   else if (values.recovery) sweep.add({ ...(await runRecoveryTrial(options)), scenario, seed, again });
   else if (values.store) sweep.add({ ...(await runStoreTrial(options)), scenario, seed, again });
+  else if (values.clients) sweep.add({ ...(await runClientTrial(options)), scenario, seed, again });
   else if (values.turns) sweep.add({ ...(await runTurnTrial(options)), scenario, seed, again });
   else if (values.pods) await sweepPods(seed);
   else {

@@ -14,6 +14,7 @@ export {
   type RingKey,
 } from './keyring.js';
 export { hasPskSuite, pskSuite } from './psk-tls.js';
+export { jsonSafe } from '../json-safe.js';
 export { lengthenShortTurns } from './long-work.js';
 export { checkSignal, onAbort } from './caller-signal.js';
 export { checkSpelling, warnIgnored } from './check-spelling.js';

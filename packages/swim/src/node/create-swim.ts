@@ -111,6 +111,8 @@ export interface CreateSwimOptions<M = Uint8Array> {
    * @default the real machine
    */
   readonly machine?: SwimMachine;
+  /** Lets another protocol share the TCP port. @internal */
+  readonly divert?: TransportOptions['divert'];
 }
 
 /** What a node takes from its machine in addition to the clock. */
@@ -169,6 +171,7 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
     host: true,
     clock: true,
     machine: true,
+    divert: true,
   });
   const parts = partsOf<{ swim: SwimMachine }>(options.host);
   const { signal, lookup = machineLookup, resolveTimeoutMs = 5_000, machine = parts.swim } = options;
@@ -220,6 +223,7 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
     frameBytesMax: resolved.streamBytesMax,
     lifetimeMs: lifetimeMs(resolved),
     conversations: guards.conversations,
+    divert: options.divert,
     onDatagram: (from, bytes) => node?.receiveDatagram(from, bytes),
     onFrame: (stream, from, bytes) => node?.receiveFrame(stream, from, bytes),
     onClosed: (stream, reason) => node?.streamClosed(stream, reason),

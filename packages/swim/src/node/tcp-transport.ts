@@ -29,6 +29,8 @@ export interface TcpOptions {
   readonly lingerMs?: number;
   /** A peer that has sent no greeting in this time may have no keyring. @default 1_500 */
   readonly greetingMs?: number;
+  /** Takes over each connection that it claims by its first bytes. The greeting of this node has been sent on it. @internal */
+  readonly divert?: { claims(first: Uint8Array): boolean; take(socket: Socket, first: Uint8Array): void } | undefined;
   readonly onFrame: (stream: StreamId, from: Address, bytes: Uint8Array) => void;
   readonly onClosed: (stream: StreamId, reason: string) => void;
   readonly onRejected: (reason: StreamRejection, from: Address) => void;
@@ -100,6 +102,7 @@ export class TcpTransport {
       lifetimeMs: 60_000,
       lingerMs: 2_000,
       greetingMs: 1_500,
+      divert: undefined,
       ...options,
     };
     this.#server = createServer({ noDelay: true }, (socket) => this.#accept(socket));
@@ -259,6 +262,8 @@ export class TcpTransport {
   #read(stream: Stream, bytes: Uint8Array): void {
     this.#counters.bytesIn += bytes.length;
     if (stream.over) return;
+    if (stream.id < 0 && this.#options.divert?.claims(bytes) && stream.socket.bytesRead === bytes.length)
+      return this.#divert(stream, bytes);
     let rest: Uint8Array = bytes;
     if (!stream.greeted) {
       const greeting = stream.reader.readExactly(rest, stream.conversation.greetingBytes);
@@ -276,6 +281,11 @@ export class TcpTransport {
       // The receiver of the frame may close the stream.
       if (stream.over) return;
     }
+  }
+
+  #divert(stream: Stream, first: Uint8Array): void {
+    this.#forget(stream);
+    this.#options.divert!.take(stream.socket.setTimeout(0).removeAllListeners('data'), first);
   }
 
   #greet(stream: Stream, greeting: Uint8Array): void {

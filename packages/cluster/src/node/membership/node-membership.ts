@@ -24,7 +24,7 @@ import { KeyRefusals } from './key-refusals.js';
 import { KnownPeersFile, withKnownPeers } from './known-peers-file.js';
 
 export interface MembershipParts {
-  readonly host: Pick<Host, 'clock' | 'files' | 'swim'>;
+  readonly host: Pick<Host, 'clock' | 'files' | 'swim' | 'divert'>;
   /** Starts to replicate once the node belongs to a cluster. */
   readonly driver: ClusterMembershipOptions['driver'] & Pick<ClusterDriver, 'core' | 'leave' | 'links' | 'map'>;
   /** Has the files `swim-epoch` (the generation), `cluster.json` (the cluster of the node) and `swim-peers.json`. */
@@ -123,6 +123,7 @@ export class NodeMembership {
         dataDirectory: directory,
         clock: host.clock,
         ...(host.swim && { machine: host.swim }),
+        divert: host.divert,
       }).catch((error: unknown) => Promise.reject(reword(error)));
       return new NodeMembership(settings, parts, { swim, keys, discovery, peers, file, record });
     });

@@ -27,7 +27,7 @@ const refusals = new Set(['capacity_exhausted', 'payload_too_large', 'invalid_op
 
 export interface NamedStorePorts extends CallerPorts {
   readonly caller: StoreCaller;
-  readonly watches: StoreWatches;
+  readonly watches: Pick<StoreWatches, 'add'>;
   readonly jitter: Random;
   /** By key, the end of the last `update` that has let other calls pass. Updates still take turns, because all but one would fail. */
   readonly updates: Map<Binary, Promise<unknown>>;

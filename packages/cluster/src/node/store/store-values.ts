@@ -7,6 +7,8 @@ import { evictableMark } from '../../core/store/name-usage.js';
 import type { Binary } from '../../core/store/rows.js';
 
 export const valueBytesMax = 1024 * 1024;
+/** The same, with the marks of an escaped value and of a cache's entry. */
+export const packedBytesMax = valueBytesMax + 8;
 const depthMax = 100;
 /** Begins a value that has escaped texts. MessagePack never uses this byte. */
 const escapedValue = '\xc1';

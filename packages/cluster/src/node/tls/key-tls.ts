@@ -1,13 +1,12 @@
-import { Socket } from 'node:net';
-import { connect, createSecureContext, getCiphers, TLSSocket } from 'node:tls';
+import { getCiphers, TLSSocket } from 'node:tls';
 import { EngramError, OptionsError, type Log, type NodeId } from '@engram/kernel';
-import { hasPskSuite, pskSuite } from '@engram/kernel/internal/node';
+import { hasPskSuite } from '@engram/kernel/internal/node';
 import { type ByteStream, PeerKeys } from '@engram/peers';
 import type { PeerEncryption } from '@engram/peers/internal/node';
 import { encryptedFormat } from '../../core/cluster-formats.js';
 import type { Host } from '../host.js';
 import type { MembershipSettings } from '../node-settings.js';
-import { duplexOf } from './duplex.js';
+import { pskSocket } from './psk-socket.js';
 
 /** Beyond this number of peers without encryption, they are reported again. */
 const warnedMax = 1_000;
@@ -35,8 +34,6 @@ export function encryptAsOf(format: number | undefined, keys: PeerKeys | undefin
 /** Encrypts the connections between nodes that have a key and no certificates. */
 class KeyTls implements PeerEncryption {
   readonly #log: Pick<Log, 'warn'>;
-  /** The empty list spares the loading of root certificates. */
-  readonly #context = createSecureContext({ ...pskSuite, ca: [] });
   readonly #plain = new Map<ByteStream, NodeId>();
   readonly #warned = new Set<NodeId>();
   #isEnforced = false;
@@ -50,20 +47,7 @@ class KeyTls implements PeerEncryption {
   }
 
   start(connection: ByteStream, psk: Buffer, role: 'caller' | 'called'): ByteStream {
-    const raw = connection instanceof Socket ? connection : duplexOf(connection);
-    const common = { ...pskSuite, secureContext: this.#context };
-    const asServer = { ...common, isServer: true, pskCallback: () => psk };
-    const socket =
-      role === 'called'
-        ? new TLSSocket(raw, asServer)
-        : connect({
-            ...common,
-            socket: raw,
-            pskCallback: () => ({ psk, identity: 'engram-peer' }),
-            checkServerIdentity: () => undefined,
-          });
-    // Node leaves a socket open after a damaged record.
-    return socket.on('error', () => socket.destroy());
+    return pskSocket(connection, psk, role);
   }
 
   enforce(): void {

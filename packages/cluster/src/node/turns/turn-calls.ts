@@ -35,8 +35,13 @@ const [releasingMsMin, releasingMsMax] = [20, 1_000];
 /** The key of a name in the queues of the map. @throws OptionsError for an invalid name */
 export const keyOfTurn = (name: string): string => keyOfName(name, turnNameLengthMax);
 
+/** What grants the turns: the core of a node, or the leases of a client. */
+export type TurnSource = Omit<TurnChannel, 'performed'>;
+
 interface TurnCallsPorts {
-  readonly channel: TurnChannel;
+  readonly channel: TurnSource;
+  /** Who has the turns, in messages. @default 'node' */
+  readonly holder?: 'process';
   readonly clock: Clock;
   readonly log: Pick<Log, 'warn'>;
   /** Why the node takes no part in the cluster any more. */
@@ -85,6 +90,7 @@ type Outcome = { readonly result: unknown } | { readonly error: unknown };
 /** The calls of `lead` and `lock` in this process. Runs their functions in the turns that the core gives to this node. */
 export class TurnCalls implements TakesTurns {
   readonly #ports: TurnCallsPorts;
+  readonly #holder: string;
   readonly #lines = new Map<string, Line>();
   #calls = 0;
   #cancelBeat: (() => void) | undefined;
@@ -95,6 +101,7 @@ export class TurnCalls implements TakesTurns {
 
   constructor(ports: TurnCallsPorts) {
     this.#ports = ports;
+    this.#holder = ports.holder ?? 'node';
     ports.channel.listen(({ kind, name, token }) =>
       // A function begins outside of the event of the core. Its signal aborts inside, before the core sends anything.
       kind === 'turn-began' ? queueMicrotask(() => this.#begin(name, token)) : this.#check(this.#lines.get(name)),
@@ -151,10 +158,24 @@ export class TurnCalls implements TakesTurns {
     return false;
   }
 
+  /** Rejects the calls that wait for a name. */
+  refuse(name: string, reason: EngramError): void {
+    const line = this.#lines.get(name);
+    if (!line) return;
+    for (const call of line.waiting) call.reject(reason);
+    line.waiting.clear();
+    this.#tell(line);
+  }
+
   /** Ends all calls, and hands their names over. Undefined if there is nothing to wait for. */
   close(): Promise<void> | undefined {
     const isIdle = this.#lines.size === 0 && !this.#ports.channel.hasClaims;
-    this.#stop(new EngramError('shutting_down', 'This node is closed.'));
+    this.#stop(
+      new EngramError(
+        'shutting_down',
+        this.#ports.holder ? 'This process has closed its cluster.' : 'This node is closed.',
+      ),
+    );
     return isIdle ? this.#closed : (this.#closed ??= this.#handOver());
   }
 
@@ -181,7 +202,10 @@ export class TurnCalls implements TakesTurns {
     signal?.throwIfAborted();
     if (this.#stopped) throw this.#stopped;
     if (this.#calls >= callsMax)
-      throw new EngramError('overloaded', `${callsMax} calls of lead and lock are open on this node already.`);
+      throw new EngramError(
+        'overloaded',
+        `${callsMax} calls of lead and lock are open on this ${this.#holder} already.`,
+      );
     const line = this.#lines.get(name) ?? { name, givenName, waiting: new Set(), running: undefined, told: undefined };
     this.#lines.set(name, line);
     let call!: Call;
@@ -195,7 +219,7 @@ export class TurnCalls implements TakesTurns {
       giveUp(
         new EngramError(
           'deadline_exceeded',
-          `This node did not get ${describeValue(givenName)} within ${timeoutMs} ms.`,
+          `This ${this.#holder} did not get ${describeValue(givenName)} within ${timeoutMs} ms.`,
         ),
       );
     const cancelTimeout =
@@ -264,7 +288,7 @@ export class TurnCalls implements TakesTurns {
 
   #check(line: Line | undefined): void {
     if (line?.running && !line.running.cancelDeadline && !this.#has(line.name, line.running.token))
-      this.#abort(line, lost(line.givenName));
+      this.#abort(line, lost(this.#holder, line.givenName));
   }
 
   #abort(line: Line, reason: unknown): void {
@@ -302,7 +326,7 @@ export class TurnCalls implements TakesTurns {
       else if (this.#stopped) endEarly(call, this.#stopped);
       else line.waiting.add(call);
     } else if ('error' in outcome) call.reject(outcome.error);
-    else if (call.kind === 'lock' && !isKept) call.reject(lost(line.givenName));
+    else if (call.kind === 'lock' && !isKept) call.reject(lost(this.#holder, line.givenName));
     else if (wasAborted && call.signal?.aborted) call.reject(call.signal.reason);
     else call.resolve(outcome.result);
     this.#tell(line);
@@ -344,11 +368,15 @@ function endEarly(call: Call, reason: EngramError): void {
   else call.reject(reason);
 }
 
-function lost(name: string): EngramError {
-  return new EngramError('unavailable', `This node has lost ${describeValue(name)}; another one may have it now.`, {
-    details: { indeterminate: true },
-    hint: 'The node was paused, or reached no majority. Check what the function has done before you repeat it.',
-  });
+function lost(holder: string, name: string): EngramError {
+  return new EngramError(
+    'unavailable',
+    `This ${holder} has lost ${describeValue(name)}; another one may have it now.`,
+    {
+      details: { indeterminate: true },
+      hint: `The ${holder} was paused, or reached no majority. Check what the function has done before you repeat it.`,
+    },
+  );
 }
 
 /** Whether an error only passes on that the signal has aborted. */

@@ -1,0 +1,164 @@
+import { checkOptions, EngramError, nowMs, type NodeId } from '@engram/kernel';
+import { checkSignal, partsOf } from '@engram/kernel/internal/node';
+import { sleep, unlessAborted, type ServiceHost } from '@engram/kernel/node';
+import { OpenCalls } from '../../node/calls/open-calls.js';
+import { NamedStore, namedStorePorts, type NamedStorePorts } from '../../node/store/named-store.js';
+import type { Store } from '../../node/store/store.js';
+import { keyOfTurn, TurnCalls } from '../../node/turns/turn-calls.js';
+import type { LockAttempt, Turn } from '../../node/turns/turn.js';
+import { CallWatch } from '../../node/watch/call-watch.js';
+import type { Cluster, ClusterLockOptions, ClusterMetrics } from '../cluster.js';
+import type { Call, ResultOf } from '../protocol/messages.js';
+import { Bus } from './bus.js';
+import type { ConnectionsPorts } from './connections.js';
+import { Leases } from './leases.js';
+import { closedError, Router } from './router.js';
+
+const callMs = 10_000;
+
+type Work<Result> = (turn: Turn) => Result | PromiseLike<Result>;
+
+/** Assembles what `openCluster` returns. It is a client in every role: a node that it holds is reached like any other. */
+export class Client implements Cluster {
+  readonly host: ServiceHost;
+  readonly storePorts: NamedStorePorts;
+  readonly #ports: ConnectionsPorts;
+  readonly #router: Router;
+  readonly #calls: OpenCalls;
+  readonly #callWatch: CallWatch;
+  readonly #leases: Leases;
+  readonly #turns: TurnCalls;
+  readonly #buses = new Map<string, Bus>();
+  /** Ends a watch. */
+  readonly #watches = new Set<() => void>();
+  #closed: Promise<void> | undefined;
+
+  constructor(ports: ConnectionsPorts, host: ServiceHost) {
+    const { devices, log, settings } = ports;
+    const { clock } = devices;
+    this.host = host;
+    this.#ports = ports;
+    this.#router = new Router(ports);
+    this.#calls = new OpenCalls(clock);
+    this.#callWatch = new CallWatch('client' as NodeId, clock);
+    const store = namedStorePorts({
+      host: { clock, random: partsOf(host).newRandom() },
+      log,
+      partitions: settings.partitions,
+      primaries: this.#router,
+      calls: this.#calls,
+      callWatch: { run: (method, name, call) => this.#run(method, name, call) },
+    });
+    this.storePorts = { ...store, watches: { add: (...watch) => this.#watching(() => store.watches.add(...watch)) } };
+    this.#router.onPrimaryChanged = (partition) => store.caller.primaryChanged(partition);
+    this.#leases = new Leases(store, devices);
+    this.#turns = new TurnCalls({
+      channel: this.#leases,
+      holder: 'process',
+      clock,
+      log,
+      failure: () => undefined,
+      generation: () => 0,
+      mapChanged: (limitMs) => sleep(clock, Math.min(limitMs, 5)),
+    });
+    this.#leases.onRefused = (name, error) => this.#turns.refuse(name, error);
+  }
+
+  /** Whether nothing has been opened or closed so far. */
+  get isUnused(): boolean {
+    return !this.#router.connections.hasDialed && !this.#closed;
+  }
+
+  store<Value>(name = ''): Store<Value> {
+    return new NamedStore(name, this.storePorts);
+  }
+
+  lock<Result>(name: string, work: Work<Result>, options?: ClusterLockOptions): Promise<Result> {
+    return this.#takeTurn('lock', name, () => this.#turns.lock(name, work, options));
+  }
+
+  tryLock<Result>(name: string, work: Work<Result>, options?: ClusterLockOptions): Promise<LockAttempt<Result>> {
+    return this.#takeTurn('tryLock', name, () => this.#turns.tryLock(name, work, options));
+  }
+
+  lead(name: string, work: Work<unknown>, options?: ClusterLockOptions): Promise<void> {
+    return this.#takeTurn('lead', name, () => this.#turns.lead(name, work, options));
+  }
+
+  async ready(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    checkOptions('ready', options, { signal: true });
+    const { signal } = options;
+    checkSignal(signal);
+    const ready = this.#router.retry(Infinity, async () => void (signal?.aborted || (await this.#checkReady())));
+    await unlessAborted(ready, signal).finally(this.#ports.devices.keepAlive());
+  }
+
+  metrics(): ClusterMetrics {
+    const { holdsNode, links } = this.#router.connections;
+    return { holdsNode, connections: links.size, calls: this.#callWatch.metrics() };
+  }
+
+  close(): Promise<void> {
+    return (this.#closed ??= this.#close().finally(this.#ports.devices.keepAlive()));
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  timeOfDay(): Promise<number> {
+    return this.ask({ method: 'time' });
+  }
+
+  busOf(topic: string): Bus {
+    const { devices, log } = this.#ports;
+    if (!this.#buses.has(topic)) this.#buses.set(topic, new Bus(topic, this.host, this.#router, devices, log));
+    return this.#buses.get(topic)!;
+  }
+
+  /** Calls the node of the directory, or any node. */
+  ask<Made extends Call>(call: Made): Promise<ResultOf<Made>> {
+    return this.#router.retry(callMs, () => this.#router.anyLink().call(call)).finally(this.#ports.devices.keepAlive());
+  }
+
+  async #checkReady(): Promise<void> {
+    const { node, failure, metrics } = await this.#router.anyLink().call({ method: 'status' });
+    if (failure !== undefined && this.#router.connections.local)
+      throw new EngramError('precondition_failed', `Node ${node} has failed: ${failure}`, {
+        hint: 'Remove the cause, and start the process that holds the directory again.',
+      });
+    this.#router.primaryOf(0);
+    if (!metrics.isReady || !metrics.hasQuorum) throw new EngramError('not_ready', `Node ${node} is not ready.`);
+  }
+
+  #run<Result>(method: string, name: unknown, call: () => Promise<Result>): Promise<Result> {
+    return this.#callWatch.run(method, name, call).finally(this.#ports.devices.keepAlive());
+  }
+
+  /** A call ends after its release, so that a process which exits next leaves no lease behind. */
+  #takeTurn<Result>(method: string, name: string, call: () => Promise<Result>): Promise<Result> {
+    return this.#run(method, name, () => call().finally(() => this.#leases.released(keyOfTurn(name))));
+  }
+
+  #watching(begin: () => () => void): () => void {
+    if (this.#closed) throw closedError();
+    const [stop, release] = [begin(), this.#ports.devices.keepAlive()];
+    const end = (): void => {
+      stop();
+      if (this.#watches.delete(end)) release();
+    };
+    this.#watches.add(end);
+    return end;
+  }
+
+  async #close(): Promise<void> {
+    const { clock } = this.#ports.devices;
+    const isBusy = (): boolean =>
+      Object.entries(this.#callWatch.metrics()).some(([method, { open }]) => method.startsWith('store.') && open > 0);
+    for (const end of this.#watches) end();
+    await this.#turns.close();
+    for (const endsAtMs = nowMs(clock) + callMs; isBusy() && nowMs(clock) < endsAtMs; ) await sleep(clock, 5);
+    await this.#router.close();
+    this.#calls.end();
+  }
+}

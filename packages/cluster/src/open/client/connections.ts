@@ -1,0 +1,169 @@
+import type { DiscoverySource } from '@engram/discovery';
+import { EngramError, every, type Log, type NodeId } from '@engram/kernel';
+import type { ByteStream } from '@engram/peers';
+import type { Devices, HeldNode } from '../devices.js';
+import type { Settings } from '../options.js';
+import type { View } from '../protocol/messages.js';
+import type { Link } from './link.js';
+import { Seeds } from './seeds.js';
+import { Target } from './target.js';
+
+/** The longest pauses between attempts: at the directory, at an address while calls fail, and while another node forwards them. */
+const pausesMs = { local: 50, urgent: 500, relaxed: 5_000 };
+const standByEveryMs = 250;
+
+export interface ConnectionsPorts {
+  readonly settings: Settings;
+  readonly source: DiscoverySource | undefined;
+  readonly devices: Devices;
+  readonly log: Log;
+}
+
+/** The links of a process: to the node of its directory, which it starts if none runs, and to the nodes on other machines. */
+export class Connections {
+  /** The links that have a view, the local one first. All belong to one cluster. */
+  readonly links = new Map<NodeId, Link>();
+  readonly local: Target | undefined;
+  hasDialed = false;
+  readonly #ports: ConnectionsPorts;
+  readonly #onChanged: () => void;
+  readonly #remote = new Map<string, Target>();
+  readonly #seeds: Seeds | undefined;
+  #held: HeldNode | undefined;
+  #stopStandingBy: (() => void) | undefined;
+  #reported: string | undefined;
+  #isClosed = false;
+
+  constructor(ports: ConnectionsPorts, onChanged: () => void) {
+    const { directory, peers = [] } = ports.settings;
+    this.#ports = ports;
+    this.#onChanged = onChanged;
+    if (directory === undefined) this.#seeds = new Seeds(peers, ports.source, ports.devices);
+    else this.local = this.#targetOf(() => this.#attach(directory), false);
+  }
+
+  get holdsNode(): boolean {
+    return this.#held?.isRunning === true;
+  }
+
+  /** Begins the attempts that are due. @param isUrgent Whether calls fail. */
+  dial(isUrgent: boolean): void {
+    if (this.#isClosed) return;
+    this.hasDialed = true;
+    const { settings, devices } = this.#ports;
+    this.local?.dial(pausesMs.local);
+    if (!settings.peers) return;
+    // Other machines need the node of this directory, also while this process makes no call.
+    if (this.local)
+      this.#stopStandingBy ??= every(devices.clock, standByEveryMs, () => this.local!.dial(standByEveryMs));
+    if (isUrgent) this.#seeds?.refresh(() => this.dial(true));
+    const listed = [...this.links.values()].flatMap(({ view }) => view!.nodes).filter(({ id }) => !this.links.has(id));
+    const missing = new Set(listed.flatMap(({ address }) => address ?? []));
+    const wanted = new Set([...missing, ...(this.#seeds?.addresses ?? [])]);
+    for (const [address, { isBusy }] of this.#remote) if (!isBusy && !wanted.has(address)) this.#remote.delete(address);
+    for (const address of wanted) {
+      const target = this.#remote.get(address) ?? this.#targetOf(() => devices.connect(address), true);
+      this.#remote.set(address, target);
+      // An address of a load balancer may lead to another node next time.
+      const isAlias = !missing.has(address) && this.links.has(target.node!);
+      if (isUrgent || !isAlias) target.dial(isUrgent ? pausesMs.urgent : pausesMs.relaxed);
+    }
+  }
+
+  /** Why there is no link. */
+  get failure(): EngramError {
+    const { local } = this;
+    if (local) {
+      const why = local.failure?.message ?? 'it has not started yet';
+      const message = `The node of ${this.#ports.settings.directory} cannot be reached: ${why}.`;
+      const hint =
+        'Check that the process which holds the directory is not suspended, runs on this machine, and uses openCluster.';
+      return local.refusal ?? new EngramError('unavailable', message, { hint });
+    }
+    const targets = [...this.#remote];
+    const reasons = targets.map(([address, { failure }]) => `${address}: ${failure?.message ?? 'no response yet'}`);
+    // One node may refuse a key that another takes, during a rotation.
+    const isUndecided = targets.some(([, { failure }]) => failure === undefined);
+    const refusal = isUndecided ? undefined : targets.find(([, target]) => target.refusal)?.[1].refusal;
+    return new EngramError(
+      refusal?.code ?? 'unavailable',
+      `No node of the cluster serves this process (${[...reasons, ...this.#seeds!.failures].join('; ') || 'peers are being looked up'}).`,
+      {
+        hint:
+          refusal?.hint ??
+          'Check peers, and that nodes run there: `engram-cluster node`, or openCluster with a directory.',
+      },
+    );
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#stopStandingBy?.();
+    await Promise.all([this.local, ...this.#remote.values()].map(async (target) => target?.close()));
+    await this.#held?.stop();
+    await this.#ports.source?.close?.();
+  }
+
+  /** The lock of the directory decides which process holds the node. */
+  async #attach(directory: string): Promise<ByteStream> {
+    const { settings, source, devices, log } = this.#ports;
+    const running = await devices.connectLocal(directory);
+    if (running) return running;
+    if (!this.#isClosed)
+      this.#held = await devices
+        .hold({ settings: { ...settings, directory }, source, log })
+        .catch((error: EngramError) => {
+          throw error.code === 'data_directory_locked'
+            ? new Error(error.message.replace(/^.* is (in use.*)\.$/, 'it is $1'))
+            : error;
+        });
+    return (await devices.connectLocal(directory)) ?? Promise.reject(new Error('it has stopped'));
+  }
+
+  #targetOf(open: () => ByteStream | Promise<ByteStream>, isRemote: boolean): Target {
+    const { settings, devices } = this.#ports;
+    const secrets = isRemote ? { keys: settings.keys, encrypt: devices.encrypt } : undefined;
+    const target: Target = new Target({ clock: devices.clock, secrets, open, changed: () => this.#changed(target) });
+    return target;
+  }
+
+  #changed(target: Target): void {
+    const { link } = target;
+    const objection = link?.view && this.#objectionTo(link.view, target);
+    if (objection) return link.close(objection);
+    this.links.clear();
+    for (const each of [this.local, ...this.#remote.values()])
+      if (each?.link?.view && !this.links.has(each.node!)) this.links.set(each.node!, each.link);
+    this.#report(target);
+    this.#onChanged();
+  }
+
+  /** A refusal that no call may see, because other nodes serve or because this process only stands by. */
+  #report({ refusal, node }: Target): void {
+    if (!refusal || node === undefined || refusal.message === this.#reported) return;
+    this.#reported = refusal.message;
+    this.#ports.log.error({ hint: refusal.hint }, `node ${node} cannot be used: ${refusal.message}`);
+  }
+
+  #objectionTo({ node, hasPeers, clusterId }: View, target: Target): Error | undefined {
+    const { peers, directory } = this.#ports.settings;
+    if (peers && !hasPeers)
+      return new EngramError(
+        'precondition_failed',
+        `A process without peers holds ${directory}, and this one has peers.`,
+        {
+          hint: 'Stop that process, and give all processes of a directory the same settings.',
+        },
+      );
+    if (target === this.local) return undefined;
+    const others = [...this.links.values()].filter((link) => link !== target.link).map(({ view }) => view!);
+    if (others.some((other) => other.node === node)) return new Error('this process has a connection to that node');
+    const foreign = others.find((other) => clusterId && other.clusterId && other.clusterId !== clusterId);
+    return (
+      foreign &&
+      new EngramError('precondition_failed', `it belongs to another cluster than ${foreign.node}`, {
+        hint: 'The peers must be one cluster. Give the nodes of the unwanted one empty directories.',
+      })
+    );
+  }
+}

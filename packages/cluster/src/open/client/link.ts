@@ -1,0 +1,114 @@
+import { EngramError, every, type Clock } from '@engram/kernel';
+import type { ByteStream } from '@engram/peers';
+import { Channel } from '../protocol/channel.js';
+import { malformed, type Frame } from '../protocol/frames.js';
+import { greetNode, type Secrets } from '../protocol/handshake.js';
+import {
+  decodeJson,
+  decodeView,
+  encodeJson,
+  receivedError,
+  type Call,
+  type ResultOf,
+  type View,
+} from '../protocol/messages.js';
+
+/** Ticks are counted and not time, so a process that has stalled reads what has arrived before it blames the node. */
+const tickMs = 1_000;
+const silentTicksMax = 4;
+/** Before a NAT forgets the connection. */
+const idleTicksMax = 60;
+const ping: Frame = { kind: 'ping', id: 0, body: Buffer.alloc(0) };
+
+export interface LinkListener {
+  viewChanged(): void;
+  /** Called once, and last. */
+  closed(why: Error): void;
+}
+
+interface OpenRequest {
+  readonly isWrite: boolean;
+  resolve(body: Buffer): void;
+  reject(error: EngramError): void;
+}
+
+/** A client's connection to one node. */
+export class Link {
+  /** Undefined until the node has responded, and once the link is closed. */
+  view: View | undefined;
+  readonly #stream: ByteStream;
+  readonly #requests = new Map<number, OpenRequest>();
+  readonly #stopTicking: () => void;
+  #listener: LinkListener | undefined;
+  #channel: Channel | undefined;
+  #lastId = 0;
+  #silentTicks = 0;
+  #idleTicks = 0;
+
+  constructor(stream: ByteStream, secrets: Secrets | undefined, clock: Clock, listener: LinkListener) {
+    this.#stream = stream;
+    this.#listener = listener;
+    this.#stopTicking = every(clock, tickMs, () => this.#tick());
+    greetNode(stream, secrets).then(
+      (greeted) => {
+        this.#channel = new Channel(greeted, clock, {
+          heard: () => (this.#silentTicks = 0),
+          received: (frame) => this.#receive(frame),
+          closed: (reason) => this.close(new Error(reason)),
+        });
+        this.#channel.send(ping);
+      },
+      (error: Error) => this.close(error),
+    );
+  }
+
+  /** The link must have a view. */
+  request(kind: 'store' | 'call', body: Buffer, isWrite: boolean): Promise<Buffer> {
+    return new Promise((resolve, reject) => {
+      const id = (this.#lastId = (this.#lastId + 1) >>> 0);
+      this.#idleTicks = 0;
+      this.#requests.set(id, { isWrite, resolve, reject });
+      this.#channel!.send({ kind, id, body });
+    });
+  }
+
+  async call<Made extends Call>(call: Made): Promise<ResultOf<Made>> {
+    return decodeJson(await this.request('call', encodeJson(call), false));
+  }
+
+  close(why: Error): void {
+    const [listener, node] = [this.#listener, this.view?.node];
+    if (!listener) return;
+    this.#listener = this.view = undefined;
+    this.#stopTicking();
+    if (this.#channel) this.#channel.close(why.message);
+    else this.#stream.destroy();
+    for (const { isWrite, reject } of this.#requests.values())
+      reject(
+        new EngramError('unavailable', `Node ${node} did not respond: ${why.message}.`, {
+          details: { node, ...(isWrite && { indeterminate: true }) },
+        }),
+      );
+    this.#requests.clear();
+    listener.closed(why);
+  }
+
+  #receive({ kind, id, body }: Frame): void {
+    if (kind === 'view') {
+      this.view = decodeView(body);
+      return this.#listener?.viewChanged();
+    }
+    const request = this.#requests.get(id);
+    if (request && kind === 'result') request.resolve(body);
+    else if (request && kind === 'error') request.reject(receivedError(decodeJson(body)));
+    else throw malformed('a frame that belongs to no request');
+    this.#requests.delete(id);
+  }
+
+  #tick(): void {
+    if (this.view && this.#requests.size === 0) {
+      if (++this.#idleTicks >= idleTicksMax) this.close(new Error('the connection was idle'));
+    } else if (++this.#silentTicks >= silentTicksMax) this.close(new Error('it has been silent for seconds'));
+    else if (this.#silentTicks === 2) this.#channel?.send(ping);
+  }
+}

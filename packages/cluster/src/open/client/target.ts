@@ -1,0 +1,84 @@
+import { EngramError, nowMs, type Clock, type NodeId } from '@engram/kernel';
+import type { ByteStream } from '@engram/peers';
+import type { Secrets } from '../protocol/handshake.js';
+import { Link } from './link.js';
+
+const firstPauseMs = 20;
+
+export interface TargetPorts {
+  readonly clock: Clock;
+  readonly secrets: Secrets | undefined;
+  open(): ByteStream | Promise<ByteStream>;
+  /** The link has a new view or is closed, or an attempt has failed. */
+  changed(): void;
+}
+
+/** An address or a directory at which a node may listen. It has one link at most, and pauses between attempts. */
+export class Target {
+  link: Link | undefined;
+  /** The node that responded here last. */
+  node: NodeId | undefined;
+  /** Why the last attempt or link has ended. Undefined while a link works. */
+  failure: Error | undefined;
+  readonly #ports: TargetPorts;
+  #opening: Promise<void> | undefined;
+  #failures = 0;
+  #failedAtMs = 0;
+  #isClosed = false;
+
+  constructor(ports: TargetPorts) {
+    this.#ports = ports;
+  }
+
+  /** The failure, if only a person can remove its cause, and no new attempt is under way. */
+  get refusal(): EngramError | undefined {
+    const { failure } = this;
+    return failure instanceof EngramError && !failure.retryable && !this.isBusy ? failure : undefined;
+  }
+
+  get isBusy(): boolean {
+    return this.link !== undefined || this.#opening !== undefined;
+  }
+
+  /** Begins an attempt if one is due. */
+  dial(pauseMsMax: number): void {
+    if (this.isBusy || this.#isClosed) return;
+    const pauseMs = this.refusal
+      ? Math.max(1_000, pauseMsMax)
+      : Math.min(firstPauseMs * 2 ** this.#failures, pauseMsMax);
+    if (this.#failures > 0 && nowMs(this.#ports.clock) < this.#failedAtMs + pauseMs) return;
+    this.#opening = (async () => this.#ports.open())().then(
+      (stream) => this.#opened(stream),
+      (error: Error) => this.#failed(error),
+    );
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#opening;
+    this.link?.close(new Error('this process has closed the connection'));
+  }
+
+  #opened(stream: ByteStream): void {
+    const { clock, secrets, changed } = this.#ports;
+    this.#opening = undefined;
+    this.link = new Link(stream, secrets, clock, {
+      viewChanged: () => {
+        this.node = this.link!.view!.node;
+        this.failure = undefined;
+        changed();
+        // The loss of a link that has worked is no reason to pause.
+        if (this.link) this.#failures = -1;
+      },
+      closed: (why) => this.#failed(why),
+    });
+  }
+
+  #failed(why: Error): void {
+    this.link = this.#opening = undefined;
+    this.failure = why;
+    this.#failures++;
+    this.#failedAtMs = nowMs(this.#ports.clock);
+    this.#ports.changed();
+  }
+}

@@ -1,0 +1,91 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { OptionsError, parseAddress, type EngramError, type Log } from '@engram/kernel';
+import { stopSignals } from '@engram/kernel/internal/node';
+import { sleep, systemClock, unlessAborted } from '@engram/kernel/node';
+import type { Client } from '../client/client.js';
+import type { NodeStatus } from '../protocol/messages.js';
+
+const checkEveryMs = 1_000;
+
+const gauges: readonly (readonly [name: string, help: string, read: (status: NodeStatus) => number | boolean])[] = [
+  ['ready', 'Whether this node has joined and caught up.', ({ metrics }) => metrics.isReady],
+  ['has_quorum', 'Whether a majority of the voters responds.', ({ metrics }) => metrics.hasQuorum],
+  [
+    'members_alive',
+    'Nodes that are alive, this one included.',
+    ({ members }) => members.filter(({ state }) => state === 'alive').length,
+  ],
+  ['clients', 'Open connections of clients.', ({ clients }) => clients],
+  ['store_keys', 'Keys in the replicas of this node.', ({ metrics }) => metrics.store.keys],
+  ['store_bytes', 'Their bytes, as storeBytesMax counts them.', ({ metrics }) => metrics.store.bytes],
+  ['partitions_primary', 'Partitions whose primary is this node.', ({ metrics }) => metrics.partitions.primary],
+  [
+    'partitions_under_replicated',
+    'Partitions that lack a replica.',
+    ({ metrics }) => metrics.partitions.underReplicated,
+  ],
+  [
+    'partitions_without_majority',
+    'Partitions that take no calls.',
+    ({ metrics }) => metrics.partitions.withoutMajority,
+  ],
+  [
+    'replication_lag_seconds',
+    'The age of the oldest entry that a follower lacks.',
+    ({ metrics }) => metrics.replication.lagSeconds,
+  ],
+];
+
+/** Holds the directory until a signal. Resolves to false if the node fails, so that a supervisor starts it again. */
+export async function runPlainNode(client: Client, http: string | undefined, log: Log): Promise<boolean> {
+  const address = http === undefined ? undefined : parseAddress(http);
+  if (http !== undefined && !address)
+    throw new OptionsError('--http', `must be an address such as 0.0.0.0:9464, not ${http}`);
+  const stopping = new AbortController();
+  const { signal } = stopping;
+  const server = createServer(({ url = '' }, response) => {
+    void respond(url.split('?')[0]!, client)
+      .catch(({ message }: Error) => [503, message] as const)
+      .then(([code, body]) =>
+        response.writeHead(code, { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' }).end(`${body}\n`),
+      );
+  });
+  if (address) await once(server.listen(address), 'listening');
+  for (const name of stopSignals()) process.once(name, () => stopping.abort());
+  try {
+    for (let wasReady = false; !signal.aborted; await sleep(systemClock, checkEveryMs, signal)) {
+      const status = await unlessAborted(client.ask({ method: 'status' }), signal).catch((error: EngramError) => {
+        if (!signal.aborted && !error.retryable) throw error;
+      });
+      if (!status) continue;
+      const { node, failure, metrics } = status;
+      if (failure !== undefined || metrics.hasFailed) {
+        log.error({ node, failure }, 'the node has failed, and stops');
+        return false;
+      }
+      if (metrics.isReady && !wasReady)
+        log.info(
+          { node },
+          client.metrics().holdsNode ? 'ready' : 'another process holds the directory; this one stands by',
+        );
+      wasReady ||= metrics.isReady;
+    }
+    return true;
+  } finally {
+    server.close().closeAllConnections();
+  }
+}
+
+async function respond(path: string, client: Client): Promise<readonly [code: number, body: string]> {
+  if (path === '/livez') return [200, 'alive'];
+  if (path !== '/readyz' && path !== '/metrics') return [404, 'This node serves /livez, /readyz and /metrics.'];
+  const status = await client.ask({ method: 'status' });
+  if (path === '/readyz')
+    return status.metrics.isReady ? [200, 'ready'] : [503, status.failure ?? `waits for: ${status.waitsFor}`];
+  const lines = gauges.map(([short, help, read]) => {
+    const name = `engram_node_${short}`;
+    return `# HELP ${name} ${help}\n# TYPE ${name} gauge\n${name} ${Number(read(status))}`;
+  });
+  return [200, lines.join('\n')];
+}

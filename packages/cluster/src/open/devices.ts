@@ -1,0 +1,37 @@
+import type { DiscoverySource } from '@engram/discovery';
+import type { Clock, Log } from '@engram/kernel';
+import type { ByteStream } from '@engram/peers';
+import type { Settings } from './options.js';
+import type { Secrets } from './protocol/handshake.js';
+
+/** What a directory's node is started from. */
+export interface NodeOrder {
+  readonly settings: Settings & { readonly directory: string };
+  readonly source: DiscoverySource | undefined;
+  readonly log: Log;
+}
+
+/** The node of a directory, in this process. */
+export interface HeldNode {
+  readonly isRunning: boolean;
+  /** Stops the node, and releases the directory. */
+  stop(): Promise<void>;
+}
+
+/** What `openCluster` takes from its machine. Simulations replace this and nothing else. Only `keepAlive` keeps the process alive. */
+export interface Devices {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly encrypt: Secrets['encrypt'];
+  wallClockMs(): number;
+  /** Keeps the process alive until the returned function is called, once. */
+  keepAlive(): () => void;
+  absolutePath(path: string): string;
+  /** The IP addresses of a host. */
+  lookUp(host: string): Promise<readonly string[]>;
+  connect(address: string): ByteStream;
+  /** Connects to the node of a directory. Undefined if none listens. */
+  connectLocal(directory: string): Promise<ByteStream | undefined>;
+  /** Locks the directory, and starts its node. @throws EngramError `data_directory_locked`, and what a start throws */
+  hold(order: NodeOrder): Promise<HeldNode>;
+}

@@ -1,0 +1,61 @@
+import { lookup } from 'node:dns/promises';
+import { resolve } from 'node:path';
+import { performance } from 'node:perf_hooks';
+import timers from 'node:timers';
+import { format } from 'node:util';
+import { instant, msBetween, type Clock, type Instant } from '@engram/kernel';
+import { pskSocket } from '../node/tls/psk-socket.js';
+import { connectTcp } from '../node/transport/tcp.js';
+import type { Devices } from './devices.js';
+import { connectLocal } from './local-socket.js';
+
+// The fake timers of a test runner replace the global ones, and would make every call hang.
+const { setTimeout, clearTimeout, setImmediate, setInterval } = timers;
+const { now: wallClockMs } = Date;
+const timerMsMax = 2 ** 31 - 1;
+
+const now = (): Instant => instant(Math.floor(performance.now() * 1_000));
+
+const clock: Clock = {
+  now,
+  soon: (run) => void setImmediate(run),
+  schedule(at, run) {
+    const arm = (): NodeJS.Timeout =>
+      setTimeout(
+        () => (now() < at ? (timer = arm()) : run()),
+        Math.min(Math.max(1, Math.ceil(msBetween(now(), at))), timerMsMax),
+      ).unref();
+    let timer = arm();
+    return () => clearTimeout(timer);
+  },
+};
+
+let anchor: NodeJS.Timeout | undefined;
+let holds = 0;
+
+export function keepAlive(): () => void {
+  if (holds++ === 0) (anchor ??= setInterval(() => undefined, timerMsMax)).ref();
+  return () => void (--holds === 0 && anchor!.unref());
+}
+
+/** A node outlives the test file that has started it, and Jest fails a run that uses the console of a finished one. */
+const write = (details: object, message: string): void =>
+  void process.stderr.write(`engram: ${message}${Object.keys(details).length > 0 ? format('', details) : ''}\n`);
+
+export const lookUp: Devices['lookUp'] = async (host) =>
+  (await lookup(host, { all: true })).map(({ address }) => address);
+
+export function machineDevices(hold: Devices['hold']): Devices {
+  return {
+    clock,
+    log: { info: () => undefined, warn: write, error: write },
+    encrypt: pskSocket,
+    wallClockMs,
+    keepAlive,
+    absolutePath: resolve,
+    lookUp,
+    connect: (address) => connectTcp(address).unref(),
+    connectLocal,
+    hold,
+  };
+}

@@ -1,0 +1,68 @@
+import { EventEmitter } from 'node:events';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { expect, test, vi } from 'vitest';
+import { requestOf } from '../../node/store/store-caller.js';
+import { encodeRequest } from '../../node/store/store-codec.js';
+import { encodeFrames, FrameDecoder } from '../protocol/frames.js';
+import { clientBounds, ClientSession } from './client-session.js';
+
+/** The stream is a mock of a client that never reads, because the buffers of a real socket differ by machine. */
+function session(respond = () => new Promise<Buffer>(() => undefined)) {
+  const [written, decoder, store] = [[], new FrameDecoder(), vi.fn(respond)];
+  const stream = Object.assign(new EventEmitter(), {
+    write: (bytes) => written.push(...decoder.read(bytes)),
+    destroy: vi.fn(),
+  });
+  const service = { partitions: 4, view: () => Buffer.alloc(2 ** 20), store, call: store };
+  const served = new ClientSession(stream, { soon: queueMicrotask }, service, () => undefined);
+  async function send(frame, times = 1) {
+    stream.emit('data', encodeFrames(Array.from({ length: times }, () => frame)));
+    await nextTurn();
+    return written.splice(0).map(({ kind, body }) => (kind === 'error' ? JSON.parse(body).code : kind));
+  }
+  return { served, send, store, destroy: stream.destroy };
+}
+
+function command(verb, fields = {}, partition = 0) {
+  const whole = { ...requestOf(verb, '\0key'), caller: 1, number: 5, lowestOpen: 5, beganAt: 0, ...fields };
+  return { kind: 'store', id: 1, body: encodeRequest(partition, whole) };
+}
+
+test('calls and watches are bounded apart', async () => {
+  const { send, store } = session();
+  expect(await send(command('await-change'), clientBounds.calls + 1)).toEqual(['overloaded']);
+  expect(await send(command('get'), clientBounds.calls + 1)).toEqual(['overloaded']);
+  expect(store).toHaveBeenCalledTimes(2 * clientBounds.calls);
+});
+
+test('the bytes of open calls are bounded, and those of ended ones do not count', async () => {
+  const { send } = session(async () => Buffer.alloc(1));
+  const large = command('set', { value: 'x'.repeat(2 ** 20) });
+  expect((await send(large, 17)).filter((kind) => kind !== 'result')).toEqual(['overloaded']);
+  expect(await send(large)).toEqual(['result']);
+});
+
+test('a client that does not read gets no more large values, but the results of its writes, and is cut off at last', async () => {
+  const { send, destroy } = session(async () => Buffer.alloc(2 ** 20));
+  expect((await send(command('get'), 9)).slice(7)).toEqual(['result', 'overloaded']);
+  expect(await send(command('increment'))).toEqual(['result']);
+  expect(destroy).not.toHaveBeenCalled();
+  await send({ kind: 'ping', id: 0, body: Buffer.alloc(0) }, 9);
+  expect(destroy).toHaveBeenCalledOnce();
+});
+
+test.each([
+  ['a command that is cut short', { ...command('get'), body: Buffer.alloc(12) }],
+  ['a partition that does not exist', command('get', {}, 4)],
+  ['a key that is too long', command('get', { key: 'x'.repeat(2_000) })],
+  ['a value that is too large', command('set', { value: 'x'.repeat(1_500_000) })],
+  ['a key without the name of a store', command('set', { key: 'key' })],
+  ['a number that is no integer', command('set', { number: 5.5 })],
+  ['numbers that are far apart', command('set', { number: 2 ** 50 })],
+  ['a result', { kind: 'result', id: 1, body: Buffer.from('{"method":"status"}') }],
+  ['a call that is no JSON', { kind: 'call', id: 1, body: Buffer.from('{') }],
+])('%s closes the connection', async (_, frame) => {
+  const { send, store, destroy } = session();
+  await send(frame);
+  expect([destroy.mock.calls.length, store.mock.calls.length]).toEqual([1, 0]);
+});

@@ -1,0 +1,169 @@
+import { EngramError } from '@engram/kernel';
+import type { Command } from '../../core/store/commands.js';
+import { answerPeers, callPeer } from '../../node/calls/peer-calls.js';
+import type { Host } from '../../node/host.js';
+import { libraryVersion } from '../../node/membership/member-metadata.js';
+import type { NodeParts } from '../../node/node-tuning.js';
+import { encodeResponse } from '../../node/store/store-codec.js';
+import {
+  decodeCall,
+  encodeJson,
+  hubPartition,
+  lockPrefix,
+  type Call,
+  type HubCall,
+  type NodeStatus,
+  type View,
+} from '../protocol/messages.js';
+import { ClientServer } from './client-server.js';
+import type { ClientService } from './client-session.js';
+import { Hub, hubWaitMs } from './hub.js';
+
+const servingMark = '+clients';
+/** The version that a node publishes if it serves clients. */
+export const servingVersion = libraryVersion + servingMark;
+const forwardMs = hubWaitMs + 5_000;
+
+/** Answers the calls of clients from a node, and forwards those whose primary is elsewhere. The clients do all retries. */
+export class NodeService implements ClientService {
+  readonly server: ClientServer;
+  readonly partitions: number;
+  readonly #parts: NodeParts;
+  readonly #host: Host;
+  readonly #hasPeers: boolean;
+  #hub: Hub | undefined;
+  #view: Buffer | undefined;
+  #isRefreshDue = false;
+
+  constructor(parts: NodeParts, host: Host, partitions: number, hasPeers: boolean) {
+    const { node } = parts;
+    this.#parts = parts;
+    this.#host = host;
+    this.#hasPeers = hasPeers;
+    this.partitions = partitions;
+    this.server = new ClientServer(this, host.clock);
+    answerPeers(node, 'Hub', (request) => this.#atHub(decodeCall(request) as HubCall, false));
+    const refresh = (): void => this.#refreshSoon();
+    node.peers.observe({ onJoined: refresh, onMembers: refresh, onCheck: refresh });
+    node.on('lease-changed', refresh);
+    node.on('primary-changed', ({ partition }) => {
+      if (partition === hubPartition) this.#closeHub();
+      refresh();
+    });
+  }
+
+  view(): Buffer {
+    return (this.#view ??= encodeJson(this.#presentView()));
+  }
+
+  async store(partition: number, command: Command): Promise<Buffer> {
+    const { primaries } = this.#parts.store;
+    if (command.key.startsWith(lockPrefix) && (command.steps ?? [command]).some(({ verb }) => verb === 'increment'))
+      this.#checkOneKindOfLocks();
+    return encodeResponse(await primaries.send(primaries.primaryOf(partition), partition, command, forwardMs));
+  }
+
+  async call(call: Call): Promise<Buffer> {
+    const { handle, store } = this.#parts;
+    switch (call.method) {
+      case 'receive':
+      case 'post':
+      case 'unsubscribe':
+        return this.#atHub(call, true);
+      case 'status':
+        return encodeJson(this.#status());
+      case 'recover':
+        return encodeJson(await handle.recover({ dryRun: call.dryRun }));
+      case 'finalize': {
+        const hasChanged = await handle.finalizeUpgrade();
+        this.#refreshSoon();
+        return encodeJson(hasChanged);
+      }
+      case 'time': {
+        await store.clocks.refresh();
+        const time = store.clocks.timeOfDay();
+        if (!time) throw new EngramError('unavailable', `Node ${handle.id} cannot compare its clock with another.`);
+        return encodeJson(time.earliest);
+      }
+      default:
+        throw new EngramError('precondition_failed', `Node ${handle.id} has no method ${(call as Call).method}.`, {
+          hint: 'Upgrade the nodes before their clients.',
+        });
+    }
+  }
+
+  close(): void {
+    this.server.close();
+    this.#closeHub();
+  }
+
+  /** The locks of `startClusterNode` are in the map, and would not exclude those in the store. */
+  #checkOneKindOfLocks(): void {
+    const other = this.#parts.node.peers.swim.members.reachable.find(
+      ({ metadata }) => metadata?.version.endsWith(servingMark) === false,
+    );
+    if (other)
+      throw new EngramError(
+        'unavailable',
+        `Locks wait until node ${other.name} runs openCluster in place of startClusterNode.`,
+      );
+  }
+
+  async #atHub(call: HubCall, mayForward: boolean): Promise<Buffer> {
+    const { node, store } = this.#parts;
+    const primary = store.primaries.primaryOf(hubPartition);
+    if (primary === node.id)
+      return encodeJson(await (this.#hub ??= new Hub(this.#host.clock, this.#host.random)).serve(call));
+    if (!mayForward) throw new EngramError('not_primary', `Node ${primary} passes on the messages of clients.`);
+    const forwarded = { method: 'Hub', request: encodeJson(call), timeoutMs: forwardMs };
+    return Buffer.from(await callPeer(store.primaries.waitStreams, primary, forwarded));
+  }
+
+  #closeHub(): void {
+    this.#hub?.close();
+    this.#hub = undefined;
+  }
+
+  #refreshSoon(): void {
+    if (this.#isRefreshDue) return;
+    this.#isRefreshDue = true;
+    this.#host.clock.soon(() => {
+      const published = this.#view;
+      [this.#view, this.#isRefreshDue] = [undefined, false];
+      if (this.server.size > 0 && !published?.equals(this.view())) this.server.publish(this.view());
+    });
+  }
+
+  #presentView(): View {
+    const { id, driver, peers, membership, failure } = this.#parts.node;
+    const map = failure === undefined ? driver.map() : undefined;
+    const ids = map?.roster.map((each) => each.id) ?? [];
+    const serving = peers.swim.members.reachable.filter(({ metadata }) => metadata?.version.endsWith(servingMark));
+    return {
+      node: id,
+      hasPeers: this.#hasPeers,
+      clusterId: membership.formation().clusterId,
+      version: map?.version ?? 0,
+      problem: map ? undefined : (failure ?? `it waits for: ${this.#parts.node.waitsFor}`),
+      format: map?.format?.number ?? 1,
+      nodes: ids.map((each) => ({ id: each, address: serving.find(({ name }) => name === each)?.address })),
+      primaries: map?.table.map(({ primary }) => ids.indexOf(primary)) ?? [],
+    };
+  }
+
+  #status(): NodeStatus {
+    const { handle, node } = this.#parts;
+    const { id, waitsFor, failure, lostMajority } = handle;
+    const [format, clients] = [node.driver.map()?.format?.number, this.server.size];
+    return {
+      node: id,
+      format,
+      clients,
+      waitsFor,
+      failure,
+      lostMajority,
+      members: handle.members(),
+      metrics: handle.metrics(),
+    };
+  }
+}

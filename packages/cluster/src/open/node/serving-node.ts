@@ -1,0 +1,109 @@
+import type { DiscoverySource } from '@engram/discovery';
+import { formatAddress, type EngramError, type Address } from '@engram/kernel';
+import type { ServiceHost } from '@engram/kernel/node';
+import type { ByteStream } from '@engram/peers';
+import type { ClusterNodeHandle } from '../../node/cluster-node.js';
+import type { Host } from '../../node/host.js';
+import { startClusterNodeOn } from '../../node/start-cluster-node.js';
+import type { Devices, NodeOrder } from '../devices.js';
+import { isClient } from '../protocol/handshake.js';
+import { nodeAddressesOf, type NodeAddresses } from './node-addresses.js';
+import { NodeService, servingVersion } from './node-service.js';
+
+/** A leave only spares the clients a failover, so it is not worth a long wait. */
+const leaveMs = 5_000;
+
+/** Where a node runs. Its directory is locked already. */
+export interface NodeSite extends Pick<Devices, 'encrypt' | 'lookUp'> {
+  readonly id: string;
+  readonly host: Host;
+  readonly serviceHost?: ServiceHost;
+  readonly ownIps: readonly string[];
+  /** For a node without peers: an address that no other machine reaches, and a key that nobody else has. */
+  readonly alone: { readonly listen: string; readonly key: string };
+  /** Resolves to a function that stops listening. */
+  listenLocal(accept: (stream: ByteStream) => void): Promise<() => void>;
+}
+
+/** Starts the node of a directory, which serves clients. Resolves to a function that stops it. */
+export async function startServingNode(order: NodeOrder, site: NodeSite): Promise<() => Promise<void>> {
+  const { peers } = order.settings;
+  const resolved = await Promise.all(
+    (peers ?? []).map(async (peer) => ({ ...peer, ips: await site.lookUp(peer.host).catch(() => []) })),
+  );
+  const choices = peers ? nodeAddressesOf(resolved, site.ownIps, order.settings) : [{ listen: site.alone.listen }];
+  for (const addresses of choices.slice(0, -1)) {
+    try {
+      return await startAt(addresses, order, site);
+    } catch (error) {
+      if ((error as EngramError).code !== 'address_in_use') throw error;
+    }
+  }
+  return startAt(choices.at(-1)!, order, site);
+}
+
+async function startAt(
+  addresses: NodeAddresses,
+  { settings, source, log }: NodeOrder,
+  site: NodeSite,
+): Promise<() => Promise<void>> {
+  const { peers, keys, directory, partitions, zone, cluster, storeBytesMax } = settings;
+  let service: NodeService | undefined;
+  let node: ClusterNodeHandle | undefined;
+  const host: Host = {
+    ...site.host,
+    divert: {
+      claims: isClient,
+      take: (stream, first) =>
+        service && peers
+          ? service.server.accept(stream, first, { keys, encrypt: site.encrypt })
+          : void stream.destroy(),
+    },
+  };
+  const options = {
+    ...addresses,
+    id: site.id,
+    dataDirectory: directory,
+    keys: peers ? keys : [site.alone.key],
+    ...(peers &&
+      (source || peers.length === 1
+        ? { discovery: [source ?? sourceOfName(peers[0]!, site)] }
+        : { join: peers.map(formatAddress) })),
+    policies: { partitions },
+    ...(zone !== undefined && { zone }),
+    ...(cluster !== undefined && { cluster }),
+    ...(storeBytesMax !== undefined && { storeBytesMax }),
+    log,
+    host: site.serviceHost,
+  };
+  try {
+    node = await startClusterNodeOn(host, options, undefined, {
+      version: servingVersion,
+      beforeListen: (parts) => (service = new NodeService(parts, host, partitions, peers !== undefined)),
+    });
+    node.on('failed', ({ reason }) => log.error({ directory }, `the node of this process has failed: ${reason}`));
+    const stopListening = await site.listenLocal((stream) =>
+      service!.server.accept(stream, new Uint8Array(), undefined),
+    );
+    return async () => {
+      if (peers) await node!.leave({ permanent: false, timeoutMs: leaveMs }).catch(() => undefined);
+      stopListening();
+      service!.close();
+      await node!.close();
+    };
+  } catch (error) {
+    service?.close();
+    await node?.close();
+    throw error;
+  }
+}
+
+/** A name may stand for more nodes than form the cluster. With a source, new ones wait for those that are silent. */
+function sourceOfName({ host, port }: Address, { lookUp }: NodeSite): DiscoverySource {
+  return {
+    name: 'peers',
+    refreshMs: 2_000,
+    timeoutMs: 10_000,
+    lookUp: async () => ({ endpoints: (await lookUp(host)).map((ip) => formatAddress({ host: ip, port })) }),
+  };
+}

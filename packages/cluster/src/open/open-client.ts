@@ -1,0 +1,32 @@
+import { after } from '@engram/kernel';
+import { partsOf, resolveHost } from '@engram/kernel/internal/service-host';
+import { Client } from './client/client.js';
+import type { Devices } from './devices.js';
+import { machineDevices } from './machine-devices.js';
+import { settingsOf, sourceOf, type OpenClusterOptions } from './options.js';
+
+const unusedNodeMs = 10_000;
+
+/** `openCluster`, with a way to start a node on this machine. It warns of the mistakes that no call would show. */
+export function openClient(options: OpenClusterOptions = {}, hold: Devices['hold']): Client {
+  const checked = settingsOf(options);
+  const host = resolveHost(options.host);
+  const devices = partsOf<{ clusterDevices: Devices }>(host).clusterDevices ?? machineDevices(hold);
+  const directory = checked.directory && devices.absolutePath(checked.directory);
+  const { log = devices.log } = options;
+  const client = new Client({ settings: { ...checked, directory }, source: sourceOf(options), devices, log }, host);
+  if (!checked.peers && !options.directory && process.env['NODE_ENV'] === 'production')
+    log.warn(
+      {},
+      `openCluster has neither peers nor a directory, so its store is in ${directory}, and other machines or containers will not share it. Set peers and key, or name the directory if one machine is what you want.`,
+    );
+  if (checked.peers && directory)
+    after(devices.clock, unusedNodeMs, () => {
+      if (client.isUnused)
+        log.warn(
+          { directory },
+          'this process has made no call, so its peers may lack its node; call cluster.ready() at the start',
+        );
+    });
+  return client;
+}

@@ -1,0 +1,67 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { cases } from '../../../../../test-tier.js';
+import { bodyBytesMax, encodeFrames, FrameDecoder, frameKinds } from './frames.js';
+import { decodeCall, decodeView } from './messages.js';
+
+const bytes = fc.uint8Array().map((each) => Buffer.from(each));
+const frames = fc.array(
+  fc.record({ kind: fc.constantFrom(...frameKinds), id: fc.integer({ min: 0, max: 2 ** 32 - 1 }), body: bytes }),
+);
+
+function readInPieces(stream: Buffer, cuts: number[]) {
+  const [decoder, ends] = [new FrameDecoder(), [0, ...cuts.toSorted((a, b) => a - b), Infinity]];
+  return ends.slice(1).flatMap((end, at) => decoder.read(stream.subarray(ends[at], end)));
+}
+
+function unlessRefused<Result>(read: () => Result): Result | undefined {
+  try {
+    return read();
+  } catch (error) {
+    return void expect(error).toMatchObject({ code: 'invalid_argument' });
+  }
+}
+
+test('frames come back, however their stream is cut', () => {
+  const property = fc.property(frames, fc.array(fc.nat(150)), (sent, cuts) => {
+    expect(readInPieces(encodeFrames(sent), cuts)).toEqual(sent);
+  });
+  fc.assert(property, { numRuns: cases(2_000) });
+});
+
+test('a damaged stream is refused, or read as exactly its bytes', () => {
+  const property = fc.property(frames, fc.nat(100), bytes, fc.array(fc.nat(150)), (sent, at, noise, cuts) => {
+    const whole = encodeFrames(sent);
+    const stream = Buffer.concat([whole.subarray(0, at), noise, whole.subarray(at + 1)]);
+    const read = encodeFrames(unlessRefused(() => readInPieces(stream, cuts)) ?? []);
+    expect(read).toEqual(stream.subarray(0, read.length));
+  });
+  fc.assert(property, { numRuns: cases(2_000) });
+});
+
+test('a frame that is too large is refused by its head', () => {
+  const head = encodeFrames([{ kind: 'call', id: 1, body: Buffer.alloc(bodyBytesMax + 1) }]).subarray(0, 9);
+  expect(() => new FrameDecoder().read(head)).toThrow('a frame of 2097153 bytes');
+});
+
+test('a message with any value in one field is refused, or has what its reader needs', () => {
+  const sound = {
+    method: 'post',
+    topic: 't',
+    member: 'a',
+    from: 'b',
+    base64: '',
+    node: 'n',
+    version: 1,
+    nodes: [{ id: 'n' }],
+    primaries: [0],
+  };
+  const property = fc.property(fc.constantFrom(...Object.keys(sound)), fc.jsonValue(), (field, value) => {
+    const body = Buffer.from(JSON.stringify({ ...sound, [field]: value }));
+    const [call, view] = [unlessRefused(() => decodeCall(body)), unlessRefused(() => decodeView(body))];
+    const texts = call?.method === 'post' ? [call.topic, call.member, call.from, call.base64] : [];
+    for (const text of [...texts, ...(view?.primaries.map((index) => view.nodes[index]!.id) ?? [])])
+      expect(text).toBeTypeOf('string');
+  });
+  fc.assert(property, { numRuns: cases(2_000) });
+});

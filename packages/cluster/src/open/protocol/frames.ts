@@ -1,0 +1,78 @@
+/**
+ * What a client and a node exchange after their handshake. Numbers are little-endian.
+ *
+ * ```text
+ * frame   length of the body (u32) | kind (u8) | id (u32) | body
+ *
+ * client                                       node
+ * ping    --------------------------------->
+ *         <---------------------------------   view      JSON; also whenever it changes
+ * store   a request of store-codec.ts ------>
+ * call    JSON ----------------------------->
+ *         <---------------------------------   result    a response of store-codec.ts, or JSON; with the id of its request
+ *         <---------------------------------   error     JSON
+ * ```
+ */
+import { EngramError } from '@engram/kernel';
+
+/** Sent by index. */
+export const frameKinds = ['ping', 'view', 'store', 'call', 'result', 'error'] as const;
+export const bodyBytesMax = 2 * 1024 * 1024;
+const headBytes = 9;
+
+export interface Frame {
+  readonly kind: (typeof frameKinds)[number];
+  readonly id: number;
+  readonly body: Buffer;
+}
+
+export const frameBytes = ({ body }: Frame): number => headBytes + body.length;
+
+export function encodeFrames(frames: readonly Frame[]): Buffer {
+  const bytes = Buffer.allocUnsafe(frames.reduce((sum, frame) => sum + frameBytes(frame), 0));
+  let at = 0;
+  for (const { kind, id, body } of frames) {
+    at = bytes.writeUInt32LE(body.length, at);
+    at = bytes.writeUInt8(frameKinds.indexOf(kind), at);
+    at = bytes.writeUInt32LE(id, at);
+    bytes.set(body, at);
+    at += body.length;
+  }
+  return bytes;
+}
+
+/** Cuts a stream into frames. It holds at most one incomplete frame. */
+export class FrameDecoder {
+  #parts: Buffer[] = [];
+  #heldBytes = 0;
+  #neededBytes = headBytes;
+
+  /** @throws EngramError `invalid_argument`, after which the stream cannot be read on */
+  read(chunk: Buffer): Frame[] {
+    this.#parts.push(chunk);
+    if ((this.#heldBytes += chunk.length) < this.#neededBytes) return [];
+    const bytes = this.#parts.length === 1 ? chunk : Buffer.concat(this.#parts);
+    const frames: Frame[] = [];
+    let at = 0;
+    for (this.#neededBytes = headBytes; bytes.length - at >= headBytes; this.#neededBytes = headBytes) {
+      const [length, kind] = [bytes.readUInt32LE(at), frameKinds[bytes[at + 4]!]];
+      if (kind === undefined) throw malformed('a frame of an unknown kind');
+      if (length > bodyBytesMax) throw malformed(`a frame of ${length} bytes`);
+      this.#neededBytes += length;
+      if (bytes.length - at < this.#neededBytes) break;
+      frames.push({
+        kind,
+        id: bytes.readUInt32LE(at + 5),
+        body: bytes.subarray(at + headBytes, at + this.#neededBytes),
+      });
+      at += this.#neededBytes;
+    }
+    this.#heldBytes = bytes.length - at;
+    this.#parts = this.#heldBytes > 0 ? [bytes.subarray(at)] : [];
+    return frames;
+  }
+}
+
+export function malformed(what: string): EngramError {
+  return new EngramError('invalid_argument', `The other end has sent ${what}.`);
+}

@@ -1,0 +1,134 @@
+/** The bodies of frames that are JSON. Either end ignores fields that it does not know. */
+import { EngramError, errorCodes, type NodeId } from '@engram/kernel';
+import type { ClusterMember, ClusterNodeMetrics } from '../../node/cluster-node.js';
+import type { RecoveryReport } from '../../node/recovery/recovery-report.js';
+import type { LostMajority } from '../../node/watch/majority-watch.js';
+import { malformed } from './frames.js';
+
+/** From this format on, nodes serve clients. */
+export const clientFormat = 5;
+/** The primary of this partition passes on the messages between clients. */
+export const hubPartition = 0;
+/** Begins the keys of locks: those of the store `engram:locks`. */
+export const lockPrefix = '\x0cengram:locks';
+
+/** What a node knows of its cluster. */
+export interface View {
+  readonly node: NodeId;
+  /** False for the node of a directory that was opened without `peers`. */
+  readonly hasPeers: boolean;
+  readonly clusterId: string | undefined;
+  /** The version of the map, or 0 while the node cannot route calls. */
+  readonly version: number;
+  /** Why it cannot. */
+  readonly problem: string | undefined;
+  readonly format: number;
+  /** The roster. Only a node that runs and serves clients has an address. */
+  readonly nodes: readonly { readonly id: NodeId; readonly address: string | undefined }[];
+  /** By partition, an index into `nodes`. */
+  readonly primaries: readonly number[];
+}
+
+export interface NodeStatus {
+  readonly node: NodeId;
+  readonly format: number | undefined;
+  readonly clients: number;
+  readonly waitsFor: string | undefined;
+  readonly failure: string | undefined;
+  readonly lostMajority: LostMajority | undefined;
+  readonly members: readonly ClusterMember[];
+  readonly metrics: ClusterNodeMetrics;
+}
+
+/** A subscriber of a topic. */
+export interface Subscriber {
+  readonly topic: string;
+  readonly member: string;
+}
+
+export interface Delivery {
+  /** Changes with the hub, and with its members. */
+  readonly stamp: string;
+  /** Absent if the stamp is the one that the subscriber knows. */
+  readonly members?: readonly string[];
+  readonly messages: readonly { readonly id: number; readonly from: string; readonly base64: string }[];
+}
+
+/** The methods of a node, each with its arguments and its result. */
+export interface Methods {
+  status(none: object): NodeStatus;
+  time(none: object): number;
+  recover(options: { readonly dryRun: boolean }): Omit<RecoveryReport, 'stateOf'>;
+  finalize(none: object): boolean;
+  /** Waits for messages, and confirms the messages `taken`. `poll` counts these calls of the subscriber. */
+  receive(
+    poll: Subscriber & { readonly poll: number; readonly stamp: string; readonly taken: readonly number[] },
+  ): Delivery;
+  /** Returns when the member has taken the message. */
+  post(message: Subscriber & { readonly from: string; readonly base64: string }): null;
+  /** Has no effect if the subscriber has polled again since. */
+  unsubscribe(last: Subscriber & { readonly poll: number }): null;
+}
+
+export type Call<Method extends keyof Methods = keyof Methods> = {
+  [Name in Method]: { readonly method: Name } & Parameters<Methods[Name]>[0];
+}[Method];
+export type ResultOf<Made extends Call> = ReturnType<Methods[Made['method']]>;
+export type HubCall = Call<'receive' | 'post' | 'unsubscribe'>;
+
+type Check = (value: unknown) => boolean;
+const isText: Check = (value) => typeof value === 'string';
+const isName: Check = (value) => typeof value === 'string' && value.length <= 256;
+const subscriber = { topic: isName, member: isName };
+const argumentsOf = new Map<unknown, Record<string, Check>>([
+  ['recover', { dryRun: (value) => typeof value === 'boolean' }],
+  ['receive', { ...subscriber, poll: Number.isSafeInteger, stamp: isName, taken: Array.isArray }],
+  ['post', { ...subscriber, from: isName, base64: isText }],
+  ['unsubscribe', { ...subscriber, poll: Number.isSafeInteger }],
+]);
+
+export const encodeJson = (value: unknown): Buffer => Buffer.from(JSON.stringify(value ?? null));
+
+export function decodeJson<Value>(body: Buffer, fields: Record<string, Check> = {}): Value {
+  try {
+    return checked(JSON.parse(body.toString()), fields);
+  } catch (error) {
+    throw error instanceof EngramError ? error : malformed('a body that is no JSON');
+  }
+}
+
+/** A method of a later release passes, so that the node can say that it lacks it. */
+export function decodeCall(body: Buffer): Call {
+  const call = decodeJson<Call>(body, { method: isName });
+  return checked(call, argumentsOf.get(call.method) ?? {});
+}
+
+export function decodeView(body: Buffer): View {
+  const areNodes: Check = (nodes) => Array.isArray(nodes) && nodes.every((node) => isName(node?.id));
+  const view = decodeJson<View>(body, {
+    node: isName,
+    version: Number.isInteger,
+    nodes: areNodes,
+    primaries: Array.isArray,
+  });
+  if (view.primaries.every((index) => Number.isInteger(index) && view.nodes[index])) return view;
+  throw malformed('an unknown primary');
+}
+
+export type SentError = ReturnType<EngramError['toJSON']>;
+
+/** Nobody knows what an unexpected error has left undone. */
+export function sentError(error: unknown): SentError {
+  if (error instanceof EngramError) return error.toJSON();
+  return new EngramError('internal', String(error), { details: { indeterminate: true } }).toJSON();
+}
+
+export function receivedError({ code, message, hint, details }: SentError): EngramError {
+  return new EngramError(Object.hasOwn(errorCodes, code) ? code : 'internal', message, { hint, details });
+}
+
+function checked<Value>(value: Value, fields: Record<string, Check>): Value {
+  for (const [name, fits] of Object.entries(fields))
+    if (!fits((value as Record<string, unknown> | null)?.[name])) throw malformed(`a message without a valid ${name}`);
+  return value;
+}

@@ -1,0 +1,95 @@
+/** What `openCluster` has in a simulation. Its node runs without a thread, and nothing is encrypted. */
+import { EventEmitter } from 'node:events';
+import { posix } from 'node:path';
+import { isDnsName, parseAddress, parseNodeId, type Clock, type Log } from '@engram/kernel';
+import type { ServiceHost } from '@engram/kernel/node';
+import type { SimEnv } from '@engram/kernel/sim';
+import type { ByteStream } from '@engram/peers';
+import type { Host } from '../node/host.js';
+import type { Devices } from '../open/devices.js';
+import { startServingNode } from '../open/node/serving-node.js';
+
+/** How the processes of a directory reach its node. */
+export interface LocalSockets {
+  connect: Devices['connectLocal'];
+  listen(directory: string, accept: (stream: ByteStream) => void): Promise<() => void>;
+}
+
+export interface SimulatedParts extends Host {
+  readonly log: Log;
+  /** @default the machine's */
+  readonly nodeId?: string;
+  /** @default only this process has the directories */
+  readonly localSockets?: LocalSockets;
+}
+
+export function simulatedDevices(env: SimEnv, parts: SimulatedParts, serviceHost: () => ServiceHost): Devices {
+  const { localSockets = socketsWithin(env.clock), nodeId = env.id } = parts;
+  const encrypt: Devices['encrypt'] = (stream) => stream;
+  const lookUp: Devices['lookUp'] = async (host) =>
+    isDnsName(host)
+      ? Promise.reject(new Error(`a simulation has no DNS for ${host}; use the addresses that start receives`))
+      : [host];
+  let starts = 0;
+  return {
+    clock: env.clock,
+    log: parts.log,
+    encrypt,
+    lookUp,
+    wallClockMs: () => env.wallClockMs(),
+    keepAlive: () => () => undefined,
+    absolutePath: (path) => posix.resolve('/', path),
+    connect: (address) => parts.connect(address, parseNodeId('any')),
+    connectLocal: localSockets.connect,
+    async hold(order) {
+      const stop = await startServingNode(order, {
+        id: nodeId,
+        host: { ...parts, random: parts.random.fork(`start ${starts++}`) },
+        serviceHost: serviceHost(),
+        encrypt,
+        lookUp,
+        ownIps: [parseAddress(env.address)!.host],
+        alone: { listen: env.address, key: Buffer.alloc(32, 1).toString('base64') },
+        listenLocal: (accept) => localSockets.listen(order.settings.directory, accept),
+      });
+      const held = { isRunning: true, stop: (): Promise<void> => stop().finally(() => (held.isRunning = false)) };
+      return held;
+    },
+  };
+}
+
+function socketsWithin(clock: Clock): LocalSockets {
+  const listeners = new Map<string, (stream: ByteStream) => void>();
+  return {
+    async listen(directory, accept) {
+      listeners.set(directory, accept);
+      return () => void listeners.delete(directory);
+    },
+    async connect(directory) {
+      const [accept, [near, far]] = [listeners.get(directory), streamPair(clock)];
+      accept?.(far);
+      return accept && near;
+    },
+  };
+}
+
+/** The two ends of a connection within one process. They cannot be paused. */
+export function streamPair(clock: Clock): readonly [ByteStream, ByteStream] {
+  const ends = [new EventEmitter(), new EventEmitter()] as const;
+  let isOpen = true;
+  const end = (): void => {
+    if (isOpen) clock.soon(() => ends.forEach((each) => each.emit('close')));
+    isOpen = false;
+  };
+  const streamOf = (own: EventEmitter, other: EventEmitter): ByteStream =>
+    Object.assign(own, {
+      write: (bytes: Uint8Array, written?: () => void) =>
+        isOpen && clock.soon(() => (other.emit('data', Buffer.from(bytes)), written?.())),
+      end,
+      destroy: end,
+      pause: () => undefined,
+      resume: () => undefined,
+      isPaused: () => false,
+    });
+  return [streamOf(...ends), streamOf(ends[1], ends[0])];
+}

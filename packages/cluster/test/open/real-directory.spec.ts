@@ -1,0 +1,93 @@
+import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { openCluster, startClusterNode } from '../../src/index.js';
+import { connectLocal, listenLocal } from '../../src/open/local-socket.js';
+import { freeAddress, key, opened, scratch } from './support.js';
+
+test('nothing is opened before the first call', async () => {
+  const parent = await scratch();
+  const cluster = opened({ directory: join(parent, 'data') });
+  cluster.store('carts');
+  expect(cluster.metrics()).toEqual({ holdsNode: false, connections: 0, calls: {} });
+  await cluster.close();
+  await expect(cluster.store().get('a')).rejects.toMatchObject({ code: 'shutting_down' });
+  expect(await readdir(parent)).toEqual([]);
+});
+
+test('handles share a directory with a long path, and one takes over, under fake timers', {
+  timeout: 60_000,
+}, async () => {
+  const directory = join(await scratch(), 'long'.repeat(30));
+  const [first, second] = [opened({ directory }), opened({ directory })];
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  await first.ready();
+  await first.store().increment('count');
+  await second.ready();
+  expect([first, second].map((each) => each.metrics().holdsNode)).toEqual([true, false]);
+  const closed = first.close();
+  for (let count = 2; count <= 20; count++)
+    expect(await second.store().increment('count', 1, { timeoutMs: 50_000 })).toBe(count);
+  await closed;
+  await second.ready();
+  expect(second.metrics().holdsNode).toBe(true);
+  expect(await readFile(join(directory, '.gitignore'), 'utf8')).toBe('*\n');
+  if (process.platform !== 'win32') expect((await stat(join(directory, 'local'))).mode & 0o077).toBe(0);
+});
+
+test('a client needs one of the keys of its node', { timeout: 60_000 }, async () => {
+  const [peers, other] = [await freeAddress(), Buffer.alloc(32, 9).toString('base64')];
+  const directory = await scratch();
+  await writeFile(join(directory, 'notes.txt'), '');
+  await opened({ peers, key, directory }).ready();
+  const store = opened({ peers, key: `${other},${key}` }).store();
+  await store.set('large', 'x'.repeat(1_000_000));
+  expect(await store.get('large')).toHaveLength(1_000_000);
+  const stranger = opened({ peers, key: other });
+  for (const call of [() => stranger.ready(), () => stranger.store().get('large'), () => stranger.lock('a', () => 1)])
+    await expect(call()).rejects.toMatchObject({
+      code: 'unauthenticated',
+      message: expect.stringContaining('another key'),
+    });
+  expect(await readdir(directory)).not.toContain('.gitignore');
+});
+
+test('an error names each peer with its problem', { timeout: 60_000 }, async () => {
+  const node = await startClusterNode({ id: 'a', dataDirectory: await scratch(), keys: [key] });
+  onTestFinished(() => node.close());
+  const store = opened({ peers: [node.address, await freeAddress()], key }).store();
+  const refusal = () => store.set('a', 1, { timeoutMs: 300 }).catch(({ message, details }) => ({ message, details }));
+  await expect
+    .poll(refusal, { timeout: 50_000 })
+    .toEqual({ message: expect.stringMatching(/serves no clients.*ECONNREFUSED/), details: {} });
+});
+
+test('a directory that cannot be made fails the call at once', async () => {
+  const file = join(await scratch(), 'file');
+  await writeFile(file, '');
+  await expect(opened({ directory: join(file, 'data') }).ready()).rejects.toMatchObject({ code: 'invalid_config' });
+});
+
+test.each([
+  [{ peers: '', directory: '' }, 1],
+  [{ directory: '.engram' }, 0],
+  [{ peers: 'store', key }, 0],
+])('in production, %j is warned of %i times', (options, times) => {
+  const log = { info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  vi.stubEnv('NODE_ENV', 'production');
+  openCluster({ ...options, log });
+  vi.unstubAllEnvs();
+  expect(log.warn).toHaveBeenCalledTimes(times);
+});
+
+test('a long path is reached through a link where there is no /proc', async (context) => {
+  if (process.platform === 'win32') context.skip('Windows has pipes');
+  const directory = join(await scratch(), 'long'.repeat(30));
+  await mkdir(directory);
+  expect(await connectLocal(directory, 'darwin')).toBeUndefined();
+  const stopFirst = await listenLocal(directory, (socket) => socket.end('first'), 'darwin');
+  onTestFinished(await listenLocal(directory, (socket) => socket.end('second'), 'darwin'));
+  stopFirst();
+  expect(String(await (await connectLocal(directory, 'darwin'))!.toArray())).toBe('second');
+});

@@ -1,0 +1,191 @@
+import { Server } from 'socket.io';
+import { expect, test } from 'vitest';
+import { schedule } from '../../../src/adapters/schedule.js';
+import { socketIoAdapter } from '../../../src/adapters/socket-io.js';
+import { Directory, key, peers, Processes } from './processes.js';
+
+async function ready(world: Processes) {
+  await world.run(400);
+  for (const { cluster } of world.all) await world.settle(cluster.ready());
+}
+
+/** The first process holds the node. */
+async function oneDirectory() {
+  const [world, directory] = [new Processes(1, 0), new Directory('a')];
+  const [holder, one, other] = [1, 2, 3].map(() => world.add({ directory }));
+  await ready(world);
+  return { world, directory, holder, one, other };
+}
+
+test('each increment counts once while every node loses power in turn, also behind a port forward', async () => {
+  const world = new Processes(1, 0);
+  const nodes = world.addNodes();
+  const clients = [
+    world.add({ options: { peers: peers[0], key } }),
+    world.add({ options: { peers: peers[1], key }, reachesOnly: peers[1] }),
+  ];
+  await ready(world);
+  // The primaries spread from the founder.
+  await world.run(12_000);
+  let calls = 0;
+  const burst = () =>
+    clients.flatMap(({ cluster }) =>
+      [...'abcdefgh'].map((name) => (calls++, cluster.store().increment(name, 1, { timeoutMs: 30_000 }))),
+    );
+  await world.settle(Promise.all(burst()));
+  await world.run(200);
+  expect(clients.map(({ cluster }) => cluster.metrics().connections)).toEqual([3, 1]);
+  for (const node of nodes) {
+    const made = Promise.all(burst());
+    await world.run(2);
+    node.kill('power');
+    await world.run(3_000);
+    node.restart();
+    await world.settle(made);
+    await ready(world);
+  }
+  const counts = await world.settle(Promise.all([...'abcdefgh'].map((name) => clients[0].cluster.store().get(name))));
+  expect(new Set(counts)).toEqual(new Set([calls / 8]));
+});
+
+test('a write whose response is lost for good says that its outcome is unknown', async () => {
+  const { world, holder, one } = await oneDirectory();
+  await world.settle(one.cluster.store().set('a', 1));
+  holder.pause(60_000);
+  await expect(world.settle(one.cluster.store().set('a', 2))).rejects.toMatchObject({
+    details: { indeterminate: true },
+  });
+});
+
+test('a lock and a watch outlive the process that held the node', async () => {
+  const { world, holder, one, other } = await oneDirectory();
+  const seen = [];
+  other.cluster.store().watch('a', (value) => seen.push(value));
+  const locked = one.cluster.lock('name', () => one.cluster.host.sleep(25_000).then(() => 'kept'));
+  await world.run(3_000);
+  holder.kill();
+  await world.run(15_000);
+  expect(await world.settle(other.cluster.tryLock('name', () => 1))).toEqual({ acquired: false });
+  await world.settle(one.cluster.store().set('a', 1));
+  expect(await world.settle(locked)).toBe('kept');
+  expect(await world.settle(other.cluster.tryLock('name', () => 1))).toEqual({ acquired: true, result: 1 });
+  expect(seen).toEqual([undefined, 1]);
+});
+
+test('a paused holder loses its lock by its lease, and its signal aborts first', async () => {
+  const { world, one, other } = await oneDirectory();
+  let first;
+  const lost = one.cluster
+    .lock('name', (turn) => one.cluster.host.sleep(60_000, (first = turn)), { leaseMs: 2_000 })
+    .catch((error) => error);
+  await world.run(100);
+  one.pause(5_000);
+  const sinceMs = world.nowMs;
+  expect(
+    await world.settle(other.cluster.lock('name', ({ token }) => [first.signal.aborted, token > first.token])),
+  ).toEqual([true, true]);
+  expect((world.nowMs - sinceMs) / 1_000).toBeCloseTo(2, 0);
+  expect(await world.settle(lost)).toMatchObject({ code: 'unavailable', details: { indeterminate: true } });
+});
+
+test('the sleep of its machine ends a turn', async () => {
+  const { world, one } = await oneDirectory();
+  await expect(world.settle(one.cluster.lock('name', () => one.skew(10_000)))).rejects.toThrow('has lost');
+});
+
+test('processes that lock in a loop all get turns', async () => {
+  const { world } = await oneDirectory();
+  const turns = [];
+  const loop = async ({ id, cluster }) => {
+    while (turns.length < 40) await cluster.lock('name', () => (turns.push(id), cluster.host.sleep(20)));
+  };
+  await world.settle(Promise.all(world.all.map(loop)));
+  expect(new Set(turns.slice(0, 30)).size).toBe(3);
+});
+
+test('a process that crashes in the queue of a lock delays the next one only briefly', async () => {
+  const { world, holder, one } = await oneDirectory();
+  const held = holder.cluster.lock('name', () => holder.cluster.host.sleep(6_000));
+  await world.run(100);
+  void one.cluster.lock('name', () => 1);
+  await world.run(5_000);
+  one.kill();
+  await world.settle(held);
+  expect(
+    await world.settle(
+      holder.cluster.tryLock('name', () => 1),
+      1_000,
+    ),
+  ).toEqual({ acquired: true, result: 1 });
+});
+
+test('close finishes the open writes, and hands a schedule over at once', async () => {
+  const { world, one, other } = await oneDirectory();
+  const ticks = [];
+  for (const { cluster } of [one, other]) {
+    schedule(cluster, 'job', '* * * * * *', ({ tick }) => ticks.push(+tick / 1_000));
+    await world.run(1_500);
+  }
+  await world.settle(
+    Promise.all([
+      one.cluster.store().update('a', () => one.cluster.host.sleep(200).then(() => 1)),
+      one.cluster.close(),
+    ]),
+  );
+  await world.run(2_800);
+  expect(ticks.map((tick) => tick - ticks[0])).toEqual([0, 1, 2, 3, 4, 5]);
+});
+
+test('messages of Socket.IO arrive once and in order through a takeover, and a crashed server is not waited for', async () => {
+  const { world, holder, one, other } = await oneDirectory();
+  const [from, to] = [one, other].map(({ cluster }) => new Server({ adapter: socketIoAdapter(cluster) }));
+  const heard = [];
+  to.on('number', (number) => heard.push(number));
+  await world.run(100);
+  for (let number = 0; number < 20; number++) {
+    from.serverSideEmit('number', number);
+    await world.run(number);
+    if (number === 3) holder.kill();
+  }
+  await world.run(5_000);
+  expect(heard).toEqual([...Array(20).keys()]);
+  const [stays, crashes] = one.cluster.metrics().holdsNode ? [from, other] : [to, one];
+  crashes.kill();
+  expect(await world.settle(stays.fetchSockets(), 1_000)).toEqual([]);
+});
+
+test('a process is refused whose settings contradict those of its directory', async () => {
+  const { world, directory } = await oneDirectory();
+  const [withPeers, finer] = [{ peers, key }, { partitions: 8 }].map((options) => world.add({ directory, options }));
+  await world.run(400);
+  await expect(world.settle(withPeers.cluster.ready())).rejects.toThrow('A process without peers holds /a');
+  await expect(world.settle(finer.cluster.store().get('a'))).rejects.toThrow('partitions must be 4');
+});
+
+test('the directory of one machine grows into a cluster of three', async () => {
+  const world = new Processes(1, 0);
+  const options = {};
+  const first = world.add({ directory: new Directory('a'), options });
+  await ready(world);
+  await world.settle(first.cluster.store().set('a', 1));
+  Object.assign(options, { peers, key });
+  const [second] = ['b', 'c'].map((id) => world.add({ directory: new Directory(id), options }));
+  first.restart();
+  await ready(world);
+  await world.run(75_000);
+  first.kill('power');
+  expect(await world.settle(second.cluster.store().get('a'))).toBe(1);
+});
+
+test('a client does not mix two clusters', async () => {
+  const world = new Processes(1, 0);
+  for (const [at, id] of ['a', 'b'].entries())
+    world.add({ directory: new Directory(id), options: { peers: peers[at], key } });
+  const errors = [];
+  const client = world.add({
+    options: { peers, key, log: { ...console, error: (_, message) => errors.push(message) } },
+  });
+  await ready(world);
+  await world.run(500);
+  expect([client.cluster.metrics().connections, errors]).toEqual([1, [expect.stringContaining('another cluster')]]);
+});

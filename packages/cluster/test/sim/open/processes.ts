@@ -1,0 +1,139 @@
+/** Processes of `openCluster` in a simulated world. Each has an address of its own, like containers that share a volume. */
+import { EngramError } from '@engram/kernel';
+import type { SimEnv } from '@engram/kernel/sim';
+import { SimulatedFileSystem, slowFileSystem } from '@engram/replication/testing';
+import { openCluster, type OpenClusterOptions } from '../../../src/index.js';
+import type { Client } from '../../../src/open/client/client.js';
+import { Listeners } from '../../../src/testing/listeners.js';
+import { serviceHostOf } from '../../../src/testing/service-host.js';
+import { SimulatedMachine, swimAddressOf } from '../../../src/testing/simulated-machine.js';
+import { simulatedListen } from '../../../src/testing/simulated-socket.js';
+import { Simulation } from '../../../src/testing/simulation.js';
+
+export const key = Buffer.alloc(32, 7).toString('base64');
+export const peers = [1, 2, 3].map(swimAddressOf);
+
+export class Directory {
+  files = new SimulatedFileSystem();
+  holder: Process | undefined;
+  socket: string | undefined;
+  generation = 0;
+  starts = 0;
+  readonly id: string;
+
+  constructor(id: string) {
+    this.id = id;
+  }
+}
+
+export interface Role {
+  readonly directory?: Directory;
+  readonly options?: OpenClusterOptions;
+  /** Every other address refuses, as behind a port forward. */
+  readonly reachesOnly?: string;
+}
+
+export class Process extends SimulatedMachine {
+  cluster!: Client;
+  isStopping = false;
+  readonly role: Role;
+  readonly #world: Processes;
+
+  constructor(world: Processes, number: number, role: Role) {
+    super(world.world, number, () => undefined);
+    this.role = role;
+    this.#world = world;
+  }
+
+  override kill(how: 'process' | 'power' = 'process'): void {
+    super.kill(how);
+    const { directory } = this.role;
+    if (directory?.holder !== this) return;
+    directory.holder = directory.socket = undefined;
+    if (how === 'power') directory.files = directory.files.afterPowerCut(this.#world.random);
+  }
+
+  override get diskIsFull(): boolean {
+    return this.role.directory?.files.isFull === true;
+  }
+  override set diskIsFull(isFull: boolean) {
+    if (this.role.directory) this.role.directory.files.isFull = isFull;
+  }
+
+  protected boot(env: SimEnv) {
+    const { directory, options, reachesOnly } = this.role;
+    const listeners = new Listeners(env.streams);
+    const own = this.hostOf(env, listeners);
+    const host = serviceHostOf(env, {
+      ...own,
+      ...(directory && this.#devicesOf(directory, env, own, listeners)),
+      connect: (address: string) =>
+        own.connect(address === (reachesOnly ?? address) ? address : this.grpcAddress, 'any' as never),
+    });
+    const cluster = (this.cluster = openCluster({
+      partitions: 4,
+      directory: directory?.id,
+      ...options,
+      host,
+    }) as Client);
+    this.#world.program(cluster, this);
+    this.isStopping = false;
+    return {
+      stop: () => {
+        this.isStopping = true;
+        void cluster.close().then(() => env.clock.soon(() => env.exit('closed')));
+      },
+    };
+  }
+
+  #devicesOf(directory: Directory, env: SimEnv, own: ReturnType<Process['hostOf']>, listeners: Listeners) {
+    const { network } = this.#world.world;
+    const socket = this.swimAddress.replace(/\d+$/, '1');
+    // A machine sends from the address that it got last.
+    if (network.ownerOf(socket) !== this.id) for (const each of [socket, this.swimAddress]) network.move(each, this.id);
+    const files = {};
+    const generationFile = {
+      next: async (floor: number) => (directory.generation = Math.max(floor, directory.generation + 1)),
+      raise: async (generation: number) => void (directory.generation = generation),
+    };
+    return {
+      nodeId: directory.id,
+      files,
+      swim: { ...own.swim, generationFile, outwardHost: socket.split(':')[0] },
+      listen: (_: string, accept: never) => own.listen(this.grpcAddress, accept),
+      openDirectory: async (path: string) => {
+        if (directory.holder)
+          throw new EngramError('data_directory_locked', `${path} is in use by ${directory.holder.id}.`);
+        directory.holder = this;
+        directory.starts++;
+        Object.assign(files, slowFileSystem(directory.files, env.clock, own.syncMs));
+        return { path, walPath: `${path}/wal`, release: async () => void (directory.holder = undefined) };
+      },
+      localSockets: {
+        connect: async () => directory.socket && own.connect(directory.socket, 'any' as never),
+        async listen(_: string, accept: never) {
+          const { close } = await simulatedListen(listeners.at(socket))((directory.socket = socket), accept);
+          return () => (close(), (directory.socket = undefined));
+        },
+      },
+    };
+  }
+}
+
+export class Processes extends Simulation {
+  readonly all: Process[] = [];
+  readonly random = this.world.random('processes');
+  /** Runs at each start of a process. */
+  program = (cluster: Client, { role }: Process): void => {
+    if (role.directory && role.options?.peers) cluster.ready().catch(() => undefined);
+  };
+
+  add(role: Role): Process {
+    this.all.push(new Process(this, this.all.length + 1, role).switchOn());
+    return this.all.at(-1)!;
+  }
+
+  addNodes(): Process[] {
+    return ['a', 'b', 'c'].map((id) => this.add({ directory: new Directory(id), options: { peers, key } }));
+  }
+}
