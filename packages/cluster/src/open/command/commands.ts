@@ -84,7 +84,7 @@ async function status({ client, print }: Invocation): Promise<boolean> {
   await print(`According to ${node}, ${problem ?? 'the cluster takes writes'}.`);
   for (const { id, address, state } of members) await print(`  ${id}  ${address}  ${state}`);
   await print(
-    `Format: ${format ?? 'unknown'}. Partitions: ${partitions.total}, of which ${partitions.underReplicated} lack a replica.`,
+    `Format: ${format ?? 'unknown'}. Partitions: ${partitions.total}, of which ${partitions.underReplicated} have fewer than three live replicas.`,
   );
   await print(`This node has ${store.keys} keys, ${store.bytes} bytes and ${clients} clients.`);
   return problem === undefined;

@@ -41,7 +41,7 @@ test('a damaged stream is refused, or read as exactly its bytes', () => {
 
 test('a frame that is too large is refused by its head', () => {
   const head = encodeFrames([{ kind: 'call', id: 1, body: Buffer.alloc(bodyBytesMax + 1) }]).subarray(0, 9);
-  expect(() => new FrameDecoder().read(head)).toThrow('a frame of 2097153 bytes');
+  expect(() => new FrameDecoder().read(head)).toThrow('a frame of 7340033 bytes');
 });
 
 test('a message with any value in one field is refused, or has what its reader needs', () => {

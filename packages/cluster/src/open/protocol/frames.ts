@@ -17,7 +17,8 @@ import { EngramError } from '@engram/kernel';
 
 /** Sent by index. */
 export const frameKinds = ['ping', 'view', 'store', 'call', 'result', 'error'] as const;
-export const bodyBytesMax = 2 * 1024 * 1024;
+/** The result of a sequence has a value as JSON, in up to six times its bytes. */
+export const bodyBytesMax = 7 * 1024 * 1024;
 const headBytes = 9;
 
 export interface Frame {

@@ -8,13 +8,16 @@ import { EngramError, type Log } from '@engram/kernel';
 import { lockFileName } from '@engram/kernel/internal/node';
 import { systemRandom } from '@engram/kernel/node';
 import { openDataDirectory } from '../../node/storage/data-directory.js';
+import { defaultStoreBytes, memoryLimits } from '../../node/store/default-bound.js';
 import type { HeldNode, NodeOrder } from '../devices.js';
 import { receivedError, sentError } from '../protocol/messages.js';
 import { threadCode } from './thread-code.js';
 import type { FromThread, SourceCall, ThreadOrder, ToThread } from './thread-messages.js';
 
 /** Invariant: the directory stays locked until the node has ended. */
-export async function holdDirectory({ settings, source, log }: NodeOrder): Promise<HeldNode> {
+export async function holdDirectory({ settings: given, source, log }: NodeOrder): Promise<HeldNode> {
+  // The thread does not see the flags that limit its heap.
+  const settings = { ...given, storeBytesMax: given.storeBytesMax ?? defaultStoreBytes(memoryLimits()) };
   const directory = await openDataDirectory(settings.directory, undefined, systemRandom());
   await keepOutOfGit(directory.path).catch(() => undefined);
   const { port1: port, port2 } = new MessageChannel();
