@@ -1,6 +1,9 @@
 import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
+import { sessionStore } from '../../src/adapters/express-session.js';
+import { visit } from './generated-site.js';
 import { nodesOfTest } from './real-nodes.js';
 import { site } from './session-site.js';
 
@@ -51,4 +54,48 @@ test('a session lives as long as its cookie, and a request renews it only if tha
   expect(await call('length')).toBe(2);
   await call('clear');
   expect(await user(cookie)).toBeNull();
+});
+
+test('responses arrive whole, and only after what their handlers did not await', async () => {
+  const [node] = await nodesOfTest(1);
+  // The calls of the first process are long on their way.
+  const delayed = (store) =>
+    new Proxy(store, {
+      get:
+        (_, method) =>
+        (...args) =>
+          sleep(10).then(() => store[method](...args)),
+    });
+  const stores = [sessionStore({ store: (name) => delayed(node.store(name)) }), sessionStore(node)];
+  const table = [
+    [['count', 'save'], 'redirect', 0, 23, { cookie: 0, views: 1 }],
+    [['count'], 'writeHead', 0, 5, { cookie: 0, views: 2 }],
+    [['count', 'save'], 'send', 16, 2_048, { cookie: 0, views: 3 }],
+    [['count', 'save'], 'stream', 800, 102_400, { cookie: 0, views: 4 }],
+    [['count'], 'send', 8_000, 1_024_000, { cookie: 0, views: 5 }],
+    [['there and back'], 'end', 0, 0, { cookie: 0, views: 5 }],
+    [['remember'], 'end', 0, 0, { cookie: 24, views: 5 }],
+    [['destroy'], 'redirect', 0, 23, { cookie: 0 }],
+  ];
+  const look = { steps: [], response: 'end' };
+  const requests = table.flatMap(([steps, response, rows]) => [{ steps, response, rows, value: 1 }, look]);
+  const seen = await visit(stores, { compresses: true, requests });
+  expect(table.map((_, at) => [seen[2 * at].body[0], JSON.parse(seen[2 * at + 1].session[0])])).toEqual(
+    table.map((row) => row.slice(3)),
+  );
+});
+
+test('a renewal keeps the maxAge that another request has saved, and a maxAge of 0 ends a session', async () => {
+  const store = sessionStore((await nodesOfTest(1))[0]);
+  await store.set('id', { cookie: { originalMaxAge: 3_600_000 } });
+  const [slow, quick] = [await store.get('id'), await store.get('id')];
+  quick.cookie.originalMaxAge = 86_400_000;
+  await store.touch('id', quick);
+  slow.cookie.originalMaxAge--;
+  await store.touch('id', slow);
+  expect(await store.get('id')).toEqual(quick);
+
+  await store.set('copy', quick);
+  await store.touch('id', { cookie: { originalMaxAge: 0 } });
+  expect(await store.ids()).toEqual(['copy']);
 });

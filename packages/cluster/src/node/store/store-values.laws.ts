@@ -1,17 +1,18 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { cases } from '../../../../../test-tier.js';
-import { packValue, unpackValue } from './store-values.js';
+import { isEvictable } from '../../core/store/name-usage.js';
+import { packEvictable, packValue, unpackValue } from './store-values.js';
 
 const fragile = ['__proto__', 'constructor', 'toJSON', 'hasOwnProperty', '\0"x"', '\ud800', `\ufeff${'x'.repeat(80)}`];
 const text = fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom(...fragile));
 const leaves = [
   text,
-  fc.double().filter((each) => each !== 0),
+  fc.double(),
   fc.bigInt(),
   fc.date(),
   fc.uint8Array(),
-  fc.constantFrom(null, true, Buffer.of(0xc1)),
+  fc.constantFrom(null, true, -0, Buffer.of(0xc1)),
 ];
 
 test('a value comes back as it was given', () => {
@@ -20,6 +21,11 @@ test('a value comes back as it was given', () => {
     fc.property(values, (value) => void expect(unpackValue(packValue(value))).toEqual(value)),
     { numRuns: cases(3_000) },
   );
+});
+
+test.each([[['page']], [['\0', 'key']]])('%j is evictable only as an entry of a cache, and comes back', (items) => {
+  const packed = packEvictable(items);
+  expect([isEvictable(packed), isEvictable(packValue(items)), unpackValue(packed)]).toEqual([true, false, items]);
 });
 
 test('what would not come back is refused by name', () => {

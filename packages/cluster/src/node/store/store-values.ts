@@ -24,9 +24,9 @@ export function packValue(value: unknown): Binary {
   if (value === undefined) throw new OptionsError('value', 'must not be undefined; store null, or delete the key');
   let prefix = '';
   const plain = copied(value, (text) => {
-    if (text[0] !== '\0' && !fragileText.test(text)) return text;
+    if (typeof text === 'string' && text[0] !== '\0' && !fragileText.test(text)) return text;
     prefix = escapedValue;
-    return `\0${JSON.stringify(text)}`;
+    return `\0${text === 0 ? '-0' : JSON.stringify(text)}`;
   });
   const bytes = codec().pack(plain);
   if (bytes.length > valueBytesMax) throw tooLarge();
@@ -43,18 +43,20 @@ export function packEvictable(items: readonly unknown[]): Binary {
 export function unpackValue(packed: Binary): unknown {
   const bytes = Buffer.from(packed, 'latin1');
   if (packed[0] !== escapedValue) return codec().unpack(bytes);
-  return copied(codec().unpack(bytes.subarray(1)), (text) => (text[0] === '\0' ? JSON.parse(text.slice(1)) : text));
+  return copied(codec().unpack(bytes.subarray(1)), (text) =>
+    text !== 0 && text[0] === '\0' ? JSON.parse(text.slice(1)) : text,
+  );
 }
 
-/** A copy from the classes of this realm, in which each text is replaced. */
-function copied(whole: unknown, replace: (text: string) => string): unknown {
+/** A copy from the classes of this realm, in which each text is replaced, and each -0, which msgpackr would turn into 0. */
+function copied(whole: unknown, replace: (text: string | 0) => unknown): unknown {
   let leastBytes = 0;
   const count = (bytes: number): void => {
     if ((leastBytes += bytes) > valueBytesMax) throw tooLarge();
   };
   const copy = (value: unknown, depth: number, name: string): unknown => {
     count(typeof value === 'string' || types.isUint8Array(value) ? value.length + 1 : 1);
-    if (typeof value === 'string') return replace(value);
+    if (typeof value === 'string' || Object.is(value, -0)) return replace(value as string | 0);
     if (typeof value === 'function' || typeof value === 'symbol') throw unfit(`a ${typeof value}`, name);
     if (typeof value !== 'object' || value === null || Buffer.isBuffer(value)) return value;
     if (depth > depthMax) throw new OptionsError('value', `contains itself, or is more than ${depthMax} levels deep`);

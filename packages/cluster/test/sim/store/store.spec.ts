@@ -212,3 +212,12 @@ test('a node without a state machine keeps the entries of one that has it', asyn
   await cluster.run(1_000);
   expect([...second.state.of(0)]).toEqual(['entry']);
 });
+
+test('a read waits for the write of another process that has reached the primary', async () => {
+  const { cluster, on, follower, third } = await formed();
+  for (const machine of [follower, third]) await on(machine, (store) => store.set('k', 'old'));
+  for (const machine of cluster.nodes) machine.diskSyncMs = 100;
+  void follower.within((node) => node.store().set('k', 'new'));
+  await cluster.run(10);
+  expect(await on(third, (store) => store.get('k'))).toBe('new');
+});

@@ -1,0 +1,200 @@
+import { setImmediate as turn } from 'node:timers/promises';
+import { EngramError, ManualClock, Random } from '@engram/kernel';
+import { sleep } from '@engram/kernel/node';
+import { expect, test } from 'vitest';
+import { execute, isWrite, resultOf } from '../../core/store/commands.js';
+import { Receipts } from '../../core/store/receipts.js';
+import { sharedRoom } from '../../core/store/room.js';
+import { Rows } from '../../core/store/rows.js';
+import { executeSequence } from '../../core/store/sequences.js';
+import { OpenCalls } from '../calls/open-calls.js';
+import { CallWindow } from './call-window.js';
+import { NamedStore, namedStorePorts } from './named-store.js';
+import { decodeRequest, encodeRequest } from './store-codec.js';
+
+const failure = (code, indeterminate) => Promise.reject(new EngramError(code, code, { details: { indeterminate } }));
+const passes = (run) => run();
+const refused = () => failure('unavailable', false);
+const lost = () => failure('unavailable', true);
+const unanswered = (run) => (run(), lost());
+const hangs = () => new Promise(() => {});
+
+/** A store whose primary gives each attempt the next fate. */
+function storeWith(fates = [], overrides = {}, shareBytes = 1e7) {
+  const [clock, rows, receipts, sent] = [new ManualClock(), new Rows(), new Receipts(), []];
+  const execution = { rows, now: 0, version: 0, makeRoom: sharedRoom(rows, shareBytes) };
+  const write = (command) => (command.steps ? executeSequence(command.steps, execution) : execute(command, execution));
+  async function send(_primary, partition, given) {
+    const { command } = decodeRequest(encodeRequest(partition, given));
+    const run = () => ({
+      ...(isWrite(command)
+        ? receipts.once(command, 0, () => write(command))
+        : resultOf('done', rows.get(command.key, 0))),
+      now: 0,
+    });
+    if (command.verb === 'time') return run();
+    sent.push(command.steps?.length ?? command.verb);
+    return (fates.shift() ?? passes)(run);
+  }
+  const ports = namedStorePorts({
+    host: { clock, random: Random.fromSeed(1) },
+    partitions: 1,
+    primaries: { nodes: ['a', 'b'], primaryOf: () => 'a', send, changed: (ms) => sleep(clock, ms), ...overrides },
+    calls: new OpenCalls(clock),
+    callWatch: { run: (_method, _name, call) => call() },
+  });
+  /** A failure is its code, with a question mark if it is in doubt. */
+  async function results(...calls) {
+    let all;
+    const ends = calls.map((call) => call.catch(({ code, details }) => code + (details.indeterminate ? '?' : '')));
+    void Promise.all(ends).then((each) => (all = each));
+    for (await turn(); !all; await turn()) clock.advance(10);
+    return all;
+  }
+  return { store: new NamedStore('', ports), caller: ports.caller, sent, results, receipts };
+}
+
+test.each([passes, refused, lost, unanswered])('calls keep their order if every other attempt is %o', async (fate) => {
+  const { store, results } = storeWith(Array.from({ length: 20 }, (_, at) => (at % 2 ? passes : fate)));
+  const calls = [
+    [store.get('k'), undefined],
+    [store.set('k', 1), true],
+    [store.get('k'), 1],
+    [store.increment('k', 2), 3],
+    [store.get('k'), 3],
+    [store.set('k', 9, { ifAbsent: true }), false],
+    [store.get('k'), 3],
+    [store.update('k', (was) => `${was}ü`), '3ü'],
+    [store.increment('k'), 'precondition_failed'],
+    [store.get('k'), '3ü'],
+    [store.delete('k'), true],
+    [store.get('k'), undefined],
+  ];
+  expect(await results(...calls.map(([call]) => call))).toEqual(calls.map(([, result]) => result));
+});
+
+test.each([
+  ['increments', 600, (store) => store.increment('k'), ['increment', 512, 87]],
+  ['reads', 600, (store) => store.get('k'), ['get', 'get']],
+  ['writes and reads', 100, (store, at) => (at % 2 ? store.get('k') : store.set('k', at)), ['set', 'get', 98]],
+  ['large values', 4, (store) => store.set('k', 'x'.repeat(200_000)), ['set', 2, 'set']],
+  ['values beyond a sequence', 2, (store) => store.set('k', 'x'.repeat(600_000)), ['set', 'set']],
+])('%s of a hot key share their commands', async (_, length, call, commands) => {
+  const { store, sent } = storeWith();
+  await Promise.all(Array.from({ length }, (_, at) => call(store, at)));
+  expect(sent).toEqual(commands);
+});
+
+test('a receipt does not keep the values that a sequence has written and read', async () => {
+  const { store, results, receipts } = storeWith();
+  await results(store.get('k'), store.set('k', 'secret'), store.get('k'), store.get('k'));
+  expect(JSON.stringify(receipts.save())).not.toContain('secret');
+});
+
+test('in format 4, no call waits for another, and none is a sequence', async () => {
+  const { store, results, sent } = storeWith([refused], { lacksSequences: true });
+  expect(await results(store.increment('k'), store.increment('k'), store.increment('k'))).toEqual([3, 1, 2]);
+  expect(new Set(sent)).toEqual(new Set(['increment']));
+});
+
+test.each([
+  ['in the queue', [lost], ['unavailable', 'unavailable', 2]],
+  ['in a refused sequence', [passes, refused], ['unavailable', 'unavailable', 2]],
+  ['in a lost sequence', [passes, lost], ['unavailable?', 'unavailable', 12]],
+])('a call that times out %s says whether it may run, and the others go on', async (_, fates, expected) => {
+  const { store, results } = storeWith(fates);
+  const soon = { timeoutMs: 5 };
+  const calls = [store.increment('k'), store.increment('k', 10, soon), store.get('k', soon), store.increment('k')];
+  expect(await results(...calls)).toEqual([1, ...expected]);
+});
+
+test('a change of the primary ends a hung attempt, and what has timed out behind it is not sent', async () => {
+  const { store, results, caller } = storeWith([hangs]);
+  const first = store.increment('k');
+  await results(store.increment('k', 10, { timeoutMs: 20 }));
+  caller.primaryChanged(0);
+  expect(await results(first, store.get('k'))).toEqual([1, 1]);
+});
+
+test('a write that was given up does not undo a later one, although an older call is open', async () => {
+  let arrive;
+  const { store, results } = storeWith([refused, (run) => ((arrive = run), lost())]);
+  await results(store.set('other', 1), store.set('k', 'old', { timeoutMs: 5 }), store.set('k', 'new'));
+  arrive();
+  expect(await store.get('k')).toBe('new');
+});
+
+test.each([
+  ['log_failed', {}, 1],
+  ['log_failed', { nodes: ['a'] }, 'log_failed'],
+  ['unavailable', { isClosing: true }, 'unavailable'],
+  ['invalid_argument', {}, 'invalid_argument'],
+])('after %s with %o, a call ends with %s', async (code, overrides, result) => {
+  const { store, results } = storeWith([() => failure(code, false)], overrides);
+  expect(await results(store.increment('k'))).toEqual([result]);
+});
+
+test('an asynchronous change may read its key, updates still take turns, and the order returns', async () => {
+  const { store, results, sent } = storeWith();
+  const add = () => store.update('k', (was) => was + 1);
+  const reading = () => store.update('k', async () => ((await store.get('k')) ?? 0) + 1);
+  expect(await results(reading(), add(), reading())).toEqual([1, 2, 3]);
+  expect(sent.filter((verb) => verb === 'set')).toHaveLength(3);
+  await reading();
+  expect(await results(add(), store.get('k'))).toEqual([5, 5]);
+  await expect(store.update('k', () => JSON.parse(''))).rejects.toThrow('JSON');
+  expect(
+    await results(
+      store.update('k', () => undefined),
+      store.get('k'),
+    ),
+  ).toEqual([undefined, undefined]);
+});
+
+test.each([
+  ['capacity_exhausted', 'x'.repeat(2_000)],
+  ['payload_too_large', 'x'.repeat(2_000_000)],
+  ['invalid_options', Symbol()],
+])('an entry of a cache that is refused with %s leaves no stale one', async (code, value) => {
+  const { store, results } = storeWith([], {}, 1_000);
+  await store.setEvictable('k', ['old'], {});
+  expect(await results(store.setEvictable('k', [value], {}))).toEqual([code]);
+  expect(await store.get('k')).toBeUndefined();
+});
+
+test.each([
+  ['key must be text', (store) => store.get(1)],
+  ['at most 1024 bytes', (store) => store.get('ü'.repeat(513))],
+  ['surrogate', (store) => store.get('\ud800')],
+  ['ttlMs must be', (store) => store.set('k', 1, { ttlMs: 0 })],
+  ['timeoutMs must be', (store) => store.get('k', { timeoutMs: 0 })],
+  ['true or false', (store) => store.set('k', 1, { ifAbsent: 1 })],
+  ['cannot be combined', (store) => store.set('k', 1, { ifAbsent: true, ifVersion: 1 })],
+  ['ifVersion must be', (store) => store.delete('k', { ifVersion: -1 })],
+  ['by must be', (store) => store.increment('k', NaN)],
+  ['beyond 2^53', (store) => store.set('k', 2 ** 53 - 1).then(() => store.increment('k'))],
+  ['change must be', (store) => store.update('k', 1)],
+])('a wrong call is refused: %s', async (words, call) => {
+  await expect(call(storeWith().store)).rejects.toThrow(words);
+});
+
+test('a process has at most 256 MiB of open calls', async () => {
+  const { caller, results } = storeWith([], { primaryOf: () => JSON.parse('') });
+  const request = { verb: 'set', key: 'k', value: 'x'.repeat(2 ** 20) };
+  const call = () => caller.call(0, request, 10).catch(({ name }) => name);
+  const open = Array.from({ length: 256 }, call);
+  expect(call).toThrow('256 calls of the store wait');
+  await results(...open);
+  expect(await call()).toBe('SyntaxError');
+});
+
+test.each([
+  [512, 1],
+  [4, 2 ** 20],
+])('a window takes %i calls of %i bytes, and then one for each that leaves, in order', async (count, bytes) => {
+  const [window, entered] = [new CallWindow(), []];
+  for (let at = 0; at < count + 3; at++) void window.enter(bytes)?.then(() => entered.push(at));
+  for (const _ of [1, 2]) window.leave(bytes);
+  await turn();
+  expect(entered).toEqual([count, count + 1]);
+});
