@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { BrokenLaw } from './laws.js';
+import { run } from './runner.js';
 
 /** Cases, and what must hold for each. `check` throws a `BrokenLaw`. */
 export interface Property<Case> {
@@ -26,11 +27,20 @@ export function search<Case>({ cases, check, smaller }: Property<Case>, runs: nu
     }
   };
   let shrinks = 0;
-  const property = fc.property(cases, (one) => (failure !== undefined && ++shrinks > shrinksMax) || holds(one));
-  const { errorInstance, seed: drawn } = fc.check(property, { numRuns: runs, ...(seed !== undefined && { seed }) });
+  let thrown: { readonly error: unknown } | undefined;
+  const passes = (one: Case): boolean => {
+    try {
+      return ((failure ?? thrown) !== undefined && ++shrinks > shrinksMax) || holds(one);
+    } catch (error) {
+      if (fc.PreconditionFailure.isFailure(error)) throw error;
+      thrown = { error };
+      return false;
+    }
+  };
+  const drawn = run(cases, passes, runs, seed);
   if (failure === undefined) {
-    if (errorInstance === null) return;
-    throw errorInstance;
+    if (thrown === undefined) return;
+    throw thrown.error;
   }
   let isSmallest = fc.readConfigureGlobal().endOnFailure === true;
   while (smaller && !isSmallest) isSmallest = [...smaller(failure.one)].every(holds);
