@@ -15,6 +15,7 @@ import type { Failure, ServiceRun } from './service-run.js';
 const places: Record<Failure['source'], string> = {
   start: 'in start',
   workload: 'in the workload',
+  hang: 'in the workload',
   close: 'in close',
   invariant: 'in the invariant',
   process: 'in a process',

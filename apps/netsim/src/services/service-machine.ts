@@ -19,9 +19,18 @@ export interface Surroundings<Service> {
   fail(source: 'start' | 'workload' | 'close', error: unknown): void;
 }
 
+export interface OpenCall {
+  /** Counts the calls of a run, from 1 on. */
+  readonly number: number;
+  readonly node: string;
+  readonly atMs: number;
+}
+
 interface Process<Service> extends SimProcess {
   readonly env: SimEnv;
   readonly given: ServiceProcess;
+  /** The calls of the workload that have not ended, oldest first. */
+  readonly calls: Set<OpenCall>;
   isReady?: boolean;
   /** Present from the end of the start to the beginning of a stop. */
   running?: { readonly service: Service } | undefined;
@@ -47,17 +56,25 @@ export class ServiceMachine<Service> extends SimulatedMachine<Process<Service>> 
     return this.running !== undefined && this.latest?.isReady === true;
   }
 
+  /** Those of a process that has died do not count. */
+  get openCalls(): readonly OpenCall[] {
+    return this.running ? [...this.latest!.calls] : [];
+  }
+
   /** Calls the workload once. `onEnd` is not called if the process dies first. */
-  request(onEnd: (error?: EngramError) => void): void {
+  request(call: OpenCall, onEnd: (error?: EngramError) => void): void {
     const process = this.latest!;
     process.env.clock.soon(async () => {
       if (!process.running) return;
+      process.calls.add(call);
       try {
         await this.#run.test.workload?.(process.running.service, process.given);
         onEnd();
       } catch (error) {
         if (this.#run.expected.has(error)) onEnd(error);
         else this.#run.fail('workload', error);
+      } finally {
+        process.calls.delete(call);
       }
     });
   }
@@ -66,6 +83,7 @@ export class ServiceMachine<Service> extends SimulatedMachine<Process<Service>> 
     const host = simulatedHost(this, env, this.#run.world.network, (error) => this.#run.expected.handlerThrew(error));
     const process: Process<Service> = {
       env,
+      calls: new Set(),
       given: { host, name: this.id, address: this.swimAddress, peers: this.#run.peers(this) },
       stop: () => env.clock.soon(() => void this.#close(process)),
     };

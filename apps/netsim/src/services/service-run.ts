@@ -11,12 +11,13 @@ import {
 import { shorten } from '@engram/kernel';
 import { runWorld, type RealTimeGuard } from '@engram/kernel/internal/run-world';
 import { SimFailure } from '@engram/kernel/sim';
+import { seconds } from '../checkers/checker.js';
 import { Ambient } from './ambient/ambient.js';
 import { captureOutput } from './capture-output.js';
 import { ExpectedErrors } from './expected-errors.js';
 import { forbidThreadPool, importAdvice } from './guard.js';
 import type { ResolvedOptions } from './options.js';
-import { ServiceMachine, type Surroundings } from './service-machine.js';
+import { ServiceMachine, type OpenCall, type Surroundings } from './service-machine.js';
 import type { ServiceTest } from './service-test.js';
 
 export interface ServicePlan extends Pick<ResolvedOptions, 'names' | 'durationMs' | 'settleMs'> {
@@ -27,15 +28,13 @@ export interface ServicePlan extends Pick<ResolvedOptions, 'names' | 'durationMs
 }
 
 export interface Failure {
-  /** `process`: an error that nobody handled. `host`: a use of the real machine. */
-  readonly source: 'start' | 'workload' | 'close' | 'invariant' | 'process' | 'host' | 'orchestrator';
+  /** `process`: an error that nobody handled. `host`: a use of the real machine. `hang`: a call that does not end. */
+  readonly source: 'start' | 'workload' | 'hang' | 'close' | 'invariant' | 'process' | 'host' | 'orchestrator';
   readonly error: unknown;
   readonly atMs: number;
 }
 
-export interface Request {
-  readonly node: string;
-  readonly atMs: number;
+export interface Request extends OpenCall {
   outcome: 'acknowledged' | 'failed' | 'unknown';
 }
 
@@ -110,7 +109,7 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
       if (!(error instanceof SimFailure)) throw error;
       this.fail('process', error.cause);
     } finally {
-      ambient.end(guard?.used !== undefined || this.failure?.source === 'start');
+      ambient.end(guard?.used !== undefined || this.failure?.source === 'start' || this.failure?.source === 'hang');
     }
     // Whatever else went wrong may be a consequence.
     if (guard?.used) this.failure = { source: 'host', error: guard.used, atMs: this.nowMs };
@@ -199,9 +198,14 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
       // The draws do not depend on the faults, so a run with fewer faults has the same requests.
       const machine = random.pick(this.#serving);
       if (!machine.running || !this.test.workload) continue;
-      const request: Request = { node: machine.id, atMs: this.nowMs, outcome: 'unknown' };
+      const request: Request = {
+        number: this.requests.length + 1,
+        node: machine.id,
+        atMs: this.nowMs,
+        outcome: 'unknown',
+      };
       this.requests.push(request);
-      machine.request((error) => {
+      machine.request(request, (error) => {
         request.outcome = error ? 'failed' : 'acknowledged';
         if (!error) return;
         this.refusal = error;
@@ -210,7 +214,23 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
     }
   }
 
+  /** An invariant says nothing about the code that a call has not reached. */
+  async #allCallsEnded(): Promise<boolean> {
+    const { settleMs } = this.plan;
+    const open = () => this.#machines.flatMap(({ openCalls }) => openCalls);
+    for (const endMs = this.nowMs + settleMs; open().length > 0 && this.nowMs < endMs; ) await this.sleep(100);
+    const [first, ...others] = open().sort((a, b) => a.number - b.number);
+    if (!first) return true;
+    const lines = [
+      `call ${first.number}, which began in ${first.node} at ${seconds(first.atMs)}, has not ended ${settleMs} ms after the faults${others.length > 0 ? `, like ${others.length} more` : ''}.`,
+      'Look for a deadlock, a wait without a timeout, or a wait for something real, such as a thread. If calls take that long, raise settleMs.',
+    ];
+    this.fail('hang', new Error(lines.join('\n')));
+    return false;
+  }
+
   async #check(): Promise<void> {
+    if (!(await this.#allCallsEnded())) return;
     const { settleMs } = this.plan;
     let latest: unknown = new Error(`the invariant has not returned within ${settleMs} ms`);
     this.world.at(this.nowMs + settleMs, () => this.fail('invariant', latest));

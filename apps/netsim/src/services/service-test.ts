@@ -23,7 +23,8 @@ export interface ServiceTest<Service> {
   start(process: ServiceProcess): Service | PromiseLike<Service>;
   /**
    * Makes one request in a running process. It is called about ten times a second, and calls may overlap. An `EngramError`
-   * that a fault explains, such as `unavailable`, counts as a failed request. Any other error fails the run.
+   * that a fault explains, such as `unavailable`, counts as a failed request. Any other error fails the run, and so does
+   * a call that has not ended `settleMs` after the faults, unless its process has died.
    */
   workload?(service: Service, process: ServiceProcess): unknown;
   /** Throws or returns false if something is wrong. It is called after the faults, until it holds or `settleMs` is over. */
@@ -42,7 +43,7 @@ export interface SimulateServiceOptions {
   readonly orchestrator?: OrchestratorOptions;
   /** How long the workload and the faults go on. @default 30_000 */
   readonly durationMs?: number;
-  /** How long the processes may take to start, and the invariant to hold after the faults. @default 60_000 */
+  /** How long the processes may take to start and, after the faults, the calls to end and then the invariant to hold. @default 60_000 */
   readonly settleMs?: number;
   /** Receives the timeline page of a failure. @default a new temporary directory */
   readonly reportDirectory?: string;
@@ -53,6 +54,6 @@ export interface PassedRun {
   readonly seed: number;
   /** A hash of every packet, timer and fault. The same code and seed give the same hash in every process. */
   readonly hash: string;
-  /** Calls of the workload. Those that neither succeeded nor failed were cut short by a crash, or still waited at the end. */
+  /** Calls of the workload. Those that neither succeeded nor failed were cut short by the end of their process. */
   readonly requests: { readonly begun: number; readonly succeeded: number; readonly failed: number };
 }

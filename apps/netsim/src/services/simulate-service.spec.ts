@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { createServer } from 'node:http';
+import { createServer, get } from 'node:http';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,6 +9,7 @@ import { createGzip, gzip, gzipSync } from 'node:zlib';
 import { EngramError } from '@engram/kernel';
 import { nextTurn, systemClock, turnForShortWork } from '@engram/kernel/node';
 import { createSwim } from '@engram/swim';
+import { parseAstAsync } from 'rollup/parseAst';
 import { afterAll, expect, test } from 'vitest';
 import { simulateService, type ServiceTest, type SimulateServiceOptions } from '../index.js';
 import { stopLingering } from './ambient/ambient.js';
@@ -63,6 +64,8 @@ test.each([
   ],
   ['a socket', () => createServer().listen(0, '127.0.0.1')],
   ['a socket', () => connect(join(reportDirectory, 'socket'))],
+  ['a socket', () => get({ socketPath: join(reportDirectory, 'socket'), timeout: 1 }).on('error', () => undefined)],
+  ['an asynchronous native add-on', () => parseAstAsync('1')],
   ['the thread pool', () => createGzip().write('tea')],
   ['the thread pool', () => gzip('tea', () => undefined)],
   ['the thread pool', () => crypto.subtle.digest('SHA-256', new Uint8Array(1))],
@@ -100,6 +103,31 @@ test.each<[string, Partial<ServiceTest<unknown>>, SimulateServiceOptions?]>([
   ['faults must be', {}, { faults: ['flood'] }],
 ])('a test fails with "%s"', async (message, parts, options) => {
   await expect(simulate(parts, options)).rejects.toThrow(message);
+});
+
+test.each([{ faults: [] }, { orchestrator: { changes: [{ kind: 'scale', to: 4 }] } }])(
+  'a call that hangs among others that succeed fails its seed, and is named: %j',
+  async (options) => {
+    const setUp = (calls = 0) => ({ start() {}, invariant() {}, workload: () => ++calls === 3 && never() });
+    await expect(simulateService(setUp, { durationMs: 2_000, reportDirectory, ...options })).rejects.toThrow(
+      /^Seed 1 fails in the workload .*: call 3, which began in n\d at [\d.]+ s, has not ended 60000 ms after the faults\./,
+    );
+  },
+);
+
+test('the invariant sees the effect of a slow call', async () => {
+  const slow = {
+    start: () => [],
+    workload: (done, { host }) => host.sleep(9_000).then(() => done.push(1)),
+    invariant: (services) => services.flat().length === 0,
+  };
+  await expect(simulate(slow, { faults: [] })).rejects.toThrow('the invariant returned false');
+});
+
+test('a call need not end if its process dies', async () => {
+  const options = { faults: ['kill'], durationMs: 20_000 };
+  const [{ requests }] = await simulate({ workload: (_, { host }) => host.sleep(3_000) }, options);
+  expect(requests.succeeded).toBeLessThan(requests.begun);
 });
 
 test('synchronous compression is allowed', async () => {

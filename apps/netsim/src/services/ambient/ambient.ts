@@ -3,7 +3,7 @@ import Module from 'node:module';
 import { setSimulatedCaller } from '@engram/kernel/internal/node';
 import type { RealTimeGuard } from '@engram/kernel/internal/run-world';
 import type { SimWorld } from '@engram/kernel/sim';
-import { adviceFor, realWork } from '../guard.js';
+import { adviceFor, realWorkOf } from '../guard.js';
 import { simulateDateHeader } from './date-header.js';
 import { Journal } from './journal.js';
 import { Owner, type Life, type SharedByOwners } from './owner.js';
@@ -157,7 +157,8 @@ export class Ambient implements SharedByOwners {
   /** An exception in a hook would end the process, so this only fails the run. */
   sawResource(type: string, owner: Owner | undefined): void {
     if (owner ? owner.run !== this : !this.#guard.isWatching) return;
-    if (Object.hasOwn(realWork, type)) this.refuse(realWork[type]!, init);
+    const work = realWorkOf(type);
+    if (work) this.refuse(work, init);
     else if (realRandom.includes(type)) this.journal.escaped('drew real random bytes', init);
   }
 }
