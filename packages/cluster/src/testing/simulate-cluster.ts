@@ -23,7 +23,7 @@ export interface SimulateClusterOptions<State extends StateMachine> {
   readonly seed: number | string;
   /** Number of nodes that form the cluster. @default 3 */
   readonly nodes?: number;
-  /** Creates the empty state of a node, at every start of it. */
+  /** Creates the empty state of a node, at every start of it. `simulateCluster` needs none for the store and locks. */
   readonly stateMachine: () => State;
   /** Latency, loss and other faults of every link. @default a local network that loses one packet in a thousand */
   readonly link?: LinkOptions;
@@ -152,8 +152,8 @@ export interface SimulatedNode<State extends StateMachine> {
  * await cluster.settle(cluster.nodes[1].append('/home', another));
  * ```
  */
-export async function simulateCluster<State extends StateMachine>(
-  options: SimulateClusterOptions<State>,
+export async function simulateCluster<State extends StateMachine = never>(
+  options: Omit<SimulateClusterOptions<State>, 'stateMachine'> & { readonly stateMachine?: () => State },
 ): Promise<SimulatedClusterHandle<State>> {
   checkOptions('simulateCluster', options, {
     seed: true,
@@ -178,7 +178,7 @@ export class Cluster<State extends StateMachine> extends Simulation implements S
   readonly nodes: Machine<State>[] = [];
   /** Shared by all machines. */
   readonly program: Program = { optionsOf: () => ({}), stop: (node) => node.leave() };
-  readonly #stateMachine: () => State;
+  readonly #stateMachine: (() => State) | undefined;
   readonly #settings: Partial<ClusterNodeOptions> & { readonly join: readonly string[] };
   readonly #tuning: NodeTuning;
   readonly #onEvent: (event: SimulatedEvent) => void;
@@ -192,10 +192,12 @@ export class Cluster<State extends StateMachine> extends Simulation implements S
       transcriptLines = 1_000,
       node,
       onEvent = () => undefined,
-    }: SimulateClusterOptions<State>,
+    }: Parameters<typeof simulateCluster<State>>[0],
     tuning: NodeTuning = {},
   ) {
     if (!Number.isSafeInteger(nodes) || nodes < 1) throw new OptionsError('nodes', 'must be a whole number from 1 on');
+    if (stateMachine !== undefined && typeof stateMachine !== 'function')
+      throw new OptionsError('stateMachine', 'must be a function; write stateMachine: () => new YourState()');
     super(seed, transcriptLines, link);
     this.#stateMachine = stateMachine;
     this.#tuning = tuning;
@@ -294,7 +296,7 @@ interface Program {
 /** A process on a simulated machine. */
 interface Process<State> {
   readonly env: SimEnv;
-  readonly state: State;
+  readonly state: State | undefined;
   node: Awaited<ReturnType<typeof startClusterNodeOn>> | undefined;
   isReady: boolean;
   stop(): void;
@@ -306,14 +308,14 @@ export class Machine<State extends StateMachine>
   implements SimulatedNodeHandle<State>
 {
   readonly #program: Program;
-  readonly #stateMachine: () => State;
+  readonly #stateMachine: (() => State) | undefined;
   readonly #settings: Partial<ClusterNodeOptions>;
   readonly #tuning: NodeTuning;
 
   constructor(
     world: SimWorld,
     number: number,
-    stateMachine: () => State,
+    stateMachine: (() => State) | undefined,
     settings: Partial<ClusterNodeOptions>,
     tuning: NodeTuning,
     onEvent: (event: SimulatedEvent) => void,
@@ -328,6 +330,8 @@ export class Machine<State extends StateMachine>
 
   get state(): State {
     if (this.latest === undefined) throw new EngramError('not_ready', `Node ${this.id} has not started yet.`);
+    if (this.latest.state === undefined)
+      throw new EngramError('precondition_failed', 'This cluster has no state: simulateCluster got no stateMachine.');
     return this.latest.state;
   }
 
@@ -394,7 +398,7 @@ export class Machine<State extends StateMachine>
   protected boot(env: SimEnv): Process<State> {
     const process: Process<State> = {
       env,
-      state: this.#stateMachine(),
+      state: this.#stateMachine?.(),
       node: undefined,
       isReady: false,
       stop: () => {
