@@ -15,5 +15,6 @@ export const pskSuite: SecureContextOptions = {
   secureOptions: constants.SSL_OP_NO_TICKET,
 };
 
-/** Whether the result of `tls.getCiphers()` has the suite. That of Deno does not. */
-export const hasPskSuite = (ciphers: readonly string[]): boolean => ciphers.includes(pskSuite.ciphers!.toLowerCase());
+/** Whether the result of `tls.getCiphers()` has the suite. Deno and FIPS mode lack it. Bun before 1.5 lists it, but ignores the key. */
+export const hasPskSuite = (ciphers: readonly string[], bun: string = process.versions['bun'] ?? ''): boolean =>
+  !/^1\.[0-4]\./.test(bun) && ciphers.includes(pskSuite.ciphers!.toLowerCase());

@@ -21,7 +21,10 @@ export function peerKeysOf(
   const keys = new PeerKeys(keyring.secrets(), host.nonce);
   if (!host.hasRealSockets || (tls && !tls.isOptional)) return keys;
   if (!hasPskSuite(getCiphers()))
-    throw new OptionsError('keys', 'need TLS with pre-shared keys, which this runtime lacks; use Node.js or Bun');
+    throw new OptionsError(
+      'keys',
+      'need TLS with pre-shared keys, which this runtime lacks; give certificates in the option tls, or use Node.js without FIPS mode, or Bun 1.5 or newer',
+    );
   keys.encryption = new KeyTls(log);
   return keys;
 }

@@ -25,7 +25,10 @@ const handshakeTimeout = 5_000;
 /** TCP, or with a key TLS in which both ends prove that they have it. */
 export function machineSockets(keyring: Keyring | undefined): Sockets {
   if (keyring && !hasPskSuite(getCiphers()))
-    throw new OptionsError('key', 'needs TLS with pre-shared keys, which this runtime lacks; use Node.js or Bun');
+    throw new OptionsError(
+      'key',
+      'needs TLS with pre-shared keys, which this runtime lacks; use Node.js without FIPS mode, or Bun 1.5 or newer',
+    );
   if (keyring && typeof keyring.onReplaced !== 'function')
     throw new OptionsError('keyring', 'is of an earlier release; import Keyring from @engram/replication');
   return {
