@@ -10,11 +10,25 @@ import { SwimLink } from './swim-link.js';
 import { codecOf, isDataType, type DataType, type Merge, type Mergeable } from './value-codec.js';
 
 /**
+ * A class of mergeable values. `ObservedSet<string>` passes its argument only to the constructor, so `Value` is inferred from
+ * that alone: the index stops the inference from `empty`, and the union admits a constructor that is private.
+ *
+ * @inline
+ */
+type ClassOf<Value> = DataType<[Value, never][Value extends Mergeable<Value> ? 0 : 1]> &
+  (DataType<unknown> | (abstract new (...parts: never) => Value));
+
+/**
  * Opens a map that is kept equal in several processes, with values of a class such as `Counter` of `@engram/conflict`.
  * Resolves when it has the content of the peers that it can reach, when they have sent no further key for 2 s, or after 30 s.
  *
  * @throws EngramError `invalid_options`, `address_in_use`, `data_directory_locked`, `store_damaged`
  */
+export function openSharedMap<Value = never>(
+  type: ClassOf<Value>,
+  options?: SharedMapOptions,
+): Promise<LiveMap<Value, never>>;
+/** Opens a map whose values are made by an object with `empty` and `from`. */
 export function openSharedMap<Value extends Mergeable<Value>>(
   type: DataType<Value>,
   options?: SharedMapOptions,

@@ -1,5 +1,5 @@
 /** Checks what a plan is given, and fills in the defaults of its options. */
-import { checkOptions, EngramError, OptionsError, describeValue, type NodeId } from '@engram/kernel';
+import { checkOptions, EngramError, OptionsError, describeValue } from '@engram/kernel';
 import { withDefaults } from '@engram/kernel/internal/defaults';
 import { partitionsMax, type ClusterPolicies, type PlacementStrategy, type RosterNode } from './cluster-map.js';
 
@@ -21,9 +21,9 @@ export interface BalanceOptions {
    */
   readonly tolerance?: number;
   /** Nodes that get no new replica. They can still be primaries, and give replicas away as any other node. @default none */
-  readonly full?: readonly NodeId[];
+  readonly full?: readonly string[];
   /** Nodes that get a missing replica only if no other node can take it. @default none */
-  readonly avoided?: readonly NodeId[];
+  readonly avoided?: readonly string[];
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { NodeId } from '@engram/kernel';
 import { checkPartitions, checkRoster, checkTable, resolveOptions, type BalanceOptions } from './balancer-input.js';
-import type { ClusterPolicies, PartitionPlacement, RosterNode } from './cluster-map.js';
+import type { ClusterPolicies, PartitionPlacement, RosterNode, NodeIds } from './cluster-map.js';
 import { domainsOf, imbalanceOf, nodeShares } from './node-shares.js';
 
 export type { BalanceOptions };
@@ -11,7 +11,7 @@ export type { BalanceOptions };
  */
 export interface TargetPlacement {
   readonly primary: NodeId;
-  readonly followers: readonly NodeId[];
+  readonly followers: NodeIds;
   /** @deprecated Use `followers`. */
   readonly replicas?: readonly NodeId[];
 }

@@ -69,6 +69,11 @@ export interface ClusterPolicies {
   readonly partition?: 'majority' | 'available';
 }
 
+/**
+ * Ids, among which any string can be looked up. The array comes last, so that `flatMap` infers ids.
+ */
+export type NodeIds = Pick<readonly string[], 'includes' | 'indexOf'> & readonly NodeId[];
+
 /** The replicas of one partition. */
 export interface PartitionPlacement {
   /**
@@ -77,7 +82,7 @@ export interface PartitionPlacement {
    */
   readonly epoch: number;
   readonly primary: NodeId;
-  readonly followers: readonly NodeId[];
+  readonly followers: NodeIds;
   /**
    * Previous primaries that were replaced without stepping down. Their leases must have expired before the current
    * primary acknowledges writes. There are several if a primary was replaced while it still waited for the lease of
@@ -201,7 +206,7 @@ export function contentOf({
 }
 
 /** Returns the nodes that hold a partition, the primary first. */
-export function replicasOf(placement: PartitionPlacement): readonly NodeId[] {
+export function replicasOf(placement: PartitionPlacement): NodeIds {
   return [placement.primary, ...followersOf(placement)];
 }
 

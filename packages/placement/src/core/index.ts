@@ -88,6 +88,7 @@ export {
   type PlacementStrategy,
   type RemovedNode,
   type RosterNode,
+  type NodeIds,
 } from './cluster-map.js';
 export { clusterMapCodec, mapBytesProblem } from './map-codec.js';
 
