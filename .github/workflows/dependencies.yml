@@ -1,4 +1,5 @@
-# Every night, popular packages run in `simulateService` under Vitest, Jest and `node:test`.
+# Every night, popular packages run in `simulateService` under Vitest, Jest and `node:test`,
+# and the ranges of peer dependencies are compared with their newest releases.
 name: Dependencies
 on:
   schedule:
@@ -18,3 +19,5 @@ jobs:
         with:
           node-version: 24
       - run: npm run test:dependencies
+      - run: npm run test:peers
+        if: ${{ !cancelled() }}

@@ -7,6 +7,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, forbidRegistry, run } from './check.mjs';
+import { installNode } from './node-versions.mjs';
 import { installArguments, readTarballs } from './tarballs.mjs';
 
 const isNightly = Boolean(process.env.TEST_NIGHTLY);
@@ -97,7 +98,7 @@ try {
     shell: process.platform === 'win32',
   });
   expect(`npm installs the libraries and ${tools.join(' ')}`, installed.status === 0, installed);
-  await Promise.all([checkRunners().then(checkDeno), checkBundlers().then(checkYarn)]);
+  await Promise.all([checkRunners().then(checkDeno), checkBundlers().then(checkYarn).then(checkFastCheck)]);
 } finally {
   registry.close();
   rmSync(scratch, { recursive: true, force: true });
@@ -152,6 +153,31 @@ async function checkYarn() {
   const installed = await run(process.execPath, [yarn, ...installArguments('yarn', names)], { cwd });
   expect('Yarn installs the libraries', installed.status === 0, installed);
   await check("Yarn's default linker", [yarn, 'node', 'program.mjs'], { cwd });
+}
+
+/** Version 5 needs Node.js 22. */
+async function checkFastCheck() {
+  const node = process.version.startsWith('v20.') ? join(await installNode('24'), 'node') : process.execPath;
+  const cwd = join(scratch, 'strict');
+  cpSync(join(import.meta.dirname, 'consumers/strict.mts'), join(cwd, 'strict.mts'));
+  writeFileSync(join(cwd, 'package.json'), files['package.json']);
+  writeFileSync(join(cwd, '.npmrc'), registry.npmrc);
+  const install = installArguments('npm', ['@engram/conflict', '@engram/gossip', '@engram/placement']);
+  const tsc = [join(project, 'node_modules/typescript/bin/tsc'), '--strict', '--module', 'nodenext', 'strict.mts'];
+  for (const peer of ['fast-check@4', 'fast-check@5']) {
+    const installed = await run('npm', [...install, peer, '@types/node@20', '--prefer-offline', '--no-audit'], {
+      cwd,
+      shell: process.platform === 'win32',
+    });
+    expect(
+      `npm installs conflict beside ${peer}`,
+      installed.status === 0 && !installed.stderr.includes('ERESOLVE'),
+      installed,
+    );
+    await check(`strict TypeScript with ${peer}`, tsc, { cwd, prints: '' });
+    const ran = await run(node, ['strict.mjs'], { cwd });
+    expect(`mergeLaws with ${peer}`, ran.status === 0, ran);
+  }
 }
 
 async function checkDeno() {
