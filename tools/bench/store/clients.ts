@@ -1,18 +1,23 @@
-/** The three calls of the benchmark for each system, through the client that a Node.js service would use. */
+/** The three calls of the benchmark for each system, through the client that a Node.js service would use. For etcd, that client is the limit, so a minimal one runs too. */
 import { createRequire } from 'node:module';
 import { startClusterNode, type ClusterNodeOptions } from '@engram/cluster';
+import { GrpcConnection, grpcMessage } from '../peers/grpc-connection.js';
 
 export type Caller = Record<'set' | 'get' | 'increment', (key: string) => Promise<unknown>>;
 
 export type Target =
   | { readonly system: 'store'; readonly options: ClusterNodeOptions }
+  | { readonly system: 'minimal etcd'; readonly address: string }
   | { readonly system: 'etcd' | 'redis' | 'plain redis'; readonly address: string; readonly clientDirectory: string };
 
 export const value = 'v'.repeat(100);
+/** The result of a call whose client does not read the response. */
+export const undecoded = Symbol('undecoded');
 
 /** Returns a function that gives the caller with a number. */
-export async function connect(target: Target): Promise<(caller: number) => Caller> {
+export async function connect(target: Target): Promise<(caller: number) => Partial<Caller>> {
   if (target.system === 'store') return storeCallers(target.options);
+  if (target.system === 'minimal etcd') return minimalEtcdCallers(target.address);
   const load = createRequire(`${target.clientDirectory}/`);
   return target.system === 'etcd'
     ? etcdCallers(load, target.address)
@@ -47,12 +52,28 @@ function etcdCallers(load: NodeJS.Require, address: string): () => Caller {
   return () => ({ set: (key) => etcd.put(key).value(value).exec(), get: (key) => etcd.get(key).string(), increment });
 }
 
-/** `WAITAOF` blocks its connection until a majority has synced, so each caller of a replicated Redis has its own. */
+/** It encodes each request, but does not decode the response. Without transactions, it cannot increment. */
+async function minimalEtcdCallers(address: string): Promise<() => Partial<Caller>> {
+  const open = async (method: string, ...fields: readonly string[]): Promise<Caller['get']> => {
+    const connection = await GrpcConnection.open(address, `/etcdserverpb.KV/${method}`);
+    return async (key) => {
+      if (await connection.call(grpcMessage(...[key, ...fields].map((text) => Buffer.from(text))))) return undecoded;
+      throw new Error(`etcd has refused ${method} of ${key}`);
+    };
+  };
+  const caller = { set: await open('Put', value), get: await open('Range') };
+  return () => caller;
+}
+
+/**
+ * `WAIT` blocks its connection, so each caller of a replicated Redis has its own. Under `appendfsync always`, a replica syncs
+ * before it answers. `WAITAOF` would learn of that sync only from the answer after it, up to a second later.
+ */
 function redisCallers(load: NodeJS.Require, address: string, isReplicated: boolean): (caller: number) => Caller {
   const open = (): Caller => {
     const redis = new (load('ioredis').Redis)(`redis://${address}`, { enableAutoPipelining: !isReplicated });
     const durable = (write: Promise<unknown>): Promise<unknown> =>
-      isReplicated ? Promise.all([write, redis.call('WAITAOF', 1, 1, 0)]) : write;
+      isReplicated ? Promise.all([write, redis.call('WAIT', 1, 0)]) : write;
     return {
       set: (key) => durable(redis.set(key, value)),
       get: (key) => redis.get(key),

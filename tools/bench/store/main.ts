@@ -78,13 +78,17 @@ async function comparePeers(world: BenchContext): Promise<void> {
       await startService((at) => ({ system: 'etcd', address: etcd.servers[at]!.url, clientDirectory: etcdClient })),
       await startService(() => ({ system: 'redis', address: primary, clientDirectory: redisClient })),
       await startService(() => ({ system: 'plain redis', address: plain, clientDirectory: redisClient })),
+      await startService((at) => ({ system: 'minimal etcd', address: etcd.servers[at]!.url })),
     ];
-    console.log('| | store | etcd | replicated Redis | one plain Redis | store ÷ etcd |\n|---|--:|--:|--:|--:|--:|');
+    console.log(
+      '| | store | ÷ etcd through etcd3 | ÷ replicated Redis | ÷ one plain Redis | ÷ etcd through a minimal client |\n|---|--:|--:|--:|--:|--:|',
+    );
     for (const [title, load] of Object.entries(loads)) {
-      const runs = await inTurns(services.map((service) => [service, load]));
+      const able = load.verb === 'increment' ? services.slice(0, -1) : services;
+      const runs = await inTurns(able.map((service) => [service, load]));
       const figures = runs.map((each) => each.map(({ perSecond, p50Ms }) => (load.callers > 1 ? perSecond : p50Ms)));
-      const cells = figures.map((each) => median(each).toFixed(load.callers > 1 ? 0 : 2)).join(' | ');
-      console.log(`| ${title} | ${cells} | ${pairedRatio(figures[0]!, figures[1]!).value.toFixed(2)} |`);
+      const ratios = figures.slice(1).map((peer) => pairedRatio(figures[0]!, peer).value.toFixed(2));
+      console.log(`| ${title} | ${median(figures[0]!).toFixed(load.callers > 1 ? 0 : 2)} | ${ratios.join(' | ')} |`);
     }
   } finally {
     await endChildren();

@@ -1,7 +1,7 @@
 /** One of the three processes of a service. It runs the loads that it is sent. */
 import { readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { connect, value, type Caller } from './clients.js';
+import { connect, undecoded, value, type Caller } from './clients.js';
 
 export interface Load {
   readonly verb: keyof Caller;
@@ -32,7 +32,7 @@ const mainThreadMs = (): number => Number.parseInt(readFileSync('/proc/thread-se
 async function measure({ verb, callers, keys, seconds, calls }: Load): Promise<Measured> {
   const [delay, tookMs, beganAt] = [monitorEventLoopDelay({ resolution: 5 }), [] as number[], performance.now()];
   const run = async (caller: number): Promise<void> => {
-    const call = callerOf(caller)[verb];
+    const call = callerOf(caller)[verb]!;
     for (
       let next = caller;
       seconds ? performance.now() < beganAt + 1_000 * seconds : next < (calls ?? keys);
@@ -40,7 +40,8 @@ async function measure({ verb, callers, keys, seconds, calls }: Load): Promise<M
     ) {
       const [key, at] = [seconds || calls ? Math.floor(Math.random() * keys) : next, performance.now()];
       const result = await call(`${verb === 'increment' ? 'sum' : 'key'}${String(key).padStart(7, '0')}`);
-      if (verb === 'get' && result !== value) throw new Error(`key ${key} has the value ${result}`);
+      if (verb === 'get' && result !== value && result !== undecoded)
+        throw new Error(`key ${key} has the value ${result}`);
       tookMs.push(performance.now() - at);
     }
   };
