@@ -105,7 +105,7 @@ export class RecoveryMember {
     const { driver } = node;
     driver.recovery.confirmCluster();
     await this.#until(() => driver.core !== undefined);
-    await writeEra(directory, host.files, era, this.#era);
+    await writeEra(directory, host.files, era, this.#era, vote.state.value.format?.number);
     this.#era = era;
     driver.links.admitOnly((peer) => this.#admits(peer));
     driver.recovery.dispatch({ kind: 'register-replaced', firstVersion: era, vote });

@@ -1,0 +1,17 @@
+import { SimulatedFileSystem } from '@engram/replication/testing';
+import { expect, test } from 'vitest';
+import { readText, writeDurably } from '../storage/durable-file.js';
+import { readEra, writeEra } from './era-file.js';
+
+test('an era counts from its first vote on, and a changed digit is damage', async () => {
+  const [files, path] = [new SimulatedFileSystem(), '/data/recovery.json'];
+  const eraAt = (version: number) => readEra('/data', files, () => version);
+  await files.makeDirectory('/data');
+  await writeEra('/data', files, 500, 100, 5);
+  expect([await eraAt(499), await eraAt(500)]).toEqual([100, 500]);
+  await writeDurably(path, (await readText(path, files)).replace('500', '400'), files);
+  await expect(eraAt(500)).rejects.toMatchObject({ code: 'store_damaged' });
+  await writeEra('/data', files, 500, 100, 4);
+  expect(await readText(path, files)).not.toContain('checksum');
+  expect(await eraAt(500)).toBe(500);
+});
