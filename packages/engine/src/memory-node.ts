@@ -6,6 +6,7 @@ import {
   NodeHandle,
   resolveClusterNodeOptions,
   type Host,
+  Advice,
 } from '@engram/cluster/internal/node';
 import type {
   ClusterNodeOptions,
@@ -191,7 +192,9 @@ export interface MemoryNodeHandle extends MemoryNode, ErasesMemories, PurgesClus
  */
 export async function openMemoryNode(options: MemoryNodeOptions): Promise<MemoryNodeHandle> {
   const { maxMemories, maxSpaces, maxRamBytes, ...cluster } = options ?? {};
-  const resolved = resolveClusterNodeOptions(cluster, 'openMemoryNode', { maxMemories, maxSpaces, maxRamBytes });
+  const checked = resolveClusterNodeOptions(cluster, 'openMemoryNode', { maxMemories, maxSpaces, maxRamBytes });
+  const advice = new Advice('memories');
+  const resolved = { ...checked, log: advice.log(checked.log) };
   if (maxRamBytes !== undefined && !(typeof maxRamBytes === 'number' && maxRamBytes >= 2 ** 27))
     throw new OptionsError('maxRamBytes', 'must be at least 134217728 (128 MiB), or Infinity');
   const host = { ...machineHost(), ram: maxRamBytes === undefined ? undefined : machineRam(maxRamBytes, resolved.log) };
@@ -205,7 +208,7 @@ export async function openMemoryNode(options: MemoryNodeOptions): Promise<Memory
         log: resolved.log,
         memory: { ...(maxMemories !== undefined && { maxMemories }), ...(maxSpaces !== undefined && { maxSpaces }) },
       },
-      cluster: settingsOfOptions(host, resolved),
+      cluster: settingsOfOptions(host, resolved, { audience: 'memories' }),
       // Each call has its own time limit.
       routing: { service: 'grpc', retry, budgetMs: Infinity },
       // A program learns of changes through `on`. Their warnings would go to its console.
@@ -221,7 +224,7 @@ export async function openMemoryNode(options: MemoryNodeOptions): Promise<Memory
     const answer = toCallHandler(MemoryDefinition, calls, { messageBytesMax, node: resolved.id });
     await cluster!.listenAt(resolved.listenPeers, answer);
     return new ClusteredMemories(host, node);
-  });
+  }).catch(advice.rethrow);
 }
 
 function infoOf(log: Log): Pick<Log, 'info' | 'warn'> {

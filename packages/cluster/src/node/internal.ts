@@ -117,3 +117,5 @@ export { RequestStreams, type RequestStreamsOptions } from './transport/request-
 export { openDataDirectory, type DataDirectory } from './storage/data-directory.js';
 export { peerKeysOf } from './tls/key-tls.js';
 export { lostMajorityReason } from './watch/majority-watch.js';
+export { Advice } from './advice/advice.js';
+export { remedies } from './advice/remedies.js';

@@ -2,7 +2,6 @@ import { EngramError, type NodeId } from '@engram/kernel';
 import type { ClusterMember, RunningNodeHandle } from './cluster-node.js';
 import type { LeavePlan } from '../core/leaving/departure.js';
 import { leavePlanOf, type LeaveOptions } from './leave.js';
-import { rethrowInLibraryWords } from './library-words.js';
 import type { NodeHandleEvents } from './node-events.js';
 import type { ValueHandle, ValueOptions } from './turns/replicated-value.js';
 import type { ReplicatingNode } from './replicating-node.js';
@@ -21,7 +20,6 @@ export abstract class NodeHandle implements RunningNodeHandle {
 
   constructor(node: ReplicatingNode) {
     this.node = node;
-    if ('recover' in this) node.watch.recovery = 'call recover() on one of the remaining nodes';
   }
 
   get id(): NodeId {
@@ -94,13 +92,13 @@ export abstract class NodeHandle implements RunningNodeHandle {
   }
 
   removeNode(id: string, options?: { readonly signal?: AbortSignal }): Promise<void> {
-    return this.node.removeNode(id, options).catch(rethrowInLibraryWords);
+    return this.node.removeNode(id, options).catch(this.node.watch.advice.rethrow);
   }
 
   /** Ends an upgrade, after which no node can go back. Resolves to whether anything changed. */
   async finalizeUpgrade(): Promise<boolean> {
     this.checkOpen();
-    return (await this.node.driver.execute({ kind: 'finalize-upgrade' }).catch(rethrowInLibraryWords)).changed;
+    return (await this.node.driver.execute({ kind: 'finalize-upgrade' }).catch(this.node.watch.advice.rethrow)).changed;
   }
 
   async leave(options?: LeaveOptions): Promise<void> {

@@ -2,6 +2,7 @@
 import { staticSource, type DiscoverySource } from '@engram/discovery';
 import type { ClusterId, Log, Random } from '@engram/kernel';
 import type { Keyring, SwimOptions, SwimPreset } from '@engram/swim';
+import type { Audience } from './advice/remedies.js';
 import { ClusterKeyring } from './membership/cluster-keyring.js';
 import type { ResolvedClusterNodeOptions } from './cluster-node-options.js';
 import type { ReplicatedNodeOptions } from './driver-options.js';
@@ -53,6 +54,8 @@ export type ReplicationSettings = Omit<
 export interface NodeSettings {
   /** @default that of a library node */
   readonly version?: string | undefined;
+  /** For whom remedies are worded. @default 'server' */
+  readonly audience?: Audience;
   readonly membership: MembershipSettings;
   readonly replication: ReplicationSettings;
   /** Each part has its own stream, so that a draw in one does not shift the draws in the other. */
@@ -70,6 +73,7 @@ export function settingsOfOptions(
   const [key, ...otherKeys] = options.keys.map((each) => each.toString('base64'));
   return {
     version: tuning.version,
+    audience: tuning.audience ?? 'library',
     membership: {
       cluster,
       expect,

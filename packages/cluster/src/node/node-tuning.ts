@@ -3,6 +3,7 @@ import type { Clock, NodeId } from '@engram/kernel';
 import type { ReplicationOptions } from '@engram/replication/core';
 import type { BootstrapPolicies, ClusterCoreOptions, ReadableFormats } from '../core/index.js';
 import type { ClusterNodeHandle } from './cluster-node.js';
+import type { Audience } from './advice/remedies.js';
 import type { ExternalEngine } from './etcd/external-engine.js';
 import type { ReplicatingNode } from './replicating-node.js';
 import type { NodeStore } from './store/node-store.js';
@@ -23,6 +24,8 @@ export interface NodeTuning {
   readonly version?: string;
   /** Adds to a node that does not listen yet. @internal */
   readonly beforeListen?: (parts: NodeParts) => void;
+  /** For whom remedies are worded. @default 'library' */
+  readonly audience?: Audience;
   readonly replication?: ReplicationOptions;
   readonly log?: LogOptions;
   readonly core?: Pick<ClusterCoreOptions, 'stabilizationMs' | 'lostMs' | 'absentNodes'>;

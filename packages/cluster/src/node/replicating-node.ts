@@ -27,7 +27,8 @@ import { settingsOfOptions, type NodeSettings } from './node-settings.js';
 import type { NodeTuning } from './node-tuning.js';
 import { NodeEvents, type NodeHandleEvents } from './node-events.js';
 import { OpenCalls } from './calls/open-calls.js';
-import { inLibraryWords } from './library-words.js';
+import { Advice } from './advice/advice.js';
+import { ForeignClusters } from './membership/foreign-clusters.js';
 import { Readiness } from './readiness.js';
 import type { ReplicatedState } from './replicas/replicated-state.js';
 import { ReplicatedValues, type ValueHandle, type ValueOptions } from './turns/replicated-value.js';
@@ -89,7 +90,6 @@ export class ReplicatingNode {
   /** Resolves when the seeds have answered or failed for the first time. @internal */
   seedsContacted: Promise<unknown> | undefined;
   readonly #host: Host;
-  #isLibrary = false;
   readonly #settings: NodeSettings;
   readonly #events: NodeEvents;
   readonly #readiness: Readiness;
@@ -121,7 +121,7 @@ export class ReplicatingNode {
       const node = await opening.bind(directory, log.recovery.nextLsn > 1);
       node.peers.observe({ onJoined: (clusterId) => options.log.info({ clusterId }, 'joined cluster') });
       node.#listenPeers = options.listenPeers;
-      node.#isLibrary = true;
+      new ForeignClusters(node.peers, options.log, () => nowMs(machine.clock)).listen();
       return node;
     });
   }
@@ -174,7 +174,16 @@ export class ReplicatingNode {
     return {
       driver,
       async bind(directory, hasData) {
-        const shared = { host, driver, directory, hasData, peerKeys, random: random.membership, log };
+        const shared = {
+          host,
+          driver,
+          directory,
+          hasData,
+          peerKeys,
+          random: random.membership,
+          log,
+          stop: driver.recovery.stop,
+        };
         peers = await NodeMembership.open(membership, shared);
         return (node = new ReplicatingNode(host, settings, driver, peers, events));
       },
@@ -206,7 +215,7 @@ export class ReplicatingNode {
       generation: () => peers.swim.self.generation,
       mapChanged: (limitMs) => driver.mapChanged(limitMs),
     });
-    this.watch = new NodeWatch(this, events, host.clock);
+    this.watch = new NodeWatch(this, events, host.clock, new Advice(settings.audience));
     this.#readiness = new Readiness(this.id, driver, this.membership, host.clock);
     peers.observe({ onJoined: () => events.changed(), onMembers: (others) => events.membersSeen(others) });
   }
@@ -218,13 +227,14 @@ export class ReplicatingNode {
 
   /** Why this node takes no part in the cluster any more. Undefined while it does. */
   get failure(): string | undefined {
-    return this.driver.isRemoved ? removedReason : (this.driver.failure ?? this.membership.failure);
+    const reason = this.driver.isRemoved ? removedReason : (this.driver.failure ?? this.membership.failure);
+    return reason && this.watch.advice.text(reason);
   }
 
   /** What the node waits for until it is ready. Undefined when it is. */
   get waitsFor(): string | undefined {
     const missing = this.#readiness.waitsFor();
-    return missing && this.#isLibrary ? inLibraryWords(missing) : missing;
+    return missing && this.watch.advice.text(missing);
   }
 
   /** Whether the node has begun to close. */

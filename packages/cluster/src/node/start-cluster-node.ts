@@ -20,7 +20,7 @@ import { checkReadable, decodeRead, encodeRead, readAsPrimary, readMethod } from
 import { hostOf, type Host } from './host.js';
 import { markIndeterminate } from './calls/indeterminate.js';
 import type { Durability } from './replicas/replicated-log.js';
-import { rethrowInLibraryWords } from './library-words.js';
+import { Advice } from './advice/advice.js';
 import { NodeHandle } from './node-handle.js';
 import type { NodeTuning } from './node-tuning.js';
 import { checkTimeout } from './calls/open-calls.js';
@@ -54,7 +54,7 @@ import { RequestStreams } from './transport/request-streams.js';
 export async function startClusterNode(options: ClusterNodeOptions, state?: StateMachine): Promise<ClusterNodeHandle> {
   const host = hostOf(options?.host);
   if (host.swim && options.tls) throw new OptionsError('tls', 'must be left out on a simulated host, which has no TLS');
-  return startClusterNodeOn(host, options, state).catch(rethrowInLibraryWords);
+  return startClusterNodeOn(host, options, state);
 }
 
 /** The same on another host, such as a simulated one, with a node that shows its driver. */
@@ -73,12 +73,14 @@ export async function startClusterNodeOn(
     storeBytesMax: storeBytesMaxOf(options, host.memoryLimits?.()),
     host: resolveHost(options.host),
   };
+  const advice = new Advice(tuning.audience ?? 'library');
+  resolved.log = advice.log(resolved.log);
   if (state !== undefined) checkStateMachineMethods(state);
   const directory = await waitForDirectory(
     resolved.host,
     () => host.openDirectory(options.dataDirectory, resolved.id, tuning.formats),
     options.waitForDirectoryMs,
-  );
+  ).catch(advice.rethrow);
   return CloseStack.opening(async (opened) => {
     opened.defer(() => directory.release());
     const log = await openWriteAheadLog({
@@ -90,7 +92,7 @@ export async function startClusterNodeOn(
     });
     opened.use(log);
     return StateMachineNode.start(host, resolved, directory, log, state, tuning, opened);
-  });
+  }).catch(advice.rethrow);
 }
 
 const checkpointEveryMs = 5_000;

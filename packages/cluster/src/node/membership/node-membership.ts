@@ -22,6 +22,7 @@ import { ConditionWatch } from './condition-watch.js';
 import { DiscoveryLog } from './discovery-log.js';
 import { KeyRefusals } from './key-refusals.js';
 import { KnownPeersFile, withKnownPeers } from './known-peers-file.js';
+import { checkIsNoSecondCluster, foundsUnasked, guardLoneFounder } from './lone-founder.js';
 
 export interface MembershipParts {
   readonly host: Pick<Host, 'clock' | 'files' | 'swim' | 'divert'>;
@@ -33,6 +34,8 @@ export interface MembershipParts {
   readonly hasData: boolean;
   /** The keys of the streams between nodes. They are replaced together with those of SWIM. */
   readonly peerKeys?: PeerKeys | undefined;
+  /** Ends replication until the next start. */
+  readonly stop?: (reason: string) => void;
   readonly random: Random;
   readonly log: Log;
 }
@@ -99,6 +102,7 @@ export class NodeMembership {
     return CloseStack.opening(async (stack) => {
       const file = new FormationFile(directory, cluster, driver.card.storageId, host.files);
       const record = await file.read();
+      if (record.drew !== undefined) await checkIsNoSecondCluster(parts);
       const peers = settings.remembersPeers ? new KnownPeersFile(directory, log, host) : undefined;
       const known = (await peers?.read()) ?? [];
       if (known.length > 0) log.info({ known }, 'the nodes that this node knew before its restart are contacted too');
@@ -125,7 +129,9 @@ export class NodeMembership {
         ...(host.swim && { machine: host.swim }),
         divert: host.divert,
       }).catch((error: unknown) => Promise.reject(reword(error)));
-      return new NodeMembership(settings, parts, { swim, keys, discovery, peers, file, record });
+      const membership = new NodeMembership(settings, parts, { swim, keys, discovery, peers, file, record });
+      if (foundsUnasked(settings)) guardLoneFounder(membership, parts);
+      return membership;
     });
   }
 

@@ -8,6 +8,7 @@ import type { ClusterMembership } from './cluster-membership.js';
 import type { Initialized } from './formation-driver.js';
 import type { MemberMetadata, NodeServices } from './member-metadata.js';
 import { EventLog } from './event-log.js';
+import { ForeignClusters } from './foreign-clusters.js';
 import { IncompatibleNodes } from './incompatible-nodes.js';
 import { incompatibleReason } from './incompatible-release.js';
 import type { MemberView } from './member-view.js';
@@ -27,16 +28,6 @@ export interface ReportOptions {
  */
 const aloneMessage = 'no seed responded; continuing alone and retrying indefinitely';
 
-/**
- * Minimum time between two reports of a foreign cluster. Nodes of two clusters that have each other as seeds retry
- * without end, and an event for each attempt would displace all others from the event log.
- */
-const foreignEveryMs = 60_000;
-/**
- * How long this node reports the foreign cluster as a failure after its last message. Its nodes try again every 30 s or more
- * often, whatever the preset.
- */
-const foreignNearMs = 60_000;
 /** Minimum time between two reports of a seed that cannot be resolved. */
 const unresolvedEveryMs = 10_000;
 const defaultSwimPort = 7946;
@@ -60,8 +51,7 @@ export class ReportedMembership implements MembershipLifecycle {
   );
   /** Seeds that were reported a moment ago. */
   readonly #unresolved = new Set<string>();
-  /** The last contact with another cluster of the same name. */
-  #foreign: { readonly atMs: number; readonly toldAtMs: number; readonly detail: string } | undefined;
+  readonly #foreign: ForeignClusters;
 
   constructor(membership: NodeMembership, { removed = () => noNodes, wallClockMs, log }: ReportOptions) {
     const { swim } = membership;
@@ -71,6 +61,7 @@ export class ReportedMembership implements MembershipLifecycle {
     this.#removed = removed;
     this.#wallClockMs = wallClockMs;
     this.#log = log;
+    this.#foreign = new ForeignClusters(membership, log, wallClockMs);
     this.#listen();
     membership.observe({ onJoined: (clusterId, how) => this.#joined(clusterId, how) });
     this.#startedAtMs = wallClockMs();
@@ -106,8 +97,7 @@ export class ReportedMembership implements MembershipLifecycle {
   }
 
   failure(): string | undefined {
-    const isNear = this.#foreign !== undefined && this.#wallClockMs() - this.#foreign.atMs < foreignNearMs;
-    return this.#cluster.failure ?? this.#cluster.lackOfRoom ?? (isNear ? this.#foreign?.detail : undefined);
+    return this.#cluster.failure ?? this.#cluster.lackOfRoom ?? this.#foreign.nearby;
   }
 
   /**
@@ -216,9 +206,9 @@ export class ReportedMembership implements MembershipLifecycle {
     swim.on('refuted', ({ by, incarnation }) =>
       this.#log.info({ by, incarnation }, 'this node refuted a false claim about itself, such as that it is dead'),
     );
+    this.#foreign.listen((detail) => this.recordEvent('foreign-cluster', detail));
     swim.on('rejected', ({ reason, meaning, from, count }) => {
-      if (reason === 'other-cluster-id') return this.#reportForeignCluster(from);
-      this.#log.warn({ reason, from, count }, `packets were dropped: ${meaning}`);
+      if (reason !== 'other-cluster-id') this.#log.warn({ reason, from, count }, `packets were dropped: ${meaning}`);
     });
     swim.on('seed-failed', ({ seed, reason }) => this.#reportUnresolved(seed, reason));
     swim.on('generation-not-kept', ({ generation, error }) =>
@@ -234,25 +224,6 @@ export class ReportedMembership implements MembershipLifecycle {
     this.#unresolved.add(seed);
     after(this.#membership.clock, unresolvedEveryMs, () => this.#unresolved.delete(seed));
     this.#log.warn({ seed, reason }, 'a seed cannot be resolved; retrying');
-  }
-
-  /** Two clusters have the same name: an address was reused, or the cluster was formed on two nodes independently. */
-  #reportForeignCluster(from: string): void {
-    const now = this.#wallClockMs();
-    if (this.#foreign !== undefined && Math.abs(now - this.#foreign.toldAtMs) < foreignEveryMs) {
-      this.#foreign = { ...this.#foreign, atMs: now };
-      return;
-    }
-    const { clusterId } = this.formation();
-    const detail = [
-      `a node at ${from} belongs to another cluster that is also called ${this.cluster}, not to ${clusterId}; its messages are ignored.`,
-      'If one of the two was recovered with `engram cluster recover`, stop the other and apply the same plan to it.',
-      'Otherwise, if they were to be one cluster, export the memories of one of the two, empty its data directories and start its nodes again: they join the other.',
-      'Or give each cluster a name of its own, and each node the seeds of its own cluster',
-    ].join(' ');
-    this.#foreign = { atMs: now, toldAtMs: now, detail };
-    this.#log.error({ cluster: this.cluster, clusterId, from }, detail);
-    this.#append('foreign-cluster', this.#nodeOf(this.#swim.self), detail);
   }
 
   #changed({ type, member }: MemberChange<MemberMetadata>): void {

@@ -1,6 +1,6 @@
 import { tracingChannel } from 'node:diagnostics_channel';
 import { nowMs, type Clock, type NodeId } from '@engram/kernel';
-import { rethrowInLibraryWords } from '../library-words.js';
+import { Advice } from '../advice/advice.js';
 
 /** The calls of one method in this process, since the node's start. */
 export interface CallMetrics {
@@ -18,9 +18,11 @@ const channel = tracingChannel('engram.cluster.call');
 export class CallWatch {
   readonly #node: NodeId;
   readonly #clock: Clock;
+  readonly #advice: Advice;
   readonly #counts = new Map<string, Record<keyof CallMetrics, number>>();
 
-  constructor(node: NodeId, clock: Clock) {
+  constructor(node: NodeId, clock: Clock, advice = new Advice('library')) {
+    this.#advice = advice;
     this.#node = node;
     this.#clock = clock;
   }
@@ -44,7 +46,7 @@ export class CallWatch {
       },
       (error: unknown) => {
         settled('rejected');
-        return rethrowInLibraryWords(error);
+        return this.#advice.rethrow(error);
       },
     );
   }

@@ -1,6 +1,7 @@
 import type { Clock, NodeId } from '@engram/kernel';
 import { replicasOf } from '@engram/placement';
 import type { SwimMetrics } from '@engram/swim';
+import { Advice } from '../advice/advice.js';
 import type { NodeEvents } from '../node-events.js';
 import { partitionsShortOf } from '../replicas/replica-count.js';
 import { logHasFailed } from '../replicas/room-watch.js';
@@ -48,14 +49,16 @@ const badDiskReason = (error: string | undefined): string =>
 /** Tells a program how its node is: through metrics, the event `failed`, and warnings of a lost majority. */
 export class NodeWatch {
   readonly calls: CallWatch;
+  readonly advice: Advice;
   /** The way back from a lost majority, as the warning names it. */
   recovery = 'run `engram cluster recover`';
   readonly #node: ReplicatingNode;
   readonly #events: NodeEvents;
   #wasFailed = false;
 
-  constructor(node: ReplicatingNode, events: NodeEvents, clock: Clock) {
-    this.calls = new CallWatch(node.id, clock);
+  constructor(node: ReplicatingNode, events: NodeEvents, clock: Clock, advice = new Advice()) {
+    this.advice = advice;
+    this.calls = new CallWatch(node.id, clock, advice);
     this.#node = node;
     this.#events = events;
     node.peers.observe({ onCheck: () => this.#check() });
@@ -94,7 +97,7 @@ export class NodeWatch {
   checkFailure(): void {
     const [reason, wasFailed] = [this.#failure, this.#wasFailed];
     this.#wasFailed = reason !== undefined;
-    if (reason !== undefined && !wasFailed) this.#events.emit('failed', { reason });
+    if (reason !== undefined && !wasFailed) this.#events.emit('failed', { reason: this.advice.text(reason) });
   }
 
   /** A removal is asked for, and so no failure. */

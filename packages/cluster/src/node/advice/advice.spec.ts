@@ -1,11 +1,12 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { EngramError } from '@engram/kernel';
 import { expect, onTestFinished, test } from 'vitest';
-import { mapOf, node as nodeId, placed } from '../../test/maps.js';
-import { planCommand } from '../core/admin-commands.js';
-import { startClusterNode, type ClusterNodeOptions } from '../index.js';
-import { inLibraryWords } from './library-words.js';
+import { mapOf, node as nodeId, placed } from '../../../test/maps.js';
+import { planCommand } from '../../core/admin-commands.js';
+import { startClusterNode, type ClusterNodeOptions } from '../../index.js';
+import { Advice } from './advice.js';
 
 async function starter() {
   const dataDirectory = await mkdtemp(join(tmpdir(), 'engram-words-'));
@@ -66,6 +67,17 @@ test.each([
     force: false,
   });
   const { message, hint } = refusal as { message: string; hint: string };
-  expect(inLibraryWords(message)).toMatch(/for 3 replicas per partition$/);
-  expect(inLibraryWords(hint)).toBe(`Add ${4 - ids.length} more, and try again.`);
+  expect(new Advice('library').text(message)).toMatch(/for 3 replicas per partition$/);
+  expect(new Advice('library').text(hint)).toBe(`Add ${4 - ids.length} more, and try again.`);
+});
+
+test.each([
+  ['server', 'run `engram cluster recover`', 'run `engram purge`'],
+  ['library', 'call recover()', 'call purge()'],
+  ['memories', 'stop the remaining nodes', 'call purge()'],
+])('the log of the audience %s has its own remedies', (audience, recover, purge) => {
+  const lines = [];
+  const log = new Advice(audience).log({ warn: ({ err }, message) => lines.push(message, err.hint) });
+  log.warn({ err: new EngramError('disk_full', '', { hint: 'run `engram purge`' }) }, 'run `engram cluster recover`');
+  expect(lines).toEqual([expect.stringContaining(recover), purge]);
 });

@@ -1,0 +1,120 @@
+/**
+ * What each kind of user can do about a problem. The code states a remedy in the server's words, which are also its key here,
+ * because errors travel between nodes of several releases as text. A test keeps this table and the code in step.
+ */
+
+/** The audiences, each with the one whose words it gets where a row has none for it. */
+export const audiences = {
+  server: undefined,
+  /** Programs that call `startClusterNode`. */
+  library: 'server',
+  /** Programs that call `openMemoryNode`. */
+  memories: 'library',
+} as const;
+
+export type Audience = keyof typeof audiences;
+
+/** `…` stands for a value, such as a name or a number. */
+export type Remedy = { readonly server: string } & { readonly [audience in Audience]?: string };
+
+export const remedies: readonly Remedy[] = [
+  // Forming a cluster
+  {
+    server: 'waiting for a cluster to join; form one with `engram cluster init` on one node, once',
+    library: 'a cluster to join; to form a new one, set `expect`, or list each node in its own `join` too',
+  },
+  {
+    server: 'form a cluster around them with `engram cluster init` on this node',
+    library: 'start it with an empty data directory, and store them again',
+  },
+  {
+    server: 'Export them with `engram export`, start the node with an empty data directory, and import them',
+    library: 'Start the node with an empty data directory, and store them again',
+  },
+  { server: 'cluster.bootstrap_expect', library: '`expect`' },
+  { server: 'another bootstrap_expect', library: 'another `expect`' },
+  {
+    server: 'name the other nodes in its seeds, and remove its bootstrap_expect',
+    library: 'list the other nodes in its `join`, and leave `expect` out',
+  },
+  {
+    server:
+      'If one of the two was recovered with `engram cluster recover`, stop the other and apply the same plan to it. Otherwise, if',
+    library: 'If',
+  },
+  { server: 'export the memories of one of the two', library: 'save the data of one of the two' },
+
+  // Options that do not fit the directory or the other nodes
+  { server: 'node.id is …, but the data directory', library: 'id is …, but the data directory' },
+  { server: 'Remove node.id (or --node-id) to continue as', library: 'Set id to' },
+  { server: 'that this node had with --node-id', library: 'that this node had' },
+  { server: 'its own node.id', library: 'its own id' },
+  { server: 'cluster.name is …, but this node', library: 'cluster is …, but this node' },
+  { server: 'Set cluster.name to', library: 'Set cluster to' },
+  { server: 'its cluster; its memories can be exported and imported', library: 'its cluster' },
+  { server: 'of this machine with --data-dir', library: 'of this machine' },
+  { server: 'that `engram cluster health` shows on another node', library: 'from that file on another node' },
+  { server: 'to that, or cluster.placement.partitions in a server', library: 'to that' },
+  { server: 'another cluster.placement.partitions', library: 'another policies.partitions' },
+  {
+    server: 'start it with cluster.enabled = false, run `engram export`, and import that into',
+    library: 'copy its memories into',
+  },
+  { server: 'the same cluster.swim.keys', library: 'the same keys' },
+  {
+    server: '`engram certs show FILE` says what a file contains, and `engram certs create` makes new ones',
+    library: 'Check the files of `tls`; `openssl x509 -noout -text -in FILE` says what a certificate contains',
+  },
+  {
+    server: 'Check cluster.tls on both nodes; `engram certs show FILE`',
+    library: 'Check `tls` on both nodes; `openssl x509 -noout -text -in FILE`',
+  },
+  { server: 'cluster.tls.ca_file', library: 'tls.caFile' },
+
+  // Looking at the cluster
+  { server: 'GET /api/v1/cluster/health says', library: '`waitsFor` says' },
+  { server: 'GET /api/v1/cluster/nodes lists', library: 'members() lists' },
+  {
+    server: 'GET /api/v1/cluster/replication/status names the voters',
+    library: 'members() shows which nodes are alive',
+  },
+  { server: '`engram members`', library: 'members()' },
+  {
+    server: '`engram status` shows which replicas are missing',
+    library: 'metrics() shows whether replicas are missing',
+  },
+
+  // Too few replicas
+  {
+    server: 'copies, and this space has',
+    library: 'copies, and this partition has',
+    memories: 'copies, and this space has',
+  },
+  { server: 'Omit ack: the response', library: 'Omit ack: the result' },
+  { server: '`engram status` shows what is missing', library: 'each needs a node of its own' },
+  { server: 'Add a node, or undrain one,', library: 'Add a node,' },
+  { server: 'replicas per partition (factor …)', library: 'replicas per partition' },
+  { server: 'or lower the factor to …, or send force=true to accept ….', library: 'and try again.' },
+  { server: 'decommission their nodes; `engram status` names them', library: 'remove their nodes with removeNode()' },
+  {
+    server: 'run `engram cluster recover`',
+    library: 'call recover() on one of the remaining nodes',
+    memories:
+      'stop the remaining nodes, and recover their directories with the server: docs/operations/majority-lost.md',
+  },
+
+  // Upgrades
+  { server: 'run `engram upgrade finalize`', library: 'call finalizeUpgrade()' },
+  { server: 'Run `engram upgrade finalize`', library: 'Call finalizeUpgrade()' },
+  {
+    server: 'decommission them. GET /api/v1/cluster/nodes shows their versions',
+    library: 'remove them with removeNode()',
+  },
+
+  // Memories
+  { server: 'run `engram purge`', library: 'call purge()' },
+  { server: 'stored in it. GET /api/v1/spaces lists those that exist', library: 'stored in it' },
+  { server: 'keeps it, GET /api/v1/cluster/conflicts lists the others', library: 'keeps it' },
+  { server: 'Change the policy with `engram spaces set … --ack default`, or add nodes', library: 'Add nodes' },
+  { server: 'more time with `timeout_ms`', library: 'more time with `timeoutMs`' },
+];

@@ -1,0 +1,62 @@
+/**
+ * A node that knows no other address founds a cluster whenever its directory is empty, also when it has only lost its disk.
+ * It cannot ask anybody first. But the nodes of its former cluster keep calling its address, and the new cluster then gives way.
+ */
+import { join } from 'node:path';
+import { EngramError, nowMs } from '@engram/kernel';
+import type { MembershipSettings } from '../node-settings.js';
+import { readText, writeDurably } from '../storage/durable-file.js';
+import type { MembershipParts, NodeMembership } from './node-membership.js';
+
+/** Keeps a supervisor's restart from bringing the second cluster back. */
+const markName = 'second-cluster';
+/** A cluster calls a missing seed at least twice in this time. A later caller may be a stray node, which must stop nobody. */
+const calledWithinMs = 60_000;
+const remedy = 'name the other nodes in its seeds, and remove its bootstrap_expect';
+
+/** On a port that the system has chosen, a caller was looking for some other process. */
+export function foundsUnasked({ expect, discovery, seeds = [], bind, advertise }: MembershipSettings): boolean {
+  const knowsNobody = discovery.length === 0 && seeds.every((seed) => seed === bind || seed === advertise);
+  return expect === 1 && knowsNobody && !bind.endsWith(':0');
+}
+
+/** @throws EngramError `invalid_config` */
+export async function checkIsNoSecondCluster({ directory, host }: MembershipParts): Promise<void> {
+  const mark = join(directory, markName);
+  if ((await readText(mark, host.files)) === undefined) return;
+  throw new EngramError(
+    'invalid_config',
+    `${directory} holds a second cluster, which this node founded beside a running one.`,
+    {
+      hint: `To let it join that one, empty the directory, ${remedy}. To keep or read its own cluster, delete ${mark}.`,
+    },
+  );
+}
+
+export function guardLoneFounder(membership: NodeMembership, parts: MembershipParts): void {
+  const { directory, driver, host, log, stop } = parts;
+  let yieldsUntilMs = -Infinity;
+  let hasWarned = false;
+  membership.observe({
+    onJoined(_, how) {
+      if (how === 'bootstrapped') yieldsUntilMs = nowMs(host.clock) + calledWithinMs;
+    },
+    onMembers(others) {
+      if (hasWarned || others.length === 0) return;
+      hasWarned = true;
+      log.warn(
+        {},
+        `with an empty data directory, this node would found a second cluster; before its next start, ${remedy}`,
+      );
+    },
+  });
+  membership.swim.on('rejected', ({ reason, from }) => {
+    if (reason !== 'other-cluster-id' || nowMs(host.clock) > yieldsUntilMs || driver.map()?.roster.length !== 1) return;
+    yieldsUntilMs = -Infinity;
+    const finding = `it has founded a second cluster, while a node at ${from} looks for it as a member of the first`;
+    // The mark comes first, because a listener of the failure may end the process.
+    void writeDurably(join(directory, markName), `${finding}\n`, host.files)
+      .catch((err: unknown) => log.warn({ err }, 'the data directory cannot be marked as that of a second cluster'))
+      .then(() => stop?.(`${finding}; empty its data directory, ${remedy}`));
+  });
+}

@@ -1,0 +1,67 @@
+import { expect, test } from 'vitest';
+import { someOf } from '../../../../test-tier.js';
+import { foundsUnasked } from '../../src/node/membership/lone-founder.js';
+import { Ledger } from '../../src/testing/ledger.js';
+import { Cluster } from '../../src/testing/simulate-cluster.js';
+
+/** The first node has no `join`, and the others list only that one. */
+async function grown(seed: number, added: number, joins: Record<string, string[]> = { n1: [] }) {
+  const node = { preset: 'fast', policies: { partitions: 1 } };
+  const cluster = new Cluster({ seed, nodes: 1, node, transcriptLines: 20_000, stateMachine: () => new Ledger() });
+  cluster.program.optionsOf = ({ id }) => (id in joins ? { join: joins[id] } : {});
+  for (let count = 0; count < added; count++) cluster.addNode();
+  expect(await cluster.run(30_000, () => cluster.nodes.every(({ isReady }) => isReady))).toBe(true);
+  const hasSaid = (id: string, words: string) =>
+    cluster.transcript().some((line) => line.includes(id) && line.includes(words));
+  return { cluster, joins, hasSaid };
+}
+
+test.for(someOf([1, 2, 3]))(
+  'a first node that has lost its disk fails until it joins the others: seed %i',
+  async (seed) => {
+    const { cluster, joins, hasSaid } = await grown(seed, 1 + seed);
+    const [first, second] = cluster.nodes;
+    await cluster.run(5_000);
+    await cluster.settle(first.within((node) => node.store().set('plan', 'paid')));
+    expect(hasSaid('n1', 'would found a second cluster')).toBe(true);
+    first.kill();
+    await cluster.run(4_000 * seed);
+    first.restart('empty');
+    await cluster.run(15_000, () => first.node?.failure !== undefined);
+    expect(first.node.failure).toMatch(/founded a second cluster.*list the other nodes in its `join`/);
+    await expect(cluster.settle(first.tryLock('billing', () => true))).rejects.toThrow('second cluster');
+    await expect(cluster.settle(first.within((node) => node.store().get('plan')))).rejects.toThrow('second cluster');
+
+    first.restart();
+    await cluster.run(1_000);
+    expect([first.isAlive, hasSaid('n1', 'holds a second cluster')]).toEqual([false, true]);
+    joins.n1 = [second.swimAddress];
+    first.restart('empty');
+    await cluster.run(30_000, () => first.isReady);
+    expect(await cluster.settle(first.within((node) => node.store().get('plan')))).toBe('paid');
+  },
+);
+
+test.for([
+  ['is older than a minute', 1, 61_000],
+  ['has a second node', 2, 0],
+])('a stray node stops no cluster that %s, and both sides log it', async ([, added, ageMs]) => {
+  const { cluster, joins, hasSaid } = await grown(1, added, { n1: [], n2: [] });
+  await cluster.run(ageMs);
+  delete joins.n2;
+  cluster.nodes[1].restart();
+  await cluster.run(3_000);
+  expect(cluster.nodes.filter(({ node }) => node.failure)).toEqual([]);
+  expect(['n1', 'n2'].map((id) => hasSaid(id, 'belongs to another cluster that is also called'))).toEqual([true, true]);
+});
+
+test.each([
+  [{}, true],
+  [{ seeds: ['a:1', 'public:1'], advertise: 'public:1' }, true],
+  [{ seeds: ['b:1'] }, false],
+  [{ discovery: [{}] }, false],
+  [{ expect: 3 }, false],
+  [{ bind: 'a:0' }, false],
+])('with %o, whether a node founds a cluster unasked is %s', (settings, isUnasked) => {
+  expect(foundsUnasked({ expect: 1, discovery: [], bind: 'a:1', ...settings })).toBe(isUnasked);
+});

@@ -1,0 +1,41 @@
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Advice, remedies } from '@engram/cluster/internal/node';
+import { expect, onTestFinished, test } from 'vitest';
+import { openMemoryNode } from './memory-node.js';
+
+const lines = ['cluster/src/core', 'cluster/src/node', 'engine/src/node'].flatMap((folder) => {
+  const root = join(import.meta.dirname, '../..', folder);
+  return readdirSync(root, { recursive: true })
+    .filter((file) => /^[^.]+\.ts$/.test(file) && !file.startsWith('advice'))
+    .flatMap((file) => readFileSync(join(root, file), 'utf8').replaceAll('\\`', '`').split('\n'))
+    .filter((line) => !/^\s*(\/?\*|\/\/)/.test(line));
+});
+
+test('each row of the table of remedies is in the code', () => {
+  const isUsed = ({ server }) => {
+    const parts = server.split('…');
+    return lines.some((line) => parts.every((part) => line.includes(part)));
+  };
+  expect(remedies.filter((remedy) => !isUsed(remedy))).toEqual([]);
+});
+
+test('each command, route and flag of the server that a program can meet has a row', () => {
+  const ofServer = /`engram |\/api\/v1|--(node-id|data-dir)|bootstrap_expect/;
+  const onlyInServer =
+    /engram (restore|conflicts)|cluster.(partitions|rebalance|replication\/config|force-minority-mode)|recover undo|that etcd/;
+  const advice = new Advice('memories');
+  const advising = lines.filter((line) => ofServer.test(line) && !onlyInServer.test(line));
+  expect(advising.filter((line) => ofServer.test(advice.text(line)))).toEqual([]);
+});
+
+test('a node of memories names its own options', async () => {
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'engram-remedies-'));
+  onTestFinished(() => rmSync(dataDirectory, { recursive: true }));
+  const options = { dataDirectory, expect: 2, log: { info() {}, warn() {}, error() {} } };
+  await (await openMemoryNode({ ...options, id: 'a' })).close();
+  await expect(openMemoryNode({ ...options, id: 'b' })).rejects.toMatchObject({
+    hint: expect.stringMatching(/^Set id to a/),
+  });
+});
