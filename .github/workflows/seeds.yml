@@ -82,4 +82,4 @@ jobs:
         with:
           node-version: 24
       - run: npm ci
-      - run: npm run durability:upgrade -- --release 38f1757c
+      - run: npm run durability:upgrade -- --release 915489ee --release 38f1757c

@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { startClusterNode } from '@engram/cluster';
+import { sessionStore } from '@engram/cluster/express-session';
+import { schedule } from '@engram/cluster/schedule';
 import { ObservedSet } from '@engram/conflict';
 import { openMemoryNode } from '@engram/engine';
 import { openSharedMap } from '@engram/gossip';
@@ -14,7 +16,7 @@ import { ClusterProcesses } from '../harness/cluster-processes.js';
 import { engramCommand, startServerProcess } from '../harness/server-process.js';
 import { exceptionsOf, linesOf, recordOf, releases, root } from '../releases/releases.js';
 import { call, contentsOf, engineOptions, startCluster } from '../releases/stored-data.js';
-import { startLibraryNode } from '../releases/stored-library-data.js';
+import { runOneTick, startLibraryNode, startStoreNode, storedValues } from '../releases/stored-library-data.js';
 import { surfaceOf } from '../releases/surface.js';
 import { unpack } from '../releases/unpack.js';
 
@@ -169,5 +171,29 @@ describe.each(releases.filter((release) => existsSync(recordOf(release, 'data.ta
       expect(await node.lock('job', ({ token }) => token)).toBeGreaterThan(contents.service.token);
       await node.append('new', Uint8Array.of(1));
     });
+
+    if (release === 'a24d4638') return;
+
+    test.each(['before', 'after'])(
+      'a store opens with its keys, sessions and schedules, %s finalizing',
+      async (when) => {
+        const node = await startStoreNode(startClusterNode, join(directory, 'shop'));
+        onTestFinished(() => node.close());
+        if (when === 'after') await node.finalizeUpgrade();
+        const values = {};
+        for await (const [key, value] of node.store('kinds').scan()) values[key] = value;
+        expect(values).toEqual(storedValues);
+        expect(await node.store().getEntry('visits')).toEqual({
+          value: 2,
+          version: contents.shop.version,
+          ttlMs: expect.any(Number),
+        });
+        const sessions = sessionStore(node);
+        for (const user of ['ann', 'bob'])
+          expect(await promisify(sessions.get.bind(sessions))(`of-${user}`)).toMatchObject({ user });
+        expect(await runOneTick(schedule, node)).not.toBe(contents.shop.tick);
+        expect((await node.store('engram:schedules').get('report')).flat()).toContain(contents.shop.tick);
+      },
+    );
   },
 );

@@ -14,6 +14,7 @@ const heading = '=== ';
 const prints = '--- prints\n';
 /** The score of a recall, which any release may change. */
 const score = /\b0\.\d{10}/;
+const otherMachine = /\b10\.0\.0\.\d/;
 
 /** Runs every example on the build of its own checkout. Returns the record of those that work, and prints the others. */
 export async function recordExamples(checkout: string): Promise<string> {
@@ -21,6 +22,7 @@ export async function recordExamples(checkout: string): Promise<string> {
   for (const { name, code } of [...readmeExamplesIn(checkout), ...exampleFilesIn(checkout)]) {
     try {
       if (!/^import /m.test(code)) throw new Error('it is a fragment');
+      if (otherMachine.test(code) && code.includes('fetch(')) throw new Error('it contacts other machines');
       const [first, second] = [await runExample(code, checkout), await runExample(code, checkout)];
       const isFixed = first === second && !asksOtherServices(code) && !score.test(first);
       record += `${heading}${name}\n${code}${isFixed ? prints + first : ''}`;

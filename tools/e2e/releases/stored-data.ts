@@ -4,6 +4,8 @@ import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type * as Cluster from '@engram/cluster';
+import type * as Sessions from '@engram/cluster/express-session';
+import type * as Schedules from '@engram/cluster/schedule';
 import type * as Conflict from '@engram/conflict';
 import type * as Engine from '@engram/engine';
 import type * as Gossip from '@engram/gossip';
@@ -12,7 +14,7 @@ import type * as Replication from '@engram/replication';
 import { ClusterProcesses, whenSettled, type ClusterNodeProcess } from '../harness/cluster-processes.js';
 import { freePorts } from '../harness/free-ports.js';
 import { engramCommand, startServerProcess } from '../harness/server-process.js';
-import { writeDurableLog, writeLibraryNode, writeMapOfSets } from './stored-library-data.js';
+import { writeDurableLog, writeLibraryNode, writeMapOfSets, writeStoreNode } from './stored-library-data.js';
 
 const spaces = ['travel', 'code', 'planned', 'dated', 'large', 'reused'];
 const clusterNames = ['one', 'two', 'three'] as const;
@@ -35,6 +37,12 @@ export async function writeStoredData(checkout: string, directory: string): Prom
       join(directory, 'sets'),
     ),
     service: await writeLibraryNode((await load(checkout, 'cluster')) as typeof Cluster, join(directory, 'service')),
+    shop: await writeStoreNode(
+      (await load(checkout, 'cluster')) as typeof Cluster,
+      (await load(checkout, 'cluster', './express-session')) as typeof Sessions,
+      (await load(checkout, 'cluster', './schedule')) as typeof Schedules,
+      join(directory, 'shop'),
+    ),
   };
   writeFileSync(join(directory, 'contents.json'), JSON.stringify(contents));
 }
@@ -149,11 +157,11 @@ async function deleteAndReuse(url: string, content: string): Promise<void> {
   await call(url, 'POST', '/memory?space=reused', { id: 'again', content });
 }
 
-function load(checkout: string, name: string): Promise<unknown> {
+function load(checkout: string, name: string, entry = '.'): Promise<unknown> {
   const { exports } = JSON.parse(readFileSync(join(checkout, 'packages', name, 'package.json'), 'utf8')) as {
-    exports: { '.': { default: string } };
+    exports: Record<string, { default: string }>;
   };
-  return import(pathToFileURL(join(checkout, 'packages', name, exports['.'].default)).href);
+  return import(pathToFileURL(join(checkout, 'packages', name, exports[entry]!.default)).href);
 }
 
 async function writeLibraryStores(checkout: string, directory: string): Promise<object> {

@@ -1,6 +1,9 @@
-/** Has a release write the files of `openLog`, of a shared map in its format 2, and of a library node. */
+/** Has a release write the files of `openLog`, of a shared map in its format 2, and of library nodes. */
 import { cpSync, renameSync, rmSync } from 'node:fs';
+import { promisify } from 'node:util';
 import type * as Cluster from '@engram/cluster';
+import type * as Sessions from '@engram/cluster/express-session';
+import type * as Schedules from '@engram/cluster/schedule';
 import type * as Conflict from '@engram/conflict';
 import type * as Gossip from '@engram/gossip';
 import type * as Replication from '@engram/replication';
@@ -81,4 +84,65 @@ export async function writeLibraryNode({ startClusterNode }: typeof Cluster, dir
   for (const byte of [0x00, 0xc0, 0xc2, 0xff]) await node.append('late', Uint8Array.of(byte, 1, 0));
   await asAfterCrash(directory, () => node.close());
   return { payloads: payloads(), rate, token };
+}
+
+/** What the recorded store `kinds` holds. */
+export const storedValues: Readonly<Record<string, unknown>> = {
+  text: 'Zoë',
+  fragile: '\ud800',
+  bytes: Buffer.from('c1e67a9d53c408b1', 'hex'),
+  nested: { at: new Date(0), tags: new Set(['a']), sizes: new Map([[1, 2n]]), none: null },
+  large: 'ab'.repeat(150_000),
+};
+
+/** Outlasts the record, whose node counts the time that it was down. */
+const centuryMs = 100 * 365 * 86_400_000;
+
+export async function startStoreNode(
+  startClusterNode: typeof Cluster.startClusterNode,
+  dataDirectory: string,
+): Promise<Cluster.ClusterNodeHandle> {
+  const node = await startClusterNode({ id: 'shop', dataDirectory, listen: '127.0.0.1:0' });
+  await node.ready();
+  return node;
+}
+
+/** Follows the recorded schedule for one tick, and returns its time. */
+export async function runOneTick(
+  schedule: typeof Schedules.schedule,
+  node: Cluster.ClusterNodeHandle,
+): Promise<number> {
+  let report: Schedules.Schedule | undefined;
+  const { tick } = await new Promise<Schedules.ScheduledRun>(
+    (ran) => (report = schedule(node, 'report', '* * * * * *', ran)),
+  );
+  await report?.stop();
+  return tick.getTime();
+}
+
+/** A node without a state machine. Some keys and sessions end up in checkpoints, and others only in the log. */
+export async function writeStoreNode(
+  { startClusterNode }: typeof Cluster,
+  { sessionStore }: typeof Sessions,
+  { schedule }: typeof Schedules,
+  directory: string,
+): Promise<object> {
+  async function visit(node: Cluster.ClusterNodeHandle, user: string): Promise<void> {
+    const [sessions, session] = [sessionStore(node, { ttlMs: centuryMs }), { cookie: { originalMaxAge: null }, user }];
+    await promisify(sessions.set.bind(sessions))(`of-${user}`, session);
+    await node.store().increment('visits', 1, { ttlMs: centuryMs });
+  }
+  const first = await startStoreNode(startClusterNode, directory);
+  for (const [key, value] of Object.entries({ ...storedValues, deleted: 1 }))
+    await first.store('kinds').set(key, value);
+  await visit(first, 'ann');
+  await first.close();
+  const node = await startStoreNode(startClusterNode, directory);
+  await visit(node, 'bob');
+  const tick = await runOneTick(schedule, node);
+  await node.store('kinds').delete('deleted');
+  await node.store('kinds').set('expired', 1, { ttlMs: 1_000 });
+  const { version } = (await node.store().getEntry('visits'))!;
+  await asAfterCrash(directory, () => node.close());
+  return { tick, version };
 }
