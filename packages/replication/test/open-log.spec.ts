@@ -186,12 +186,22 @@ test('a log that has lost its oldest segment, or an end that was durable, is ref
   await log.saveCursor('reader', 30);
   const [withoutOldest, withoutEnd] = [afterPowerCut(), afterPowerCut()];
   const directory = join('/log', 'segments');
-  const segments = (await withoutEnd.list(directory)).toSorted().map((name) => join(directory, name));
+  const segments = (await withoutEnd.list(directory))
+    .filter((name) => name.endsWith('.wal'))
+    .toSorted()
+    .map((name) => join(directory, name));
   await withoutOldest.remove(segments[0]!);
   const { length } = await withoutEnd.readWhole(segments.at(-1)!);
   await (await withoutEnd.openForWriting(segments.at(-1)!)).truncate(length - 500);
   for (const files of [withoutOldest, withoutEnd])
     await expect(openInMemory(files)).rejects.toMatchObject({ code: 'log_damaged' });
+});
+
+test('a log that has lost its whole directory of segments is refused', async () => {
+  const files = (await withManySegments()).afterPowerCut();
+  const directory = join('/log', 'segments');
+  for (const name of await files.list(directory)) await files.remove(join(directory, name));
+  await expect(openInMemory(files)).rejects.toThrow('are missing');
 });
 
 test('a cursor that is saved while another one is written outlasts a power cut', async () => {

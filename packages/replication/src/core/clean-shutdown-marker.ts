@@ -2,9 +2,8 @@ import type { Checksum } from './checksum.js';
 import { lsn, type Lsn } from './lsn.js';
 
 /**
- * A clean shutdown writes this marker to its own file next to the segments. It records where the log ended. The log
- * removes the file before it accepts appends again. While the file exists, a log that ends earlier is damaged: a
- * crash cannot explain it.
+ * This marker, in its own file next to the segments, records how far the log is durable. It is exact after a clean
+ * shutdown, and may lag while the log is open. A log that ends earlier is damaged: a crash cannot explain it.
  *
  * ```text
  * 0  "ENGRAMCL"   8  log id u64   16  next lsn u64   24  zero u32   28  CRC-32 of bytes 0–27

@@ -78,7 +78,8 @@ export interface KnownLogEnd {
  * - After a crash, nothing may prove yet that the last group was durable. If it is also damaged before the next start,
  *   it is cut off as a torn tail. The sync marker limits this to the last 200 ms.
  * - The same happens if the newest segment loses its end together with the proofs. If it is truncated between two
- *   frames, or its end is zeroed, the log seems to end there. `knownDurableLsn` excludes both cases for applied entries.
+ *   frames, or its end is zeroed, the log seems to end there. The marker and `knownDurableLsn` exclude both cases, as far
+ *   as they reach.
  * - Missing segments at the beginning are not detected, because retention removes the oldest ones.
  * - CRC-32 detects any burst of up to 32 bits and accepts random bytes once in 2^32 frames. It does not protect against
  *   an attacker who can write the files.
@@ -254,11 +255,11 @@ export class LogRecovery {
         ...(cleanMark.nextLsn > nextLsn && { lastLsn: lsn(cleanMark.nextLsn - 1) }),
       };
     }
-    if (cleanMark && cleanMark.nextLsn > nextLsn) {
+    if (cleanMark && cleanMark.nextLsn > Math.max(nextLsn, knownDurableLsn)) {
       return {
         file,
         offset,
-        reason: 'the log ends before the position that its clean shutdown recorded',
+        reason: 'the log ends before the position that its clean shutdown marker records',
         firstLsn: nextLsn,
         lastLsn: lsn(cleanMark.nextLsn - 1),
       };

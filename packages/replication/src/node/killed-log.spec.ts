@@ -1,5 +1,5 @@
 /** A real disk cannot be made to lose its cache, so these use the simulated one. */
-import { Random } from '@engram/kernel';
+import { ManualClock, Random } from '@engram/kernel';
 import { expect, test, vi } from 'vitest';
 import { entryOf } from '../../test/log-fixtures.js';
 import { SimulatedFileSystem } from '../testing/simulated-file-system.js';
@@ -41,6 +41,29 @@ test('no power cut brings back a segment that a killed process has deleted', asy
 
   const second = await open(files);
 
-  expect(Array.from(files.contents(), ([path]) => path)).toEqual([expect.stringMatching(/2\.wal$/)]);
+  expect(Array.from(files.contents(), ([path]) => path).filter((path) => path.endsWith('.wal'))).toEqual([
+    expect.stringMatching(/2\.wal$/),
+  ]);
   await second.close();
+});
+
+test.each([
+  ['deleted', () => undefined],
+  ['cut', (bytes, end) => bytes.slice(0, end)],
+  ['zeroed', (bytes, end) => bytes.fill(0, end)],
+])('a killed log is refused if its end is %s, whether it was busy or idle', async (_, damaged) => {
+  const path = '/data/wal/00000000000000000001.wal';
+  for (const isIdle of [false, true]) {
+    const [files, clock] = [new SimulatedFileSystem(), new ManualClock()];
+    const log = await openWriteAheadLog({ directory: '/data/wal', fileSystem: files, layOutBytes: 0, clock });
+    let end = 0;
+    for (const [at, pauseMs] of (isIdle ? [0, 0, 200] : [100, 100, 0]).entries()) {
+      end = log.status().bytes;
+      await log.append([entryOf(at + 1)], { now: true });
+      clock.advance(pauseMs);
+      await new Promise(setImmediate);
+    }
+    files.overwrite(path, damaged(await files.readWhole(path), end));
+    await expect(open(files)).rejects.toMatchObject({ code: 'log_damaged', details: { lastLsn: 3 } });
+  }
 });

@@ -53,7 +53,8 @@ export async function prepareDirectory(
     (async () => {
       await removeLeftovers(fileSystem, directory, listed);
       await makeTailDurable(fileSystem, directory, recovered, newestBytes);
-      if (listed.cleanMarkPresent) await fileSystem.remove(join(directory, CLEAN_SHUTDOWN_FILE)).catch(ignoreMissing);
+      if (listed.cleanMarkPresent && !listed.cleanMark)
+        await fileSystem.remove(join(directory, CLEAN_SHUTDOWN_FILE)).catch(ignoreMissing);
       // A killed process may have created or deleted a segment, or created the directory, without making that durable.
       if (listed.cleanMarkPresent || listed.segments.length > 0) await fileSystem.syncDirectory(directory);
       if (!listed.cleanMarkPresent && listed.segments.length > 0 && recovered.nextLsn === 1)

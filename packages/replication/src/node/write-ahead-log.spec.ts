@@ -295,7 +295,7 @@ describe('a failing disk', () => {
     expect(await entriesIn(log)).toEqual(numbered(1, 1));
     await log.close();
     expect(states).toEqual(['failed', 'closed']);
-    expect(await readdir(directory)).toEqual([first]);
+    expect(await readdir(directory)).toEqual([first, 'clean-shutdown']);
   });
 
   test('leads recovery to rewrite unproven entries, because after a failed sync they may exist only in the page cache', async () => {
@@ -552,7 +552,7 @@ describe('a log that is rolled', () => {
     await log.checkpoint(lsn(3));
     expect(log.status().firstLsn).toBe(1);
     await log.discard!(lsn(3));
-    expect(await readdir(directory)).toEqual(['00000000000000000004.wal', 'engram.lock']);
+    expect((await readdir(directory)).filter((name) => name.endsWith('.wal'))).toEqual(['00000000000000000004.wal']);
     const again = await opened(await killedCopy(directory), { knownDurableLsn: 3 });
     expect(await again.append([entryOf(4)])).toEqual({ first: 4, last: 4 });
   });

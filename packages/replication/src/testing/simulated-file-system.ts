@@ -92,6 +92,16 @@ export class SimulatedFileSystem implements LogFileSystem {
       if (this.#names.get(path) !== inode) yield [path, inode.cached.view()];
   }
 
+  /** Replaces or deletes a file durably, as a failing disk or a careless operator does. @internal */
+  overwrite(path: string, bytes: Uint8Array | undefined): void {
+    const file = new FileBytes();
+    if (bytes) file.write(0, bytes);
+    const inode = inodeOf(file);
+    const apply: NameChange['apply'] = (names) => (bytes ? names.set(path, inode) : names.delete(path));
+    apply(this.#durableNames);
+    this.#change(path, apply);
+  }
+
   async makeDirectory(): Promise<void> {
     await this.#step();
   }

@@ -6,6 +6,7 @@ import { EntryPlaces, type EntryPlace } from '../../core/log/entry-places.js';
 import type { Admission } from '../../core/log/replica-set.js';
 import { weightOf } from '../../core/shipping/log-writer.js';
 import { PartitionReplica } from '../../core/shipping/partition-replica.js';
+import { ignoreMissing } from '../file-system.js';
 import { attempt, lockLog } from '../log-directory.js';
 import { openWriteAheadLog, type WriteAheadLog } from '../write-ahead-log.js';
 import { damagedLog, withOwnHint } from './errors.js';
@@ -41,12 +42,18 @@ export class LogStorage {
     const file = new StateFile(files, directory);
     const state = await file.read();
     if (state) checkOwner(state, settings);
+    const segments = join(directory, 'segments');
+    if (
+      state &&
+      !(await attempt(`listing ${segments}`, files.list(segments).catch(ignoreMissing)))?.some(parseSegmentFileName)
+    )
+      throw damagedLog(`${directory} has its file state, but the files in ${segments} are missing`);
     // A process that crashed may have left the state renamed, but not durable.
     for (const path of [directory, dirname(directory)]) await attempt(`syncing ${path}`, files.syncDirectory(path));
     const wal = stack.use(
       await openWriteAheadLog({
         ...tuning.wal,
-        directory: join(directory, 'segments'),
+        directory: segments,
         knownDurableLsn: state?.record.lsn ?? 0,
         retainBytes: 0,
         fileSystem: files,
