@@ -34,6 +34,7 @@ import { ReplicatingNode } from './replicating-node.js';
 import { engramError } from './replicas/replication-performer.js';
 import type { StateMachine } from './state-machine.js';
 import { CheckpointedState } from './storage/checkpointed-state.js';
+import { checkClusterIsNamed, checkLogExists } from './storage/missing-files.js';
 import { SlowSnapshots } from './storage/slow-snapshots.js';
 import { waitForDirectory } from './storage/wait-for-directory.js';
 import { NodeStore } from './store/node-store.js';
@@ -83,6 +84,7 @@ export async function startClusterNodeOn(
   ).catch(advice.rethrow);
   return CloseStack.opening(async (opened) => {
     opened.defer(() => directory.release());
+    await checkLogExists(directory, host.files);
     const log = await openWriteAheadLog({
       directory: directory.walPath,
       fileSystem: host.files,
@@ -91,6 +93,7 @@ export async function startClusterNodeOn(
       ...tuning.log,
     });
     opened.use(log);
+    if (log.recovery.nextLsn > 1) await checkClusterIsNamed(directory.path, host.files);
     return StateMachineNode.start(host, resolved, directory, log, state, tuning, opened);
   }).catch(advice.rethrow);
 }

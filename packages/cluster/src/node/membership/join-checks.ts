@@ -17,6 +17,7 @@ import {
   type ReadableFormats,
 } from '../../core/index.js';
 import { clusterOfDirectory } from '../storage/formation-file.js';
+import { hasLog } from '../storage/missing-files.js';
 import { rebuildHint } from '../storage/replica-record-codec.js';
 import { promisesIn, type StateStore } from '../storage/state-store.js';
 
@@ -31,12 +32,7 @@ import { promisesIn, type StateStore } from '../storage/state-store.js';
 export async function checkPromises(dataDirectory: string, fileSystem: LogFileSystem = nodeFileSystem): Promise<void> {
   const cluster = await clusterOfDirectory(dataDirectory, fileSystem);
   const directory = join(dataDirectory, promisesIn);
-  const files = await fileSystem.list(directory).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return [];
-    throw error;
-  });
-  // Only segments count, whose names are numbers. The lock is there too, and perhaps what a file manager has left.
-  if (cluster === undefined || files.some((name) => /^\d/.test(name))) return;
+  if (cluster === undefined || (await hasLog(directory, fileSystem))) return;
   throw new EngramError(
     'store_damaged',
     `This node belongs to cluster ${cluster} and its log has entries, but its replication state is missing: there is nothing in ${directory}.`,

@@ -18,6 +18,7 @@ import { findNamesake } from './id-conflict.js';
 import { memberMetadata, type MemberMetadata, type NodeServices } from './member-metadata.js';
 import type { MembershipSettings } from '../node-settings.js';
 import { FormationFile } from '../storage/formation-file.js';
+import { checkClusterIsNamed } from '../storage/missing-files.js';
 import { ConditionWatch } from './condition-watch.js';
 import { DiscoveryLog } from './discovery-log.js';
 import { KeyRefusals } from './key-refusals.js';
@@ -103,6 +104,8 @@ export class NodeMembership {
       const file = new FormationFile(directory, cluster, driver.card.storageId, host.files);
       const record = await file.read();
       if (record.drew !== undefined) await checkIsNoSecondCluster(parts);
+      if (record.clusterId === undefined && driver.recovery.storedVote())
+        await checkClusterIsNamed(directory, host.files);
       const peers = settings.remembersPeers ? new KnownPeersFile(directory, log, host) : undefined;
       const known = (await peers?.read()) ?? [];
       if (known.length > 0) log.info({ known }, 'the nodes that this node knew before its restart are contacted too');

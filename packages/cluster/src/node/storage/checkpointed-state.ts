@@ -8,6 +8,8 @@ import { readPayload, type AppliedEntry } from '@engram/replication/core';
 import { copyOf } from '../calls/payloads.js';
 import type { ReplicatedState, StateSnapshot, StateStorage } from '../replicas/replicated-state.js';
 import type { Entry, KeyRange, StateMachine } from '../state-machine.js';
+import { Inventory } from './inventory.js';
+import { incompleteDirectory } from './missing-files.js';
 import type { SlowSnapshots } from './slow-snapshots.js';
 import { join32, partOf, ReceivedChunks, snapshotOf, split32 } from './snapshot-parts.js';
 
@@ -36,6 +38,7 @@ export class CheckpointedState implements ReplicatedState {
   readonly #state: StateMachine;
   readonly #directory: string;
   readonly #files: LogFileSystem;
+  readonly #inventory: Inventory;
   readonly #options: CheckpointedStateOptions;
   /** Partitions that have changed since their last checkpoint. */
   readonly #changed = new Set<number>();
@@ -58,12 +61,13 @@ export class CheckpointedState implements ReplicatedState {
     this.#options = options;
     this.#directory = join(options.dataDirectory, 'checkpoints');
     this.#files = options.files ?? nodeFileSystem;
+    this.#inventory = new Inventory(this.#files, options.dataDirectory);
   }
 
   /**
    * Restores the state from its checkpoints and the log.
    *
-   * @throws EngramError `store_damaged` when a checkpoint cannot be read
+   * @throws EngramError `store_damaged` when a checkpoint cannot be read, or a file is missing
    */
   static async open(
     state: StateMachine,
@@ -72,6 +76,7 @@ export class CheckpointedState implements ReplicatedState {
   ): Promise<CheckpointedState> {
     const restored = new CheckpointedState(state, options);
     await restored.#readCheckpoints();
+    await restored.#inventory.check(restored.#checkpoints, log.recovery);
     await restored.#replay(log);
     return restored;
   }
@@ -151,12 +156,12 @@ export class CheckpointedState implements ReplicatedState {
 
   async #flush(): Promise<void> {
     const [applied, loggedBytes] = [this.#applied, this.#loggedBytes];
-    await this.#save([...this.#changed]);
+    await this.#save([...this.#changed], applied);
     this.#durable = applied;
     this.#loggedBytes -= loggedBytes;
   }
 
-  async #save(partitions: readonly number[]): Promise<void> {
+  async #save(partitions: readonly number[], durableLsn = this.#durable): Promise<void> {
     for (const partition of partitions) {
       this.#changed.delete(partition);
       const wasMerged = this.#merged.delete(partition);
@@ -171,6 +176,7 @@ export class CheckpointedState implements ReplicatedState {
         this.#savingMerged = undefined;
       }
     }
+    await this.#inventory.save(this.#checkpoints, durableLsn);
   }
 
   async #write(partition: number, parts: readonly Uint8Array[]): Promise<void> {
@@ -191,9 +197,7 @@ export class CheckpointedState implements ReplicatedState {
       const read = await this.#files.readWhole(path);
       const bytes = Buffer.from(read.buffer, read.byteOffset, read.byteLength);
       if (bytes.length < headerBytes || bytes[0] !== version || bytes.readUInt32LE(1) !== crc32(bytes.subarray(5)))
-        throw new EngramError('store_damaged', `The checkpoint ${path} is damaged.`, {
-          hint: 'Empty the data directory of this node and start it again: it receives its state from the other nodes.',
-        });
+        throw incompleteDirectory(`The checkpoint ${path} is damaged.`);
       for (const part of split32(bytes.subarray(headerBytes), path))
         this.#state.merge(part, this.#rangeOf(Number(name)));
       this.#checkpoints.set(Number(name), { lsn: Number(bytes.readBigUInt64LE(5)), bytes: bytes.length });

@@ -11,6 +11,8 @@
  *   recovery.json    the era of a library node whose cluster was recovered
  *   wal/             the write-ahead log: all acknowledged writes
  *   store/           the embedded store: the entries of the log that were applied
+ *   checkpoints/     the state of a library node, in place of `store/`
+ *   inventory        which checkpoints must exist, and where the log must begin
  *   cluster/         the identity of this disk and its votes in the cluster, in a log of its own
  *   provisional/     writes that wait for their primary, in a log of their own
  *   purge.json       since when forgotten text waits for a purge

@@ -101,8 +101,10 @@ test('the log is released only below what no quorum has, and after the replica r
 
 /** What a restart finds once the log is released. */
 async function inCheckpoints(files: SimulatedFileSystem): Promise<number[]> {
-  const [cut, wal] = [cutsOf(files)[0]!, join('/data', 'wal')];
-  for (const name of await cut.list(wal)) await cut.remove(join(wal, name));
+  const cut = cutsOf(files)[0]!;
+  const log = await openWriteAheadLog({ directory: join('/data', 'wal'), fileSystem: cut, layOutBytes: 0 });
+  await log.discard!(lsn((await log.roll!()) - 1));
+  await log.close();
   return [...(await stateOn(cut)).bytes];
 }
 

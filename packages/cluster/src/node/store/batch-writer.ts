@@ -135,6 +135,7 @@ export class BatchWriter {
     if (epoch === undefined || isProvisional === true || !node.driver.mayWrite(storeFormat))
       throw unconfirmed(this.#partition);
     await Promise.all([node.driver.confirm(this.#partition, 'quorum'), clocks.refresh(clockStepMs)]);
+    await forks.catchUp(this.#partition);
     if (this.replica.isForked) await forks.repair(this.#partition);
     if (this.#epoch !== epoch) throw unconfirmed(this.#partition);
     if (this.replica.isForked)

@@ -119,7 +119,7 @@ test('a burst of keys reaches a new node in a snapshot, beside the entries of a 
   expect([...added.state.of(0)]).toEqual(['entry']);
 });
 
-test('a replica that has run writes which a majority has lost takes the state of the others', async () => {
+test('a replica that has run writes which a majority has lost stops, and keeps them for a recovery', async () => {
   const { cluster, on, primary, follower, third, ready } = await formed();
   await on(primary, (store) => store.set('early', 1));
   await cluster.run(100);
@@ -136,10 +136,12 @@ test('a replica that has run writes which a majority has lost takes the state of
   await on(primary, (store) => store.set('late', 1));
   third.restart();
   await cluster.run(5_000);
-  await cluster.settle(
-    Promise.all([primary, follower].map((machine) => machine.within((node) => node.leave({ permanent: true })))),
-  );
-  expect(await on(third, scanned)).toEqual(['early', 'late']);
+  expect(third.node!.failure).toContain('that the other replicas have lost');
+  for (const node of [primary, follower]) node.kill();
+  third.restart();
+  await cluster.run(1_000);
+  await cluster.settle(third.within((node) => node.recover()));
+  expect(await on(third, (store) => store.get('lost'))).toBe(3);
 });
 
 test.each(['recovery', 'restore'])(

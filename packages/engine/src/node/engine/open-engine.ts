@@ -1,6 +1,13 @@
+import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
 import { EngramError, type Hlc, type MemoryId, type SpaceId } from '@engram/kernel';
 import { SingleNodeFormat } from '@engram/cluster/internal/membership';
-import { clusterOfDirectory, openDataDirectory } from '@engram/cluster/internal/node';
+import {
+  checkLogExists,
+  clusterOfDirectory,
+  incompleteDirectory,
+  openDataDirectory,
+} from '@engram/cluster/internal/node';
 import { openMemoryStore, type MemoryStore } from '@engram/memory';
 import { canAllocate } from '@engram/memory/internal/node';
 import { nodeFileSystem, openWriteAheadLog } from '@engram/replication';
@@ -53,6 +60,7 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
             `a memory is damaged on this disk; ${mayRepair ? 'it is fetched from another replica' : 'store it again, or forget it'}`,
           ),
       });
+    if (mayRepair && options.commitLog && directory.setAside) await checkStoreExists(directory.storePath);
     const store = await open().catch(async (error: unknown) => {
       const isDamaged = error instanceof EngramError && error.code === 'store_damaged';
       if (!isDamaged || !mayRepair || !options.commitLog || !directory.setAside) throw error;
@@ -70,6 +78,7 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
     });
     try {
       makeRoomForLog(store, options);
+      await checkLogExists(directory, options.wal?.fileSystem);
       const log = await openWriteAheadLog({
         // Replicas need the old entries at once. A node that runs alone verifies them while it serves.
         skipsApplied: options.commitLog ? undefined : { hlcHighWater: store.applied.hlc as Hlc },
@@ -100,6 +109,16 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
     await directory.release();
     throw error;
   }
+}
+
+/** The log of a replica cannot rebuild its store, which also has what snapshots have brought. */
+async function checkStoreExists(directory: string): Promise<void> {
+  const file = join(directory, 'data.mdb');
+  const found = await stat(file).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw error;
+  });
+  if (!found?.size)
+    throw incompleteDirectory(`This node belongs to a cluster, but its store ${file} is missing or empty.`);
 }
 
 /** Recovery reads a whole segment, for which the indexes may have left no RAM. The RAM guard rebuilds those that fit afterwards. */

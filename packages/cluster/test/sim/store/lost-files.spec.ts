@@ -1,0 +1,62 @@
+import { partitionOf } from '@engram/placement';
+import { expect, test } from 'vitest';
+import { Cluster } from '../../../src/testing/simulate-cluster.js';
+import { dropBallast, storeBallast } from './ballast.js';
+
+const keys = 12;
+const log = { segmentBytesMax: 16_384, groupBytesMax: 8_192, entryBytesMax: 4_096, retainBytes: 0 };
+
+/** A killed cluster, whose first keys are only in checkpoints. */
+async function killed(nodes, tuning = {}) {
+  const refusals = [];
+  const onEvent = ({ kind, about }) => kind === 'start-failed' && refusals.push(about.reason);
+  const options = { seed: 1, nodes, node: { policies: { partitions: 2 } }, stateMachine: () => undefined, onEvent };
+  const cluster = new Cluster(options, { log, checkpointEveryMs: 1_000, ...tuning });
+  const on = (machine, work) => cluster.settle(machine.within((node) => work(node.store())));
+  await cluster.run(10_000, () => cluster.nodes.every(({ isReady }) => isReady));
+  const primary = cluster.primaryOf('0');
+  await on(primary, (store) => storeBallast(store, keys));
+  await cluster.run(1_100);
+  await on(primary, (store) => store.set('late', 1));
+  await cluster.run(250);
+  for (const machine of cluster.nodes) machine.kill();
+  return { cluster, primary, refusals, on };
+}
+
+test('whichever file or folder is deleted, cut or corrupted, a node has all its keys or does not start', async () => {
+  const { cluster, primary, refusals, on } = await killed(1);
+  const files = new Map(Array.from(primary.disk.contents(), ([path, bytes]) => [path, bytes.slice()]).reverse());
+  const cases = ['/data/wal/', '/data/checkpoints/', '/data/cluster/'].map((folder) => [folder, undefined]);
+  for (const [path, bytes] of files) {
+    const middle = bytes.findLastIndex(Boolean) >> 1;
+    cases.push([path, undefined], [path, bytes.slice(0, middle)], [path, bytes.with(middle, bytes[middle] ^ 1)]);
+  }
+  const harmless = new Set();
+  for (const [hit, left] of cases) {
+    primary.kill();
+    for (const [path] of [...primary.disk.contents()]) primary.disk.overwrite(path, undefined);
+    for (const [path, bytes] of files) primary.disk.overwrite(path, path.startsWith(hit) ? left : bytes);
+    primary.restart();
+    await cluster.run(10_000, () => primary.isReady || refusals.length > 0);
+    if (refusals.pop()) continue;
+    expect(await on(primary, async (store) => [await store.get('late'), await dropBallast(store)]), hit).toEqual([
+      1,
+      keys,
+    ]);
+    harmless.add(hit);
+  }
+  expect(harmless).toContain('/data/wal/clean-shutdown');
+});
+
+test.each([2, 3])(
+  'without an inventory, a primary that has lost a checkpoint is refilled when %i nodes start',
+  async (count) => {
+    const formats = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0', 4: '0.4.0' };
+    const { cluster, primary, on } = await killed(3, { formats });
+    primary.disk.overwrite(`/data/checkpoints/${partitionOf('0', 2)}`, undefined);
+    const started = [...new Set([primary, ...cluster.nodes])].slice(0, count);
+    for (const machine of started) machine.restart();
+    await cluster.run(10_000, () => started.every(({ isReady }) => isReady));
+    expect(await on(primary, dropBallast)).toBe(keys);
+  },
+);
