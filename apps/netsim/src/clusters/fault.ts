@@ -36,6 +36,7 @@ export function faultInWords(fault: ClusterFault): string {
     case 'kill':
       return `${fault.node} ${fault.how === 'power' ? 'loses power' : 'is killed'}`;
     case 'restart':
+      if (fault.damage) return `${fault.node} starts again with one ${fault.damage} file`;
       return `${fault.node} starts again${fault.storage === 'lost' ? ' with an empty disk' : ''}`;
     case 'stop':
       return `${fault.node} is asked to stop`;

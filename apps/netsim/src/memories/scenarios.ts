@@ -137,6 +137,7 @@ export const memoriesStorm: ClusterScenario = {
         everyMs,
         lastsMsMax: 4 * everyMs,
         losesDisk: habits.includes('lost-disk'),
+        damageChance: 0.5,
       }),
       ...(habits.includes('joiner') ? [join] : []),
       ...(habits.includes('upgrade') ? upgrade(random, names[0]!) : []),

@@ -1,5 +1,6 @@
 import type { Random } from '@engram/kernel';
 import { randomFaultSchedule, type FaultAction } from '@engram/kernel/sim';
+import { fileDamages, type FileDamage } from './file-damage.js';
 
 /**
  * A fault of a cluster, or the end of one, as plain data. A fault that makes no sense at its moment has no effect, so a
@@ -18,6 +19,8 @@ export type ClusterFault = (
 ) & {
   /** The random fault that this action is a part of. */
   readonly of?: FaultKind;
+  /** A restart with lost storage loses only one file, in this way. A node that then refuses to start gets an empty disk. */
+  readonly damage?: FileDamage;
 };
 
 const ofLinksAndClocks = ['disturb', 'jump-wall-clock', 'drift'] as const;
@@ -39,6 +42,8 @@ export interface RandomFaultsOptions {
   readonly downMax?: number;
   /** Whether one machine returns with an empty disk. Two of three replicas must never be lost together. */
   readonly losesDisk?: boolean;
+  /** The chance that it is stopped instead, and returns with one damaged file. @default 0 */
+  readonly damageChance?: number;
 }
 
 /** Draws a schedule, in the order of time. */
@@ -47,9 +52,9 @@ export function randomFaults(random: Random, options: RandomFaultsOptions): Clus
   const schedule: ClusterFault[] = [];
   const downUntilMs = new Map<string, number>();
   const endAfter = (atMs: number): number => Math.min(untilMs, atMs + 200 + random.below(lastsMsMax));
-  const down = (atMs: number, node: string, endMs: number, storage?: 'lost'): ClusterFault[] => [
+  const down = (atMs: number, node: string, endMs: number): ClusterFault[] => [
     { atMs, kind: 'kill', node, how: 'power' },
-    { atMs: endMs, kind: 'restart', node, ...(storage && { storage }) },
+    { atMs: endMs, kind: 'restart', node },
   ];
 
   function one(kind: FaultKind, atMs: number): readonly ClusterFault[] {
@@ -107,7 +112,11 @@ export function randomFaults(random: Random, options: RandomFaultsOptions): Clus
   }
   if (options.losesDisk === true) {
     const atMs = fromMs + random.below(untilMs - fromMs);
-    schedule.push(...down(atMs, random.pick(nodes), atMs + 1, 'lost'));
+    const [node, files] = [random.pick(nodes), random.fork('files')];
+    const restart = { atMs: atMs + 1, kind: 'restart', node, storage: 'lost' } as const;
+    if (files.chance(options.damageChance ?? 0))
+      schedule.push({ atMs, kind: 'stop', node }, { ...restart, damage: files.pick(fileDamages) });
+    else schedule.push({ atMs, kind: 'kill', node, how: 'power' }, restart);
   }
   return schedule.sort((a, b) => a.atMs - b.atMs);
 }

@@ -1,5 +1,6 @@
 import { applyFaults, type SimWorld } from '@engram/kernel/sim';
 import type { ClusterFault } from './fault-schedule.js';
+import type { FileDamage } from './file-damage.js';
 import { cannotStart, type SimulatedMachine } from './simulated-machine.js';
 
 /** A supervisor gives a node this long to stop, and kills it then. */
@@ -80,6 +81,7 @@ export class Nemesis {
         return machine.stop();
       case 'restart':
         this.#downSinceMs.delete(id);
+        if (fault.damage) return this.#restartDamaged(machine, fault.damage);
         return machine.restart(fault.storage === 'lost' ? 'empty' : 'kept');
       case 'pause':
         return machine.pause(fault.forMs);
@@ -104,6 +106,17 @@ export class Nemesis {
         machine.diskIsFull = true;
         return this.#after(fault.forMs, () => (machine.diskIsFull = false));
     }
+  }
+
+  #restartDamaged(machine: SimulatedMachine, damage: FileDamage): void {
+    machine.damageFile(damage);
+    machine.onRefusedDisk = () =>
+      this.#after(300, () => {
+        if (!machine.onRefusedDisk || this.#downSinceMs.has(machine.id)) return;
+        machine.onRefusedDisk = undefined;
+        machine.restart('empty');
+      });
+    machine.restart();
   }
 
   #machine(id: string): SimulatedMachine | undefined {

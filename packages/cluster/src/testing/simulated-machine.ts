@@ -1,4 +1,4 @@
-import type { Log, Random } from '@engram/kernel';
+import type { EngramError, Log, Random } from '@engram/kernel';
 import { isError } from '@engram/kernel/internal/realms';
 import type { KillKind, SimEnv, SimProcess, SimWorld } from '@engram/kernel/sim';
 import { SimulatedFileSystem, slowFileSystem } from '@engram/replication/testing';
@@ -6,6 +6,7 @@ import { simulatedMachine } from '@engram/swim/testing';
 import type { Host } from '../node/host.js';
 import { clusterNodeEventNames } from '../node/node-events.js';
 import type { ReplicatingNode } from '../node/replicating-node.js';
+import { damageFile, type FileDamage } from './file-damage.js';
 import { diskLatency, Listeners } from './listeners.js';
 import type { SimulatedEvent } from './simulate-cluster.js';
 import { diverted, simulatedListen, SimulatedSocket } from './simulated-socket.js';
@@ -20,6 +21,10 @@ export abstract class SimulatedMachine<Process extends SimProcess = SimProcess> 
   readonly swimAddress: string;
   /** Receives each warning in the log of a process on this machine. */
   onWarning: ((message: string, details: object) => void) | undefined;
+  /** Called when a process does not take part because of what is on this disk. @internal */
+  onRefusedDisk: (() => void) | undefined;
+  /** The file that `damageFile` has hit. @internal */
+  damagedFile: string | undefined;
   readonly grpcAddress: string;
   diskSyncMs = 1;
   /** Whether a full disk also refuses writes into space that the log has reserved. */
@@ -99,6 +104,12 @@ export abstract class SimulatedMachine<Process extends SimProcess = SimProcess> 
     };
   }
 
+  /** Kills the process, and damages one of its files. @internal */
+  damageFile(damage: FileDamage): void {
+    this.kill();
+    this.damagedFile = damageFile(this.#files, this.#random, damage);
+  }
+
   stop(): void {
     this.#node.stop();
   }
@@ -148,7 +159,9 @@ export abstract class SimulatedMachine<Process extends SimProcess = SimProcess> 
       log: {
         info: note('info'),
         warn: (details, message) => (this.onWarning?.(message, details), note('warn')(details, message)),
-        error: note('error'),
+        error: (details, message) => (
+          this.#noteRefusal((details as { err?: Error }).err), note('error')(details, message)
+        ),
       },
       syncMs,
     };
@@ -164,10 +177,16 @@ export abstract class SimulatedMachine<Process extends SimProcess = SimProcess> 
   }
 
   /** Ends a process whose node could not start. */
-  giveUp(env: SimEnv, { message: reason }: Error): void {
+  giveUp(env: SimEnv, error: Error): void {
+    const reason = error.message;
+    this.#noteRefusal(error);
     env.trace(cannotStart, reason);
     this.#report({ kind: 'start-failed', about: { reason } });
     env.clock.soon(() => env.exit('could not start'));
+  }
+
+  #noteRefusal(error: Partial<EngramError> | undefined): void {
+    if (['store_damaged', 'log_damaged', 'invalid_config'].includes(error?.code ?? '')) this.onRefusedDisk?.();
   }
 
   #report(event: object): void {

@@ -3,6 +3,7 @@
  * have expired, no replica may hold any.
  */
 import { EngramError, type Random } from '@engram/kernel';
+import { receiptMs } from '../../../src/core/store/receipts.js';
 import { faultKinds, olderDisk, randomFaults, type ClusterFault } from '../../../src/testing/fault-schedule.js';
 import { Ledger } from '../../../src/testing/ledger.js';
 import { Nemesis } from '../../../src/testing/nemesis.js';
@@ -10,12 +11,14 @@ import { Cluster, type Machine } from '../../../src/testing/simulate-cluster.js'
 import type { SweptRun } from '../../../src/testing/sweep.js';
 import { History } from '../../porcupine/history.js';
 import { judge } from '../../porcupine/judge.js';
+import { dropBallast, storeBallast } from './ballast.js';
+import { damageFileInOutage } from './damaged-file.js';
 import { loseMajorityAndPrimary } from './lost-majority.js';
 
 const faultsMs = 8_000;
 /** So small that a node which was away needs a snapshot. */
 const smallLog = {
-  replication: { appendEntries: 30, appendBytes: 4_000, ringEntries: 16 },
+  replication: { appendEntries: 30, appendBytes: 4_000, ringEntries: 16, snapshotChunkBytes: 2_000 },
   log: { segmentBytesMax: 16_384, groupBytesMax: 8_192, entryBytesMax: 4_096, retainBytes: 0 },
   checkpointEveryMs: 700,
 };
@@ -24,10 +27,13 @@ type Report = Pick<SweptRun, 'hash' | 'violations' | 'voidBecause' | 'facts' | '
 
 export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; transcript?: number }): Promise<Report> {
   const losesMajority = seed % 8 === 7;
-  const node = { policies: { partitions: 1 + (seed % 2) } };
+  const losesFile = seed % 4 === 0;
+  const hasStateMachine = seed % 7 < 4;
+  const ballast = losesMajority ? 0 : seed % 11 < 2 ? 120 : 20;
+  const node = { policies: { partitions: seed % 8 === 4 ? 3 : 1 + (seed % 2) } };
   const options = { seed, nodes: [3, 3, 3, 4, 5][seed % 5]!, node, transcriptLines: transcript };
   const cluster = new Cluster(
-    { ...options, stateMachine: () => new Ledger() },
+    { ...options, stateMachine: () => (hasStateMachine ? new Ledger() : undefined!) },
     seed % 3 > 0 || losesMajority ? smallLog : {},
   );
   const random = cluster.world.random('store');
@@ -91,6 +97,8 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
       31_000,
     );
     history.end();
+    const intact = await cluster.settle(reader.within((node) => dropBallast(node.store('ballast'))));
+    if (intact !== ballast) violations.push(`lost: ${ballast - intact} of ${ballast} keys that were written once`);
     const removals = [...new Set([...history.calls.keys(), ...keys])].map((key, at) =>
       reader.within((node) => (at % 2 ? node.store().delete(key) : node.store().set(key, 1, { ttlMs: 100 }))),
     );
@@ -106,10 +114,13 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
 
   try {
     if (!(await cluster.run(60_000, areReady))) throw new Error('the cluster did not form');
+    await cluster.settle(cluster.nodes[0]!.within((node) => storeBallast(node.store('ballast'), ballast)));
     for (const machine of cluster.nodes) machine.diskSyncMs = random.pick([0.3, 5, 30]);
     nemesis.supervise();
     for (const machine of cluster.nodes) void serve(machine);
     if (seed % 4 === 2) await deposePrimaries();
+    else if (losesFile)
+      await damageFileInOutage(cluster, nemesis, random, (isResting) => (readers = isResting ? cluster.nodes : []));
     else if (losesMajority) await loseMajorityAndPrimary(cluster, random, () => history.giveUp(() => true));
     else {
       const ids = cluster.nodes.map(({ id }) => id);
@@ -119,6 +130,15 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     nemesis.repair();
     await cluster.run(1_000);
     isOpen = false;
+    if (seed % 25 === 11) {
+      // Its open calls wake up after their receipts have expired.
+      const sleeper = random.pick(cluster.nodes);
+      for (let call = 0; call < 5; call++)
+        sleeper.within((node) => history.callAtRandom(node.store(), 2 * receiptMs)).catch(() => undefined);
+      await cluster.run(random.below(3));
+      sleeper.pause(receiptMs + 5_000);
+      await cluster.run(receiptMs + 5_000);
+    }
     const isIdle = ({ node }: Machine<Ledger>): boolean =>
       node !== undefined && Object.values(node.metrics().calls).every(({ open }) => open === 0);
     if (!(await cluster.run(60_000, () => areReady() && cluster.nodes.every(isIdle), 200)))
@@ -128,7 +148,9 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     violations.push(`thrown: ${(error as Error).message}`);
   }
   violations.push(...judge(history.calls));
-  const facts = { ...history.counts, faults: nemesis.caused.filter(({ of }) => of !== undefined).length };
+  const damaged = cluster.nodes.find(({ damagedFile }) => damagedFile)?.damagedFile?.replace(/^.data.|\d+/g, '');
+  const damage = damaged && { [`${nemesis.caused.find((fault) => fault.damage)?.damage} ${damaged}`]: 1 };
+  const facts = { ...history.counts, ...damage, faults: nemesis.caused.filter(({ of }) => of !== undefined).length };
   return { hash: cluster.hash(), violations, voidBecause: [], facts, lines: cluster.transcript() };
 }
 
@@ -142,5 +164,8 @@ function faultsOf(random: Random, nodes: readonly string[], fromMs: number): rea
     return { atMs: fromMs + random.below(faultsMs), kind: 'jump-wall-clock', node, byMs, of: 'jump-wall-clock' };
   });
   if (random.chance(0.15)) return [...jumps, ...olderDisk(random, nodes, fromMs)];
-  return [...jumps, ...randomFaults(random, { nodes, kinds, ...span, losesDisk: random.chance(0.2) })];
+  return [
+    ...jumps,
+    ...randomFaults(random, { nodes, kinds, ...span, losesDisk: random.chance(0.4), damageChance: 0.5 }),
+  ];
 }
