@@ -23,7 +23,7 @@ async function duringSnapshot() {
     }
   }
   const snapshots = () => follower.node!.driver.core!.replicationCounters()!.snapshotsReceived;
-  const segments = async () => (await primary.disk.list('/data/wal')).length;
+  const segments = async () => (await primary.disk.list('/data/wal')).filter((name) => name.endsWith('.wal')).length;
   await write(12);
   follower.restart('empty');
   expect(await cluster.run(120_000, () => follower.node !== undefined && follower.state.hashes.size === 1)).toBe(true);

@@ -28,7 +28,10 @@ import { checkIsNoSecondCluster, foundsUnasked, guardLoneFounder } from './lone-
 export interface MembershipParts {
   readonly host: Pick<Host, 'clock' | 'files' | 'swim' | 'divert'>;
   /** Starts to replicate once the node belongs to a cluster. */
-  readonly driver: ClusterMembershipOptions['driver'] & Pick<ClusterDriver, 'core' | 'leave' | 'links' | 'map'>;
+  readonly driver: ClusterMembershipOptions['driver'] &
+    Pick<ClusterDriver, 'core' | 'leave' | 'links' | 'map'> & {
+      readonly recovery?: { storedVote(): object | undefined };
+    };
   /** Has the files `swim-epoch` (the generation), `cluster.json` (the cluster of the node) and `swim-peers.json`. */
   readonly directory: string;
   /** Whether the node has ever stored data. Before it belongs to a cluster, that is data from when it ran alone. */
@@ -104,7 +107,7 @@ export class NodeMembership {
       const file = new FormationFile(directory, cluster, driver.card.storageId, host.files);
       const record = await file.read();
       if (record.drew !== undefined) await checkIsNoSecondCluster(parts);
-      if (record.clusterId === undefined && driver.recovery.storedVote())
+      if (record.clusterId === undefined && driver.recovery?.storedVote())
         await checkClusterIsNamed(directory, host.files);
       const peers = settings.remembersPeers ? new KnownPeersFile(directory, log, host) : undefined;
       const known = (await peers?.read()) ?? [];
