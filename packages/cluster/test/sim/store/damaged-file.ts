@@ -46,3 +46,15 @@ export async function damageFileInOutage(
   const intact = await cluster.settle(lagging!.within((node) => dropBallast(node.store('latest'))));
   if (intact < latestKeys) throw new Error(`${latestKeys - intact} of the last keys before the outage are lost`);
 }
+
+/** A node loses a checkpoint together with the inventory that would show it, so it must get its store from the others. */
+export async function loseCheckpointUnnoticed(cluster: Cluster<Ledger>, random: Random): Promise<void> {
+  const machine = random.pick(cluster.nodes);
+  await cluster.run(1_500);
+  machine.kill();
+  const checkpoints = (await machine.disk.list('/data/checkpoints')).filter((name) => /^\d+$/.test(name));
+  for (const path of ['inventory', ...checkpoints.slice(1).map((name) => `checkpoints/${name}`)])
+    machine.disk.overwrite(`/data/${path}`, undefined);
+  machine.restart();
+  await cluster.run(5_000);
+}

@@ -11,8 +11,8 @@ import { Cluster, type Machine } from '../../../src/testing/simulate-cluster.js'
 import type { SweptRun } from '../../../src/testing/sweep.js';
 import { History } from '../../porcupine/history.js';
 import { judge } from '../../porcupine/judge.js';
-import { dropBallast, storeBallast } from './ballast.js';
-import { damageFileInOutage } from './damaged-file.js';
+import { appendBallast, countInBurst, dropBallast, lacksEntries, storeBallast } from './ballast.js';
+import { damageFileInOutage, loseCheckpointUnnoticed } from './damaged-file.js';
 import { loseMajorityAndPrimary } from './lost-majority.js';
 
 const faultsMs = 8_000;
@@ -28,13 +28,18 @@ type Report = Pick<SweptRun, 'hash' | 'violations' | 'voidBecause' | 'facts' | '
 export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; transcript?: number }): Promise<Report> {
   const losesMajority = seed % 8 === 7;
   const losesFile = seed % 4 === 0;
-  const hasStateMachine = seed % 7 < 4;
+  const losesInventory = seed % 16 === 13;
+  const hasSmallLog = seed % 3 > 0 || losesMajority;
+  // All processes have a state machine, or none, or every second one as in a deploy that adds it.
+  const stateMachineEvery = losesInventory ? Infinity : [1, 1, 1, 2, 1, 2, Infinity][seed % 7]!;
+  let starts = 0;
+  let appender: Machine<Ledger> | undefined;
   const ballast = losesMajority ? 0 : seed % 11 < 2 ? 120 : 20;
   const node = { policies: { partitions: seed % 8 === 4 ? 3 : 1 + (seed % 2) } };
   const options = { seed, nodes: [3, 3, 3, 4, 5][seed % 5]!, node, transcriptLines: transcript };
   const cluster = new Cluster(
-    { ...options, stateMachine: () => (hasStateMachine ? new Ledger() : undefined!) },
-    seed % 3 > 0 || losesMajority ? smallLog : {},
+    { ...options, stateMachine: () => (++starts % stateMachineEvery === 0 ? new Ledger() : undefined!) },
+    hasSmallLog ? smallLog : {},
   );
   const random = cluster.world.random('store');
   const history = new History(random, () => cluster.nowMs, 2);
@@ -114,6 +119,10 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
 
   try {
     if (!(await cluster.run(60_000, areReady))) throw new Error('the cluster did not form');
+    if (!losesMajority) appender = cluster.nodes.find(({ state }) => state);
+    if (appender) await cluster.settle(appender.within(appendBallast));
+    if (seed % 9 === 0 && !hasSmallLog)
+      await cluster.settle(cluster.nodes[0]!.within((node) => countInBurst(node.store('burst'))));
     await cluster.settle(cluster.nodes[0]!.within((node) => storeBallast(node.store('ballast'), ballast)));
     for (const machine of cluster.nodes) machine.diskSyncMs = random.pick([0.3, 5, 30]);
     nemesis.supervise();
@@ -121,6 +130,7 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     if (seed % 4 === 2) await deposePrimaries();
     else if (losesFile)
       await damageFileInOutage(cluster, nemesis, random, (isResting) => (readers = isResting ? cluster.nodes : []));
+    else if (losesInventory) await loseCheckpointUnnoticed(cluster, random);
     else if (losesMajority) await loseMajorityAndPrimary(cluster, random, () => history.giveUp(() => true));
     else {
       const ids = cluster.nodes.map(({ id }) => id);
@@ -144,6 +154,8 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     if (!(await cluster.run(60_000, () => areReady() && cluster.nodes.every(isIdle), 200)))
       throw new Error('the cluster did not heal');
     await empty();
+    const haveEntries = (): boolean => !cluster.nodes.some((each) => lacksEntries(each, node.policies.partitions));
+    if (appender && !(await cluster.run(10_000, haveEntries))) violations.push('lost: entries of the state machine');
   } catch (error) {
     violations.push(`thrown: ${(error as Error).message}`);
   }
