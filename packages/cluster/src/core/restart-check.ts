@@ -70,7 +70,7 @@ export class RestartCheck {
   /** A lease is granted only under the newest map. Later roles are given to this process, for the logs that it has. */
   #leasedAt: Instant | undefined;
   #hasLostEntries = false;
-  /** The replicas that this node had as a follower when it, or an earlier process, learned of its loss. */
+  /** The replicas that this node did not lead when it, or an earlier process, learned of its loss. */
   readonly #stale = new Set<number>();
 
   /** The partitions that this primary took up with a bare majority, each with its latest epoch. */
@@ -261,7 +261,8 @@ export class RestartCheck {
     const { id, outbox, setStale, suspendVote } = this.#ports;
     this.#hasLostEntries = true;
     for (const [partition, { followers }] of table.entries()) {
-      if (!followers.includes(id) || policies.partitionPolicy === 'available') continue;
+      if (!(followers.includes(id) || this.#checks.has(partition)) || policies.partitionPolicy === 'available')
+        continue;
       this.#stale.add(partition);
       setStale(partition, true);
     }

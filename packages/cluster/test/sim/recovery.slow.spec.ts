@@ -206,3 +206,19 @@ test.for([1, 2, 3])('a retired node brings its former replicas into a recovery a
   expect((await world.recover(b)).partitions.gone).toEqual([]);
   await world.expectWorking();
 });
+
+test('a primary from an older disk, whose voters are left, stops waiting for a lost follower', async () => {
+  const world = await RecoveryWorld.formed(1, 5, { policies: { partitions: 1 } });
+  const [older, sound, lost] = replicasOf(mapOf(world.nodes[0]).table[0]).map((id) =>
+    world.nodes.find((node) => node.id === id),
+  );
+  const restore = older.copyDisk();
+  await world.settle(world.write(older, keys[0]));
+  await world.run(100);
+  restore();
+  lost.kill();
+  older.restart();
+  await world.run(8_000);
+  expect(await world.recover(sound, { timeoutMs: 30_000 })).toMatchObject({ lostNodes: [lost.id], values: 'whole' });
+  await world.expectWorking();
+});

@@ -16,6 +16,7 @@ test.each([
   ['all replicas of a map that may be outdated', { a: {}, b: {}, c: {} }, { isMapCurrent: false }, 'behind', true],
   ['a follower and a stale one', { b: {}, c: { isStale: true } }, {}, 'behind', false],
   ['the primary and a stale follower', { a: {}, c: { isStale: true } }, {}, 'whole', true],
+  ['a stale primary and a follower', { a: { isStale: true }, c: {} }, {}, 'behind', false],
   ['a former replica', { d: { hasEntries: true } }, { mayFormerReplicaLead: true }, 'behind', false],
   ['an empty former replica', { d: {} }, { mayFormerReplicaLead: true }, 'gone', false],
   ['a former replica of memories', { d: { hasEntries: true } }, {}, 'gone', false],
@@ -31,6 +32,7 @@ test.each([
   ['the longer log', { a: {}, b: { seq: 6 } }, {}, 'b', ['a']],
   ['the later epoch', { a: { seq: 9 }, b: { epoch: 2 } }, {}, 'b', ['a']],
   ['a primary at work', { a: {}, b: { seq: 6 } }, { arePrimariesAtWork: true }, 'a', ['b']],
+  ['the successor of a stale one', { a: { isStale: true }, b: { seq: 6 } }, { arePrimariesAtWork: true }, 'b', ['a']],
   ['the successor of a lost one', { b: {}, c: { seq: 6 } }, { arePrimariesAtWork: true }, 'c', ['b']],
 ])('%s leads', (_, ends, terms, primary, followers) => {
   expect(plan(ends, terms)).toMatchObject([{ placement: { primary, followers } }]);

@@ -81,8 +81,9 @@ export function planPartitions(
       (a, b) => endOf(b).epoch - endOf(a).epoch || endOf(b).seq - endOf(a).seq || load.get(a)! - load.get(b)!,
     );
     const end = best && endOf(best);
+    const hasPrimary = isLeft(placement.primary) && !endOf(placement.primary).isStale;
     // A stale replica has no say in a failover, so it counts only beside a primary that can refill it.
-    const counted = isLeft(placement.primary) ? left : left.filter((id) => !endOf(id).isStale);
+    const counted = hasPrimary ? left : left.filter((id) => !endOf(id).isStale);
     const hasMajority = 2 * counted.length > replicas.length;
     const outlook: PartitionOutlook = {
       partition,
@@ -91,7 +92,7 @@ export function planPartitions(
       copies: replicas.length,
       end: end && { epoch: end.epoch, seq: end.seq },
     };
-    const keepsPrimary = arePrimariesAtWork && isLeft(placement.primary);
+    const keepsPrimary = arePrimariesAtWork && hasPrimary;
     if (keepsPrimary && left.length === replicas.length && (!placement.moving || isLeft(placement.moving.to)))
       return { placement, outlook, hasMajority };
     const primary = keepsPrimary ? placement.primary : (best ?? leastLoaded(load));

@@ -1,6 +1,6 @@
 /** The call `recover`: surveys the live members and takes the next step, until their cluster takes writes and has its replicas. */
 import { checkOptions, describeValue, EngramError, nowMs, OptionsError, type SpaceId } from '@engram/kernel';
-import { sleep } from '@engram/kernel/node';
+import { abortAfter, sleep } from '@engram/kernel/node';
 import { ballotZero, checkMap, voterKey, type MapContent } from '@engram/placement/core';
 import {
   hasEnoughReplicas,
@@ -24,6 +24,7 @@ import type { RecoveryMember } from './recovery-member.js';
 import type { RecoveredState, RecoverOptions, RecoveryReport } from './recovery-report.js';
 
 const pauseMs = 200;
+const seedsMs = 1_000;
 /** Entries that have left the log cannot be offered, so the wait for them ends when none has returned for this long. */
 const offersStallMs = 5_000;
 
@@ -182,7 +183,10 @@ class RecoverCall {
 
   /** After a restart or a split, membership may lack a running node for a while. So each is called before it is given up. */
   async #callLost(losses: Losses, surveys: readonly Survey[]): Promise<string> {
-    this.#member.parts.node.driver.recovery.useAddresses(newestStates(surveys)[0]?.value.roster ?? []);
+    const { host, node } = this.#member.parts;
+    // A seed that the map has dropped may have former replicas.
+    const joined = node.peers.swim.join({ signal: abortAfter(host.clock, seedsMs) }).catch(() => undefined);
+    node.driver.recovery.useAddresses(newestStates(surveys)[0]?.value.roster ?? []);
     await Promise.all(
       this.#unconfirmed(losses, surveys).map(async (disk) => {
         const isRunning = await this.#member.survey(disk.id).then(
@@ -192,6 +196,7 @@ class RecoverCall {
         if (!isRunning) this.#confirmedLost.add(voterKey(disk));
       }),
     );
+    await joined;
     const running = this.#unconfirmed(losses, surveys)[0]?.id;
     return running ? `${running} runs, and membership has yet to find it` : 'the lost nodes were slow to time out';
   }
