@@ -2,6 +2,7 @@ import type { Instant, NodeId } from '@engram/kernel';
 import { replicasOf, type ClusterMap } from '@engram/placement/core';
 import { isKeptOutside } from '../coordinator.js';
 import type { NodeDirectory } from '../node-directory.js';
+import { nodesNeeded } from './invariants.js';
 import { hasDeparted, isVacating, markOf } from './leave-marks.js';
 import { RollCall } from './roll-call.js';
 
@@ -84,9 +85,7 @@ export class Attendance {
 
   /** Whether the staying nodes are enough to keep as many replicas as there are, and up to three voters. */
   areEnoughStaying(map: ClusterMap, without?: NodeId): boolean {
-    const followers = map.table.reduce((most, each) => Math.max(most, each.followers.length), 0);
-    const needed = Math.max(1 + Math.min(followers, map.policies.followersWanted), Math.min(3, map.voters.length));
-    return this.staying(map).filter((id) => id !== without).length >= needed;
+    return this.staying(map).filter((id) => id !== without).length >= nodesNeeded(map);
   }
 
   /** The voters, and the replicas of each partition, as far as this node is among them. */

@@ -3,6 +3,7 @@ import { contentOf, replicasOf, type ClusterMap, type MapContent } from '@engram
 import { withoutDecommissioned } from '../admin-commands.js';
 import { Attendance, type AttendancePorts } from './attendance.js';
 import { Departure, type DeparturePorts, type LeaveOutcome, type LeavePlan } from './departure.js';
+import { assertLeaveStep } from './invariants.js';
 import { holdersIn, isVacating, markOf, stillVacating } from './leave-marks.js';
 import { Turnover } from './turnover.js';
 
@@ -93,6 +94,12 @@ export class Leaves {
 
   /** The next change of the map, if one is due. */
   next(map: ClusterMap, now: Instant): MapContent | undefined {
+    const next = this.#dueChange(map, now);
+    if (next) assertLeaveStep(map, next, this.#ports.id, this.isPlanned);
+    return next;
+  }
+
+  #dueChange(map: ClusterMap, now: Instant): MapContent | undefined {
     if (this.#departure) return this.#departure.next(map, now);
     if (!this.#ports.holdsLease(now)) return undefined;
     return (this.#replaces(map, now) ? this.#turnover.withAbsentReplaced(map, now) : undefined) ?? this.#tidied(map);

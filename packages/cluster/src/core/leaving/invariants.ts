@@ -1,0 +1,25 @@
+/** What every step of a leave must keep, whatever a node has inferred about the others. */
+import { assert, type NodeId } from '@engram/kernel';
+import type { ClusterMap, MapContent } from '@engram/placement/core';
+import { hasDeparted, holdersIn, isVacating, markOf } from './leave-marks.js';
+
+/** How many nodes it takes to keep as many replicas as there are, and up to three voters. */
+export function nodesNeeded({ table, policies, voters }: ClusterMap): number {
+  const followers = table.reduce((most, each) => Math.max(most, each.followers.length), 0);
+  return Math.max(1 + Math.min(followers, policies.followersWanted), Math.min(3, voters.length));
+}
+
+/** @param mayShrink Whether `self` is leaving, and has not said that it returns. */
+export function assertLeaveStep(map: ClusterMap, next: MapContent, self: NodeId, mayShrink: boolean): void {
+  assert(next.table === map.table, 'a leave only marks nodes, and primaries change the replicas');
+  const before = new Map(map.roster.map((node) => [node.id, node]));
+  const kept = new Set(next.roster.map(({ id }) => id));
+  for (const id of holdersIn(map))
+    assert(kept.has(id) || !before.has(id), 'a node with a vote or a replica stays in the roster', { id });
+  const marked = next.roster.filter((node) => markOf(node) !== markOf(before.get(node.id)));
+  for (const node of marked)
+    assert(node.id === self || hasDeparted(node), 'only a node itself begins or ends its leave', { id: node.id });
+  if (mayShrink || !marked.some((node) => isVacating(node) && !isVacating(before.get(node.id)))) return;
+  const left = next.roster.filter((node) => !isVacating(node)).length;
+  assert(left >= nodesNeeded(map), 'neither a failure nor a restart lowers the number of copies', { left });
+}
