@@ -43,3 +43,4 @@ export * from './core/index.js';
 
 // Keys that can be rotated while the program runs.
 export { Keyring } from '@engram/kernel/internal/node';
+export type { Redundancy } from './node/watch/redundancy-watch.js';

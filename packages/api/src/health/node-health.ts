@@ -8,6 +8,7 @@ import {
   minorityModeReason,
   partitionsShortOf,
   type PlacementView,
+  probationReason,
   underReplicatedReason,
 } from '@engram/cluster/internal/node';
 import type { AckLevel, EngineHealth } from '@engram/engine/node';
@@ -59,6 +60,7 @@ export function nodeHealthOf(engine: EngineHealth, membership: Membership, place
       ...(unready.length === 0 ? reasonsUncoordinated(placement) : []),
       ...(lost?.voters === false ? [lostMajorityReason(lost)] : []),
       ...reasonsUnderReplicated(membership, placement),
+      ...reasonsOnProbation(placement),
       ...(placement.hasLostVote
         ? [
             'the node cannot vote on the map of the cluster, because its disk failed while it wrote a vote; restart it once the disk is healthy',
@@ -152,6 +154,7 @@ export function clusterSummaryOf(membership: Membership, placement: PlacementVie
     lacks || placement.majority?.lost?.voters === false ? 'critical' : 'healthy',
     isForming || underReplicated > 0 || isWithoutPrimary ? 'degraded' : 'healthy',
     reasonsUncoordinated(placement).length > 0 ? 'degraded' : 'healthy',
+    reasonsOnProbation(placement).length > 0 ? 'degraded' : 'healthy',
     reasonsIncompatible(membership).length > 0 ? 'degraded' : 'healthy',
     nodesWithoutRoom(membership).size > 0 || clusterProblems(membership).length > 0 ? 'degraded' : 'healthy',
   ];
@@ -173,6 +176,11 @@ function reasonsUnderReplicated(membership: Membership, placement: PlacementView
       ? []
       : [`the copies on ${awaited.join(', ')} do not count until this node hears from them`]),
   ];
+}
+
+function reasonsOnProbation(placement: PlacementView): readonly string[] {
+  const reason = probationReason(placement.map(), (node) => placement.isAlive(node));
+  return reason === undefined ? [] : [`${reason}, or after \`engram cluster rebalance\``];
 }
 
 function reasonsIncompatible(membership: Membership): readonly string[] {

@@ -40,7 +40,6 @@ import { ExternalCoordinator, type ExternalProblem } from './external-coordinato
 import { AdminCommandQueue } from './admin-command-queue.js';
 import { isRemoved, type AdminCommand, type AdminAnswer } from './admin-commands.js';
 import { formatStatus, newestFormat, type FormatStatus } from './cluster-formats.js';
-import { withNodeRegistered } from './controller.js';
 import { FailureSigns } from './failure-signs.js';
 import { MapSource, saysMore } from './map-source.js';
 import { RefusedClaims } from './refused-claims.js';
@@ -232,7 +231,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       outbox: this.#outbox,
       ticks: this.#ticks,
     });
-    this.#leaves = new Leaves(this.#options.absentNodes, start.fresh, {
+    this.#leaves = new Leaves(this.#options, start, {
       id: this.#id,
       neighbours: this.#neighbours,
       hasLost: (node) => this.#replicas.core?.hasLost(node) === true,
@@ -654,7 +653,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     // A new epoch would end the failover of the partitions that this node cannot write.
     const mayTend = !this.#steppingDown.isInMinorityMode && unwritable.size === 0;
     const mine =
-      (this.#leaves.isPlanned || this.#leaves.yields ? undefined : withNodeRegistered(this.#map, this.#card)) ??
+      this.#leaves.register(this.#map, this.#card, now) ??
       this.#leaves.next(this.#map, now) ??
       (mayTend ? (afterRestart ?? this.#succession.changeAsPrimary(this.#map, now)) : undefined) ??
       this.#leaves.leaveRoster(this.#map, now);

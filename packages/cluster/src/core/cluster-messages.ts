@@ -88,6 +88,7 @@ export type ClusterEvent =
       readonly kind: 'leave-planned';
       readonly forgets: boolean;
       readonly permanent?: boolean;
+      readonly returns?: boolean;
       readonly timeoutMs?: number;
     }
   /** The node must stop. It hands over its partitions, then requests no more leases. */

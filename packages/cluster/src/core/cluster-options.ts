@@ -39,6 +39,8 @@ export interface ClusterCoreOptions {
    * @default 300_000
    */
   readonly lostMs?: number;
+  /** How long a node that joins must run before votes and replicas move to it without need. @default 60_000 */
+  readonly probationMs?: number;
   /** What becomes of an absent node when another one joins. @default 'await' */
   readonly absentNodes?: 'await' | 'replace' | 'forget';
   /** How long the bootstrapping node waits for the expected nodes. @default 5_000 */
@@ -59,6 +61,7 @@ export function resolveCoreOptions(options: ClusterCoreOptions): Required<Cluste
     tickMs: 200,
     stabilizationMs: 10_000,
     lostMs: lostAfterMs,
+    probationMs: 60_000,
     absentNodes: 'await' as const,
     bootstrapWaitMs: 5_000,
     formats: readableFormats,

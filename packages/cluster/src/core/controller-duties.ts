@@ -12,7 +12,8 @@ import {
 } from './controller.js';
 import type { Failovers } from './failovers.js';
 import type { FailureSigns } from './failure-signs.js';
-import { hasHandOver, stillVacating } from './leaving/leave-marks.js';
+import { hasHandOver, holdersIn, stillVacating } from './leaving/leave-marks.js';
+import { withCopiesReached, withProven } from './leaving/newcomers.js';
 import type { TableBatches } from './leaving/table-batches.js';
 import type { MapWriter } from './map-writer.js';
 import type { MoveTargets } from './move-targets.js';
@@ -56,6 +57,8 @@ export class ControllerDuties {
   #plannedAt: Instant | undefined;
   /** The input of the last plan, if that plan moved nothing. It saves another plan, which takes some milliseconds. */
   #inPlace: { readonly map: ClusterMap; readonly seen: string } | undefined;
+  /** The nodes that ran when an operator asked for moves, which ends their probation. */
+  #vouchedFor: readonly NodeId[] = [];
 
   constructor(options: DutyOptions, ports: DutyPorts) {
     this.#options = options;
@@ -84,6 +87,7 @@ export class ControllerDuties {
   perform(map: ClusterMap, now: Instant): void {
     const { id: self, neighbours, signs, failovers, writer } = this.#ports;
     if (this.controllerOf(map) !== self) {
+      this.#vouchedFor = [];
       if (stillVacating(map).length > 0 && this.isInCharge(map)) this.#deputize(map, now);
       if (signs.areNone) return;
       const failing = failedPrimaries(map, (id) => signs.has(id));
@@ -96,7 +100,9 @@ export class ControllerDuties {
     failovers.startFor(failed, map, now);
     // A live node removes itself, once no write exists only on it. One that went away in the meantime may only be restarting.
     const removal = withoutDecommissioned(map, (id) => !neighbours.mayReturn(id, this.#options.lostMs, now));
-    if (removal) return writer.change(removal, undefined, now);
+    const change = removal ?? withProven(map, (id) => this.#vouchedFor.includes(id)) ?? withCopiesReached(map);
+    if (change) return writer.change(change, undefined, now);
+    this.#vouchedFor = [];
     this.#planMoves(map, isLost, now);
   }
 
@@ -113,8 +119,10 @@ export class ControllerDuties {
     return true;
   }
 
+  /** Nobody waits for a newcomer. */
   #isLost(id: NodeId, now: Instant): boolean {
-    return this.#ports.neighbours.isGoneFor(this.#options.lostMs, id, now);
+    const { neighbours } = this.#ports;
+    return neighbours.isNewcomer(id) ? neighbours.isLost(id, now) : neighbours.isGoneFor(this.#options.lostMs, id, now);
   }
 
   /** Adds the moves away from vacating nodes that can begin after a change, which saves another one. */
@@ -135,6 +143,7 @@ export class ControllerDuties {
 
   /** Plans moves at once, as if membership had been stable for long. */
   planNow(now: Instant): void {
+    this.#vouchedFor = [this.#ports.id, ...this.#ports.neighbours.others];
     this.#ports.neighbours.skipStabilization();
     this.#plannedAt = undefined;
     this.#ports.targets.endBackOffs();
@@ -155,11 +164,14 @@ export class ControllerDuties {
     const { stabilizationMs, founding } = this.#options;
     const isThere = (id: NodeId): boolean => this.#canStore(id);
     const standingOf = (id: NodeId): TargetStanding | undefined => this.#standingOf(id, now);
-    // While a node is being decommissioned, moves do not wait for stable membership.
+    // While a node is being decommissioned, or a newcomer has gone with replicas, moves do not wait for stable membership.
     const isHurried = stillVacating(map).length > 0;
     const mayBalance =
       isHurried ||
-      map.roster.some(({ state }) => state === 'decommissioning') ||
+      map.roster.some(
+        ({ id, state }) =>
+          state === 'decommissioning' || (neighbours.isNewcomer(id) && isLost(id) && holdersIn(map).has(id)),
+      ) ||
       neighbours.isStable(stabilizationMs, now);
     const isExposed = map.removed !== undefined && !hasEnoughReplicas(map, isThere);
     if (

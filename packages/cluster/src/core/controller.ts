@@ -4,7 +4,6 @@ import {
   contentOf,
   replicasOf,
   isSameNode,
-  planPlacement,
   previewMoves,
   type ClusterMap,
   type MapContent,
@@ -20,6 +19,7 @@ import { isRemoved } from './admin-commands.js';
 import { caretakersOf, isKeptOutside } from './coordinator.js';
 import { addOldFields, withCurrentFields } from './deprecated-fields.js';
 import { hasHandOver, isVacating, withVacatingDecommissioned } from './leaving/leave-marks.js';
+import { eligibleToVote, newcomersIn, planAroundNewcomers } from './leaving/newcomers.js';
 import { areThreeSafer, betterVoter, leastCrowded, mostCrowded } from './voter-spread.js';
 
 /**
@@ -66,7 +66,7 @@ export function nextVoters(
   isAway: (node: NodeId) => boolean = (node) => !isAlive(node),
 ): readonly Voter[] | undefined {
   if (isKeptOutside(map)) return undefined;
-  const { roster, voters } = withVacatingDecommissioned(map);
+  const { roster, voters } = withVacatingDecommissioned({ ...map, roster: eligibleToVote(map, isAlive, isLost) });
   const nodes = new Map(roster.map((node) => [node.id, node]));
   const without = (voter: Voter): readonly Voter[] => voters.filter((each) => each !== voter);
   // A voter that has lost its disk never answers again. A voter outside the roster must not vote.
@@ -77,7 +77,7 @@ export function nextVoters(
   const canGo = (voter: Voter): boolean =>
     2 * without(voter).filter(({ id }) => isAlive(id)).length > voters.length - 1;
   const votes = new Set(voters.map(({ id }) => id));
-  const newcomers = roster
+  const candidates = roster
     .filter(({ id, state }) => state === 'active' && !votes.has(id) && isAlive(id))
     .sort((a, b) => (a.id < b.id ? -1 : 1));
   // A lost voter never counts together with its replacement. If both counted, all other voters would have to agree,
@@ -89,11 +89,11 @@ export function nextVoters(
   const gone = voters.find((voter) => isAway(voter.id) && isGivenUp(voter) && canGo(voter));
   const members = roster.filter(stays);
   const staying = members.filter(({ id }) => votes.has(id));
-  if (gone && newcomers.length > 0) {
+  if (gone && candidates.length > 0) {
     if (voters.length !== 3 || members.length < 3) return without(gone);
     // It may return after all, and could not help two voters of which one has lost its disk.
     const others = staying.filter(({ id }) => id !== gone.id);
-    return [...without(gone), ...leastCrowded(newcomers, 1, others).map(voterOf)];
+    return [...without(gone), ...leastCrowded(candidates, 1, others).map(voterOf)];
   }
   // If two of five voters are lost, three voters are better than five. If two of three are lost, only one would
   // remain, so three are kept.
@@ -101,7 +101,7 @@ export function nextVoters(
     voterCount(members.filter(({ id }) => !isLost(id)).length),
     Math.min(3, voterCount(members.length)),
   );
-  const best = most > 3 && areThreeSafer([...staying.filter(({ id }) => !isLost(id)), ...newcomers]) ? 3 : most;
+  const best = most > 3 && areThreeSafer([...staying.filter(({ id }) => !isLost(id)), ...candidates]) ? 3 : most;
   // The fourth and fifth voter are replaced after a hand-over, whose steps are cheaper without them. Three tolerate as much as the replicas.
   const isHurried = hasHandOver(map) && map.policies.followersWanted < 4 && !voters.some(({ id }) => isAway(id));
   const wanted = isHurried && staying.length < 4 ? Math.min(best, 3) : best;
@@ -112,7 +112,7 @@ export function nextVoters(
   if (voters.filter(stays).length < wanted) {
     // Two voters are worse than one: neither may fail.
     const missing = voters.length === 1 && wanted > 1 ? 2 : 1;
-    if (newcomers.length >= missing) return [...voters, ...leastCrowded(newcomers, missing, staying).map(voterOf)];
+    if (candidates.length >= missing) return [...voters, ...leastCrowded(candidates, missing, staying).map(voterOf)];
   }
   // The replacement is away. With two voters, one lost disk would stop the cluster for good.
   if (voters.filter(stays).length < Math.min(3, wanted)) return undefined;
@@ -124,7 +124,7 @@ export function nextVoters(
     const surplus = absent ?? voterFor(mostCrowded(staying)) ?? voters.at(-1)!;
     return canGo(surplus) ? without(surplus) : undefined;
   }
-  const swap = absent || voters.length < wanted ? undefined : betterVoter(newcomers, staying);
+  const swap = absent || voters.length < wanted ? undefined : betterVoter(candidates, staying);
   const replaced = voterFor(swap?.removed);
   // The new voter may become the controller, and one of an earlier release removes the last voter of the list.
   return swap && replaced && [...without(replaced), voterOf(swap.added), replaced];
@@ -229,12 +229,13 @@ export function nextMoves(
   const isRepair = (from: NodeId | undefined): boolean => from === undefined || !isAlive(from);
   const nodes = [...standings.keys()];
   const planned = withVacatingDecommissioned(map);
-  const plan = planPlacement(withoutLost(planned, isLost), undefined, {
+  const canTake = (node: NodeId): boolean => isAlive(node) && standings.get(node) !== 'paused';
+  const targets = planAroundNewcomers(withoutLost(planned, isLost), newcomersIn(map), canTake, {
     strategy,
     full: nodes.filter((id) => standings.get(id) === 'full'),
     avoided: nodes.filter((id) => !isSound(id)),
   });
-  const preview = previewMoves(map.table, plan.table);
+  const preview = previewMoves(map.table, targets);
   const underWay = map.table.flatMap(({ moving, primary }) => (moving ? [{ ...moving, primary }] : []));
   const repairs = underWay.filter(({ from, primary }) => isRepair(from) && isAlive(primary));
   // A move needs a free place in its own class, and takes one in all. So no move keeps a more urgent one waiting.
@@ -275,7 +276,7 @@ export function nextMoves(
     )
       continue;
     if (from === placement.primary) {
-      const target = plan.table[partition] as TargetPlacement;
+      const target = targets[partition] as TargetPlacement;
       const heir = [target.primary, ...target.followers].find((id) => placement.followers.includes(id) && mayLead(id));
       if (heir !== undefined) {
         if (handOvers.length < handOversMax) handOvers.push({ partition, from, to: heir });

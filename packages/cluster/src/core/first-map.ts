@@ -2,6 +2,7 @@ import type { ClusterId, NodeId } from '@engram/kernel';
 import { checkMap, initialTable, type MapContent, type RosterNode } from '@engram/placement/core';
 import { formatInMap, formatStatus, type ReadableFormats } from './cluster-formats.js';
 import type { BootstrapPolicies, NodeInfo } from './cluster-messages.js';
+import { knowsProbation, withCopiesReached } from './leaving/newcomers.js';
 
 /** The node that bootstraps a cluster, and what it knows. */
 interface BootstrapNode {
@@ -35,15 +36,16 @@ export function firstMap(
   const table = initialTable(roster, partitions, { followersWanted: factor }, { strategy });
   const { possible } = formatStatus({ roster }, (id) => self.newestFormatOf(id));
   const format = formatInMap(table.some((_, at) => self.hasEntries(at)) ? dataFormat : possible, formats);
+  const isAlone = roster.length === 1;
   const content: MapContent = {
     clusterId,
     policies: { followersWanted: factor, ack, partitionPolicy: partition, strategy },
-    roster,
+    roster: isAlone && format && knowsProbation({ format }) ? [{ ...roster[0]!, probation: 'founder' }] : roster,
     table: table.map((placement, at) =>
       self.hasEntries(at) ? { epoch: placement.epoch, primary: self.id, followers: [] } : placement,
     ),
     ...(format && { format }),
   };
   checkMap(content);
-  return content;
+  return withCopiesReached(content) ?? content;
 }

@@ -69,6 +69,7 @@ export class LocalReplicas {
         this.handle({ kind: 'fence-replicas', partition, epoch: queryEpoch, nodes: [node] }, ports.now()),
       isGivenUp: (node) =>
         neighbours.hasOtherDisk(node, ports.now()) ||
+        (neighbours.isDispensable(node) && neighbours.isLost(node, ports.now())) ||
         (neighbours.isLeavingForGood(node) && !neighbours.mayReturn(node, lostMs, ports.now())),
       hasFailed: (node) => neighbours.isLost(node, ports.now()),
       canLead: (node) => !room.cannotWrite(node) && !signs.declines(node),

@@ -3,7 +3,8 @@ import type { ClusterMap, RosterNode } from '@engram/placement/core';
 import type { NodeInfo, SeenNode } from './cluster-messages.js';
 import { storagesOf } from './assignments.js';
 import { isKeptOutside } from './coordinator.js';
-import { hasDeparted, isVacating } from './leaving/leave-marks.js';
+import { hasDeparted, isVacating, mayShrinkCluster } from './leaving/leave-marks.js';
+import { newcomersIn, provenIn } from './leaving/newcomers.js';
 
 /** How long after the start of this node a node of the map may be unknown to membership before it counts as failed. */
 export const startupGraceMs = 5_000;
@@ -18,6 +19,8 @@ export class NodeDirectory {
   #seen: ReadonlyMap<NodeId, SeenNode> = new Map();
   #roster: ReadonlyMap<NodeId, RosterNode> = new Map();
   #storages: ReadonlyMap<NodeId, string> = new Map();
+  #newcomers: ReadonlySet<NodeId> = new Set();
+  #isOnlyProven = false;
   /** Empty if no node votes. */
   #voters: readonly NodeId[] = [];
   /** Live nodes with another disk than the roster names, and since when. */
@@ -124,6 +127,8 @@ export class NodeDirectory {
 
   updateMap(map: ClusterMap): void {
     this.#storages = storagesOf(map);
+    this.#newcomers = newcomersIn(map);
+    this.#isOnlyProven = provenIn(map).every(({ id }) => id === this.#self.id);
     this.#voters = isKeptOutside(map) ? [] : map.voters.map(({ id }) => id);
     const staying = map.roster.filter(({ id }) => this.#roster.has(id) && !this.isLeavingForGood(id));
     this.#roster = new Map(map.roster.map((node) => [node.id, node]));
@@ -167,6 +172,16 @@ export class NodeDirectory {
   /** Whether the node is alive, and has not had its turn to leave. @internal */
   isCountedOn(id: NodeId): boolean {
     return this.isAlive(id) && !hasDeparted(this.#roster.get(id));
+  }
+
+  /** Whether the node is on probation. @internal */
+  isNewcomer(id: NodeId): boolean {
+    return this.#newcomers.has(id);
+  }
+
+  /** Whether the node is a newcomer, and this one the only proven node, which must be able to go on alone. @internal */
+  isDispensable(id: NodeId): boolean {
+    return this.#isOnlyProven && this.isNewcomer(id);
   }
 
   /** Whether the node has told membership that it leaves. @internal */
@@ -234,7 +249,7 @@ export class NodeDirectory {
 
   /** Whether a node outside `ids` takes replicas, now or after it is undrained. A node that is handing over cannot wait for that. */
   hasHeirBeside(ids: readonly NodeId[], canStore: (node: NodeId) => boolean = () => true): boolean {
-    const isUrgent = ids.some((id) => this.isVacating(id) && this.isCountedOn(id));
+    const isUrgent = ids.some((id) => mayShrinkCluster(this.#roster.get(id)) && this.isCountedOn(id));
     return [...this.#roster.values()].some(
       ({ id, state }) =>
         (isUrgent ? state === 'active' && canStore(id) : state !== 'decommissioning') &&

@@ -19,6 +19,10 @@ export interface ReconcilerPorts {
   leads(partition: number): boolean;
   /** Whether a node is alive, with the disk that the roster names, and can write to it. */
   isAlive(node: NodeId): boolean;
+  /** Whether a node is on probation. */
+  isNewcomer?(node: NodeId): boolean;
+  /** Whether a node loses its replica as soon as its absence costs the majority. */
+  isDispensable?(node: NodeId): boolean;
   lackOfRoom(node: NodeId): LackOfRoom | undefined;
   /** A number that grows while a node receives its replica of a partition. */
   progressOf(node: NodeId, partition: number): number;
@@ -207,12 +211,19 @@ export class ReplicaReconciler {
   drain(map: ClusterMap, now: Instant): void {
     for (const [partition, { primary, followers: replicas }] of map.table.entries()) {
       if (primary !== this.#self || this.#wasHandedOver(partition, now)) continue;
-      const heirs = replicas.filter((id) => this.#ports.isActive(id) && this.#ports.isAlive(id));
+      const heirs = this.#heirsAmong(replicas);
       // The most advanced follower takes over. Nodes that leave together would pass the role around while the heir is behind.
       const hasRival = replicas.some((id) => isVacating(nodeIn(map, id)) && this.#ports.isAlive(id));
       if (heirs.some((id) => !hasRival || this.#ports.follows(id, partition)))
         this.handOver(map, partition, undefined, now);
     }
+  }
+
+  /** The followers that should take over. Newcomers do only if no other can. */
+  #heirsAmong(followers: readonly NodeId[]): readonly NodeId[] {
+    const able = followers.filter((id) => this.#ports.isActive(id) && this.#ports.isAlive(id));
+    const proven = able.filter((id) => !this.#ports.isNewcomer?.(id));
+    return proven.length > 0 ? proven : able;
   }
 
   #wasHandedOver(partition: number, now: Instant): boolean {
@@ -263,10 +274,12 @@ export class ReplicaReconciler {
   #isAtRest(map: ClusterMap): boolean {
     if (this.held > 0) return false;
     if (this.#looked?.map !== map) this.#looked = { map, isDone: map.table.every((each) => this.#isDone(each, map)) };
-    const { hasOtherDisk, isDecommissioning } = this.#ports;
+    const { hasOtherDisk, isDecommissioning, isDispensable } = this.#ports;
     return (
       this.#looked.isDone &&
-      !map.roster.some((node) => hasOtherDisk(node.id) || isDecommissioning(node.id) || isVacating(node))
+      !map.roster.some(
+        (node) => hasOtherDisk(node.id) || isDecommissioning(node.id) || isDispensable?.(node.id) || isVacating(node),
+      )
     );
   }
 
@@ -378,7 +391,8 @@ export class ReplicaReconciler {
 
   /** A node that is only restarting may have the only other copy of an acknowledged entry. */
   #isAbandoned(node: NodeId): boolean {
-    const { isDecommissioning, isAlive, lackOfRoom, mayReturn } = this.#ports;
+    const { isDecommissioning, isAlive, lackOfRoom, mayReturn, isDispensable } = this.#ports;
+    if (isDispensable?.(node)) return !isAlive(node);
     return isDecommissioning(node) && !isAlive(node) && !lackOfRoom(node) && !mayReturn(node);
   }
 
@@ -474,7 +488,8 @@ export class ReplicaReconciler {
     if (!furthest || (2 * others.length <= copies.length && comparePositions(furthest, own) < 0)) return undefined;
     // Wait for all live replicas until one of them has every entry. Any suitable replica with every entry can then
     // become primary.
-    const isWanted = (id: NodeId): boolean => (to === undefined ? this.#ports.isActive(id) : id === to);
+    const heirs = to === undefined ? this.#heirsAmong(placement.followers) : [to];
+    const isWanted = (id: NodeId): boolean => heirs.includes(id);
     const isAwaited = placement.followers.some((id) => isWanted(id) && this.#ports.isAlive(id) && !answers.has(id));
     const able = others.filter(({ position }) => comparePositions(position, furthest) === 0).map(({ id }) => id);
     const wanted = able.find(isWanted);

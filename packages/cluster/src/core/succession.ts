@@ -43,7 +43,10 @@ export class Succession {
     });
     this.reconciler = new ReplicaReconciler(id, {
       leads: (partition) => !room.cannotWrite(id) && replicas.isCurrentPrimary(partition, ports.now()),
-      isAlive: (node) => room.canWrite(node) && neighbours.isCountedOn(node),
+      isAlive: (node) =>
+        room.canWrite(node) && neighbours.isCountedOn(node) && !(neighbours.isDispensable(node) && signs.has(node)),
+      isNewcomer: (node) => neighbours.isNewcomer(node),
+      isDispensable: (node) => neighbours.isDispensable(node),
       lackOfRoom: (node) => room.lackOf(node),
       progressOf: (node, partition) => replicas.core?.progressOf(partition, node) ?? 0,
       follows: (node, partition) =>

@@ -120,3 +120,4 @@ export { lostMajorityReason } from './watch/majority-watch.js';
 export { Advice } from './advice/advice.js';
 export { remedies } from './advice/remedies.js';
 export { checkLogExists, incompleteDirectory } from './storage/missing-files.js';
+export { probationReason } from './watch/redundancy-watch.js';

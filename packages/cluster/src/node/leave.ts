@@ -7,7 +7,11 @@ import type { ClusterDriver } from './cluster-driver.js';
 
 /** Whether a node returns, and how long it may take to leave. */
 export interface LeaveOptions {
-  /** The node will not return with its disk, so it first hands over its vote and all its replicas. @default false */
+  /**
+   * `true`: the node will not return with its disk, so it first hands over its vote and all its replicas. `false`: it will, so
+   * the cluster keeps its number of copies, even if writes must wait for it.
+   * @default the node hands over if a majority depends on it, and the cluster may shrink
+   */
   readonly permanent?: boolean;
   /** How long the node waits for its turn and hands over, in milliseconds. @default 300000 */
   readonly timeoutMs?: number;
@@ -30,7 +34,7 @@ export function leavePlanOf(given: LeaveOptions | undefined, forgets: boolean): 
   if (typeof permanent !== 'boolean')
     throw new OptionsError('permanent', `must be true or false, not ${describeValue(permanent)}`);
   checkTimeout(timeoutMs);
-  return { permanent, timeoutMs, forgets };
+  return { permanent, returns: options.permanent === false, timeoutMs, forgets };
 }
 
 /** Waits until the core lets the node stop. Returns the error of a leave that has given up. */

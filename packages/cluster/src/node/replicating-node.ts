@@ -215,7 +215,7 @@ export class ReplicatingNode {
       generation: () => peers.swim.self.generation,
       mapChanged: (limitMs) => driver.mapChanged(limitMs),
     });
-    this.watch = new NodeWatch(this, events, host.clock, new Advice(settings.audience));
+    this.watch = new NodeWatch(this, events, host.clock, new Advice(settings.audience), settings.log);
     this.#readiness = new Readiness(this.id, driver, this.membership, host.clock);
     peers.observe({ onJoined: () => events.changed(), onMembers: (others) => events.membersSeen(others) });
   }

@@ -29,7 +29,7 @@ const groupsOf = ({ agreed }: TestCluster) =>
   [agreed.voters.map(({ id }) => id), ...agreed.table.map(replicasOf)].map((group) => group.toSorted().join());
 const hasEarly = (cluster: TestCluster) => [0, 1].every((partition) => cluster.isOnEveryReplica(partition, 'early'));
 
-test.each([false, true])('four of five leave at once, and two return (permanent: %s)', async (permanent) => {
+test.each([undefined, true])('four of five leave at once, and two return (permanent: %s)', async (permanent) => {
   const cluster = await formed(5);
   expect(await leave(cluster, cluster.nodes.slice(0, 4), 12_000, { permanent })).toEqual([]);
   await write(cluster, 'alone');
@@ -40,7 +40,7 @@ test.each([false, true])('four of five leave at once, and two return (permanent:
   expect(hasEarly(cluster)).toBe(true);
 });
 
-test.each([false, true])('all nodes stop at once without a wait (permanent: %s)', async (permanent) => {
+test.each([undefined, false, true])('all nodes stop at once without a wait (permanent: %s)', async (permanent) => {
   const cluster = await formed(3);
   expect(await leave(cluster, cluster.nodes, 2_500, { permanent })).toEqual([]);
   for (const node of cluster.nodes.slice(1)) node.restart();

@@ -31,6 +31,8 @@ export interface RosterNode {
   /** Relative share of the data, above 0. A node with capacity 2 gets twice as much as a node with capacity 1. */
   readonly capacity: number;
   readonly state: NodeState;
+  /** Set while a node has not run for long: a `newcomer` has joined, and a `founder` has formed the cluster alone. Plans ignore it. */
+  readonly probation?: 'newcomer' | 'founder';
 }
 
 /**
@@ -38,7 +40,7 @@ export interface RosterNode {
  *
  * @throws `invalid_argument` if the name is not a valid node id, `invalid_options` for an unknown field
  */
-export function rosterNode(name: string, more: Partial<Omit<RosterNode, 'id'>> = {}): RosterNode {
+export function rosterNode(name: string, more: Partial<Omit<RosterNode, 'id' | 'probation'>> = {}): RosterNode {
   const defaults = { storageId: name, addresses: {}, zone: '', rack: '', capacity: 1, state: 'active' } as const;
   checkOptions('rosterNode', more, defaults);
   return { id: parseNodeId(name), ...withDefaults(defaults, more) };
@@ -134,6 +136,8 @@ export interface MapContent {
   readonly values?: Readonly<Record<string, string>>;
   /** Absent for format 1. */
   readonly format?: ClusterFormat;
+  /** The most replicas that all partitions have had at one time. Absent for one, and stored only together with `format`. */
+  readonly copiesReached?: number;
   /** One placement for each partition, by partition number. The length is fixed when the cluster is initialised. */
   readonly table: readonly PartitionPlacement[];
 }
@@ -191,6 +195,7 @@ export function contentOf({
   movesPaused,
   values,
   format,
+  copiesReached,
   table,
 }: MapContent): MapContent {
   return {
@@ -201,6 +206,7 @@ export function contentOf({
     ...(movesPaused && { movesPaused }),
     ...(values && { values }),
     ...(format && { format }),
+    ...(copiesReached !== undefined && { copiesReached }),
     table,
   };
 }
@@ -407,6 +413,7 @@ export function isSameNode(a: RosterNode, b: RosterNode): boolean {
     a.rack === b.rack &&
     a.capacity === b.capacity &&
     a.state === b.state &&
+    a.probation === b.probation &&
     addresses(a) === addresses(b)
   );
 }

@@ -3,6 +3,7 @@ import { isBytes } from '@engram/kernel/internal/realms';
 import {
   addressesMax,
   addressLengthMax,
+  replicasMax,
   replicasOf,
   followersMax,
   labelLengthMax,
@@ -27,7 +28,7 @@ import type { ValueCodec } from './register-codec.js';
 
 /**
  * Encodes a cluster map as a msgpack array: format version, cluster id, policies, roster, removed nodes, other
- * referenced nodes, number of partitions, the table as one byte string, then the values and the format of the cluster if there
+ * referenced nodes, number of partitions, the table as one byte string, then the values, the format and `copiesReached` if there
  * are any. The table refers to nodes by their index in the roster and stores numbers with seven bits per byte. A partition with
  * three replicas takes five or six bytes.
  */
@@ -39,6 +40,7 @@ const acks: readonly ClusterPolicies['ack'][] = ['local', 'replica', 'quorum', '
 const partitionPolicies: readonly ClusterPolicies['partitionPolicy'][] = ['majority', 'available'];
 const strategies: readonly PlacementStrategy[] = ['random', 'rack_aware', 'zone_aware'];
 const states: readonly NodeState[] = ['active', 'draining', 'decommissioning'];
+const probations: readonly RosterNode['probation'][] = ['newcomer', 'founder'];
 const depthMax = 5;
 /** Flags in the first byte of a partition. The lowest three bits contain the number of replicas. */
 const flags = { deposed: 0x08, provisional: 0x10, moving: 0x20, movingFrom: 0x40 } as const;
@@ -51,6 +53,7 @@ function encodeMap({
   movesPaused,
   values,
   format,
+  copiesReached,
   table,
 }: MapContent): Uint8Array {
   const labels = roster.flatMap(({ storageId, zone, rack, addresses }) => [
@@ -94,6 +97,7 @@ function encodeMap({
     new Uint8Array(bytes),
     ...(values || format ? [Object.entries(values ?? {})] : []),
     ...(format ? [[format.number, format.release]] : []),
+    ...(format && copiesReached !== undefined ? [copiesReached] : []),
   ]);
 }
 
@@ -116,7 +120,7 @@ export function mapBytesProblem(bytes: Uint8Array): string | undefined {
 /** Decodes a map without checking its consistency. */
 function readMap(bytes: Uint8Array): MapContent | undefined {
   const items = unpackPlain(bytes, depthMax);
-  if (items === undefined || items.length < 8 || items.length > 10 || items[0] !== mapVersion) return undefined;
+  if (items === undefined || items.length < 8 || items.length > 11 || items[0] !== mapVersion) return undefined;
   const [
     ,
     clusterId,
@@ -128,7 +132,9 @@ function readMap(bytes: Uint8Array): MapContent | undefined {
     tableBytes,
     valueItems,
     formatItems,
+    copiesReached,
   ] = items;
+  if (copiesReached !== undefined && !isCount(copiesReached, 1, replicasMax)) return undefined;
   if (
     !isClusterId(clusterId) ||
     !Array.isArray(rosterItems) ||
@@ -156,18 +162,22 @@ function readMap(bytes: Uint8Array): MapContent | undefined {
       ...(movesPaused && { movesPaused }),
       ...(Object.keys(values).length > 0 && { values }),
       ...(format && { format }),
+      ...(copiesReached !== undefined && { copiesReached }),
       table,
     }
   );
 }
 
-function nodeItems({ id, storageId, addresses, zone, rack, capacity, state }: RosterNode): PlainItem {
-  return [id, storageId, Object.entries(addresses), zone, rack, capacity, states.indexOf(state)];
+function nodeItems({ id, storageId, addresses, zone, rack, capacity, state, probation }: RosterNode): PlainItem {
+  const items = [id, storageId, Object.entries(addresses), zone, rack, capacity, states.indexOf(state)];
+  return probation ? [...items, probations.indexOf(probation)] : items;
 }
 
 function nodeOf(item: unknown): RosterNode | undefined {
-  if (!Array.isArray(item) || item.length !== 7) return undefined;
-  const [id, storageId, entries, zone, rack, capacity, stateIndex] = item as unknown[];
+  if (!Array.isArray(item)) return undefined;
+  const [id, storageId, entries, zone, rack, capacity, stateIndex, probationIndex] = item as unknown[];
+  const probation = isCount(probationIndex) ? probations[probationIndex] : undefined;
+  if (item.length !== (probation ? 8 : 7)) return undefined;
   const state = isCount(stateIndex) ? states[stateIndex] : undefined;
   if (
     !isNodeId(id) ||
@@ -184,7 +194,16 @@ function nodeOf(item: unknown): RosterNode | undefined {
     isText(entry[0], labelLengthMax) &&
     isText(entry[1], addressLengthMax);
   return entries.every(isEntry)
-    ? { id, storageId, addresses: Object.fromEntries(entries), zone, rack, capacity, state }
+    ? {
+        id,
+        storageId,
+        addresses: Object.fromEntries(entries),
+        zone,
+        rack,
+        capacity,
+        state,
+        ...(probation && { probation }),
+      }
     : undefined;
 }
 

@@ -88,6 +88,13 @@ export class Attendance {
     return this.staying(map).filter((id) => id !== without).length >= nodesNeeded(map);
   }
 
+  /** How many more proven nodes stay than that takes, without this one. Negative if there are too few. */
+  provenToSpare(map: ClusterMap): number {
+    const { id: self, neighbours } = this.#ports;
+    const proven = this.staying(map).filter((id) => id !== self && !neighbours.isNewcomer(id));
+    return proven.length - nodesNeeded(map);
+  }
+
   /** The voters, and the replicas of each partition, as far as this node is among them. */
   ownGroups(map: ClusterMap): readonly (readonly NodeId[])[] {
     const groups = [map.voters.map(({ id }) => id), ...map.table.map(replicasOf)];

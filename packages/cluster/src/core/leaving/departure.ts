@@ -1,4 +1,4 @@
-import { msBetween, plusMs, type Instant, type NodeId } from '@engram/kernel';
+import { assert, msBetween, plusMs, type Instant, type NodeId } from '@engram/kernel';
 import type { ClusterMap, MapContent, RosterNode } from '@engram/placement/core';
 import { withoutDecommissioned } from '../admin-commands.js';
 import type { NodeDirectory } from '../node-directory.js';
@@ -13,6 +13,7 @@ import {
   withVacatingDecommissioned,
   type LeaveMark,
 } from './leave-marks.js';
+import { knowsProbation, provenIn } from './newcomers.js';
 import { heardMs } from './roll-call.js';
 import type { Turnover } from './turnover.js';
 
@@ -45,6 +46,8 @@ export interface DeparturePorts {
 
 export interface LeavePlan {
   readonly permanent: boolean;
+  /** Whether the node has said that it comes back with its disk. It then never lowers the number of copies. */
+  readonly returns?: boolean;
   /** Whether the roster may forget this disk. If not, a permanent leave records it as removed. */
   readonly forgets: boolean;
   readonly timeoutMs: number;
@@ -66,7 +69,8 @@ export type LeaveOutcome =
  * otherwise ──▶ waiting ──▶ handing-over ──▶ it has no vote and no replica ──▶ free
  * ```
  *
- * A node that has a successor begins with `handing-over`. One that leaves permanently does the same as `retiring`.
+ * A node that has a successor begins with `handing-over`. One that leaves permanently does the same as `retiring`. One that
+ * returns is `making-way` only while proven nodes can take all that it has. Otherwise it stops with its vote and replicas.
  */
 export class Departure {
   readonly #plan: LeavePlan;
@@ -98,6 +102,10 @@ export class Departure {
     return this.#outcome;
   }
 
+  get mayShrink(): boolean {
+    return !this.#plan.returns;
+  }
+
   get drainsUntil(): Instant | undefined {
     return this.#outcome ? undefined : this.#drainsUntil;
   }
@@ -116,6 +124,10 @@ export class Departure {
     }
     const { permanent, timeoutMs } = this.#plan;
     if (!permanent && this.#proposed !== 'handing-over') this.#attendance.callSilent(heardMs / 3, now);
+    if (map && this.#waitsInVain(map, now)) {
+      this.#outcome = { kind: 'unaided', reason: 'too few nodes stay, so writes may fail until it returns' };
+      return;
+    }
     const isHeard = map && this.#ports.holdsLease(now) && (this.#ownMark(map) !== undefined || this.#isLastHeir(map));
     const obstacle = map ? this.#obstacle(map, isHeard === true) : 'this node does not know the map of its cluster';
     const reason = obstacle ?? (isHeard ? undefined : 'the voters do not respond in time');
@@ -129,7 +141,7 @@ export class Departure {
     if (!isLate && msBetween(this.#unblockedAt, now) < (isPointless ? pointlessMs : blockedMs)) return;
     const leavers = map?.roster.filter(markOf).map(({ id }) => id);
     this.#outcome =
-      map && !permanent && this.#proposed === 'handing-over' && this.#canBeSpared(map, leavers)
+      map && !permanent && this.#handsOver && this.#canBeSpared(map, leavers)
         ? { kind: 'free' }
         : { kind: isUnaided ? 'unaided' : 'gave-up', reason: reason ?? `it took more than ${timeoutMs} ms` };
   }
@@ -150,20 +162,47 @@ export class Departure {
     this.#proposed = mark;
     if (mark !== this.#ownMark(map)) return withMark(map, [self], mark);
     if (mark === 'retiring' && this.#isEmpty(map, now)) return this.#withSelfRemoved(map);
-    const replaces = mark !== 'waiting' || (this.#hasWaited(map, now) && this.#attendance.areEnoughStaying(map));
-    return replaces && holdsLease(now) && this.#hasHeir(map) ? this.#turnover.withAbsentReplaced(map, now) : undefined;
+    const replaces = this.#replacesAbsent(map, now) && holdsLease(now) && this.#hasHeir(map);
+    return replaces ? this.#turnover.withAbsentReplaced(map, now) : undefined;
+  }
+
+  get #handsOver(): boolean {
+    return this.#proposed === 'handing-over' || this.#proposed === 'making-way';
+  }
+
+  #replacesAbsent(map: ClusterMap, now: Instant): boolean {
+    if (this.#proposed !== 'waiting') return this.mayShrink || this.#handsOver;
+    return (
+      this.#hasWaited(map, now) && (this.mayShrink ? this.#attendance.areEnoughStaying(map) : this.#canFillIn(map))
+    );
+  }
+
+  /** Whether this node and the proven ones that stay can keep all copies between them. */
+  #canFillIn(map: ClusterMap): boolean {
+    return this.#attendance.provenToSpare(map) >= -1;
+  }
+
+  /** Whether a node that returns has given the others time to come back, and no move under way can make it dispensable. */
+  #waitsInVain(map: ClusterMap, now: Instant): boolean {
+    if (this.mayShrink || this.#proposed !== 'waiting' || this.#isLastHeir(map)) return false;
+    const attendance = this.#attendance;
+    const isHelped = stillVacating(map).some(({ id }) => this.#canFillIn(map) || attendance.isPresent(id));
+    if (isHelped || attendance.provenToSpare(map) >= 0) return false;
+    const waitMs = map.roster.length < 3 ? graceMs : patienceMs + pointlessMs;
+    return msBetween(this.#since, now) >= Math.min(waitMs, this.#plan.timeoutMs);
   }
 
   #isFree(map: ClusterMap | undefined, now: Instant): boolean {
     const { neighbours } = this.#ports;
-    if (!map) return neighbours.others.length === 0;
+    // Only the map can tell that a used disk holds nothing.
+    if (!map) return neighbours.others.length === 0 && (!this.#plan.permanent || this.#turnover.hasNewDisk);
     // Its registration may be under way.
     if (!neighbours.isInRoster) return this.#proposed !== undefined || !this.#ports.isChangingMap();
     this.#wasPresent ||= this.#ownMark(map) !== 'away';
     const mark = this.#proposed && this.#ownMark(map);
     if (this.#proposed === 'away' ? mark === 'away' || mark === 'replaced' : mark === 'away' && this.#wasPresent)
       return true;
-    if ((mark === 'handing-over' || mark === 'retiring') && this.#isEmpty(map, now))
+    if ((mark === 'handing-over' || mark === 'making-way' || mark === 'retiring') && this.#isEmpty(map, now))
       return this.#plan.forgets || !this.#plan.permanent;
     // Such a node need not wait for a change of the map, or cannot make one.
     return this.#isEverybodyLeaving(map, now) && (map.roster.length === 1 || !this.#attendance.haveVotersMajority(map));
@@ -181,6 +220,7 @@ export class Departure {
 
   #freed(map: ClusterMap | undefined): LeaveOutcome {
     const { id, neighbours } = this.#ports;
+    assert(map !== undefined || !this.#plan.permanent || this.#turnover.hasNewDisk, 'no used disk is given up unseen');
     if (!this.#plan.permanent || !map || !neighbours.isInRoster || !holdersIn(map).has(id)) return { kind: 'free' };
     return { kind: 'unaided', reason: neighbours.lacksLeaveMarks ? 'a node runs an earlier release' : 'no node stays' };
   }
@@ -191,6 +231,7 @@ export class Departure {
     // A controller of an earlier release would give a live node its vote and replicas back.
     if (neighbours.lacksLeaveMarks) return canBeSpared ? 'away' : 'waiting';
     if (this.#plan.permanent) return 'retiring';
+    if (this.#plan.returns) return this.#markForReturn(map, canBeSpared, now);
     if (this.#proposed === 'handing-over') return 'handing-over';
     const hasSuccessor = this.#turnover.hasNewcomer(now) && this.#attendance.areEnoughStaying(map, self);
     if (hasSuccessor || hasHandOver(map)) return 'handing-over';
@@ -198,15 +239,25 @@ export class Departure {
     return this.#hasWaited(map, now) ? 'handing-over' : 'waiting';
   }
 
+  #markForReturn(map: ClusterMap, canBeSpared: boolean, now: Instant): LeaveMark {
+    const isDue = this.#handsOver || hasHandOver(map) || (!canBeSpared && this.#hasWaited(map, now));
+    if (isDue && this.#attendance.provenToSpare(map) >= 0) return knowsProbation(map) ? 'making-way' : 'handing-over';
+    return canBeSpared ? 'away' : 'waiting';
+  }
+
   #hasWaited(map: ClusterMap, now: Instant): boolean {
+    const doDisksLast = this.#plan.returns || this.#turnover.doDisksLast;
     const wouldShrink = !this.#attendance.areEnoughStaying(map, this.#ports.id);
     const isPatient = map.roster.some(hasDeparted)
-      ? this.#turnover.doDisksLast || (wouldShrink && this.#hasCompany)
-      : this.#turnover.doDisksLast && this.#attendance.absent(map, now).length > 0;
+      ? doDisksLast || (wouldShrink && this.#hasCompany)
+      : doDisksLast && this.#attendance.absent(map, now).length > 0;
     return msBetween(this.#since, now) >= (isPatient ? patienceMs : graceMs);
   }
 
   #canBeSpared(map: ClusterMap, together: readonly NodeId[] = []): boolean {
+    // The only proven node drops the replicas of a newcomer that has gone.
+    if (this.#plan.returns && this.#ports.neighbours.isNewcomer(this.#ports.id) && provenIn(map).length === 1)
+      return true;
     const without = [this.#ports.id, ...together];
     const holds = (group: readonly NodeId[]): boolean => this.#attendance.hasMajority(group, without);
     return this.#ports.areVotersSettled() && this.#attendance.ownGroups(map).every(holds);

@@ -11,11 +11,11 @@ import { contentOf, replicasOf, type ClusterMap, type MapContent, type RosterNod
  * | mark | the node counts for majorities | its vote and replicas move |
  * |---|---|---|
  * | `waiting` | yes | no |
- * | `handing-over`, or `retiring` if it will not return | yes | yes |
+ * | `handing-over`; `retiring` if it will not return, `making-way` if it will | yes | yes |
  * | `away` | no | no |
  * | `replaced` | no | yes |
  */
-export type LeaveMark = 'waiting' | 'handing-over' | 'retiring' | 'away' | 'replaced';
+export type LeaveMark = 'waiting' | 'handing-over' | 'retiring' | 'making-way' | 'away' | 'replaced';
 
 export function markOf(node: RosterNode | undefined): LeaveMark | undefined {
   return node?.addresses['leave'] as LeaveMark | undefined;
@@ -23,7 +23,12 @@ export function markOf(node: RosterNode | undefined): LeaveMark | undefined {
 
 /** Whether the vote and the replicas of the node move to others. */
 export function isVacating(node: RosterNode | undefined): boolean {
-  return markOf(node) === 'handing-over' || markOf(node) === 'retiring' || markOf(node) === 'replaced';
+  return mayShrinkCluster(node) || markOf(node) === 'making-way' || markOf(node) === 'replaced';
+}
+
+/** Whether the node gives up its vote and replicas even if no other can take them. */
+export function mayShrinkCluster(node: RosterNode | undefined): boolean {
+  return markOf(node) === 'handing-over' || markOf(node) === 'retiring';
 }
 
 /** Whether the node may stop at any moment, or has stopped. */

@@ -13,21 +13,25 @@ import { Leaves } from './leaves.js';
 function story({ nodes = 'abc', marks = {}, down = '', silent = '', events = {}, plan, ...more }) {
   const names = [...nodes];
   const neighbours = new NodeDirectory(cardOf('a'), () => false, 0);
-  const leaves = new Leaves(more.absentNodes ?? 'forget', more.hasNewDisk ?? true, {
-    id: 'a',
-    neighbours,
-    hasLost: (id) => down.includes(id),
-    hasTimedOut: () => false,
-    ping: () => undefined,
-    canStore: () => true,
-    holdsLease: () => true,
-    hasDiskTrouble: () => false,
-    areVotersSettled: () => true,
-    isChangingMap: () => false,
-    hasUnsent: () => false,
-    isInCharge: () => true,
-    ...more.ports,
-  });
+  const leaves = new Leaves(
+    { absentNodes: more.absentNodes ?? 'forget' },
+    { fresh: more.hasNewDisk ?? true },
+    {
+      id: 'a',
+      neighbours,
+      hasLost: (id) => down.includes(id),
+      hasTimedOut: () => false,
+      ping: () => undefined,
+      canStore: () => true,
+      holdsLease: () => true,
+      hasDiskTrouble: () => false,
+      areVotersSettled: () => true,
+      isChangingMap: () => false,
+      hasUnsent: () => false,
+      isInCharge: () => true,
+      ...more.ports,
+    },
+  );
   let [map, now, ms] = [undefined, 0, 0];
   const learn = (content) => {
     const before = map;
@@ -71,6 +75,9 @@ function story({ nodes = 'abc', marks = {}, down = '', silent = '', events = {},
 
 const joins = ({ roster }) => ({ roster: [...roster, rosterNode('z')] });
 const marks = (id, mark) => (map) => withMark(map, [id], mark);
+const areNew = (ids) => (map) => ({
+  roster: map.roster.map((node) => (ids.includes(node.id) ? { ...node, probation: 'newcomer' } : node)),
+});
 const bIsAway = { marks: { b: 'away' }, down: 'b' };
 
 describe('a plain leave', () => {
@@ -113,12 +120,54 @@ describe('a permanent leave', () => {
     ['gives up without a majority', { down: 'bc' }, '0 a retiring, 20 gave-up'],
     ['gives up while moves are paused', { map: { movesPaused: true } }, '0 a retiring, 20 gave-up'],
     ['gives up at its timeout', { plan: { permanent: true, timeoutMs: 2_000 } }, '0 a retiring, 2 gave-up'],
+    ['just after a restart waits for the map', { lacksMap: true, hasNewDisk: false }, '20 gave-up'],
     ['of a new disk needs no map', { lacksMap: true }, '0 free'],
   ])('%s', (_title, given, expected) => expect(story({ plan: { permanent: true }, ...given })).toBe(expected));
 });
 
+describe('a node that returns', () => {
+  const ofFive = { ...bIsAway, nodes: 'abcde' };
+  test.each([
+    ['goes at once if every majority holds', {}, '0 a away, 0 free'],
+    ['takes no newcomer for its successor', { events: { 0: joins } }, '0 a away, 0 free'],
+    ['keeps its copy if too few stay', bIsAway, '0 a waiting, 8 unaided'],
+    ['does so beside a silent node', { silent: 'b' }, '0 a waiting, 8 unaided'],
+    ['does so by its timeout', { ...bIsAway, plan: { returns: true, timeoutMs: 2_000 } }, '0 a waiting, 2 unaided'],
+    ['has nobody to wait for among two', { nodes: 'ab' }, '0 a waiting, 1 unaided'],
+    [
+      'takes its turn when the other is back',
+      { marks: { b: 'away' }, events: { 7000: marks('b') } },
+      '0 a waiting, 7 a away, 7 free',
+    ],
+    ['has the absent node replaced if one is to spare', { ...bIsAway, nodes: 'abcd' }, '0 a waiting, 5 b replaced'],
+    ['makes way if two are', ofFive, '0 a waiting, 5 a making-way, 5 b replaced'],
+    [
+      'uses an earlier mark in format 4',
+      { ...ofFive, map: { format: { number: 4 } } },
+      '0 a waiting, 5 a handing-over, 5 b replaced',
+    ],
+    [
+      'stops making way when its heir goes',
+      { ...ofFive, events: { 6000: marks('e', 'away') } },
+      '0 a waiting, 5 a making-way, 5 b replaced, 6 a waiting, 6 e replaced',
+    ],
+    ['does not count on newcomers', { ...ofFive, events: { 0: areNew('de') } }, '0 a waiting, 8 unaided'],
+    [
+      'goes at once as the guest of a single node',
+      { nodes: 'ab', map: { voters: [cardOf('b')] }, events: { 0: areNew('a') } },
+      '0 a away, 0 free',
+    ],
+  ])('%s', (_title, given, expected) => expect(story({ plan: { returns: true }, ...given })).toBe(expected));
+});
+
 describe('a node that stays', () => {
   test.each([
+    ['forgets a newcomer that has gone', { nodes: 'abcd', down: 'd', events: { 0: areNew('d') } }, '5 d dropped'],
+    [
+      'keeps it as the heir of another',
+      { nodes: 'abcd', down: 'bd', marks: { b: 'replaced' }, events: { 0: areNew('d') } },
+      '',
+    ],
     ['awaits an absent node', { nodes: 'abcd', down: 'b' }, ''],
     ['replaces it when another joins', { down: 'b', events: { 2000: joins } }, '2 b replaced'],
     ['does not in a server', { down: 'b', events: { 0: joins }, absentNodes: 'await' }, ''],

@@ -1,10 +1,14 @@
 import { msBetween, type Instant, type NodeId } from '@engram/kernel';
-import { contentOf, replicasOf, type ClusterMap, type MapContent } from '@engram/placement/core';
+import { contentOf, replicasOf, type ClusterMap, type MapContent, type RosterNode } from '@engram/placement/core';
 import { withoutDecommissioned } from '../admin-commands.js';
+import type { NodeInfo } from '../cluster-messages.js';
+import type { ClusterCoreStart } from '../cluster-options.js';
+import { startupGraceMs } from '../node-directory.js';
 import { Attendance, type AttendancePorts } from './attendance.js';
 import { Departure, type DeparturePorts, type LeaveOutcome, type LeavePlan } from './departure.js';
 import { assertLeaveStep } from './invariants.js';
 import { holdersIn, isVacating, markOf, stillVacating } from './leave-marks.js';
+import { Probation } from './probation.js';
 import { Turnover } from './turnover.js';
 
 /**
@@ -27,18 +31,25 @@ export class Leaves {
   readonly #ports: LeavesPorts;
   readonly #attendance: Attendance;
   readonly #turnover: Turnover;
+  readonly #probation: Probation;
   #departure: Departure | undefined;
   #firstMapAt: Instant | undefined;
   #yields = false;
 
-  constructor(absentNodes: AbsentNodes, hasNewDisk: boolean, ports: LeavesPorts) {
+  constructor(
+    { absentNodes, probationMs }: { readonly absentNodes: AbsentNodes; readonly probationMs: number },
+    { fresh, acceptor, card }: Pick<ClusterCoreStart, 'fresh' | 'acceptor' | 'card'>,
+    ports: LeavesPorts,
+  ) {
     this.#absentNodes = absentNodes;
     this.#ports = ports;
     this.#attendance = new Attendance(ports);
-    this.#turnover = new Turnover(ports.id, hasNewDisk, this.#attendance);
+    this.#turnover = new Turnover(ports.id, fresh, this.#attendance);
+    const stored = acceptor?.accepted?.state.value.roster.find(({ storageId }) => storageId === card.storageId);
+    this.#probation = new Probation(ports.id, probationMs, stored, (node) => this.#attendance.isPresent(node));
   }
 
-  /** Whether this node wants to leave. It must not register then, which would remove its mark. */
+  /** Whether this node wants to leave. */
   get isPlanned(): boolean {
     return this.#departure !== undefined;
   }
@@ -92,17 +103,24 @@ export class Leaves {
     else if (map && this.#replaces(map, now)) this.#attendance.callSilent(Infinity, now);
   }
 
+  /** The change that enters this node in the roster, or ends its probation. In a leave it would remove the mark. */
+  register(map: ClusterMap, card: NodeInfo, now: Instant): MapContent | undefined {
+    return this.isPlanned || this.#yields ? undefined : this.#probation.next(map, card, now);
+  }
+
   /** The next change of the map, if one is due. */
   next(map: ClusterMap, now: Instant): MapContent | undefined {
     const next = this.#dueChange(map, now);
-    if (next) assertLeaveStep(map, next, this.#ports.id, this.isPlanned);
+    if (next) assertLeaveStep(map, next, this.#ports.id, this.#departure?.mayShrink === true);
     return next;
   }
 
   #dueChange(map: ClusterMap, now: Instant): MapContent | undefined {
     if (this.#departure) return this.#departure.next(map, now);
     if (!this.#ports.holdsLease(now)) return undefined;
-    return (this.#replaces(map, now) ? this.#turnover.withAbsentReplaced(map, now) : undefined) ?? this.#tidied(map);
+    return (
+      (this.#replaces(map, now) ? this.#turnover.withAbsentReplaced(map, now) : undefined) ?? this.#tidied(map, now)
+    );
   }
 
   /** The map without this node, once it is decommissioned and the other nodes have all its data. */
@@ -117,6 +135,7 @@ export class Leaves {
     const lacking = map.table.map(replicasOf).filter((group) => !this.#attendance.hasMajority(group)).length;
     if (lacking > 0) return `a majority of the replicas of ${lacking} partitions`;
     if (markOf(map.roster.find(({ id }) => id === self))) return 'the cluster to record its return';
+    if (this.#probation.cofounders(map).length > 0) return 'the next voters of the cluster';
     const canReplace = this.#attendance.areEnoughStaying(map);
     const vacating = stillVacating(map).filter(({ id }) => canReplace || neighbours.isCountedOn(id));
     const holders = this.#replaces(map, now) ? holdersIn(map) : undefined;
@@ -144,17 +163,21 @@ export class Leaves {
     return this.#absentNodes !== 'await' && isDue && this.#attendance.areEnoughStaying(map);
   }
 
-  /** The map without the nodes that have handed everything over and stopped. */
-  #tidied(map: ClusterMap): MapContent | undefined {
-    if (this.#absentNodes !== 'forget' || !map.roster.some(isVacating) || !this.#ports.isInCharge(map))
-      return undefined;
+  /** The map without the nodes that have stopped and hold nothing, because they have handed over or were newcomers. */
+  #tidied(map: ClusterMap, now: Instant): MapContent | undefined {
+    const { neighbours, isInCharge } = this.#ports;
+    if (this.#absentNodes !== 'forget') return undefined;
+    const vacating = stillVacating(map);
+    // Without a newcomer that was to replace it, a vacating node would lose its replicas to nobody.
+    const isGone = (node: RosterNode): boolean =>
+      isVacating(node)
+        ? !neighbours.isAlive(node.id)
+        : vacating.length === 0 && neighbours.isNewcomer(node.id) && neighbours.isGoneFor(startupGraceMs, node.id, now);
     // Each change of the map delays the nodes that are still handing over.
-    if (stillVacating(map).some(({ id }) => this.#ports.neighbours.isCountedOn(id))) return undefined;
+    if (!map.roster.some(isGone) || !isInCharge(map) || vacating.some(({ id }) => neighbours.isCountedOn(id)))
+      return undefined;
     const holders = holdersIn(map);
-    const roster = map.roster.filter(
-      (node) =>
-        !isVacating(node) || node.state !== 'active' || holders.has(node.id) || this.#ports.neighbours.isAlive(node.id),
-    );
+    const roster = map.roster.filter((node) => !isGone(node) || node.state !== 'active' || holders.has(node.id));
     return roster.length < map.roster.length ? { ...contentOf(map), roster } : undefined;
   }
 }

@@ -25,13 +25,13 @@ export class Turnover {
   #replacedAt: Instant | undefined;
   #leftAt: Instant | undefined;
   #doDisksLast: boolean;
-  readonly #hasNewDisk: boolean;
+  readonly hasNewDisk: boolean;
   readonly #returnedAt = new Map<NodeId, Instant>();
   #goneSinceStart = new Set<NodeId>();
 
   constructor(self: NodeId, hasNewDisk: boolean, attendance: Attendance) {
     this.#self = self;
-    this.#hasNewDisk = hasNewDisk;
+    this.hasNewDisk = hasNewDisk;
     this.#doDisksLast = !hasNewDisk;
     this.#attendance = attendance;
   }
@@ -66,7 +66,7 @@ export class Turnover {
     for (const node of map.roster) {
       const was = earlier.get(node.storageId);
       earlier.delete(node.storageId);
-      const isKnown = this.#formerDisks.includes(node.storageId) || (node.id === this.#self && !this.#hasNewDisk);
+      const isKnown = this.#formerDisks.includes(node.storageId) || (node.id === this.#self && !this.hasNewDisk);
       if (was === undefined && !isKnown) this.#joinedAt = now;
       else if (was === undefined || (markOf(was) && !markOf(node))) this.#returned(node.id, now);
       else if (isVacating(node) && !isVacating(was)) this.#replacedAt = now;

@@ -15,6 +15,8 @@ export interface MajorityFacts {
   /** Undefined until the node has heard the map since its start. */
   readonly map: ClusterMap | undefined;
   readonly lacksVoters: boolean;
+  /** Without a map, the nodes that this one remembers and does not see. */
+  readonly missed?: readonly NodeId[];
   /** Whether a node runs with the disk that the map names. */
   readonly isAlive: (node: NodeId) => boolean;
 }
@@ -63,12 +65,15 @@ export function lostMajorityReason({ voters, partitions: { length }, absent }: L
   return `${what}, so quorum writes fail: start or reconnect ${absent.join(', ') || 'the other nodes'}`;
 }
 
-function lackingMajority({ map, lacksVoters: voters, isAlive }: MajorityFacts): LostMajority | undefined {
-  const gone = new Set(map?.roster.map(({ id }) => id).filter((id) => !isAlive(id)));
+function lackingMajority({ map, lacksVoters: voters, isAlive, missed = [] }: MajorityFacts): LostMajority | undefined {
+  if (!map) return voters ? { voters, partitions: [], absent: missed.toSorted() } : undefined;
+  const gone = new Set(map.roster.map(({ id }) => id).filter((id) => !isAlive(id)));
   if (gone.size === 0 && !voters) return undefined;
-  const absent = new Set(voters ? map?.voters.map(({ id }) => id).filter((id) => gone.has(id)) : []);
+  const goneVoters = map.voters.map(({ id }) => id).filter((id) => gone.has(id));
+  // If the known voters are there, the votes have moved in a map that this node has missed.
+  const absent = new Set(!voters ? [] : 2 * goneVoters.length >= map.voters.length ? goneVoters : gone);
   const partitions: number[] = [];
-  for (const [partition, placement] of map?.table.entries() ?? []) {
+  for (const [partition, placement] of map.table.entries()) {
     const replicas = replicasOf(placement);
     const missing = replicas.filter((id) => gone.has(id));
     if (2 * missing.length < replicas.length) continue;

@@ -1,4 +1,4 @@
-import type { Clock, NodeId } from '@engram/kernel';
+import type { Clock, Log, NodeId } from '@engram/kernel';
 import { replicasOf } from '@engram/placement';
 import type { SwimMetrics } from '@engram/swim';
 import { Advice } from '../advice/advice.js';
@@ -7,6 +7,7 @@ import { partitionsShortOf } from '../replicas/replica-count.js';
 import { logHasFailed } from '../replicas/room-watch.js';
 import type { ReplicatingNode } from '../replicating-node.js';
 import { CallWatch, type CallMetrics } from './call-watch.js';
+import { RedundancyWatch, type Redundancy } from './redundancy-watch.js';
 
 /** The state of a node at one moment, and its counters since its start. Later releases may add fields. */
 export interface NodeMetrics {
@@ -26,6 +27,7 @@ export interface NodeMetrics {
     /** Those in `lostMajority`. */
     readonly withoutMajority: number;
   };
+  readonly redundancy: Redundancy;
   readonly replication: {
     /** The entries of this primary that its slowest follower lacks. */
     readonly lagEntries: number;
@@ -54,9 +56,11 @@ export class NodeWatch {
   recovery = 'run `engram cluster recover`';
   readonly #node: ReplicatingNode;
   readonly #events: NodeEvents;
+  readonly #redundancy: RedundancyWatch;
   #wasFailed = false;
 
-  constructor(node: ReplicatingNode, events: NodeEvents, clock: Clock, advice = new Advice()) {
+  constructor(node: ReplicatingNode, events: NodeEvents, clock: Clock, advice = new Advice(), log?: Log) {
+    this.#redundancy = new RedundancyWatch(log ?? { warn: () => undefined });
     this.advice = advice;
     this.calls = new CallWatch(node.id, clock, advice);
     this.#node = node;
@@ -79,6 +83,7 @@ export class NodeWatch {
         underReplicated: map ? partitionsShortOf(map, (node) => this.#isAlive(node)).length : 0,
         withoutMajority: driver.majority.lost?.partitions.length ?? 0,
       },
+      redundancy: this.#redundancy.of(map, (node) => this.#isAlive(node)),
       replication: {
         lagEntries: Math.max(0, ...followers.map(({ entries }) => entries)),
         lagSeconds: Math.max(0, ...followers.map(({ seconds }) => seconds)),
@@ -113,7 +118,20 @@ export class NodeWatch {
     if (driver.core === undefined || failure !== undefined || isClosing) return;
     const map = driver.map();
     const lacksVoters = driver.coordinator.name === 'builtin' && (map === undefined || !driver.hasQuorum());
-    driver.majority.check({ map, lacksVoters, isAlive: (node) => this.#isAlive(node) }, this.recovery);
+    const isAlive = (node: NodeId): boolean => this.#isAlive(node);
+    driver.majority.check({ map, lacksVoters, isAlive, missed: map ? [] : this.#missed() }, this.recovery);
+    if (map && driver.hasQuorum()) this.#redundancy.check(map, isAlive);
+  }
+
+  /** The votes may have moved to any node since this one last voted. */
+  #missed(): readonly NodeId[] {
+    const { driver, peers } = this.#node;
+    const { all, reachable } = peers.swim.members;
+    const known = new Set([
+      ...(driver.core?.vote?.state.value.roster ?? []).map(({ id }) => id),
+      ...all.map(({ name }) => name),
+    ]);
+    return [...known].filter((id) => !reachable.some(({ name }) => name === id));
   }
 
   /** A leaving node counts until it has gone. */
