@@ -15,6 +15,14 @@ export interface Fleet<Machine> {
   onEvent?(machine: Machine, event: PodEvent): void;
 }
 
+/** A release that starts its node, never passes its probe, and is rolled back. */
+export interface BadRelease {
+  readonly lifeMs: number;
+  readonly undoAfterMs: number;
+  readonly maxSurge?: number;
+  readonly maxUnavailable?: number;
+}
+
 const tickMs = 50;
 /** Each machine takes an address of one subnet. */
 const machinesMax = 254;
@@ -37,6 +45,9 @@ export class Orchestrator<Machine extends SimulatedMachine> {
   readonly #machines: Map<number, Machine>;
   readonly #wereReady = new Set<Machine>();
   #wanted: Wanted;
+  #lastRevision = 0;
+  /** By revision, how long the processes of a bad release live. */
+  readonly #badReleases = new Map<number, number>();
   #progressAtMs = 0;
   #isClosed = false;
 
@@ -53,6 +64,7 @@ export class Orchestrator<Machine extends SimulatedMachine> {
       random: this.#random,
       launch: (ordinal) => this.#launch(ordinal),
       probe: (machine) => fleet.probe(machine),
+      lifeMsOf: (revision) => this.#badReleases.get(revision),
       report: (machine, event) => this.#report(machine, event),
     };
     this.pods = running.map((machine, ordinal) => new Pod(this.#ports, ordinal, 0, simulation.nowMs, machine));
@@ -87,9 +99,9 @@ export class Orchestrator<Machine extends SimulatedMachine> {
    *
    * @throws EngramError `deadline_exceeded` if a change is stuck
    */
-  async play(): Promise<void> {
+  async play(changes: readonly PodChange[] = this.plan.changes): Promise<void> {
     const crashes: Promise<void>[] = [];
-    for (const change of this.plan.changes) {
+    for (const change of changes) {
       while (this.isPaused) await this.#simulation.sleep(tickMs);
       this.#fleet.onChange?.(change);
       if (change.kind === 'crash' && change.afterMs)
@@ -104,6 +116,17 @@ export class Orchestrator<Machine extends SimulatedMachine> {
     }
     await Promise.all(crashes);
     await this.#until(() => this.isSettled, 'The last change');
+  }
+
+  /** Resolves when the pods have settled after the rollback. */
+  async tryRelease({ lifeMs, undoAfterMs, ...limits }: BadRelease): Promise<void> {
+    const { revision } = this.#wanted;
+    this.#begin({ ...limits, kind: 'rollout' });
+    this.#badReleases.set(this.#wanted.revision, lifeMs);
+    await this.#simulation.sleep(undoAfterMs);
+    this.#wanted = { ...this.#wanted, revision };
+    for (const pod of this.pods) if (pod.revision !== revision) pod.delete(this.#simulation.nowMs);
+    await this.#until(() => this.isSettled, 'The rollback');
   }
 
   /** Scales a StatefulSet up so far that these machines have a pod. Returns whether any lacked one. */
@@ -131,7 +154,7 @@ export class Orchestrator<Machine extends SimulatedMachine> {
     if (this.#isClosed) return;
     const { nowMs } = this.#simulation;
     const { replicas } = this.#wanted;
-    const revision = this.#wanted.revision + 1;
+    const revision = ++this.#lastRevision;
     const alive = this.#random.shuffle(this.pods.filter(({ machine }) => machine?.isAlive));
     const staying = alive.filter(({ isTerminating }) => !isTerminating);
     switch (change.kind) {

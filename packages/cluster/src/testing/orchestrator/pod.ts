@@ -3,8 +3,8 @@ import type { SimulatedMachine } from '../simulated-machine.js';
 import type { PodStatus } from './controllers.js';
 import type { OrchestratorPlan } from './plan.js';
 
-/** `gone`: the pod no longer exists, nor does its disk unless disks are kept. */
-export type PodEvent = 'starts' | 'ready' | 'unready' | 'SIGTERM' | 'SIGKILL' | 'exits' | 'crashes' | 'gone';
+/** `fails`: a bad release ends by itself. `gone`: the pod no longer exists, nor does its disk unless disks are kept. */
+export type PodEvent = 'starts' | 'ready' | 'unready' | 'SIGTERM' | 'SIGKILL' | 'exits' | 'crashes' | 'fails' | 'gone';
 
 export interface PodPorts<Machine> {
   readonly plan: OrchestratorPlan;
@@ -12,6 +12,8 @@ export interface PodPorts<Machine> {
   /** Starts the first process of a pod. */
   launch(ordinal: number): Machine;
   probe(machine: Machine): boolean;
+  /** How long the processes of a bad release live. Undefined for a good one. */
+  lifeMsOf(revision: number): number | undefined;
   report(machine: Machine, event: PodEvent): void;
 }
 
@@ -19,6 +21,9 @@ export interface PodPorts<Machine> {
 const failureThreshold = 3;
 /** Kubernetes waits minutes before it replaces the pods of a lost machine, unless somebody deletes them. */
 const evictionMsMax = 15_000;
+
+/** Kubernetes restarts a process at once the first time, and then waits for this long, and twice as long each time. */
+const backOffMs = 10_000;
 
 /** A pod as its kubelet runs it: start, readiness probe, restarts, SIGTERM and SIGKILL. */
 export class Pod<Machine extends SimulatedMachine> implements PodStatus {
@@ -33,6 +38,7 @@ export class Pod<Machine extends SimulatedMachine> implements PodStatus {
   /** By phase, the time of the start, the next probe, SIGKILL or the eviction. */
   #dueAtMs = 0;
   #failedProbes = 0;
+  #failures = 0;
 
   /** @param running The machine of a pod that is ready already. */
   constructor(ports: PodPorts<Machine>, ordinal: number, revision: number, nowMs: number, running?: Machine) {
@@ -50,11 +56,16 @@ export class Pod<Machine extends SimulatedMachine> implements PodStatus {
     return this.machine !== undefined;
   }
 
+  get #lifeMs(): number | undefined {
+    return this.#ports.lifeMsOf(this.revision);
+  }
+
   advance(nowMs: number): void {
     const hasProcess = this.phase === 'running' || this.phase === 'stopping';
     if (hasProcess && !this.machine!.isAlive) return this.#ended('exits', nowMs);
     if (nowMs < this.#dueAtMs) return;
     if (this.phase === 'waiting') this.#start(nowMs);
+    else if (this.phase === 'running' && this.#lifeMs !== undefined) this.#ended('fails', nowMs);
     else if (this.phase === 'running') this.#probe(nowMs);
     else if (this.phase === 'stopping') this.#ended('SIGKILL', nowMs);
     else if (this.phase === 'lost') this.#vanish();
@@ -70,6 +81,8 @@ export class Pod<Machine extends SimulatedMachine> implements PodStatus {
   /** The process starts again unless the pod is deleted. */
   stop(nowMs: number): void {
     if (this.phase !== 'running') return;
+    // It has not got as far as its handler.
+    if (this.#lifeMs !== undefined) return this.#ended('fails', nowMs);
     this.phase = 'stopping';
     this.isReady = false;
     this.#dueAtMs = nowMs + this.#ports.plan.graceMs;
@@ -96,7 +109,7 @@ export class Pod<Machine extends SimulatedMachine> implements PodStatus {
     if (this.machine) this.machine.restart();
     else this.machine = this.#ports.launch(this.ordinal);
     this.phase = 'running';
-    this.#dueAtMs = nowMs + this.#ports.random.below(this.#ports.plan.probeEveryMs);
+    this.#dueAtMs = nowMs + (this.#lifeMs ?? this.#ports.random.below(this.#ports.plan.probeEveryMs));
     this.#report('starts');
   }
 
@@ -114,7 +127,7 @@ export class Pod<Machine extends SimulatedMachine> implements PodStatus {
     this.machine!.kill();
     this.isReady = false;
     if (this.isTerminating) this.#vanish();
-    else this.#awaitStart(nowMs);
+    else this.#awaitStart(nowMs + (how === 'fails' ? backOffMs * Math.floor(2 ** (this.#failures++ - 1)) : 0));
   }
 
   #vanish(): void {

@@ -1,14 +1,16 @@
 /** Finds the majorities whose disks are destroyed, and judges whether a hand-over could have saved them. */
 import { replicasOf, type ClusterMap } from '@engram/placement';
+import type { Excuse } from './excuses.js';
 
 /** The end of a disk. */
 export interface Loss {
   readonly atMs: number;
   /**
    * `SIGKILL`: the grace period was short, or a crash held the leave up. `full stop`: all members were stopping at once, so none
-   * could know which would return. Any other end after SIGTERM is a `leave`.
+   * could know which would return. `leave during a fault`: the node has said that it could not hand over. Any other end after a
+   * handled SIGTERM is a `leave`. `visit`: a job or a bad release.
    */
-  readonly by: 'leave' | 'crash' | 'SIGKILL' | 'full stop';
+  readonly by: 'leave' | 'crash' | 'SIGKILL' | 'full stop' | 'no handler' | 'leave during a fault' | 'visit';
   /** When its process got SIGTERM. */
   readonly stoppedAtMs: number | undefined;
   /** When its leave could no longer be called off. */
@@ -17,12 +19,14 @@ export interface Loss {
   readonly serving: readonly string[];
   /** Whether the last change had brought new pods, and was over. */
   readonly isAfterDeploy: boolean;
+  /** Whether all other nodes were on probation. */
+  readonly wasOnlyProven: boolean;
 }
 
 export interface LostMajority {
   /** A partition, or the voters. */
   readonly of: number | 'voters';
-  readonly excuse: string | undefined;
+  readonly excuse: Excuse | undefined;
 }
 
 /** Time in which ready pods must have taken the place of one that left. */
@@ -40,18 +44,23 @@ export function lostMajorities(
   return [['voters', map.voters] as const, ...replicas.entries()].flatMap(([of, members]) => {
     const lost = members.flatMap(({ storageId }) => losses.get(storageId) ?? []);
     if (2 * lost.length < members.length) return [];
+    // The only proven node goes on without newcomers. The calls of the clients show whether it does.
+    const proven = members.filter(({ id }) => map.roster.some((node) => node.id === id && node.probation !== 'newcomer'));
+    const leadsAlone = of !== 'voters' && map.voters.length === 1 && proven.length === 1 && map.table[of]!.primary === proven[0]!.id;
+    if (leadsAlone && !losses.has(proven[0]!.storageId)) return [];
     const ids = members.map(({ id }) => id);
     return [{ of, excuse: excuseFor(ids, lost, isPermanent) }];
   });
 }
 
-function excuseFor(members: readonly string[], lost: readonly Loss[], isPermanent: boolean): string | undefined {
+function excuseFor(members: readonly string[], lost: readonly Loss[], isPermanent: boolean): Excuse | undefined {
   const isDecisive = (losses: readonly Loss[]): boolean => 2 * losses.length >= members.length;
-  if (isDecisive(lost.filter(({ by }) => by === 'leave'))) return undefined;
-  if (lost.some(({ by }) => by === 'SIGKILL')) return 'SIGKILL';
-  if (lost.some(({ by }) => by === 'full stop')) return 'full stop';
+  if (isDecisive(lost.filter(({ by }) => by === 'leave' || by === 'visit'))) return undefined;
+  for (const cause of ['no handler', 'SIGKILL', 'full stop', 'leave during a fault'] as const)
+    if (lost.some(({ by }) => by === cause)) return cause;
   const crash = lost.find(({ by }) => by === 'crash')!;
-  if (isDecisive([crash])) return crash.serving.length < 3 ? 'crash among fewer than three' : undefined;
+  if (crash.serving.length < 3 && isDecisive(lost.filter(({ by }) => by !== 'leave'))) return 'crash among fewer than three';
+  if (isDecisive([crash])) return crash.wasOnlyProven ? 'crash of the only proven node' : undefined;
   // Two pods survive no crash, wherever the copies of a third went.
   if (isPermanent || (crash.isAfterDeploy && crash.serving.length > 2)) return undefined;
   const hasSpare = crash.serving.some((id) => !members.includes(id));

@@ -7,6 +7,8 @@ import type { PodMachine } from './pod-clients.js';
 
 /** The pods must have stayed the same for this long. */
 const quietMs = 11_000;
+/** A node that has just started needs a minute to report a lost majority. */
+const reportMs = 70_000;
 
 /** Calls `recover` on a survivor, and again if a crash interrupts it. If no pod has met the cluster, founds a new one and resolves to undefined. */
 export async function recoverPods(
@@ -20,6 +22,10 @@ export async function recoverPods(
     if (await cluster.run(quietMs, isBusy)) continue;
     const survivors = cluster.nodes.filter(({ node }) => node?.driver.recovery.clusterId() !== undefined);
     if (survivors.length === 0) return foundAgain(cluster, orchestrator);
+    const isReported = (): boolean => survivors.some(({ node }) => node?.lostMajority);
+    await cluster.run(reportMs, () => isReported() || isBusy(), 100);
+    if (isBusy()) continue;
+    const wasReported = isReported();
     const survivor = cluster.world.random('operator').pick(survivors);
     // A rollout that went on at once would stop the node that has to report.
     orchestrator.isPaused = true;
@@ -31,6 +37,7 @@ export async function recoverPods(
     orchestrator.isPaused = false;
     if (!isOver && survivor.node === node) throw new Error(`the recovery on ${survivor.id} takes over a minute`);
     try {
+      if (isOver && !wasReported && (await recovered).isNeeded) throw new Error('no node has reported the lost majority');
       if (isOver) return await recovered;
     } catch (error) {
       if (!(error as Error).message.endsWith('failed during the recovery.')) throw error;

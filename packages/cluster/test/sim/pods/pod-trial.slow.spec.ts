@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { runPodTrial } from './pod-trial.js';
-import { setUpOf } from './stories.js';
+import { plannedSetUpOf, setUpOf } from './stories.js';
 
 describe.each([
   ['a plain leave', 1],
@@ -29,6 +29,8 @@ test.each([
   ['a leave waits for a crashed replica that is being replaced', 71401],
   ['a node that has missed the last change of the voters stops with the others', 73280],
   ['a node that has missed the last map hears that the others have left', 85049],
+  ['the pods of seed 40977 keep their majorities', 40977],
+  ['the pods of seed 40888 keep their majorities', 40888],
 ])('%s', async (_title, seed) => {
-  expect((await runPodTrial(setUpOf(seed))).violations).toEqual([]);
+  expect((await runPodTrial(plannedSetUpOf(seed))).violations).toEqual([]);
 });

@@ -7,11 +7,14 @@ import { changeInWords, defaultGraceMs, type PodChange } from '../../../src/test
 import type { PodEvent } from '../../../src/testing/orchestrator/pod.js';
 import { Cluster } from '../../../src/testing/simulate-cluster.js';
 import { judge } from '../../porcupine/judge.js';
+import { CopyCount } from './copy-count.js';
+import type { Excuse } from './excuses.js';
 import { lostMajorities, type Loss } from './lost-majorities.js';
 import { recoverPods } from './operator.js';
 import { PodClients, type PodMachine } from './pod-clients.js';
 import type { PodSetUp } from './stories.js';
 import { Timeline } from './timeline.js';
+import { runJob, strike, type Fault, type Visit } from './troubles.js';
 
 const callEveryMs = 200;
 const watchEveryMs = 20;
@@ -26,8 +29,8 @@ export interface PodReport {
   readonly hash: string;
   /** The first violation of each kind. */
   readonly violations: readonly string[];
-  /** Why a majority was lost, if the cluster needed a recovery. */
-  readonly excuse: string | undefined;
+  /** Why the cluster needed an operator, if it did. */
+  readonly excuse: Excuse | undefined;
   readonly voidBecause: readonly string[];
   readonly facts: Readonly<Record<string, number>>;
   readonly timeline: readonly string[];
@@ -45,6 +48,7 @@ interface Process {
   stoppedAtMs?: number;
   decidedAtMs?: number;
   endedBy?: Loss['by'];
+  hasWarnedOfCopies?: boolean;
 }
 
 class PodTrial {
@@ -64,7 +68,10 @@ class PodTrial {
   /** The newest map of any node. */
   #map: ClusterMap | undefined;
   #before: Pick<Loss, 'serving' | 'isAfterDeploy'> = { serving: [], isAfterDeploy: false };
-  #excuse: string | undefined;
+  #excuse: Excuse | undefined;
+  #intervention: Excuse | undefined;
+  readonly #copies = new CopyCount();
+  #faultEndsAtMs = -Infinity;
   #neededRecovery = false;
   /** The partitions that the last recovery has named in its log. */
   #loggedAsLost: readonly number[] = [];
@@ -77,10 +84,11 @@ class PodTrial {
   #isServing = true;
 
   constructor(setUp: PodSetUp, transcriptLines: number) {
-    const { seed, size, partitions } = setUp;
+    const { seed, size, partitions, timers } = setUp;
+    const tuning = timers && { core: timers, replication: { removeCopyMs: timers.lostMs } };
     const node = { policies: { partitions } };
     this.#setUp = setUp;
-    this.#cluster = new Cluster({ seed, nodes: size, node, stateMachine: () => new Ledger(), transcriptLines });
+    this.#cluster = new Cluster({ seed, nodes: size, node, stateMachine: () => new Ledger(), transcriptLines }, tuning);
     this.#clients = new PodClients(this.#cluster, partitions, (text) => this.#violate(text));
     this.#timeline = new Timeline(this.#cluster);
   }
@@ -97,7 +105,7 @@ class PodTrial {
       this.#violate(`thrown: ${(error as Error).message}`);
     }
     for (const text of judge(this.#clients.history.calls)) this.#violate(text);
-    const excuse = this.#neededRecovery ? this.#excuse : undefined;
+    const excuse = this.#neededRecovery ? this.#excuse : this.#intervention;
     if (excuse) this.#count(`excused seeds (${excuse})`);
     return {
       hash: cluster.hash(),
@@ -117,7 +125,7 @@ class PodTrial {
 
   async #found(): Promise<void> {
     const cluster = this.#cluster;
-    const { plan, probe, isPermanent } = this.#setUp;
+    const { plan, probe, leave } = this.#setUp;
     if (!(await cluster.run(60_000, () => cluster.nodes.every(({ isReady }) => isReady))))
       throw new Error('the cluster has not formed');
     await cluster.settle(Promise.all(this.#clients.partitions.map(() => this.#clients.append(cluster.nodes[0]!))));
@@ -133,7 +141,7 @@ class PodTrial {
       ...(this.#excused.size > 0 && { tokensAbove: this.#clients.highestToken }),
     });
     cluster.program.stop = (node) =>
-      (isPermanent ? node.leave({ permanent: true }) : node.leave()).catch(({ message }: Error) =>
+      leave === 'no' || node.leave(leave === 'plain' ? {} : { permanent: leave === 'permanent' }).catch(({ message }: Error) =>
         this.#violateIfCalm(`leave rejected: ${node.id}: ${message}`),
       );
   }
@@ -141,7 +149,7 @@ class PodTrial {
   async #play(): Promise<void> {
     this.#watch();
     void this.#serve();
-    const played = this.#orchestrator.play().catch(({ message }: Error) => this.#violate(`stuck: ${message}`));
+    const played = this.#playChanges().catch(({ message }: Error) => this.#violate(`stuck: ${message}`));
     let isOver = false;
     void played.then(() => (isOver = true));
     while (!isOver || this.#excused.size > 0) {
@@ -152,9 +160,51 @@ class PodTrial {
     this.#isServing = false;
   }
 
+  async #playChanges(): Promise<void> {
+    const { plan, fault, visit } = this.#setUp;
+    const struck = fault && this.#strike(fault);
+    await this.#orchestrator.play(plan.changes.slice(0, visit?.at));
+    if (visit) await this.#visit(visit);
+    await struck;
+    await this.#orchestrator.play(visit ? plan.changes.slice(visit.at) : []);
+  }
+
+  async #strike(fault: Fault): Promise<void> {
+    const cluster = this.#cluster;
+    await cluster.sleep(fault.afterMs);
+    const running = cluster.nodes.filter(({ isAlive }) => isAlive);
+    if (running.length === 0) return;
+    const machine = cluster.world.random('fault').pick(running);
+    this.#timeline.add(`== ${fault.kind} of ${machine.id} for ${fault.forMs} ms`);
+    this.#count(fault.kind);
+    this.#faultEndsAtMs = cluster.nowMs + fault.forMs;
+    await strike(cluster, machine, fault);
+  }
+
+  async #visit(visit: Visit): Promise<void> {
+    const cluster = this.#cluster;
+    const { size, timers } = this.#setUp;
+    // The service itself must be past its probation.
+    if (visit.at > 0 || size === 1) await cluster.sleep((timers?.probationMs ?? 60_000) + 1_500);
+    while (this.#excused.size > 0) await cluster.sleep(1_000);
+    this.#timeline.add(`== ${visit.kind}`);
+    this.#count(visit.kind);
+    this.#fixedReplicas = undefined;
+    if (visit.kind === 'bad release') return this.#orchestrator.tryRelease(visit);
+    const job = async (machine: PodMachine): Promise<void> => {
+      this.#onEvent(machine, 'starts');
+      await runJob(cluster, machine, visit);
+      this.#onEvent(machine, 'fails');
+      this.#loseDisk(machine);
+    };
+    await Promise.all(Array.from({ length: visit.count }, () => job(cluster.addNode())));
+  }
+
   /** Entries may be lost only where the recovery says so, or with the whole cluster. */
   async #recover(): Promise<void> {
     const { clusterId } = this.#map!;
+    // A recovery is only for nodes that are gone, and not merely cut off.
+    await this.#cluster.run(Math.max(0, this.#faultEndsAtMs - this.#cluster.nowMs));
     const report = await recoverPods(this.#cluster, this.#orchestrator, () => {
       this.#count('interrupted recoveries');
       this.#neededRecovery = true;
@@ -168,6 +218,7 @@ class PodTrial {
     for (const partition of this.#clients.partitions.keys())
       if (isNew || !report.partitions.whole.includes(partition)) this.#clients.giveUp(partition);
     this.#excused.clear();
+    this.#copies.forget();
     this.#disturbedAtMs = this.#cluster.nowMs;
   }
 
@@ -224,6 +275,8 @@ class PodTrial {
     await cluster.settle(Promise.all([...appends, ...locks, scan]));
     await cluster.run(5_000, () => clients.partitions.every(({ key }) => cluster.primaryOf(key)));
     clients.checkEntries();
+    const quiet = () => running.find((machine) => this.#copies.hasFewerCopies && !this.#processes.get(machine)!.hasWarnedOfCopies);
+    if (!(await cluster.run(3_000, () => !quiet(), 100))) this.#violate(`silent: ${quiet()!.id} does not say that copies are missing`);
   }
 
   async #stopAll(): Promise<void> {
@@ -241,7 +294,7 @@ class PodTrial {
     this.#timeline.add(`== ${changeInWords(change)}`);
     this.#count(change.kind);
     if (change.kind === 'wait' || change.kind === 'crash') return;
-    const { isPermanent, plan } = this.#setUp;
+    const { leave, plan, timers } = this.#setUp;
     const { serving, isSettled } = this.#orchestrator;
     if (change.kind !== 'restart') this.#isDeploy = change.kind !== 'scale' || change.to > serving.length;
     const isLone = change.kind === 'restart' ? change.pods === 1 : change.kind === 'rollout' && plan.keepsDisks;
@@ -252,7 +305,7 @@ class PodTrial {
       this.#map!.roster.length === serving.length &&
       this.#map!.table.every(({ moving }) => !moving);
     // With two nodes, each majority depends on the one that restarts.
-    const isJudged = isLone && isAtRest && !isPermanent && serving.length > 2;
+    const isJudged = isLone && isAtRest && !timers && leave !== 'permanent' && serving.length > 2;
     this.#fixedReplicas = isJudged ? replicaSetsOf(this.#map!) : undefined;
     if (isJudged) this.#count('lone restarts judged');
   }
@@ -265,35 +318,41 @@ class PodTrial {
     const { stoppedAtMs, decidedAtMs } = process;
     const took = stoppedAtMs === undefined ? '' : ` after ${Math.round(nowMs - stoppedAtMs)} ms`;
     if (event !== 'gone') this.#timeline.add(`${machine.id} ${event}${took}`);
+    if (event === 'SIGTERM' && this.#setUp.leave === 'no') [process.endedBy, this.#disturbedAtMs] = ['no handler', nowMs];
     if (event === 'SIGTERM') process.stoppedAtMs = nowMs;
-    else if (event === 'exits' && stoppedAtMs === undefined) this.#violate(`start failed: ${machine.id}`);
+    else if (event === 'fails') process.endedBy = 'visit';
+    else if (event === 'exits' && stoppedAtMs === undefined && nowMs > this.#faultEndsAtMs + 1_000) this.#violate(`start failed: ${machine.id}`);
     else if (event === 'SIGKILL' && graceMs >= defaultGraceMs && this.#isCalm)
       this.#violate(`slow leave: ${machine.id} has used up its grace period`);
     else if (event === 'SIGKILL' || event === 'crashes') {
       process.endedBy = event === 'crashes' ? 'crash' : event;
       this.#disturbedAtMs = nowMs;
       if (event === 'SIGKILL') this.#count(event);
-    } else if (event === 'gone' && !keepsDisks) {
-      const storageId = this.#storageIds.get(machine);
-      this.#storageIds.delete(machine);
-      if (storageId === undefined) return;
-      this.#losses.set(storageId, {
-        atMs: nowMs,
-        by: process.endedBy ?? 'leave',
-        stoppedAtMs,
-        decidedAtMs,
-        ...this.#before,
-      });
-      this.#readMaps();
-      this.#judgeMajorities();
-    }
+    } else if (event === 'gone' && !keepsDisks) this.#loseDisk(machine);
     if (event === 'SIGTERM' || event === 'crashes') this.#noticeFullStop();
   }
 
+  #loseDisk(machine: PodMachine): void {
+    const storageId = this.#storageIds.get(machine);
+    this.#storageIds.delete(machine);
+    if (storageId === undefined) return;
+    const { endedBy: by = 'leave', stoppedAtMs, decidedAtMs } = this.#processes.get(machine)!;
+    const wasOnlyProven = this.#map!.roster.every(({ id, probation }) => id === machine.id || probation === 'newcomer');
+    this.#losses.set(storageId, { atMs: this.#cluster.nowMs, by, stoppedAtMs, decidedAtMs, wasOnlyProven, ...this.#before });
+    this.#readMaps();
+    this.#judgeMajorities();
+  }
+
   #follow(machine: PodMachine): void {
-    this.#processes.set(machine, {});
+    const process: Process = {};
+    this.#processes.set(machine, process);
     machine.onWarning = (message, details) => {
       this.#timeline.update(`  ${machine.id} warns:`, message);
+      const { nowMs } = this.#cluster;
+      if (message.includes('partitions are down to')) process.hasWarnedOfCopies = true;
+      if (message.includes('until it returns') && this.#orchestrator.serving.length < 3) this.#disturbedAtMs = nowMs;
+      if (message.includes('keep its data directory') && (process.stoppedAtMs ?? nowMs) < this.#faultEndsAtMs)
+        process.endedBy ??= 'leave during a fault';
       if (message.startsWith('recovering the cluster')) {
         const { behind, gone } = (details as RecoveryReport).partitions;
         this.#loggedAsLost = [...behind, ...gone];
@@ -305,15 +364,15 @@ class PodTrial {
   /** Does what a warning says, where the disks of a majority exist and a StatefulSet does not start their pods. */
   #startOthers({ absent = [] }: { readonly absent?: readonly string[] }): void {
     if (!this.#setUp.plan.keepsDisks) return;
-    const interrupted = [...this.#processes].filter(([{ isAlive }, { endedBy }]) => endedBy && !isAlive);
+    const interrupted = [...this.#processes].filter(([{ isAlive }, { endedBy }]) => endedBy && endedBy !== 'visit' && !isAlive);
     // Leaves alone must never cost a majority.
     const isExcused = interrupted.some(([{ id }]) => absent.includes(id));
     const named = this.#cluster.nodes.filter(({ id }) => isExcused && absent.includes(id));
     if (this.#orchestrator.bringBack([...interrupted.map(([machine]) => machine), ...named]))
-      this.#count('StatefulSets scaled up again');
+      this.#intervention ??= 'scaled up again';
     if (!this.#orchestrator.withholdsPods) return;
     this.#orchestrator.isOrdered = false;
-    this.#count('StatefulSets changed to Parallel');
+    this.#intervention ??= 'changed to Parallel';
   }
 
   #noticeFullStop(): void {
@@ -353,6 +412,8 @@ class PodTrial {
     }
     if (!this.#map || this.#map === known) return;
     this.#timeline.addMap(this.#map);
+    this.#copies.add(this.#map);
+    if (this.#copies.hasShrunk && this.#setUp.leave === 'returning') this.#violate('shrunk: pods that return have lowered the number of copies or voters');
     const disks = known?.roster.map(({ storageId }) => storageId);
     if (disks && this.#map.roster.some(({ storageId }) => !disks.includes(storageId)))
       this.#grownAtMs = this.#cluster.nowMs;
@@ -375,7 +436,7 @@ class PodTrial {
 
   #judgeMajorities(): void {
     const map = { ...this.#map!, voters: this.#decidedVoters() };
-    for (const { of, excuse } of lostMajorities(map, this.#losses, this.#setUp.isPermanent)) {
+    for (const { of, excuse } of lostMajorities(map, this.#losses, this.#setUp.leave === 'permanent')) {
       if (this.#excused.has(of)) continue;
       const name = of === 'voters' ? of : `p${of}`;
       this.#timeline.update(`!! majority of ${name} destroyed:`, excuse ?? 'no excuse');
@@ -389,7 +450,7 @@ class PodTrial {
   }
 
   get #isCalm(): boolean {
-    return this.#excused.size === 0 && this.#cluster.nowMs - this.#disturbedAtMs > disturbsMs;
+    return this.#excused.size === 0 && this.#cluster.nowMs - Math.max(this.#disturbedAtMs, this.#faultEndsAtMs) > disturbsMs;
   }
 
   #violateIfCalm(text: string): void {

@@ -9,16 +9,21 @@ import {
   type OrchestratorPlan,
   type PodChange,
 } from '../../../src/testing/orchestrator/plan.js';
+import { randomFault, randomVisit, type Fault, type Visit } from './troubles.js';
 
 export interface PodSetUp {
   readonly seed: number;
   readonly size: number;
   readonly partitions: number;
-  /** Whether SIGTERM calls `leave({ permanent: true })`. */
-  readonly isPermanent: boolean;
+  /** What SIGTERM calls: `leave()`, `leave({ permanent: true })`, `leave({ permanent: false })`, or nothing. */
+  readonly leave: 'plain' | 'permanent' | 'returning' | 'no';
   /** Whether the probe passes for good once `ready()` has resolved, or asks `waitsFor` each time. */
   readonly probe: 'ready' | 'waitsFor';
   readonly plan: OrchestratorPlan;
+  /** The timers of one and five minutes, short enough for a seed to reach. */
+  readonly timers?: { readonly probationMs: number; readonly lostMs: number; readonly stabilizationMs: number };
+  readonly fault?: Fault;
+  readonly visit?: Visit;
 }
 
 /** Each is a Deployment with Kubernetes' defaults. Even seeds leave permanently. */
@@ -42,8 +47,13 @@ export const stories: Record<string, { readonly size: number; readonly changes: 
 };
 
 export function setUpOf(seed: number, story?: string): PodSetUp {
+  return story === undefined ? withTroubles(plannedSetUpOf(seed)) : plannedSetUpOf(seed, story);
+}
+
+/** The changes and the crash of a seed, without further troubles. */
+export function plannedSetUpOf(seed: number, story?: string): PodSetUp {
   const random = Random.fromSeed(seed).fork('pods');
-  const service = { seed, isPermanent: seed % 2 === 0, probe: random.pick(['ready', 'waitsFor'] as const) };
+  const service = { seed, leave: seed % 2 === 0 ? 'permanent' : 'plain', probe: random.pick(['ready', 'waitsFor'] as const) } as const;
   if (story !== undefined) {
     if (!stories[story]) throw new Error(`--story wants one of ${Object.keys(stories).join(', ')}, not ${story}`);
     const { size, changes } = stories[story];
@@ -60,15 +70,44 @@ export function setUpOf(seed: number, story?: string): PodSetUp {
   return { ...service, size, partitions, plan: { ...plan, changes: [age, ...changes] } };
 }
 
-export function setUpInWords({ size, partitions, isPermanent, probe, plan }: PodSetUp): string {
+function withTroubles(setUp: PodSetUp): PodSetUp {
+  const random = Random.fromSeed(setUp.seed).fork('troubles');
+  const { plan } = setUp;
+  const leave = random.chance(0.08) ? 'no' : plan.keepsDisks && random.chance(0.5) ? 'returning' : setUp.leave;
+  const sizes = [setUp.size];
+  const changes = plan.changes.map((change) => {
+    const size = sizes.at(-1)!;
+    // Pods that say they return must do so, unless three others stay.
+    const kept = change.kind === 'scale' && leave === 'returning' ? { ...change, to: Math.max(change.to, Math.min(3, size)) } : change;
+    sizes.push(kept.kind === 'scale' ? kept.to : size);
+    return kept;
+  });
+  const trouble = random.pick(['none', 'fault', 'visit'] as const);
+  const timers = random.chance(trouble === 'visit' ? 0.95 : 0.5)
+    ? { probationMs: random.pick([5_000, 10_000]), lostMs: random.pick([3_000, 8_000]), stabilizationMs: 2_000 }
+    : undefined;
+  const at = random.chance(0.6) ? 0 : random.below(sizes.length);
+  const visit = randomVisit(random, at, sizes[at]!, plan.controller === 'deployment', timers?.probationMs ?? 60_000);
+  return {
+    ...setUp,
+    leave,
+    plan: { ...plan, changes },
+    ...(timers && { timers }),
+    ...(trouble === 'fault' && { fault: randomFault(random) }),
+    ...(trouble === 'visit' && { visit }),
+  };
+}
+
+export function setUpInWords({ size, partitions, leave, probe, plan, timers, fault, visit }: PodSetUp): string {
   const policy = plan.controller === 'deployment' ? '' : plan.isOrdered ? 'ordered ' : 'parallel ';
   const settings = [
     `${policy}${plan.controller} of ${size}`,
     plan.keepsDisks ? 'lasting disks' : 'no disks',
-    isPermanent ? 'permanent leave' : 'plain leave',
+    `${leave} leave`,
     `${partitions} partitions`,
     `grace ${plan.graceMs}`,
     `probe ${probe} every ${plan.probeEveryMs}`,
+    ...[timers, fault, visit].flatMap((each) => (each ? JSON.stringify(each).replaceAll('"', '') : [])),
   ];
   return `${settings.join(', ')}: ${plan.changes.map(changeInWords).join('; ')}`;
 }

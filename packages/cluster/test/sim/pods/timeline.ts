@@ -20,11 +20,11 @@ export class Timeline {
     if (this.#isNew(subject, text)) this.add(`${subject} ${text}`);
   }
 
-  /** Adds what has changed. `p3 n1,n2,n4 n2>n5` is a partition with its primary first, and a move. */
+  /** Adds what has changed. `p3 n1,n2,n4 n2>n5` is a partition with its primary first, and a move. `n5?` is on probation. */
   addMap({ version, voters, roster, table }: ClusterMap): void {
     const parts = [
       ['voters', voters.map(({ id }) => id).join()],
-      ['roster', roster.map((node) => (markOf(node) ? `${node.id}(${markOf(node)})` : node.id)).join()],
+      ['roster', roster.map((node) => node.id + (node.probation ? '?' : '') + (markOf(node) ? `(${markOf(node)})` : '')).join()],
       ...table.map((placement, partition) => {
         const move = placement.moving ? ` ${placement.moving.from ?? ''}>${placement.moving.to}` : '';
         return [`p${partition}`, replicasOf(placement).join() + move];

@@ -1,0 +1,83 @@
+import { plusMs } from '@engram/kernel';
+import { clusterMapCodec, contentOf } from '@engram/placement/core';
+import { describe, expect, test } from 'vitest';
+import { cardOf, mapOf, placed, rosterNode, voter } from '../../../test/maps.js';
+import { nextMoves, nextVoters } from '../controller.js';
+import { withCopiesReached } from './newcomers.js';
+import { Probation } from './probation.js';
+
+const signs = { '?': { probation: 'newcomer' }, '!': { probation: 'founder' }, '-': { addresses: { leave: 'retiring' } } };
+
+/** `x?` is a newcomer, `a!` a founder, and `a-` retires. */
+function cluster(nodes: string, voters: string, [primary, ...followers] = voters.slice(0, 3)) {
+  return mapOf([], Array(6).fill(placed(primary, followers)), {
+    roster: nodes.split(' ').map(([id, sign]) => rosterNode(id, signs[sign])),
+    voters: [...voters].map((id) => voter(id)),
+    format: { number: 5, release: '0.5.0' },
+  });
+}
+
+test.each([
+  ['one node keeps its vote from two newcomers', 'a x? y?', 'a', '', undefined],
+  ['two nodes take one', 'a b x? y?', 'a', '', 'abx'],
+  ['but not two in place of an absent one', 'a b x? y?', 'a', 'b', undefined],
+  ['three voters do not become five', 'a b c x? y?', 'abc', '', undefined],
+  ['a proven node goes first', 'a- b c x? z', 'abc', '', 'abcz'],
+  ['a newcomer takes a seat that would stay empty', 'a- b c x? y?', 'abc', 'x', 'abcy'],
+  ['also the fifth', 'a b c d x?', 'abcd', '', 'abcdx'],
+  ['the only vote passes to the proven node', 'a- x? y? z', 'a', '', 'az'],
+  ['newcomers take over from nodes that leave', 'a- b x? y?', 'abx', '', 'abxy'],
+  ['also from the only one', 'a- x?', 'a', '', 'ax'],
+])('voters: %s', (_title, nodes, voters, down, expected) => {
+  const next = nextVoters(cluster(nodes, voters), (id) => !down.includes(id));
+  expect(next?.map(({ id }) => id).join('')).toBe(expected);
+});
+
+test.each([
+  ['nothing moves to a newcomer for balance', 'a b c x?', 'abc', 'abc', '', ''],
+  ['a proven node takes what another leaves', 'a b c- x? z', 'abc', 'abc', '', 'z'],
+  ['a newcomer does if that one is down', 'a b c- x? z', 'abc', 'abc', 'z', 'x'],
+  ['a single node gets a follower', 'a x?', 'a', 'a', '', 'x'],
+  ['which does not become a primary', 'a x?', 'a', 'ax', '', ''],
+])('replicas: %s', (_title, nodes, voters, replicas, down, expected) => {
+  const { content, handOvers } = nextMoves(cluster(nodes, voters, replicas), (id) => !down.includes(id), 'random');
+  expect([...new Set(content?.table.map(({ moving }) => moving?.to))].join('')).toBe(expected);
+  expect(handOvers.filter(({ to }) => to === 'x')).toEqual([]);
+});
+
+describe('the probation of x', () => {
+  test.each([
+    ['begins when it joins', 'a', {}, 'x'],
+    ['does not before format 5', 'a', { map: { format: undefined } }, ''],
+    ['does not for a disk that was proven', 'a', { stored: rosterNode('x') }, ''],
+    ['does for one that was not', 'a', { stored: rosterNode('x', signs['?']) }, 'x'],
+    ['outlasts a new address', 'a x?', { card: { addresses: {} } }, 'x'],
+    ['lasts a minute', 'a x?', { ms: 59_999 }, 'x'],
+    ['and then ends', 'a x? y?', { ms: 60_000 }, 'y'],
+    ['ends when a third node completes a new cluster', 'a! x? y?', {}, 'a'],
+    ['not on the word of the third', 'a! y? x?', {}, 'ayx'],
+    ['nor if that has gone', 'a! x? y?', { down: 'y' }, 'axy'],
+    ['nor in an older cluster', 'a x? y?', {}, 'xy'],
+    ['leaves that of others alone', 'a y?', {}, 'yx'],
+    ['ends that of the nodes that have taken over', 'a- y? z?', { down: 'z' }, 'zx'],
+  ])('%s', (_title, nodes, { ms = 0, down = '', stored, ...more }, onProbation) => {
+    const [map, card] = [{ ...cluster(nodes, 'a'), ...more.map }, { ...cardOf('x'), ...more.card }];
+    const probation = new Probation('x', 60_000, stored, (id) => !down.includes(id));
+    const { roster } = probation.next(map, card, 0) ?? probation.next(map, card, plusMs(0, ms)) ?? map;
+    expect(roster.flatMap((node) => (node.probation ? node.id : [])).join('')).toBe(onProbation);
+  });
+});
+
+test.each([
+  ['a b c', {}, 3],
+  ['a b c?', {}, 2],
+  ['a b? c?', { copiesReached: 2 }, undefined],
+  ['a b c', { format: { number: 4 } }, undefined],
+])('the copies on %s raise the record of %j to %s', (nodes, more, expected) => {
+  expect(withCopiesReached({ ...cluster(nodes, 'abc'), ...more })?.copiesReached).toBe(expected);
+});
+
+test('a stored map keeps the probations and the copies reached', () => {
+  const content = { ...contentOf(cluster('a! b c?', 'abc')), copiesReached: 2 };
+  expect(clusterMapCodec.decode(clusterMapCodec.encode(content))).toMatchObject(content);
+});

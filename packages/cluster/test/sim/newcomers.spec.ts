@@ -1,0 +1,65 @@
+import { expect, test } from 'vitest';
+import { TestCluster, type Node } from './test-cluster.js';
+
+const probationMs = 8_000;
+
+async function service(nodes: number, ageMs = 0) {
+  const cluster = await TestCluster.formed({ seed: 1, nodes, partitions: 2, probationMs, stabilizationMs: 500 });
+  const [first] = cluster.nodes;
+  const warnings: string[] = [];
+  first.onWarning = (text) => warnings.push(text);
+  const count = (on: Node) => cluster.sim.settle(on.within((node) => node.store().increment('visits')));
+  await count(first);
+  await cluster.run(ageMs);
+  async function add(length: number) {
+    const added = Array.from({ length }, () => cluster.join());
+    expect(await cluster.until(() => added.every(({ isReady }) => isReady), 7_000)).toBe(true);
+    return added;
+  }
+  return { cluster, first, warnings, count, add };
+}
+
+test.each([
+  [1, 0, false],
+  [2, probationMs, false],
+  [1, 0, true],
+])('one node outlives %i scripts (age: %i ms, restart: %s)', async (scripts, ageMs, restarts) => {
+  const { cluster, first, count, add } = await service(1, ageMs);
+  for (const script of await add(scripts)) script.kill('power');
+  if (restarts) first.restart();
+  await cluster.until(() => first.node !== undefined, 1_000);
+  expect(await count(first)).toBe(2);
+});
+
+test('one script after another does not complete a new cluster', async () => {
+  const { first, count, add } = await service(1);
+  for (const _ of [1, 2]) (await add(1))[0].kill();
+  expect(await count(first)).toBe(2);
+});
+
+test('three nodes survive a crash right after two scripts', async () => {
+  const { cluster, first, count, add } = await service(3);
+  const scripts = await add(2);
+  await cluster.run(2_000);
+  for (const node of [...scripts, cluster.nodes[2]]) node.kill();
+  expect(await count(first)).toBe(2);
+});
+
+test('nodes that start one after the other can lose the first once they are ready', async () => {
+  const { first, count, add } = await service(1);
+  const [[second]] = [await add(1), await add(1)];
+  first.kill();
+  expect(await count(second)).toBe(2);
+});
+
+test.each(['its time', 'a rebalance'])('a node that grows says when it can be lost, after %s', async (after) => {
+  const { cluster, first, warnings, count, add } = await service(1, probationMs);
+  const [second] = await add(2);
+  expect(first.node.metrics().redundancy).toMatchObject({ copies: 3, copiesReached: 1, canLoseNode: false });
+  if (after === 'a rebalance') await cluster.ask(second, { kind: 'plan-moves' });
+  await cluster.run(after === 'a rebalance' ? 2_000 : probationMs + 1_000);
+  expect(warnings).toEqual([expect.stringContaining('cannot lose n1 yet'), 'the cluster can now lose any one node']);
+  expect(first.node.metrics().redundancy).toEqual({ copies: 3, copiesReached: 3, canLoseNode: true, newcomers: [] });
+  first.kill();
+  expect(await count(second)).toBe(2);
+});
