@@ -244,7 +244,10 @@ function settingsOf(host: NodeHost, machine: Machine, log: Log): NodeSettings {
   const tuning = {
     ...(settings.partitionPolicy && { partitionPolicy: settings.partitionPolicy }),
     ...(isOutdated && { formats: { 1: '0.1.0' } }),
-    ...(settings.movesSoon === true && { core: { stabilizationMs: 2_000 }, replication: { removeCopyMs: 3_000 } }),
+    ...(settings.movesSoon === true && {
+      core: { stabilizationMs: 2_000, probationMs: 2_000 },
+      replication: { removeCopyMs: 3_000 },
+    }),
   };
   const { replication, ...others } = settingsOfOptions(host, resolveClusterNodeOptions(options), tuning);
   return { ...others, replication: { ...replication, compareEveryMs: parseDuration(compareEvery) } };

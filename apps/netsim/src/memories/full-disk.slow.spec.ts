@@ -58,6 +58,8 @@ class Trial extends MemoryCluster {
   async addNode(): Promise<void> {
     this.join();
     expect(await this.run(20_000, () => this.map!.roster.length === this.machines.length)).toBe(true);
+    // Replicas move to it when its probation ends, ten seconds from now.
+    await this.run(50_000);
   }
 }
 

@@ -170,7 +170,7 @@ test('a node that stops says that a write which it had forwarded may have happen
 });
 
 test('a node deletes the data of replicas that have moved to another node', async () => {
-  const cluster = new MemoryCluster({ seed: 4, nodes: 3, partitions: 8, joiner: true });
+  const cluster = new MemoryCluster({ seed: 4, nodes: 3, partitions: 8, joiner: true, movesSoon: true });
   expect(await cluster.run(30_000, () => cluster.isReady)).toBe(true);
   const spaces = ['travel', 'kitchen', 'garden', 'music', 'letters', 'books', 'people', 'work'] as SpaceId[];
   let stored = 0;

@@ -48,6 +48,23 @@ test.each([undefined, false, true])('all nodes stop at once without a wait (perm
   expect(groupsOf(cluster)).toEqual(['n1,n2,n3', 'n1,n2,n3', 'n1,n2,n3']);
 });
 
+test('nodes that return keep all copies when they stop in turn, and any two can go on', async () => {
+  const cluster = await formed(3);
+  for (const node of cluster.nodes) expect(await leave(cluster, [node], 12_000, { permanent: false })).toEqual([]);
+  for (const node of cluster.nodes.slice(0, 2)) node.restart();
+  await write(cluster, 'late');
+  expect([groupsOf(cluster), hasEarly(cluster)]).toEqual([['n1,n2,n3', 'n1,n2,n3', 'n1,n2,n3'], true]);
+});
+
+test('nodes that stopped before the last one name it', async () => {
+  const cluster = await formed(3);
+  for (const node of cluster.nodes) await leave(cluster, [node], 12_000);
+  const returned = cluster.nodes.slice(0, 2);
+  for (const node of returned) node.restart();
+  await cluster.sim.run(70_000, () => returned.every(({ node }) => node?.lostMajority), 1_000);
+  expect(returned.map(({ node }) => node.lostMajority.absent)).toEqual([['n3'], ['n3']]);
+});
+
 test('of two nodes that restart together, one waits until the other is back', async () => {
   const cluster = await formed(3);
   const both = cluster.nodes.slice(0, 2);
@@ -208,12 +225,12 @@ test('all nodes stop soon after one has crashed and got a successor', async () =
   expect(await leave(cluster, running, 10_000, { permanent: true })).toEqual([]);
 });
 
-test('a node that retires in the first moment after a restart hands over', async () => {
+test.each(['before', 'after'])('a restarted node that retires just %s it hears the map hands over', async (when) => {
   const cluster = await formed(3);
   const node = cluster.node('n1');
   await leave(cluster, [node], 1_000);
   node.restart();
-  await cluster.sim.run(1_000, () => node.node?.driver.map() !== undefined, 1);
+  await cluster.sim.run(1_000, () => (when === 'before' ? node.node : node.node?.driver.map()) !== undefined, 0);
   expect(await leave(cluster, [node], 10_000, { permanent: true })).toEqual([]);
   expect(groupsOf(cluster).join()).not.toContain('n1');
 });

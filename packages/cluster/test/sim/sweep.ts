@@ -13,6 +13,7 @@ import { Sweep } from '../../src/testing/sweep.js';
 import { runAccountTrial } from './account-trial.js';
 import { runTrial } from './cluster-trial.js';
 import { runClientTrial } from './open/client-trial.js';
+import { overusedExcuses, type Excuse } from './pods/excuses.js';
 import { runPodTrial } from './pods/pod-trial.js';
 import { setUpInWords, setUpOf } from './pods/stories.js';
 import { runRecoveryTrial } from './recovery-trial.js';
@@ -57,6 +58,7 @@ const flags = (['external', 'turns', 'turn-cores', 'account', 'older-disks', 're
   .map((flag) => (values[flag] ? ` --${flag}` : ''))
   .join('');
 const sweep = new Sweep([scenario], console.log, values.verbose);
+const excuses: (Excuse | undefined)[] = [];
 for (let seed = from; seed <= to; seed++) {
   const options = { seed, transcript: Number(values.transcript), isExternal: values.external };
   const again = `npm run sweep -w @engram/cluster -- --seeds ${seed} --transcript 400${flags}`;
@@ -79,12 +81,18 @@ for (let seed = from; seed <= to; seed++) {
   }
 }
 process.exitCode = sweep.finish(performance.now());
+// The ceilings are shares of all seeds, and not of a selection.
+for (const problem of values.only === '' ? overusedExcuses(excuses) : []) {
+  console.log(`FAILED: ${problem}`);
+  process.exitCode = 1;
+}
 
 async function sweepPods(seed: number): Promise<void> {
   const setUp = setUpOf(seed, values.story);
   const title = setUpInWords(setUp);
   if (!new RegExp(values.only).test(title)) return;
   const { timeline, lines, ...report } = await runPodTrial(setUp, Number(values.transcript));
+  excuses.push(report.excuse);
   if (values.timeline) console.log([title, ...timeline].join('\n'));
   const story = values.story === undefined ? '' : ` --story ${values.story}`;
   const again = `npm run sweep -w @engram/cluster -- --pods --seeds ${seed}${story} --timeline`;

@@ -24,6 +24,8 @@ export interface TestClusterOptions {
   /** Average duration of a sync of every disk. @default 1 */
   readonly syncMs?: number;
   readonly stabilizationMs?: number;
+  /** @default `stabilizationMs`, if that is given */
+  readonly probationMs?: number;
   readonly lostMs?: number;
   /** Number of lines that are kept. @default 0 */
   readonly transcript?: number;
@@ -51,7 +53,7 @@ export class TestCluster {
 
   constructor(options: TestClusterOptions) {
     const { seed, nodes, partitions = 8, replicas = 3, link = {}, syncMs = 1, tuning, isExternal } = options;
-    const { preset = 'fast', stabilizationMs, lostMs, transcript = 0 } = options;
+    const { preset = 'fast', stabilizationMs, probationMs = stabilizationMs, lostMs, transcript = 0 } = options;
     this.#syncMs = syncMs;
     this.sim = new Cluster(
       {
@@ -65,7 +67,11 @@ export class TestCluster {
       {
         ...tuning,
         ...(isExternal && { engine: (id, clock) => this.engine!.of(id, clock) }),
-        core: { ...(stabilizationMs !== undefined && { stabilizationMs }), ...(lostMs !== undefined && { lostMs }) },
+        core: {
+          ...(stabilizationMs !== undefined && { stabilizationMs }),
+          ...(probationMs !== undefined && { probationMs }),
+          ...(lostMs !== undefined && { lostMs }),
+        },
       },
     );
     this.engine = isExternal ? new SimulatedEngine(this.sim.world) : undefined;

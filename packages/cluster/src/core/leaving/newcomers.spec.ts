@@ -6,7 +6,11 @@ import { nextMoves, nextVoters } from '../controller.js';
 import { withCopiesReached } from './newcomers.js';
 import { Probation } from './probation.js';
 
-const signs = { '?': { probation: 'newcomer' }, '!': { probation: 'founder' }, '-': { addresses: { leave: 'retiring' } } };
+const signs = {
+  '?': { probation: 'newcomer' },
+  '!': { probation: 'founder' },
+  '-': { addresses: { leave: 'retiring' } },
+};
 
 /** `x?` is a newcomer, `a!` a founder, and `a-` retires. */
 function cluster(nodes: string, voters: string, [primary, ...followers] = voters.slice(0, 3)) {
@@ -61,7 +65,10 @@ describe('the probation of x', () => {
     ['leaves that of others alone', 'a y?', {}, 'yx'],
     ['ends that of the nodes that have taken over', 'a- y? z?', { down: 'z' }, 'zx'],
   ])('%s', (_title, nodes, { ms = 0, down = '', stored, ...more }, onProbation) => {
-    const [map, card] = [{ ...cluster(nodes, 'a'), ...more.map }, { ...cardOf('x'), ...more.card }];
+    const [map, card] = [
+      { ...cluster(nodes, 'a'), ...more.map },
+      { ...cardOf('x'), ...more.card },
+    ];
     const probation = new Probation('x', 60_000, stored, (id) => !down.includes(id));
     const { roster } = probation.next(map, card, 0) ?? probation.next(map, card, plusMs(0, ms)) ?? map;
     expect(roster.flatMap((node) => (node.probation ? node.id : [])).join('')).toBe(onProbation);

@@ -8,11 +8,21 @@ const downToOne = 'some partitions are down to 1 of their 3 copies: keep 3 nodes
 
 test.each([
   ['a node that has always been alone', [one], '', []],
-  ['a cluster that shrinks and grows', [three, one, one, three], '', [downToOne, 'all partitions have their copies again']],
+  [
+    'a cluster that shrinks and grows',
+    [three, one, one, three],
+    '',
+    [downToOne, 'all partitions have their copies again'],
+  ],
   ['one that shrank before this process began', [{ ...one, copiesReached: 3 }], '', [downToOne]],
   ['a policy that asks for fewer', [three, { ...one, policies: { followersWanted: 0 } }], '', []],
   ['a restart', Array(60).fill(three), 'b', []],
-  ['a longer absence', Array(70).fill(three), 'b', ['some partitions are down to 2 of their 3 copies: start b, or other nodes']],
+  [
+    'a longer absence',
+    Array(70).fill(three),
+    'b',
+    ['some partitions are down to 2 of their 3 copies: start b, or other nodes'],
+  ],
 ])('the warnings of %s', (_title, maps, down, expected) => {
   const warnings = [];
   const watch = new RedundancyWatch({ warn: (_details, text) => warnings.push(text) });

@@ -23,7 +23,10 @@ export class CopyCount {
     });
     const proven = count((id) => roster.some((node) => node.id === id && node.probation !== 'newcomer'));
     this.#now = count(() => true);
-    this.#most = { copies: Math.max(this.#most.copies, proven.copies), voters: Math.max(this.#most.voters, proven.voters) };
+    this.#most = {
+      copies: Math.max(this.#most.copies, proven.copies),
+      voters: Math.max(this.#most.voters, proven.voters),
+    };
   }
 
   /** A recovery may not know the last map. */

@@ -6,5 +6,7 @@ test.each([
   [15, 500, 0],
   [30, 500, 1],
 ])('%i excused seeds of %i break %i ceilings', (excused, length, broken) => {
-  expect(overusedExcuses(Array.from({ length }, (_, at) => (at < excused ? 'SIGKILL' : undefined)))).toHaveLength(broken);
+  expect(overusedExcuses(Array.from({ length }, (_, at) => (at < excused ? 'SIGKILL' : undefined)))).toHaveLength(
+    broken,
+  );
 });

@@ -18,6 +18,8 @@ export function overusedExcuses(ofSeeds: readonly (Excuse | undefined)[]): strin
   return Object.entries(ceilings).flatMap(([excuse, share]) => {
     const [count, expected] = [ofSeeds.filter((each) => each === excuse).length, share * ofSeeds.length];
     const most = Math.ceil(expected + 3 * Math.sqrt(expected));
-    return count > most ? [`${count} of ${ofSeeds.length} seeds have the excuse "${excuse}", and at most ${most} may`] : [];
+    return count > most
+      ? [`${count} of ${ofSeeds.length} seeds have the excuse "${excuse}", and at most ${most} may`]
+      : [];
   });
 }

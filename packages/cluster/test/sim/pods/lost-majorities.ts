@@ -45,8 +45,11 @@ export function lostMajorities(
     const lost = members.flatMap(({ storageId }) => losses.get(storageId) ?? []);
     if (2 * lost.length < members.length) return [];
     // The only proven node goes on without newcomers. The calls of the clients show whether it does.
-    const proven = members.filter(({ id }) => map.roster.some((node) => node.id === id && node.probation !== 'newcomer'));
-    const leadsAlone = of !== 'voters' && map.voters.length === 1 && proven.length === 1 && map.table[of]!.primary === proven[0]!.id;
+    const proven = members.filter(({ id }) =>
+      map.roster.some((node) => node.id === id && node.probation !== 'newcomer'),
+    );
+    const leadsAlone =
+      of !== 'voters' && map.voters.length === 1 && proven.length === 1 && map.table[of]!.primary === proven[0]!.id;
     if (leadsAlone && !losses.has(proven[0]!.storageId)) return [];
     const ids = members.map(({ id }) => id);
     return [{ of, excuse: excuseFor(ids, lost, isPermanent) }];
@@ -59,7 +62,8 @@ function excuseFor(members: readonly string[], lost: readonly Loss[], isPermanen
   for (const cause of ['no handler', 'SIGKILL', 'full stop', 'leave during a fault'] as const)
     if (lost.some(({ by }) => by === cause)) return cause;
   const crash = lost.find(({ by }) => by === 'crash')!;
-  if (crash.serving.length < 3 && isDecisive(lost.filter(({ by }) => by !== 'leave'))) return 'crash among fewer than three';
+  if (crash.serving.length < 3 && isDecisive(lost.filter(({ by }) => by !== 'leave')))
+    return 'crash among fewer than three';
   if (isDecisive([crash])) return crash.wasOnlyProven ? 'crash of the only proven node' : undefined;
   // Two pods survive no crash, wherever the copies of a third went.
   if (isPermanent || (crash.isAfterDeploy && crash.serving.length > 2)) return undefined;

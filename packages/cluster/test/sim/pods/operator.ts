@@ -37,7 +37,8 @@ export async function recoverPods(
     orchestrator.isPaused = false;
     if (!isOver && survivor.node === node) throw new Error(`the recovery on ${survivor.id} takes over a minute`);
     try {
-      if (isOver && !wasReported && (await recovered).isNeeded) throw new Error('no node has reported the lost majority');
+      if (isOver && !wasReported && (await recovered).isNeeded)
+        throw new Error('no node has reported the lost majority');
       if (isOver) return await recovered;
     } catch (error) {
       if (!(error as Error).message.endsWith('failed during the recovery.')) throw error;

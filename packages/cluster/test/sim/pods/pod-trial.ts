@@ -141,9 +141,10 @@ class PodTrial {
       ...(this.#excused.size > 0 && { tokensAbove: this.#clients.highestToken }),
     });
     cluster.program.stop = (node) =>
-      leave === 'no' || node.leave(leave === 'plain' ? {} : { permanent: leave === 'permanent' }).catch(({ message }: Error) =>
-        this.#violateIfCalm(`leave rejected: ${node.id}: ${message}`),
-      );
+      leave === 'no' ||
+      node
+        .leave(leave === 'plain' ? {} : { permanent: leave === 'permanent' })
+        .catch(({ message }: Error) => this.#violateIfCalm(`leave rejected: ${node.id}: ${message}`));
   }
 
   async #play(): Promise<void> {
@@ -275,8 +276,10 @@ class PodTrial {
     await cluster.settle(Promise.all([...appends, ...locks, scan]));
     await cluster.run(5_000, () => clients.partitions.every(({ key }) => cluster.primaryOf(key)));
     clients.checkEntries();
-    const quiet = () => running.find((machine) => this.#copies.hasFewerCopies && !this.#processes.get(machine)!.hasWarnedOfCopies);
-    if (!(await cluster.run(3_000, () => !quiet(), 100))) this.#violate(`silent: ${quiet()!.id} does not say that copies are missing`);
+    const quiet = () =>
+      running.find((machine) => this.#copies.hasFewerCopies && !this.#processes.get(machine)!.hasWarnedOfCopies);
+    if (!(await cluster.run(3_000, () => !quiet(), 100)))
+      this.#violate(`silent: ${quiet()!.id} does not say that copies are missing`);
   }
 
   async #stopAll(): Promise<void> {
@@ -315,13 +318,15 @@ class PodTrial {
     const { nowMs } = this.#cluster;
     const { graceMs, keepsDisks } = this.#setUp.plan;
     const process = this.#processes.get(machine)!;
-    const { stoppedAtMs, decidedAtMs } = process;
+    const { stoppedAtMs } = process;
     const took = stoppedAtMs === undefined ? '' : ` after ${Math.round(nowMs - stoppedAtMs)} ms`;
     if (event !== 'gone') this.#timeline.add(`${machine.id} ${event}${took}`);
-    if (event === 'SIGTERM' && this.#setUp.leave === 'no') [process.endedBy, this.#disturbedAtMs] = ['no handler', nowMs];
+    if (event === 'SIGTERM' && this.#setUp.leave === 'no')
+      [process.endedBy, this.#disturbedAtMs] = ['no handler', nowMs];
     if (event === 'SIGTERM') process.stoppedAtMs = nowMs;
     else if (event === 'fails') process.endedBy = 'visit';
-    else if (event === 'exits' && stoppedAtMs === undefined && nowMs > this.#faultEndsAtMs + 1_000) this.#violate(`start failed: ${machine.id}`);
+    else if (event === 'exits' && stoppedAtMs === undefined && nowMs > this.#faultEndsAtMs + 1_000)
+      this.#violate(`start failed: ${machine.id}`);
     else if (event === 'SIGKILL' && graceMs >= defaultGraceMs && this.#isCalm)
       this.#violate(`slow leave: ${machine.id} has used up its grace period`);
     else if (event === 'SIGKILL' || event === 'crashes') {
@@ -338,7 +343,14 @@ class PodTrial {
     if (storageId === undefined) return;
     const { endedBy: by = 'leave', stoppedAtMs, decidedAtMs } = this.#processes.get(machine)!;
     const wasOnlyProven = this.#map!.roster.every(({ id, probation }) => id === machine.id || probation === 'newcomer');
-    this.#losses.set(storageId, { atMs: this.#cluster.nowMs, by, stoppedAtMs, decidedAtMs, wasOnlyProven, ...this.#before });
+    this.#losses.set(storageId, {
+      atMs: this.#cluster.nowMs,
+      by,
+      stoppedAtMs,
+      decidedAtMs,
+      wasOnlyProven,
+      ...this.#before,
+    });
     this.#readMaps();
     this.#judgeMajorities();
   }
@@ -364,7 +376,9 @@ class PodTrial {
   /** Does what a warning says, where the disks of a majority exist and a StatefulSet does not start their pods. */
   #startOthers({ absent = [] }: { readonly absent?: readonly string[] }): void {
     if (!this.#setUp.plan.keepsDisks) return;
-    const interrupted = [...this.#processes].filter(([{ isAlive }, { endedBy }]) => endedBy && endedBy !== 'visit' && !isAlive);
+    const interrupted = [...this.#processes].filter(
+      ([{ isAlive }, { endedBy }]) => endedBy && endedBy !== 'visit' && !isAlive,
+    );
     // Leaves alone must never cost a majority.
     const isExcused = interrupted.some(([{ id }]) => absent.includes(id));
     const named = this.#cluster.nodes.filter(({ id }) => isExcused && absent.includes(id));
@@ -413,7 +427,8 @@ class PodTrial {
     if (!this.#map || this.#map === known) return;
     this.#timeline.addMap(this.#map);
     this.#copies.add(this.#map);
-    if (this.#copies.hasShrunk && this.#setUp.leave === 'returning') this.#violate('shrunk: pods that return have lowered the number of copies or voters');
+    if (this.#copies.hasShrunk && this.#setUp.leave === 'returning')
+      this.#violate('shrunk: pods that return have lowered the number of copies or voters');
     const disks = known?.roster.map(({ storageId }) => storageId);
     if (disks && this.#map.roster.some(({ storageId }) => !disks.includes(storageId)))
       this.#grownAtMs = this.#cluster.nowMs;
@@ -450,7 +465,9 @@ class PodTrial {
   }
 
   get #isCalm(): boolean {
-    return this.#excused.size === 0 && this.#cluster.nowMs - Math.max(this.#disturbedAtMs, this.#faultEndsAtMs) > disturbsMs;
+    return (
+      this.#excused.size === 0 && this.#cluster.nowMs - Math.max(this.#disturbedAtMs, this.#faultEndsAtMs) > disturbsMs
+    );
   }
 
   #violateIfCalm(text: string): void {

@@ -53,7 +53,11 @@ export function setUpOf(seed: number, story?: string): PodSetUp {
 /** The changes and the crash of a seed, without further troubles. */
 export function plannedSetUpOf(seed: number, story?: string): PodSetUp {
   const random = Random.fromSeed(seed).fork('pods');
-  const service = { seed, leave: seed % 2 === 0 ? 'permanent' : 'plain', probe: random.pick(['ready', 'waitsFor'] as const) } as const;
+  const service = {
+    seed,
+    leave: seed % 2 === 0 ? 'permanent' : 'plain',
+    probe: random.pick(['ready', 'waitsFor'] as const),
+  } as const;
   if (story !== undefined) {
     if (!stories[story]) throw new Error(`--story wants one of ${Object.keys(stories).join(', ')}, not ${story}`);
     const { size, changes } = stories[story];
@@ -78,11 +82,16 @@ function withTroubles(setUp: PodSetUp): PodSetUp {
   const changes = plan.changes.map((change) => {
     const size = sizes.at(-1)!;
     // Pods that say they return must do so, unless three others stay.
-    const kept = change.kind === 'scale' && leave === 'returning' ? { ...change, to: Math.max(change.to, Math.min(3, size)) } : change;
+    const kept =
+      change.kind === 'scale' && leave === 'returning'
+        ? { ...change, to: Math.max(change.to, Math.min(3, size)) }
+        : change;
     sizes.push(kept.kind === 'scale' ? kept.to : size);
     return kept;
   });
-  const trouble = random.pick(['none', 'fault', 'visit'] as const);
+  // Troubles take time, and a second of many pods costs much.
+  const isTroubled = random.chance(Math.max(...sizes) > 6 ? 0.2 : 0.8);
+  const trouble = isTroubled ? random.pick(['fault', 'visit'] as const) : 'none';
   const timers = random.chance(trouble === 'visit' ? 0.95 : 0.5)
     ? { probationMs: random.pick([5_000, 10_000]), lostMs: random.pick([3_000, 8_000]), stabilizationMs: 2_000 }
     : undefined;

@@ -24,7 +24,10 @@ export class Timeline {
   addMap({ version, voters, roster, table }: ClusterMap): void {
     const parts = [
       ['voters', voters.map(({ id }) => id).join()],
-      ['roster', roster.map((node) => node.id + (node.probation ? '?' : '') + (markOf(node) ? `(${markOf(node)})` : '')).join()],
+      [
+        'roster',
+        roster.map((node) => node.id + (node.probation ? '?' : '') + (markOf(node) ? `(${markOf(node)})` : '')).join(),
+      ],
       ...table.map((placement, partition) => {
         const move = placement.moving ? ` ${placement.moving.from ?? ''}>${placement.moving.to}` : '';
         return [`p${partition}`, replicasOf(placement).join() + move];

@@ -31,11 +31,23 @@ export function randomFault(random: Random): Fault {
   };
 }
 
-export function randomVisit(random: Random, at: number, pods: number, isDeployment: boolean, probationMs: number): Visit {
+export function randomVisit(
+  random: Random,
+  at: number,
+  pods: number,
+  isDeployment: boolean,
+  probationMs: number,
+): Visit {
   const lifeMs = 500 + random.below(probationMs - 1_500);
   // A StatefulSet runs the new release in place of a pod, which fewer than three cannot spare.
   if (random.chance(0.5) || (!isDeployment && pods < 3))
-    return { kind: 'jobs', at, count: 1 + random.below(3), lifeMs, end: random.pick(['exit', 'power', 'close', 'SIGTERM'] as const) };
+    return {
+      kind: 'jobs',
+      at,
+      count: 1 + random.below(3),
+      lifeMs,
+      end: random.pick(['exit', 'power', 'close', 'SIGTERM'] as const),
+    };
   const limits = isDeployment && random.chance(0.4) && { maxSurge: 2, maxUnavailable: pods > 2 ? 1 : 0 };
   return { kind: 'bad release', at, lifeMs, undoAfterMs: lifeMs + random.pick([2_000, 6_000, 15_000]), ...limits };
 }
@@ -44,7 +56,11 @@ export function randomVisit(random: Random, at: number, pods: number, isDeployme
 export async function strike(cluster: Cluster<Ledger>, machine: PodMachine, { kind, forMs }: Fault): Promise<void> {
   if (kind === 'pause') machine.pause(forMs);
   else if (kind === 'full disk') machine.diskIsFull = true;
-  else cluster.partition([machine], cluster.nodes.filter((other) => other !== machine));
+  else
+    cluster.partition(
+      [machine],
+      cluster.nodes.filter((other) => other !== machine),
+    );
   await cluster.sleep(forMs);
   machine.diskIsFull = false;
   cluster.heal();
