@@ -1,9 +1,12 @@
-/** Processes with a library node, each on a host of its own. */
+/**
+ * Processes with a library node, each on a host of its own. With clients, they use `openCluster`: hosts 1 to 3 have the nodes,
+ * the others are clients, and a second process on host 1 takes its directory over. That one has the number 0.
+ */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ClusterNodeOptions, Store } from '@engram/cluster';
+import type { ClusterNodeOptions, OpenClusterOptions, Store } from '@engram/cluster';
 import { generateKey } from '@engram/swim';
 import type { SeparateHosts } from '../../harness/separate-hosts.js';
 import type { FaultTarget } from '../model/faults.js';
@@ -26,13 +29,21 @@ export class LibraryNodes implements FaultTarget {
   readonly #directory: string;
   readonly #keys = [generateKey()];
   readonly #running = new Map<number, Running>();
+  readonly #hasClients: boolean;
   #calls = 0;
 
-  constructor(hosts: SeparateHosts, count: number, directory: string) {
+  constructor(hosts: SeparateHosts, count: number, directory: string, hasClients: boolean) {
+    this.#hasClients = hasClients;
     this.hosts = hosts;
     this.members = new Set(Array.from({ length: count }, (_, at) => at + 1));
     this.#directory = directory;
     for (const number of this.members) this.start(number);
+    if (hasClients) this.start(0);
+  }
+
+  /** The numbers of all processes. */
+  get callers(): readonly number[] {
+    return [...this.members, ...(this.#hasClients ? [0] : [])];
   }
 
   nowMs(): number {
@@ -40,16 +51,12 @@ export class LibraryNodes implements FaultTarget {
   }
 
   start(number: number): void {
-    const addressOf = (each: number): string => `${this.hosts.address(each)}:7946`;
-    const options: ClusterNodeOptions = {
-      id: nameOf(number),
-      dataDirectory: join(this.#directory, `${number}`),
-      listen: addressOf(number),
-      join: [...this.members].map(addressOf),
-      keys: this.#keys,
-      policies: { partitions },
-    };
-    const [command, ...args] = [...this.hosts.on(number), process.execPath, ...process.execArgv];
+    // The second process has taken over, so it is the one that the next fault must hit.
+    const second = number === 1 ? this.#running.get(0) : undefined;
+    if (second) this.#running.set(1, second);
+    const host = number || 1;
+    const options = this.#optionsOf(host);
+    const [command, ...args] = [...this.hosts.on(host), process.execPath, ...process.execArgv];
     const log = openSync(join(this.#directory, `${number}.log`), 'a');
     const child = spawn(command, [...args, join(import.meta.dirname, 'node.ts'), JSON.stringify(options)], {
       stdio: ['ignore', log, log, 'ipc'],
@@ -57,12 +64,12 @@ export class LibraryNodes implements FaultTarget {
     });
     closeSync(log);
     const running: Running = { child, open: new Map(), hasStarted: false };
-    this.#running.set(number, running);
+    this.#running.set(second ? 0 : number, running);
     child.on('message', (reply: Reply | 'started') =>
       reply === 'started' ? (running.hasStarted = true) : running.open.get(reply.id)?.(reply),
     );
     child.once('exit', () => {
-      this.#running.delete(number);
+      for (const [each, known] of this.#running) if (known === running) this.#running.delete(each);
       const error = { message: 'the process has ended', retryable: true, details: { indeterminate: true } };
       for (const [id, settle] of running.open) settle({ id, error });
     });
@@ -79,7 +86,7 @@ export class LibraryNodes implements FaultTarget {
 
   /** The members that do not run. */
   ended(): readonly number[] {
-    return [...this.members].filter((number) => !this.#running.has(number));
+    return this.callers.filter((number) => !this.#running.has(number));
   }
 
   hasStarted(number: number): boolean {
@@ -92,7 +99,11 @@ export class LibraryNodes implements FaultTarget {
 
   async replicas(asked = 1): Promise<ReadonlyMap<string, readonly string[]> | undefined> {
     const primaries = await this.#ask<string[]>(asked, 'primaries', someKeys).catch(() => undefined);
-    return primaries && new Map(someKeys.map((key, at) => [key, [primaries[at]!]]));
+    const nameAt = (address: string): string => {
+      const host = [...this.members].find((each) => this.#addressOf(each) === address)!;
+      return nameOf(host === 1 && !this.#running.has(1) && this.#running.has(0) ? 0 : host);
+    };
+    return primaries && new Map(someKeys.map((key, at) => [key, [nameAt(primaries[at]!)]]));
   }
 
   /** Undefined for a node that does not run. */
@@ -117,6 +128,24 @@ export class LibraryNodes implements FaultTarget {
         ask<number | undefined>('firstReport', key).then(listener, () => undefined);
         return () => undefined;
       },
+    };
+  }
+
+  #addressOf(host: number): string {
+    return `${this.hosts.address(host)}:7946`;
+  }
+
+  #optionsOf(host: number): ClusterNodeOptions | OpenClusterOptions {
+    const [directory, all] = [join(this.#directory, `${host}`), [...this.members].map((each) => this.#addressOf(each))];
+    if (this.#hasClients)
+      return { peers: all.slice(0, 3), key: this.#keys[0], partitions, ...(host <= 3 && { directory }) };
+    return {
+      id: nameOf(host),
+      dataDirectory: directory,
+      listen: this.#addressOf(host),
+      join: all,
+      keys: this.#keys,
+      policies: { partitions },
     };
   }
 

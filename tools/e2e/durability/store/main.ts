@@ -2,7 +2,7 @@
  * Calls the store of real library nodes, each on a host of its own, while they are killed, paused and cut off. Porcupine judges the
  * history of each key. In the end all keys are deleted or expire, and no node may keep any.
  *
- *   npm run durability:store -- [--minutes 10] [--seed 1] [--nodes 3]
+ *   npm run durability:store -- [--minutes 10] [--seed 1] [--nodes 3 | --clients]
  *
  * It needs Go, and root, because it makes network namespaces. Nothing outside them is touched.
  */
@@ -26,9 +26,10 @@ const { values } = parseArgs({
     minutes: { type: 'string', default: '10' },
     seed: { type: 'string', default: '1' },
     nodes: { type: 'string', default: '3' },
+    clients: { type: 'boolean', default: false },
   },
 });
-const [minutes, count] = [Number(values.minutes), Number(values.nodes)];
+const [minutes, count] = [Number(values.minutes), values.clients ? 5 : Number(values.nodes)];
 if (!(minutes > 0)) throw new Error('give --minutes above 0');
 if (!Number.isInteger(count) || count < 3 || count > 9) throw new Error('give --nodes from 3 to 9');
 if (missingHosts !== undefined) throw new Error(missingHosts);
@@ -46,7 +47,7 @@ process.once('exit', () => hosts.remove());
 for (const name of ['SIGINT', 'SIGTERM'] as const) process.once(name, () => process.exit(1));
 
 const random = Random.fromSeed(values.seed);
-const nodes = new LibraryNodes(hosts, count, root);
+const nodes = new LibraryNodes(hosts, count, root, values.clients);
 const history = new History(random.fork('calls'), () => nodes.nowMs());
 const violations: string[] = [];
 let [answered, caused, untilMs] = [0, 0, Infinity];
@@ -73,7 +74,7 @@ async function breakThings(): Promise<void> {
     await within(patienceMs, 'a node has not started', async () => {
       const [ended] = nodes.ended();
       if (ended !== undefined) throw new Error(`node ${ended} has ended by itself`);
-      return [...nodes.members].every((each) => nodes.hasStarted(each));
+      return nodes.callers.every((each) => nodes.hasStarted(each));
     });
     await pause(2_000 + draws.below(6_000));
   }
@@ -92,7 +93,7 @@ async function empty(): Promise<void> {
 try {
   await within(patienceMs, 'the cluster has not formed', () => nodes.areSettled());
   untilMs = nodes.nowMs() + minutes * 60_000;
-  const callers = [...nodes.members].flatMap((number) =>
+  const callers = nodes.callers.flatMap((number) =>
     Array.from({ length: callersPerNode }, (_, caller) => call(number, caller)),
   );
   await Promise.all([breakThings(), ...callers]);
@@ -101,7 +102,7 @@ try {
 } catch (error) {
   violations.push((error as Error).message);
 }
-await Promise.all([...nodes.members].map((number) => nodes.end(number)));
+await Promise.all(nodes.callers.map((number) => nodes.end(number)));
 violations.push(...judge(history.calls));
 if (answered < answeredPerMinute * minutes) violations.push(`only ${answered} calls were answered`);
 

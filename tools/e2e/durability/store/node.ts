@@ -1,5 +1,5 @@
-/** A library node that makes the calls which its parent sends. */
-import { startClusterNode } from '@engram/cluster';
+/** A library node, or a process of `openCluster`, that makes the calls which its parent sends. */
+import { openCluster, startClusterNode, type ClusterMember, type ClusterNodeMetrics } from '@engram/cluster';
 import { EngramError } from '@engram/kernel';
 
 export type Method = keyof typeof methods;
@@ -11,9 +11,19 @@ export interface Reply {
 }
 
 process.on('disconnect', () => process.exit());
-const node = await startClusterNode(JSON.parse(process.argv[2]!));
-const store = node.store<number>();
-process.once('SIGTERM', () => void node.leave().finally(() => process.exit()));
+const options = JSON.parse(process.argv[2]!);
+const node = 'peers' in options ? undefined : await startClusterNode(options);
+const cluster = node ?? openCluster(options);
+const store = cluster.store<number>();
+process.once('SIGTERM', () => void (node?.leave() ?? cluster.close()).finally(() => process.exit()));
+
+/** The drill looks at what no program needs to. */
+const client = cluster as unknown as {
+  ask(call: { method: 'status' }): Promise<{ metrics: ClusterNodeMetrics; members: readonly ClusterMember[] }>;
+  storePorts: { primaries: { primaryOf(partition: number): string } };
+};
+const metrics = async (): Promise<ClusterNodeMetrics> =>
+  node?.metrics() ?? (await client.ask({ method: 'status' })).metrics;
 
 const methods = {
   getEntry: store.getEntry.bind(store),
@@ -30,9 +40,17 @@ const methods = {
     new Promise((resolve) => {
       const stop = store.watch(key, (value) => (stop(), resolve(value)));
     }),
-  primaries: (keys: readonly string[]) => keys.map((key) => node.replica(key).primary),
-  isSettled: () => node.waitsFor === undefined && node.metrics().partitions.underReplicated === 0,
-  keys: () => node.metrics().store.keys,
+  /** By their addresses. */
+  async primaries(keys: readonly string[]) {
+    const members = node?.members() ?? (await client.ask({ method: 'status' })).members;
+    return keys
+      .map((key, at) =>
+        node ? node.replica(key).primary : client.storePorts.primaries.primaryOf(at % options.partitions),
+      )
+      .map((primary) => members.find(({ id }) => id === primary)!.address);
+  },
+  isSettled: () => metrics().then(({ isReady, partitions }) => isReady && partitions.underReplicated === 0),
+  keys: async () => (await metrics()).store.keys,
 };
 
 process.on('message', async ([id, method, args]: [number, Method, never[]]) => {
@@ -43,4 +61,5 @@ process.on('message', async ([id, method, args]: [number, Method, never[]]) => {
     process.send!({ id, error: { message: (error as Error).stack, retryable, details } });
   }
 });
+if (options.directory) cluster.ready().catch(() => undefined);
 process.send!('started');
