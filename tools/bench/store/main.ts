@@ -8,6 +8,7 @@ import { endWithThisProcess } from '../../e2e/harness/end-with-this-process.js';
 import { freePorts } from '../../e2e/harness/free-ports.js';
 import { installFromConda } from '../../e2e/orchestrators/install.js';
 import { installTool } from '../../workspace/node-versions.mjs';
+import { ask } from '../ask.js';
 import { BenchContext, quickSizes } from '../bench-context.js';
 import { createCorpus } from '../corpus.js';
 import { etcdSystem } from '../peers/etcd-system.js';
@@ -184,12 +185,4 @@ async function endChildren(): Promise<void> {
       .reverse()
       .map(async (child) => child.kill('SIGKILL') && once(child, 'exit')),
   );
-}
-
-function ask<Answer>(child: ChildProcess, load?: Load | 'heap'): Promise<Answer> {
-  if (load) child.send(load);
-  return new Promise((resolve, reject) => {
-    const ended = (): void => reject(new Error('a process of the benchmark has ended'));
-    child.once('exit', ended).once('message', (answer) => (child.off('exit', ended), resolve(answer as Answer)));
-  });
 }

@@ -1,0 +1,102 @@
+/** An Express application of three processes: with Redis, as three nodes, and as clients of three plain nodes. The three take turns. */
+import { execFileSync, type ChildProcess } from 'node:child_process';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { Random } from '@engram/kernel';
+import { ask } from '../ask.js';
+import { median, pairedRatio } from '../ratio.js';
+import { runIsolated } from '../run-isolated.js';
+import { cpuMsOf, Lab, type Backend } from './lab.js';
+import { Visitors, type Visits } from './visitors.js';
+
+interface System {
+  readonly sites: readonly ChildProcess[];
+  readonly servers: readonly ChildProcess[];
+  readonly visitors: Visitors;
+}
+
+type Figures = Record<'p50' | 'p99' | 'cpuMs' | 'perSecond', number>;
+
+const { values } = parseArgs({
+  options: { rounds: { type: 'string', default: '3' }, short: { type: 'boolean' }, isolated: { type: 'boolean' } },
+});
+const rounds = Number(values.rounds);
+if (!Number.isInteger(rounds) || rounds < 1) throw new Error('npm run bench -- pages [--rounds 3] [--short]');
+const light: Visits = { forMs: 4_000, rate: 300 };
+/** Each measurement follows the same load, so that it has its full share of what a system does in the background. */
+const leadMs = 2_000;
+
+if (values.isolated) {
+  const lab = new Lab();
+  try {
+    await run(lab);
+  } finally {
+    await lab.endAll();
+  }
+} else await runIsolated();
+
+async function run(lab: Lab): Promise<void> {
+  console.log('| | Redis | three nodes | ÷ Redis | three clients | ÷ Redis |\n|---|--:|--:|--:|--:|--:|');
+  const systems = await startSystems(lab);
+  await compare(systems, { forMs: 2_000 }, { 'requests a second, empty handlers': 'perSecond' });
+  await compare(systems, light, {
+    'p50 at 300 requests a second, ms': 'p50',
+    'p99 there, ms': 'p99',
+    'CPU per request there, servers included, ms': 'cpuMs',
+  });
+  if (values.short) return;
+  await compare(
+    systems,
+    { forMs: 3_000, rate: 120, blocks: true },
+    { 'p50 while handlers block for 5 to 20 ms': 'p50' },
+  );
+  await compare(
+    systems,
+    { forMs: 3_500, rate: 200, sparesFirst: true },
+    { 'p99 while another process stalls for 3 s, ms': 'p99' },
+  );
+  await lab.endAll();
+  const library = join(lab.directory(), 'longer-syncs.so');
+  execFileSync('cc', ['-shared', '-fPIC', '-o', library, join(import.meta.dirname, 'longer-syncs.c'), '-ldl']);
+  lab.env = { LD_PRELOAD: library };
+  await compare(await startSystems(lab), light, { 'p50 with syncs 2 to 5 ms longer': 'p50' });
+}
+
+async function startSystems(lab: Lab): Promise<readonly System[]> {
+  async function start(backendOf: () => Backend, servers: readonly ChildProcess[] = []): Promise<System> {
+    const sites = [1, 2, 3].map(() => lab.start('site', backendOf()));
+    return { sites, servers, visitors: new Visitors(await Promise.all(sites.map((site) => ask<number>(site)))) };
+  }
+  const [redis, plain, peers] = [await lab.redis(), await lab.plainNodes(), await lab.peers()];
+  const systems = await Promise.all([
+    start(() => redis.backend, redis.servers),
+    start(() => ({ ...peers, directory: lab.directory() })),
+    start(() => plain.backend, plain.servers),
+  ]);
+  for (const { visitors } of systems) {
+    await visitors.logIn();
+    await visitors.visit({ forMs: 40_000, requestsMax: 30_000 }, Random.fromSeed('warm'));
+  }
+  return systems;
+}
+
+async function compare(systems: readonly System[], visits: Visits, rows: Record<string, keyof Figures>): Promise<void> {
+  const runs = systems.map((): Figures[] => []);
+  for (let round = 0; round < rounds; round++)
+    for (const [at, { sites, servers, visitors }] of systems.entries()) {
+      await visitors.visit({ ...visits, forMs: leadMs }, Random.fromSeed(`lead ${round}`));
+      const usedMs = cpuMsOf([...sites, ...servers]);
+      if (visits.sparesFirst) sites[0]!.send(3_000);
+      const tookMs = await visitors.visit(visits, Random.fromSeed(round));
+      const [p50, p99] = [0.5, 0.99].map((share) => tookMs[Math.floor(share * tookMs.length)]) as [number, number];
+      const cpuMs = (cpuMsOf([...sites, ...servers]) - usedMs) / tookMs.length;
+      runs[at]!.push({ p50, p99, cpuMs, perSecond: (1_000 * tookMs.length) / visits.forMs });
+    }
+  for (const [title, name] of Object.entries(rows)) {
+    const [peer, ...own] = runs.map((each) => each.map((figures) => figures[name]));
+    const shown = (figures: readonly number[]): string => String(Number(median(figures).toPrecision(3)));
+    console.log(
+      `| ${[title, shown(peer!), ...own.flatMap((each) => [shown(each), pairedRatio(each, peer!).value.toFixed(2)])].join(' | ')} |`,
+    );
+  }
+}
