@@ -10,6 +10,8 @@ export const audiences = {
   library: 'server',
   /** Programs that call `openMemoryNode`. */
   memories: 'library',
+  /** Programs that call `openCluster`. */
+  service: 'library',
 } as const;
 
 export type Audience = keyof typeof audiences;
@@ -36,6 +38,7 @@ export const remedies: readonly Remedy[] = [
   {
     server: 'name the other nodes in its seeds, and remove its bootstrap_expect',
     library: 'list the other nodes in its `join`, and leave `expect` out',
+    service: 'list all nodes in its `peers`',
   },
   {
     server:
@@ -47,7 +50,11 @@ export const remedies: readonly Remedy[] = [
   // Options that do not fit the directory or the other nodes
   { server: 'node.id is …, but the data directory', library: 'id is …, but the data directory' },
   { server: 'Remove node.id (or --node-id) to continue as', library: 'Set id to' },
-  { server: 'that this node had with --node-id', library: 'that this node had' },
+  {
+    server: 'or pass the id that this node had with --node-id',
+    library: 'or pass the id that this node had',
+    service: 'or empty the directory if other nodes have the data',
+  },
   { server: 'its own node.id', library: 'its own id' },
   { server: 'cluster.name is …, but this node', library: 'cluster is …, but this node' },
   { server: 'Set cluster.name to', library: 'Set cluster to' },
@@ -55,12 +62,16 @@ export const remedies: readonly Remedy[] = [
   { server: 'of this machine with --data-dir', library: 'of this machine' },
   { server: 'that `engram cluster health` shows on another node', library: 'from that file on another node' },
   { server: 'to that, or cluster.placement.partitions in a server', library: 'to that' },
-  { server: 'another cluster.placement.partitions', library: 'another policies.partitions' },
+  {
+    server: 'another cluster.placement.partitions',
+    library: 'another policies.partitions',
+    service: 'another number of partitions',
+  },
   {
     server: 'start it with cluster.enabled = false, run `engram export`, and import that into',
     library: 'copy its memories into',
   },
-  { server: 'the same cluster.swim.keys', library: 'the same keys' },
+  { server: 'the same cluster.swim.keys', library: 'the same keys', service: 'the same key' },
   {
     server: '`engram certs show FILE` says what a file contains, and `engram certs create` makes new ones',
     library: 'Check the files of `tls`; `openssl x509 -noout -text -in FILE` says what a certificate contains',
@@ -72,16 +83,18 @@ export const remedies: readonly Remedy[] = [
   { server: 'cluster.tls.ca_file', library: 'tls.caFile' },
 
   // Looking at the cluster
-  { server: 'GET /api/v1/cluster/health says', library: '`waitsFor` says' },
+  { server: 'GET /api/v1/cluster/health says', library: '`waitsFor` says', service: '`engram-cluster status` says' },
   { server: 'GET /api/v1/cluster/nodes lists', library: 'members() lists' },
   {
     server: 'GET /api/v1/cluster/replication/status names the voters',
     library: 'members() shows which nodes are alive',
+    service: '`engram-cluster status` shows which nodes are alive',
   },
-  { server: '`engram members`', library: 'members()' },
+  { server: '`engram members`', library: 'members()', service: '`engram-cluster status`' },
   {
     server: '`engram status` shows which replicas are missing',
     library: 'metrics() shows whether replicas are missing',
+    service: '`engram-cluster status` shows whether replicas are missing',
   },
 
   // Too few replicas
@@ -99,13 +112,22 @@ export const remedies: readonly Remedy[] = [
   {
     server: 'run `engram cluster recover`',
     library: 'call recover() on one of the remaining nodes',
+    service: 'run `engram-cluster recover`',
     memories:
       'stop the remaining nodes, and recover their directories with the server: docs/operations/majority-lost.md',
   },
 
   // Upgrades
-  { server: 'run `engram upgrade finalize`', library: 'call finalizeUpgrade()' },
-  { server: 'Run `engram upgrade finalize`', library: 'Call finalizeUpgrade()' },
+  {
+    server: 'run `engram upgrade finalize`',
+    library: 'call finalizeUpgrade()',
+    service: 'run `engram-cluster finalize`',
+  },
+  {
+    server: 'Run `engram upgrade finalize`',
+    library: 'Call finalizeUpgrade()',
+    service: 'Run `engram-cluster finalize`',
+  },
   {
     server: 'decommission them. GET /api/v1/cluster/nodes shows their versions',
     library: 'remove them with removeNode()',

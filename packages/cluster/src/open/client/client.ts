@@ -1,6 +1,7 @@
 import { checkOptions, EngramError, nowMs, type NodeId } from '@engram/kernel';
 import { checkSignal, partsOf } from '@engram/kernel/internal/node';
 import { sleep, unlessAborted, type ServiceHost } from '@engram/kernel/node';
+import { Advice } from '../../node/advice/advice.js';
 import { OpenCalls } from '../../node/calls/open-calls.js';
 import { NamedStore, namedStorePorts, type NamedStorePorts } from '../../node/store/named-store.js';
 import type { Store } from '../../node/store/store.js';
@@ -15,6 +16,7 @@ import { Leases } from './leases.js';
 import { closedError, Router } from './router.js';
 
 const callMs = 10_000;
+const advice = /* @__PURE__ */ new Advice('service');
 
 type Work<Result> = (turn: Turn) => Result | PromiseLike<Result>;
 
@@ -40,7 +42,7 @@ export class Client implements Cluster {
     this.#ports = ports;
     this.#router = new Router(ports);
     this.#calls = new OpenCalls(clock);
-    this.#callWatch = new CallWatch('client' as NodeId, clock);
+    this.#callWatch = new CallWatch('client' as NodeId, clock, advice);
     const store = namedStorePorts({
       host: { clock, random: partsOf(host).newRandom() },
       log,
@@ -90,7 +92,7 @@ export class Client implements Cluster {
     const { signal } = options;
     checkSignal(signal);
     const ready = this.#router.retry(Infinity, async () => void (signal?.aborted || (await this.#checkReady())));
-    await unlessAborted(ready, signal).finally(this.#ports.devices.keepAlive());
+    await unlessAborted(ready.catch(advice.rethrow), signal).finally(this.#ports.devices.keepAlive());
   }
 
   metrics(): ClusterMetrics {
@@ -118,7 +120,10 @@ export class Client implements Cluster {
 
   /** Calls the node of the directory, or any node. */
   ask<Made extends Call>(call: Made): Promise<ResultOf<Made>> {
-    return this.#router.retry(callMs, () => this.#router.anyLink().call(call)).finally(this.#ports.devices.keepAlive());
+    return this.#router
+      .retry(callMs, () => this.#router.anyLink().call(call))
+      .catch(advice.rethrow)
+      .finally(this.#ports.devices.keepAlive());
   }
 
   async #checkReady(): Promise<void> {

@@ -3,9 +3,11 @@ import { formatAddress, type EngramError, type Address } from '@engram/kernel';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { ByteStream } from '@engram/peers';
 import type { ClusterNodeHandle } from '../../node/cluster-node.js';
+import type { ClusterNodeOptions } from '../../node/cluster-node-options.js';
 import type { Host } from '../../node/host.js';
 import { startClusterNodeOn } from '../../node/start-cluster-node.js';
 import type { Devices, NodeOrder } from '../devices.js';
+import type { Settings } from '../options.js';
 import { isClient } from '../protocol/handshake.js';
 import { nodeAddressesOf, type NodeAddresses } from './node-addresses.js';
 import { NodeService, servingVersion } from './node-service.js';
@@ -65,10 +67,7 @@ async function startAt(
     id: site.id,
     dataDirectory: directory,
     keys: peers ? keys : [site.alone.key],
-    ...(peers &&
-      (source || peers.length === 1
-        ? { discovery: [source ?? sourceOfName(peers[0]!, site)] }
-        : { join: peers.map(formatAddress) })),
+    ...(source ? { discovery: [source] } : seedsOf(settings, addresses, site)),
     policies: { partitions },
     ...(zone !== undefined && { zone }),
     ...(cluster !== undefined && { cluster }),
@@ -79,6 +78,7 @@ async function startAt(
   try {
     node = await startClusterNodeOn(host, options, undefined, {
       version: servingVersion,
+      audience: 'service',
       beforeListen: (parts) => (service = new NodeService(parts, host, partitions, peers !== undefined)),
     });
     node.on('failed', ({ reason }) => log.error({ directory }, `the node of this process has failed: ${reason}`));
@@ -96,6 +96,16 @@ async function startAt(
     await node?.close();
     throw error;
   }
+}
+
+/** A node that is its only peer has nobody to ask, and so gets the guard against founding a second cluster. */
+function seedsOf(
+  { peers, expect }: Settings,
+  addresses: NodeAddresses,
+  site: NodeSite,
+): Pick<ClusterNodeOptions, 'join' | 'discovery'> {
+  if (!peers || (expect === undefined && addresses.expect === 1)) return {};
+  return peers.length === 1 ? { discovery: [sourceOfName(peers[0]!, site)] } : { join: peers.map(formatAddress) };
 }
 
 /** A name may stand for more nodes than form the cluster. With a source, new ones wait for those that are silent. */
