@@ -52,7 +52,7 @@ import { MapWriter } from './map-writer.js';
 import { SteppingDown } from './stepping-down.js';
 import type { DiskCondition } from './disk-watch.js';
 import { TableBatches } from './leaving/table-batches.js';
-import { Leaves } from './leaving/leaves.js';
+import { Leaves, type LeavesPorts } from './leaving/leaves.js';
 import { ControllerDuties } from './controller-duties.js';
 import { AdminDispatcher } from './admin-dispatcher.js';
 import { MoveTargets, type StalledTarget } from './move-targets.js';
@@ -231,7 +231,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       outbox: this.#outbox,
       ticks: this.#ticks,
     });
-    this.#leaves = new Leaves(this.#options, start, {
+    const leavesPorts: LeavesPorts = {
       id: this.#id,
       neighbours: this.#neighbours,
       hasLost: (node) => this.#replicas.core?.hasLost(node) === true,
@@ -244,7 +244,9 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       areVotersSettled: () => this.#state?.previousVoters === undefined,
       hasUnsent: (now) => this.#replicas.hasEntriesSetAside(now) || start.hasUnsent?.() === true,
       isInCharge: (map) => this.#duties.isInCharge(map),
-    });
+    };
+    const stored = start.acceptor?.accepted?.state.value.roster.find(({ storageId }) => storageId === this.#storageId);
+    this.#leaves = new Leaves(this.#options.absentNodes, start.fresh, leavesPorts, this.#options.probationMs, stored);
     this.#source = new MapSource(
       {
         coordinator: this.#coordinator,

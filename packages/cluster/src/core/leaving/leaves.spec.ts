@@ -13,25 +13,21 @@ import { Leaves } from './leaves.js';
 function story({ nodes = 'abc', marks = {}, down = '', silent = '', events = {}, plan, ...more }) {
   const names = [...nodes];
   const neighbours = new NodeDirectory(cardOf('a'), () => false, 0);
-  const leaves = new Leaves(
-    { absentNodes: more.absentNodes ?? 'forget' },
-    { fresh: more.hasNewDisk ?? true },
-    {
-      id: 'a',
-      neighbours,
-      hasLost: (id) => down.includes(id),
-      hasTimedOut: () => false,
-      ping: () => undefined,
-      canStore: () => true,
-      holdsLease: () => true,
-      hasDiskTrouble: () => false,
-      areVotersSettled: () => true,
-      isChangingMap: () => false,
-      hasUnsent: () => false,
-      isInCharge: () => true,
-      ...more.ports,
-    },
-  );
+  const leaves = new Leaves(more.absentNodes ?? 'forget', more.hasNewDisk ?? true, {
+    id: 'a',
+    neighbours,
+    hasLost: (id) => down.includes(id),
+    hasTimedOut: () => false,
+    ping: () => undefined,
+    canStore: () => true,
+    holdsLease: () => true,
+    hasDiskTrouble: () => false,
+    areVotersSettled: () => true,
+    isChangingMap: () => false,
+    hasUnsent: () => false,
+    isInCharge: () => true,
+    ...more.ports,
+  });
   let [map, now, ms] = [undefined, 0, 0];
   const learn = (content) => {
     const before = map;

@@ -2,7 +2,6 @@ import { msBetween, type Instant, type NodeId } from '@engram/kernel';
 import { contentOf, replicasOf, type ClusterMap, type MapContent, type RosterNode } from '@engram/placement/core';
 import { withoutDecommissioned } from '../admin-commands.js';
 import type { NodeInfo } from '../cluster-messages.js';
-import type { ClusterCoreStart } from '../cluster-options.js';
 import { startupGraceMs } from '../node-directory.js';
 import { Attendance, type AttendancePorts } from './attendance.js';
 import { Departure, type DeparturePorts, type LeaveOutcome, type LeavePlan } from './departure.js';
@@ -20,7 +19,7 @@ export type AbsentNodes = 'await' | 'replace' | 'forget';
 /** How long a new node lets hand-overs go first. */
 const yieldMsMax = 20_000;
 
-interface LeavesPorts extends AttendancePorts, DeparturePorts {
+export interface LeavesPorts extends AttendancePorts, DeparturePorts {
   /** Whether this node is the one that moves what vacating nodes have. */
   isInCharge(map: ClusterMap): boolean;
 }
@@ -36,16 +35,11 @@ export class Leaves {
   #firstMapAt: Instant | undefined;
   #yields = false;
 
-  constructor(
-    { absentNodes, probationMs }: { readonly absentNodes: AbsentNodes; readonly probationMs: number },
-    { fresh, acceptor, card }: Pick<ClusterCoreStart, 'fresh' | 'acceptor' | 'card'>,
-    ports: LeavesPorts,
-  ) {
+  constructor(absentNodes: AbsentNodes, hasNewDisk: boolean, ports: LeavesPorts, probationMs = 0, stored?: RosterNode) {
     this.#absentNodes = absentNodes;
     this.#ports = ports;
     this.#attendance = new Attendance(ports);
-    this.#turnover = new Turnover(ports.id, fresh, this.#attendance);
-    const stored = acceptor?.accepted?.state.value.roster.find(({ storageId }) => storageId === card.storageId);
+    this.#turnover = new Turnover(ports.id, hasNewDisk, this.#attendance);
     this.#probation = new Probation(ports.id, probationMs, stored, (node) => this.#attendance.isPresent(node));
   }
 
