@@ -1,7 +1,7 @@
 /** What `openCluster` has in a simulation. Its node runs without a thread, and nothing is encrypted. */
 import { EventEmitter } from 'node:events';
 import { posix } from 'node:path';
-import { isDnsName, parseAddress, parseNodeId, type Clock, type Log } from '@engram/kernel';
+import { isDnsName, isLoopback, parseAddress, parseNodeId, type Clock, type Log } from '@engram/kernel';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { SimEnv } from '@engram/kernel/sim';
 import type { ByteStream } from '@engram/peers';
@@ -42,16 +42,23 @@ export function simulatedDevices(env: SimEnv, parts: SimulatedParts, serviceHost
     connect: (address) => parts.connect(address, parseNodeId('any')),
     connectLocal: localSockets.connect,
     async hold(order) {
-      const stop = await startServingNode(order, {
-        id: nodeId,
-        host: { ...parts, random: parts.random.fork(`start ${starts++}`) },
-        serviceHost: serviceHost(),
-        encrypt,
-        lookUp,
-        ownIps: [parseAddress(env.address)!.host],
-        alone: { listen: env.address, key: Buffer.alloc(32, 1).toString('base64') },
-        listenLocal: (accept) => localSockets.listen(order.settings.directory, accept),
-      });
+      const own = parseAddress(env.address)!;
+      // A real machine has all loopback addresses, but `simulateService` gives each machine one of them.
+      const listen = order.settings.listen ?? (isLoopback(own.host) ? own : undefined);
+      const settings = { ...order.settings, listen };
+      const stop = await startServingNode(
+        { ...order, settings },
+        {
+          id: nodeId,
+          host: { ...parts, random: parts.random.fork(`start ${starts++}`) },
+          serviceHost: serviceHost(),
+          encrypt,
+          lookUp,
+          ownIps: [own.host],
+          alone: { listen: env.address, key: Buffer.alloc(32, 1).toString('base64') },
+          listenLocal: (accept) => localSockets.listen(order.settings.directory, accept),
+        },
+      );
       const held = { isRunning: true, stop: (): Promise<void> => stop().finally(() => (held.isRunning = false)) };
       return held;
     },
