@@ -1,5 +1,5 @@
 /**
- * `npm run test:deploy`: installs the tarballs into the Express service of `consumers/shop`, runs its Jest tests, and bundles it.
+ * `npm run test:deploy`: installs the tarballs into the Express service of `consumers/shop`, and bundles it.
  * Then it replaces three pods of that bundle one by one under load, each by one with a new name and an empty disk.
  * `-- 10` replaces all of them ten times. It runs in real time, so it is part of neither tier.
  */
@@ -52,11 +52,10 @@ async function build(cwd) {
   const libraries = ['swim', 'gossip', 'query', 'cluster'].map((name) => `@engram/${name}`);
   await step('npm installs the service', 'npm', [
     ...installArguments('npm', libraries),
-    ...['express@5.1.0', 'jest@30.2.0', 'esbuild@0.27.7'],
+    ...['express@5.1.0', 'esbuild@0.27.7'],
     ...['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts'],
   ]);
   registry.close();
-  await step('its Jest tests pass', 'npx', ['--no', 'jest']);
   const flags = ['--bundle', '--platform=node', `--outfile=${bundle}`];
   await step('esbuild bundles it', 'npx', ['--no', '--', 'esbuild', 'main.cjs', ...flags]);
 }

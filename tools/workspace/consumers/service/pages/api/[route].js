@@ -1,0 +1,3 @@
+export { default } from '../../shop.cjs';
+
+export const config = { api: { externalResolver: true } };

@@ -1,0 +1,3 @@
+import { nextOrder } from './orders.cjs';
+
+nextOrder().then(console.log);
