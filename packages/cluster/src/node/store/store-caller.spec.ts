@@ -22,6 +22,7 @@ const hangs = () => new Promise(() => {});
 /** A store whose primary gives each attempt the next fate. */
 function storeWith(fates = [], overrides = {}, shareBytes = 1e7) {
   const [clock, rows, receipts, sent] = [new ManualClock(), new Rows(), new Receipts(), []];
+  clock.soon = (run) => void setImmediate(run);
   const execution = { rows, now: 0, version: 0, makeRoom: sharedRoom(rows, shareBytes) };
   const write = (command) => (command.steps ? executeSequence(command.steps, execution) : execute(command, execution));
   async function send(_primary, partition, given) {
@@ -48,7 +49,7 @@ function storeWith(fates = [], overrides = {}, shareBytes = 1e7) {
     let all;
     const ends = calls.map((call) => call.catch(({ code, details }) => code + (details.indeterminate ? '?' : '')));
     void Promise.all(ends).then((each) => (all = each));
-    for (await turn(); !all; await turn()) clock.advance(10);
+    for (let turns = 1; !all; turns++) await turn().then(() => turns % 5 === 0 && clock.advance(10));
     return all;
   }
   return { store: new NamedStore('', ports), caller: ports.caller, sent, results, receipts };
@@ -83,6 +84,13 @@ test.each([
   const { store, sent } = storeWith();
   await Promise.all(Array.from({ length }, (_, at) => call(store, at)));
   expect(sent).toEqual(commands);
+});
+
+test('callers in a loop come to share one command', async () => {
+  const { store, sent } = storeWith();
+  const add = () => store.increment('k');
+  await Promise.all(Array.from({ length: 10 }, () => add().then(add).then(add)));
+  expect(sent).toEqual(['increment', 10, 10, 9]);
 });
 
 test('a receipt does not keep the values that a sequence has written and read', async () => {

@@ -138,7 +138,11 @@ export class StoreCaller {
       const group = taken.filter(({ isOver }) => !isOver);
       // Without sequences, the order would cost a hot key a sync for each call. Format 4 promises none.
       if (key !== undefined && primaries.lacksSequences) for (const call of group) void this.#drain(partition, [call]);
-      else if (group.length > 0) await this.#repeat(partition, group, queue);
+      else if (group.length > 0) {
+        await this.#repeat(partition, group, queue);
+        // Callers that call again at once join those that wait. Otherwise the two groups would take turns for ever.
+        if (group.length + queue.length > 1) await new Promise<void>((resolve) => host.clock.soon(resolve));
+      }
     }
     if (key !== undefined) this.#queues.delete(key);
   }
