@@ -1,7 +1,9 @@
+import { NameUsage } from '../../../src/core/store/name-usage.js';
 import { Receipts } from '../../../src/core/store/receipts.js';
 import { StoreReplica, type Batch } from '../../../src/core/store/store-replica.js';
 import { ClusterDriver } from '../../../src/node/cluster-driver.js';
 import { ForkRepair } from '../../../src/node/store/fork-repair.js';
+import { StoreCaller } from '../../../src/node/store/store-caller.js';
 import { allOf, patched } from '../../../src/testing/patched.js';
 
 /** Each breaks one rule of the store, and returns the function that mends it. */
@@ -37,3 +39,23 @@ export const storeBugs: Readonly<Record<string, () => () => void>> = {
 
 /** Shows only after the loss of a majority. */
 export const admitForks = (): (() => void) => patched(ForkRepair.prototype, 'prepareFor', () => () => undefined);
+
+export const releaseAtOnce = (): (() => void) =>
+  patched(
+    StoreCaller.prototype,
+    'hold',
+    (hold) =>
+      function (this: StoreCaller, partition, key, work) {
+        return hold.call(this, partition, key, (call, release) => (release(), work(call, release))) as never;
+      },
+  );
+
+export const evictAnything = (): (() => void) =>
+  patched(
+    NameUsage.prototype,
+    'add',
+    (add) =>
+      function (this: NameUsage, key, bytes) {
+        add.call(this, key, bytes, true);
+      },
+  );

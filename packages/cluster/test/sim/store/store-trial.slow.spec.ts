@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { nightly } from '../../../../../test-tier.js';
-import { admitForks, storeBugs } from './planted-bugs.js';
+import { admitForks, evictAnything, releaseAtOnce, storeBugs } from './planted-bugs.js';
 import { runStoreTrial } from './store-trial.js';
 
 test.each([1, 2, ...nightly(3, 4, 5), 7])('each key is linearizable under the faults of seed %i', async (seed) => {
@@ -22,6 +22,14 @@ test('Porcupine notices if a forked replica counts toward quorums', async () => 
   // These seeds lose a majority, and then the primary.
   for (let seed = 7; seed <= 100 && !isCaught; seed += 8) isCaught = await isIllegal(seed);
   expect(isCaught).toBe(true);
+});
+
+test.each([
+  ['calls overtake an update', releaseAtOnce, /^order:/m],
+  ['any key is evicted', evictAnything, /^lost:/m],
+])('the trial notices if %s', async (_, plant, violation) => {
+  onTestFinished(plant());
+  expect((await runStoreTrial({ seed: 3 })).violations.join('\n')).toMatch(violation);
 });
 
 async function isIllegal(seed: number): Promise<boolean> {

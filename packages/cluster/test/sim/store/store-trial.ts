@@ -4,6 +4,7 @@
  */
 import { EngramError, type Random } from '@engram/kernel';
 import { receiptMs } from '../../../src/core/store/receipts.js';
+import type { ClusterNodeHandle } from '../../../src/index.js';
 import { faultKinds, olderDisk, randomFaults, type ClusterFault } from '../../../src/testing/fault-schedule.js';
 import { Ledger } from '../../../src/testing/ledger.js';
 import { Nemesis } from '../../../src/testing/nemesis.js';
@@ -12,10 +13,14 @@ import type { SweptRun } from '../../../src/testing/sweep.js';
 import { History } from '../../porcupine/history.js';
 import { judge } from '../../porcupine/judge.js';
 import { appendBallast, countInBurst, dropBallast, lacksEntries, storeBallast } from './ballast.js';
+import { callInOrder } from './call-order.js';
 import { damageFileInOutage, loseCheckpointUnnoticed } from './damaged-file.js';
+import { FullCache } from './full-cache.js';
 import { loseMajorityAndPrimary } from './lost-majority.js';
 
 const faultsMs = 8_000;
+/** The bound of a store that a cache keeps full. It has room for the small ballast. */
+const storeBytesMax = 120_000;
 /** So small that a node which was away needs a snapshot. */
 const smallLog = {
   replication: { appendEntries: 30, appendBytes: 4_000, ringEntries: 16, snapshotChunkBytes: 2_000 },
@@ -35,7 +40,8 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
   let starts = 0;
   let appender: Machine<Ledger> | undefined;
   const ballast = losesMajority ? 0 : seed % 11 < 2 ? 120 : 20;
-  const node = { policies: { partitions: seed % 8 === 4 ? 3 : 1 + (seed % 2) } };
+  const cache = ballast === 20 && seed % 11 < 6 ? new FullCache(storeBytesMax) : undefined;
+  const node = { policies: { partitions: seed % 8 === 4 ? 3 : 1 + (seed % 2) }, ...(cache && { storeBytesMax }) };
   const options = { seed, nodes: [3, 3, 3, 4, 5][seed % 5]!, node, transcriptLines: transcript };
   const cluster = new Cluster(
     { ...options, stateMachine: () => (++starts % stateMachineEvery === 0 ? new Ledger() : undefined!) },
@@ -52,6 +58,16 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
   const areReady = (): boolean => cluster.nodes.every(({ isReady }) => isReady);
   let isOpen = true;
   let readers: readonly Machine<Ledger>[] = [];
+  let [runs, mayLoseWrites] = [0, losesMajority];
+
+  async function callAtRandom(node: ClusterNodeHandle, timeoutMs: number): Promise<unknown> {
+    if (mayLoseWrites || random.chance(0.92)) return history.callAtRandom(node.store(), timeoutMs);
+    const pause = (ms: number) => node.swim.host.sleep(ms).then(() => isOpen);
+    const violation = await (cache && random.chance(0.5)
+      ? cache.use(node)
+      : callInOrder(node.store(), `run${runs++}`, random, pause));
+    return violation && violations.push(violation);
+  }
 
   async function serve(machine: Machine<Ledger>): Promise<void> {
     for (; isOpen; await cluster.sleep(random.below(random.pick([5, 300])))) {
@@ -59,9 +75,7 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
       const timeoutMs = random.pick([300, 3_000, 10_000]);
       const call = machine
         .within((node) =>
-          readers.includes(machine)
-            ? history.scan(node.store(), '', timeoutMs)
-            : history.callAtRandom(node.store(), timeoutMs),
+          readers.includes(machine) ? history.scan(node.store(), '', timeoutMs) : callAtRandom(node, timeoutMs),
         )
         .catch(
           (error: Error) =>
@@ -102,12 +116,13 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
       31_000,
     );
     history.end();
+    if (cache) await cluster.settle(reader.within((node) => cache.clear(node)));
     const intact = await cluster.settle(reader.within((node) => dropBallast(node.store('ballast'))));
     if (intact !== ballast) violations.push(`lost: ${ballast - intact} of ${ballast} keys that were written once`);
-    const removals = [...new Set([...history.calls.keys(), ...keys])].map((key, at) =>
-      reader.within((node) => (at % 2 ? node.store().delete(key) : node.store().set(key, 1, { ttlMs: 100 }))),
-    );
-    await cluster.settle(Promise.all(removals));
+    for (const [at, key] of [...new Set([...history.calls.keys(), ...keys])].entries())
+      await cluster.settle(
+        reader.within((node) => (at % 2 ? node.store().delete(key) : node.store().set(key, 1, { ttlMs: 100 }))),
+      );
     // A replica that has moved is removed after a minute.
     const holders = (): string =>
       cluster.nodes
@@ -124,6 +139,7 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     if (seed % 9 === 0 && !hasSmallLog)
       await cluster.settle(cluster.nodes[0]!.within((node) => countInBurst(node.store('burst'))));
     await cluster.settle(cluster.nodes[0]!.within((node) => storeBallast(node.store('ballast'), ballast)));
+    if (cache) await cluster.settle(cluster.nodes[0]!.within((node) => cache.fill(node)));
     for (const machine of cluster.nodes) machine.diskSyncMs = random.pick([0.3, 5, 30]);
     nemesis.supervise();
     for (const machine of cluster.nodes) void serve(machine);
@@ -131,7 +147,11 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     else if (losesFile)
       await damageFileInOutage(cluster, nemesis, random, (isResting) => (readers = isResting ? cluster.nodes : []));
     else if (losesInventory) await loseCheckpointUnnoticed(cluster, random);
-    else if (losesMajority) await loseMajorityAndPrimary(cluster, random, () => history.giveUp(() => true));
+    else if (losesMajority)
+      await loseMajorityAndPrimary(cluster, random, () => {
+        history.giveUp(() => true);
+        mayLoseWrites = false;
+      });
     else {
       const ids = cluster.nodes.map(({ id }) => id);
       nemesis.schedule(faultsOf(random, ids, Math.ceil(cluster.nowMs) + 300));
@@ -162,7 +182,13 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
   violations.push(...judge(history.calls));
   const damaged = cluster.nodes.find(({ damagedFile }) => damagedFile)?.damagedFile?.replace(/^.data.|\d+/g, '');
   const damage = damaged && { [`${nemesis.caused.find((fault) => fault.damage)?.damage} ${damaged}`]: 1 };
-  const facts = { ...history.counts, ...damage, faults: nemesis.caused.filter(({ of }) => of !== undefined).length };
+  const facts = {
+    ...history.counts,
+    ...damage,
+    'runs of calls': runs,
+    evictions: cache?.evictions ?? 0,
+    faults: nemesis.caused.filter(({ of }) => of !== undefined).length,
+  };
   return { hash: cluster.hash(), violations, voidBecause: [], facts, lines: cluster.transcript() };
 }
 

@@ -1,0 +1,54 @@
+/** A cache that keeps the store full, so that the writes of all names evict. Each key is written once, and must stay evicted. */
+import { rowOverheadBytes } from '../../../src/core/store/rows.js';
+import type { ClusterNodeHandle } from '../../../src/index.js';
+import type { NamedStore } from '../../../src/node/store/named-store.js';
+
+/** As many calls as fit into an entry of the trial's small log. */
+const atOnce = 40;
+const storeOf = (node: ClusterNodeHandle) => node.store('cache') as NamedStore<[number]>;
+
+export class FullCache {
+  readonly #bytesMax: number;
+  readonly #stored = new Set<string>();
+  readonly #evicted = new Set<string>();
+  #keys = 0;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  get evictions(): number {
+    return this.#evicted.size;
+  }
+
+  async fill(node: ClusterNodeHandle): Promise<void> {
+    while (this.#keys * rowOverheadBytes < this.#bytesMax) await this.#add(node, atOnce);
+  }
+
+  /** Returns a violation, if there is one. */
+  async use(node: ClusterNodeHandle): Promise<string | undefined> {
+    await this.#add(node, 2);
+    const [absent, evicted] = [new Set(this.#stored), new Set(this.#evicted)];
+    for await (const [key] of storeOf(node).scan()) {
+      if (evicted.has(key)) return `cache: the evicted key ${key} has come back`;
+      absent.delete(key);
+    }
+    for (const key of absent) if (this.#stored.delete(key)) this.#evicted.add(key);
+    const { bytes } = node.metrics().store;
+    return bytes > this.#bytesMax ? `cache: the store has ${bytes} bytes` : undefined;
+  }
+
+  async clear(node: ClusterNodeHandle): Promise<void> {
+    const keys: string[] = [];
+    for await (const [key] of storeOf(node).scan()) keys.push(key);
+    while (keys.length > 0) await Promise.all(keys.splice(0, atOnce).map((key) => storeOf(node).delete(key)));
+  }
+
+  async #add(node: ClusterNodeHandle, count: number): Promise<void> {
+    const add = (key: string) =>
+      storeOf(node)
+        .setEvictable(key, [0], {})
+        .then(() => this.#stored.add(key));
+    await Promise.all(Array.from({ length: count }, () => add(`${this.#keys++}`)));
+  }
+}
