@@ -27,7 +27,8 @@ export async function appendBallast(node: ClusterNodeHandle): Promise<void> {
   for (const name of entries) await node.append(name, utf8Encode(name));
 }
 
-export function lacksEntries({ node, state }: Machine<Ledger>, partitions: number): boolean {
+export function lacksEntries({ node, latest }: Machine<Ledger>, partitions: number): boolean {
+  const state = latest?.state;
   return entries.some(
     (name) => state && node!.replica(name).isReplica && !state.of(partitionOf(name, partitions)).has(name),
   );

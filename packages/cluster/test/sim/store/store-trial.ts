@@ -134,7 +134,7 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
 
   try {
     if (!(await cluster.run(60_000, areReady))) throw new Error('the cluster did not form');
-    if (!losesMajority) appender = cluster.nodes.find(({ state }) => state);
+    if (!losesMajority) appender = cluster.nodes.find(({ latest }) => latest?.state);
     if (appender) await cluster.settle(appender.within(appendBallast));
     if (seed % 9 === 0 && !hasSmallLog)
       await cluster.settle(cluster.nodes[0]!.within((node) => countInBurst(node.store('burst'))));
