@@ -10,6 +10,7 @@ export const store: Subject = {
   unit: 'keys',
   excuses: {
     RAM: { used: 10, because: 'the store is in RAM' },
+    'scan one key': { used: linear, because: 'keys have no order, so a scan looks at all of them' },
     'scan all keys': { used: linear, written: linear, because: 'it returns all of them' },
   },
   start: inOwnProcess(import.meta.url),
