@@ -6,3 +6,4 @@ export function run(
   args: readonly string[],
   options?: ExecFileOptions,
 ): Promise<{ status: number | string; stdout: string; stderr: string }>;
+export function forbidRegistry(): Promise<{ url: string; npmrc: string; asked: string[]; close(): void }>;

@@ -1,0 +1,1 @@
+export function installArguments(manager: 'npm' | 'pnpm' | 'yarn', names: readonly string[]): string[];
