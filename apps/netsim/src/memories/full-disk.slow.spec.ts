@@ -58,8 +58,10 @@ class Trial extends MemoryCluster {
   async addNode(): Promise<void> {
     this.join();
     expect(await this.run(20_000, () => this.map!.roster.length === this.machines.length)).toBe(true);
-    // Replicas move to it when its probation ends, ten seconds from now.
-    await this.run(50_000);
+    const execute = (kind) => this.node('n1').replicated!.execute({ kind });
+    // A plan ends its probation. The moves begin ten seconds later.
+    for (const kind of ['pause-moves', 'plan-moves']) await this.settle(execute(kind));
+    void this.sleep(10_000).then(() => execute('resume-moves'));
   }
 }
 
