@@ -45,6 +45,17 @@ test('three nodes survive a crash right after two scripts', async () => {
   expect(await count(first)).toBe(2);
 });
 
+test('leaving nodes give no vote to scripts that have only just vanished', async () => {
+  const { cluster, first, add } = await service(3);
+  const [founders, { driver }] = [[...cluster.nodes], first.node];
+  const scripts = await add(2);
+  for (const script of scripts) script.kill('power');
+  await cluster.run(20);
+  for (const node of founders) node.stop();
+  await cluster.run(1_000);
+  expect(driver.core.vote.state.voters.map(({ id }) => id)).toEqual(['n1', 'n2', 'n3']);
+});
+
 test('nodes that start one after the other can lose the first once they are ready', async () => {
   const { first, count, add } = await service(1);
   const [[second]] = [await add(1), await add(1)];

@@ -1,5 +1,7 @@
 import { msBetween, type Instant, type NodeId } from '@engram/kernel';
 import type { ClusterMap } from '@engram/placement/core';
+import { isVacating } from './leave-marks.js';
+import { isNewcomer } from './newcomers.js';
 
 const askAgainMs = 500;
 /** How long a sign of life counts. */
@@ -19,6 +21,9 @@ export class RollCall {
   /** Undefined if this node was no voter then. */
   #restartedAt: Instant | undefined;
   #isVoter = false;
+  #vacating: readonly NodeId[] = [];
+  /** The newcomers that have given no sign of life since a node last began to vacate. Several often vanish at once. */
+  #unheard = new Set<NodeId>();
 
   constructor(self: NodeId, ask: (node: NodeId) => void) {
     this.#self = self;
@@ -26,6 +31,11 @@ export class RollCall {
   }
 
   mapChanged({ roster, voters }: ClusterMap, now: Instant): void {
+    const vacating = roster.filter(isVacating).map(({ id }) => id);
+    if (vacating.some((id) => !this.#vacating.includes(id)))
+      this.#unheard = new Set(roster.filter(isNewcomer).map(({ id }) => id));
+    this.#unheard.delete(this.#self);
+    this.#vacating = vacating;
     const hasNewcomer = roster.some(({ id }) => !this.#heardAt.has(id));
     this.#heardAt = new Map(roster.map(({ id }) => [id, this.#heardAt.get(id)]));
     for (const node of this.#succeeded) if (!this.#heardAt.has(node)) this.#succeeded.delete(node);
@@ -58,7 +68,7 @@ export class RollCall {
   /** Returns whether this is the first answer of the node. */
   heardFrom(node: NodeId, now: Instant): boolean {
     if (!this.#heardAt.has(node)) return false;
-    const isFirst = this.#heardAt.get(node) === undefined;
+    const isFirst = this.#unheard.delete(node) || this.#heardAt.get(node) === undefined;
     this.#heardAt.set(node, now);
     this.#succeeded.delete(node);
     return isFirst;
@@ -68,8 +78,9 @@ export class RollCall {
     return node === this.#self || this.#heardAt.get(node) !== undefined;
   }
 
-  /** Whether the last sign of life of a node is too old. False for one that has given none. */
+  /** Whether the last sign of life of a node is too old. False for a proven one that has given none. */
   hasFallenSilent(node: NodeId, now: Instant): boolean {
+    if (this.#unheard.has(node)) return true;
     return msBetween(this.#heardAt.get(node) ?? this.#heardBeforeRestart.get(node) ?? now, now) > heardMs;
   }
 

@@ -18,10 +18,21 @@ describe.each([
 });
 
 const returning = { size: 3, leave: 'returning' };
-const restart = { controller: 'stateful-set', keepsDisks: true, changes: [{ kind: 'wait', ms: 1_000 }, { kind: 'rollout' }] };
+const restart = {
+  controller: 'stateful-set',
+  keepsDisks: true,
+  changes: [
+    { kind: 'wait', ms: 1_000 },
+    { kind: 'restart', pods: 2 },
+  ],
+};
 
 test.each([
-  ['a bad release and its rollback', { size: 4, visit: { kind: 'bad release', at: 0, lifeMs: 8_000, undoAfterMs: 9_000 } }, {}],
+  [
+    'a bad release and its rollback',
+    { size: 4, visit: { kind: 'bad release', at: 0, lifeMs: 8_000, undoAfterMs: 9_000 } },
+    {},
+  ],
   ['a job beside one pod', { size: 1, visit: { kind: 'jobs', at: 0, count: 1, lifeMs: 3_000, end: 'close' } }, {}],
   ['jobs beside three', { size: 3, visit: { kind: 'jobs', at: 0, count: 3, lifeMs: 8_000, end: 'exit' } }, {}],
   ...['cut', 'pause', 'full disk'].map((kind) => [
@@ -30,8 +41,16 @@ test.each([
     restart,
   ]),
 ])('no copy is lost to %s', async (_title, troubles, plan) => {
-  const setUp = { ...setUpOf(2, '3-to-1'), partitions: 4, timers: { probationMs: 10_000, lostMs: 8_000, stabilizationMs: 2_000 } };
-  const { violations, excuse } = await runPodTrial({ ...setUp, ...troubles, plan: { ...setUp.plan, changes: [], ...plan } });
+  const setUp = {
+    ...setUpOf(2, '3-to-1'),
+    partitions: 4,
+    timers: { probationMs: 10_000, lostMs: 8_000, stabilizationMs: 2_000 },
+  };
+  const { violations, excuse } = await runPodTrial({
+    ...setUp,
+    ...troubles,
+    plan: { ...setUp.plan, changes: [], ...plan },
+  });
   expect({ violations, excuse }).toEqual({ violations: [], excuse: undefined });
 });
 

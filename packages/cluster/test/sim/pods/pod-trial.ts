@@ -283,6 +283,8 @@ class PodTrial {
   }
 
   async #stopAll(): Promise<void> {
+    // A leave rightly waits for a node that was heard a moment ago, which may be its successor in a restart.
+    if (this.#setUp.visit) await this.#cluster.run(2_500);
     const { nodes, nowMs } = this.#cluster;
     this.#orchestrator.close();
     this.#timeline.add('== all stop');
