@@ -32,7 +32,14 @@ export type { RecoveredState, RecoverOptions, RecoveryReport } from './node/reco
 export type { Durability } from './node/replicas/replicated-log.js';
 export type { ReplicatedValue, ValueHandle, ValueOptions } from './node/turns/replicated-value.js';
 export type { Entry, KeyRange, StateMachine } from './node/state-machine.js';
-export type { Store, StoreDeleteOptions, StoreEntry, StoreSetOptions, StoreWriteOptions } from './node/store/store.js';
+export type {
+  Store,
+  StoreDeleteOptions,
+  StoreEntry,
+  StoreReadOptions,
+  StoreSetOptions,
+  StoreWriteOptions,
+} from './node/store/store.js';
 export type { Leader, LockAttempt, TakesTurns, Turn, TurnOptions } from './node/turns/turn.js';
 export type { CallMetrics } from './node/watch/call-watch.js';
 export type { LostMajority } from './node/watch/majority-watch.js';

@@ -1,10 +1,10 @@
 /** What the adapters on the store have in common. */
 import { createHash } from 'node:crypto';
 import { describeValue, OptionsError, wrongArgument } from '@engram/kernel';
-import type { ServiceHost } from '@engram/kernel/node';
+import { systemHost, type ServiceHost } from '@engram/kernel/node';
 import { checkTimeout } from '../node/calls/open-calls.js';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
-import type { Store } from '../node/store/store.js';
+import type { Store, StoreReadOptions } from '../node/store/store.js';
 import type { Cluster } from '../open/cluster.js';
 
 /** Options of every adapter on the store. */
@@ -24,7 +24,11 @@ export function checkNode(adapter: string, node: Cluster | ClusterNodeHandle): v
     );
 }
 
-export const hostOf = (node: Cluster | ClusterNodeHandle): ServiceHost => ('swim' in node ? node.swim.host : node.host);
+export const isCluster = (node: Cluster | ClusterNodeHandle): node is Cluster => 'busOf' in node;
+
+/** A program may pass an object of its own that has only `store`. */
+export const hostOf = (node: Cluster | ClusterNodeHandle): ServiceHost =>
+  isCluster(node) ? node.host : (node.swim?.host ?? systemHost);
 
 export function checkName(name: string): void {
   if (typeof name !== 'string' || name === '' || Buffer.byteLength(name) > 200)
@@ -37,6 +41,10 @@ export function callOptionsOf({ timeoutMs }: AdapterOptions): AdapterOptions {
   checkTimeout(timeoutMs);
   return { timeoutMs };
 }
+
+/** Reads under a lease assume more of clocks than the adapters of `startClusterNode` have promised to. */
+export const readOptionsOf = (node: Cluster | ClusterNodeHandle, call: AdapterOptions): StoreReadOptions =>
+  isCluster(node) ? { ...call, consistency: 'lease' } : call;
 
 /** Keys often come from a request, such as its URL or a header. One that the store would refuse is replaced by its hash. */
 export function storeKeyOf(key: string): string {

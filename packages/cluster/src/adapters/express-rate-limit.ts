@@ -7,7 +7,7 @@
  *
  * @packageDocumentation
  */
-import { checkOptions } from '@engram/kernel';
+import { checkOptions, describeValue, OptionsError } from '@engram/kernel';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
 import type { NamedStore } from '../node/store/named-store.js';
 import type { StoreEntry } from '../node/store/store.js';
@@ -18,6 +18,7 @@ import {
   checkNode,
   deleteAll,
   hostOf,
+  isCluster,
   storeKeyOf,
   type AdapterOptions,
 } from './adapter-store.js';
@@ -47,6 +48,26 @@ export interface RateLimitStore {
   resetAll(): Promise<void>;
 }
 
+/** Where the hits of a limiter are counted. */
+export interface RateLimitStoreOptions extends AdapterOptions {
+  /**
+   * Whether an admitted request waits until its hit is on disk. If not, a crash of a node forgets about two seconds of hits.
+   * @default false with `openCluster` and a fixed `limit` of 20 or more; otherwise true
+   */
+  readonly durable?: boolean;
+}
+
+/** A smaller limit guards something like a login, where each attempt counts. */
+const volatileLimitMin = 20;
+
+/** What express-rate-limit passes to `init`. */
+interface Limiter {
+  readonly windowMs: number;
+  readonly limit?: unknown;
+  readonly skipFailedRequests?: boolean;
+  readonly skipSuccessfulRequests?: boolean;
+}
+
 /**
  * Makes the store of one limiter. A client's window begins with its first request.
  *
@@ -55,11 +76,15 @@ export interface RateLimitStore {
 export function rateLimitStore(
   node: Cluster | ClusterNodeHandle,
   name: string,
-  options: AdapterOptions = {},
+  options: RateLimitStoreOptions = {},
 ): RateLimitStore {
   checkNode('rateLimitStore', node);
   checkName(name);
-  checkOptions('rateLimitStore', options, { timeoutMs: true });
+  checkOptions('rateLimitStore', options, { durable: true, timeoutMs: true });
+  const { durable } = options;
+  if (durable !== undefined && typeof durable !== 'boolean')
+    throw new OptionsError('durable', `must be true or false, not ${describeValue(durable)}`);
+  if (durable === false && !isCluster(node)) throw new OptionsError('durable', 'can be false only with openCluster');
   const prefix = `express-rate-limit:${name}`;
   const store = node.store(prefix) as NamedStore<number>;
   const call = callOptionsOf(options);
@@ -67,13 +92,23 @@ export function rateLimitStore(
   // A `keyGenerator` may return a number, or nothing for a missing header. The limiter's own store counts those too.
   const keyOf = (key: unknown): string => storeKeyOf(String(key));
   const add = (key: string, by: number) => store.incrementEntry(keyOf(key), by, { ...call, ttlMs });
+  let counting: ReturnType<typeof countingOf>;
+  const tally = (key: string, by: number) =>
+    counting && (counting.verb === 'tally' || by >= 0)
+      ? store.tally(counting.verb, keyOf(key), by, counting.limit, { ...call, ttlMs })
+      : undefined;
+  /** Counts in RAM where that is allowed and possible, and otherwise in the row. */
+  const count = (key: string, by: number, inRow: () => Promise<StoreEntry<number> | undefined>) =>
+    tally(key, by)?.then((entry) => (entry === 'unmet' ? inRow() : entry)) ?? inRow();
   const hitsOf = (entry: StoreEntry<number>, least: number): RateLimitHits => ({
     totalHits: Math.max(least, entry.value),
     resetTime: new Date(hostOf(node).now() + (entry.ttlMs ?? ttlMs)),
   });
   return {
     prefix,
-    init({ windowMs }) {
+    init(limiter) {
+      const { windowMs } = limiter;
+      counting = isCluster(node) ? countingOf(limiter, durable) : undefined;
       if (hasLimiter && windowMs !== ttlMs)
         console.warn(
           `Two limiters share the rateLimitStore ${name}, so windowMs ${ttlMs} is ignored. Give each a store with its own name.`,
@@ -81,17 +116,30 @@ export function rateLimitStore(
       [ttlMs, hasLimiter] = [windowMs, true];
     },
     async get(key) {
-      const entry = await store.getEntry(keyOf(key), call);
+      const entry = await count(key, 0, () => store.getEntry(keyOf(key), call));
       return entry && hitsOf(entry, 0);
     },
-    increment: async (key) => hitsOf(await add(key, 1), 1),
+    increment: async (key) => hitsOf((await count(key, 1, () => add(key, 1)))!, 1),
     // A compare-and-set would never get through on a busy key. So a count that was reset meanwhile is put right afterwards.
     async decrement(key) {
-      if ((await add(key, -1)).value < 0) await add(key, 1);
+      const entry = await count(key, -1, () => add(key, -1));
+      if (entry && entry.value < 0) await add(key, 1);
     },
     async resetKey(key) {
       await store.delete(keyOf(key), call);
     },
     resetAll: () => deleteAll(store, call),
   };
+}
+
+/** Which hits the primary counts in RAM: all, the refused ones, or none. */
+function countingOf(
+  { limit, skipFailedRequests, skipSuccessfulRequests }: Limiter,
+  durable: boolean | undefined,
+): { readonly verb: 'tally' | 'tally-refused'; readonly limit: number } | undefined {
+  const isFixed = typeof limit === 'number' && limit >= 1 && limit <= Number.MAX_SAFE_INTEGER;
+  if (!(durable ?? (!isFixed || limit < volatileLimitMin)))
+    return { verb: 'tally', limit: isFixed ? limit : Number.MAX_SAFE_INTEGER };
+  // A refused hit that is taken back must have been in the row.
+  return isFixed && !skipFailedRequests && !skipSuccessfulRequests ? { verb: 'tally-refused', limit } : undefined;
 }

@@ -11,9 +11,18 @@ import type { ServerResponse } from 'node:http';
 import { checkOptions, describeValue, OptionsError } from '@engram/kernel';
 import { Store as BaseStore, type SessionData } from 'express-session';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
+import type { NamedStore } from '../node/store/named-store.js';
 import type { Store } from '../node/store/store.js';
 import type { Cluster } from '../open/cluster.js';
-import { callOptionsOf, checkName, checkNode, deleteAll, type AdapterOptions } from './adapter-store.js';
+import {
+  callOptionsOf,
+  checkName,
+  checkNode,
+  deleteAll,
+  hostOf,
+  readOptionsOf,
+  type AdapterOptions,
+} from './adapter-store.js';
 import { holdResponse } from './session/hold-response.js';
 import { SessionRows, type Row } from './session/session-rows.js';
 
@@ -54,7 +63,12 @@ export function sessionStore(node: Cluster | ClusterNodeHandle, options: Session
   checkName(name);
   if (!(typeof ttlMs === 'number' && ttlMs > 0))
     throw new OptionsError('ttlMs', `must be a positive number, not ${describeValue(ttlMs)}`);
-  return new ClusterSessionStore(node.store(`express-session:${name}`), ttlMs, callOptionsOf(options));
+  const [store, call] = [node.store(`express-session:${name}`) as NamedStore<Row>, callOptionsOf(options)];
+  return new ClusterSessionStore(
+    store,
+    new SessionRows(store, ttlMs, call, readOptionsOf(node, call), hostOf(node)),
+    call,
+  );
 }
 
 type Callback<Result = void> = (error: unknown, result?: Result) => void;
@@ -66,16 +80,15 @@ class ClusterSessionStore extends BaseStore {
   /** The open responses of each loaded session. `destroy` is told only the id. */
   readonly #responses = new Map<string, Set<ServerResponse>>();
 
-  constructor(store: Store<Row>, ttlMs: number, options: AdapterOptions) {
+  constructor(store: Store<Row>, rows: SessionRows, options: AdapterOptions) {
     super();
     this.#store = store;
     this.#options = options;
-    this.#rows = new SessionRows(store, ttlMs, options);
+    this.#rows = rows;
   }
 
   get(id: string, callback?: Callback<SessionData | null>): Promise<SessionData | null> {
-    const loading = this.#store.get(id, this.#options).then((row) => (row ? this.#rows.sessionOf(id, row) : null));
-    return report(loading, callback);
+    return report(this.#rows.load(id), callback);
   }
 
   override createSession(...[request, loaded]: Parameters<BaseStore['createSession']>) {

@@ -12,7 +12,14 @@ import { checkOptions, describeValue, OptionsError } from '@engram/kernel';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
 import type { NamedStore } from '../node/store/named-store.js';
 import type { Cluster } from '../open/cluster.js';
-import { callOptionsOf, checkNode, deleteAll, storeKeyOf, type AdapterOptions } from './adapter-store.js';
+import {
+  callOptionsOf,
+  checkNode,
+  deleteAll,
+  readOptionsOf,
+  storeKeyOf,
+  type AdapterOptions,
+} from './adapter-store.js';
 
 export type { AdapterOptions };
 
@@ -83,7 +90,9 @@ class ClusterKeyvStore extends EventEmitter implements KeyvStore {
   }
 
   async get<Value>(key: string): Promise<Value | undefined> {
-    return (await this.#store().get(storeKeyOf(key), this.#options))?.[0] as Value | undefined;
+    return (await this.#store().get(storeKeyOf(key), readOptionsOf(this.#node, this.#options)))?.[0] as
+      | Value
+      | undefined;
   }
 
   getMany<Value>(keys: string[]): Promise<(Value | undefined)[]> {

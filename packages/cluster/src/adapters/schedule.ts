@@ -13,7 +13,7 @@ import { unlessAborted } from '@engram/kernel/node';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
 import type { Turn, TurnOptions } from '../node/turns/turn.js';
 import type { Cluster } from '../open/cluster.js';
-import { checkName, checkNode, hostOf } from './adapter-store.js';
+import { checkName, checkNode, hostOf, isCluster } from './adapter-store.js';
 import { AgreedClock } from './schedule/agreed-clock.js';
 import { cronTimetable } from './schedule/cron-timetable.js';
 import { nextTick, withTick, type StartedTicks } from './schedule/started-ticks.js';
@@ -77,7 +77,7 @@ export function schedule(
       `${describeValue(name)} has a schedule on this node already; stop that, or use another`,
     );
   followed.set(node, names.add(name));
-  const agreed = 'swim' in node ? AgreedClock.of(node.swim) : { now: () => node.timeOfDay(), follow: () => undefined };
+  const agreed = isCluster(node) ? { now: () => node.timeOfDay(), follow: () => undefined } : AgreedClock.of(node.swim);
   const monotonic = partsOf(host).clock;
   const beganAtMs = nowMs(monotonic);
 

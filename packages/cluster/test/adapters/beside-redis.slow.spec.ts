@@ -14,16 +14,19 @@ import { rateLimitStore } from '../../src/adapters/express-rate-limit.js';
 import { sessionStore } from '../../src/adapters/express-session.js';
 import { keyvStore } from '../../src/adapters/keyv.js';
 import { generateVisit, visit } from './generated-site.js';
-import { realNodes, serve } from './real-nodes.js';
+import { realClients, realNodes, serve } from './real-nodes.js';
 
 const hour = 3_600_000;
 const all = seeds(...Array.from({ length: cases(30) }, (_, at) => at + 1));
 
-describe('beside Redis', needsRedis, () => {
+describe.each([
+  ['nodes', realNodes],
+  ['processes of openCluster', realClients],
+])('%s beside Redis', needsRedis, (_, start) => {
   // Its three processes share one connection, so that Redis wins every race that it nearly always wins.
   let nodes, client;
   beforeAll(async () => {
-    const [redis, cluster] = await Promise.all([startRedis(), realNodes(3)]);
+    const [redis, cluster] = await Promise.all([startRedis(), start(3)]);
     client = await createClient({ socket: { path: redis.path } }).connect();
     nodes = cluster.nodes;
     return () => Promise.all([client.close().then(redis.close), cluster.close()]);
@@ -42,7 +45,8 @@ describe('beside Redis', needsRedis, () => {
   test.each(all)('a client meets the same rate limit, with seed %i', async (seed) => {
     const sendCommand = (...words) => client.sendCommand(words);
     const theirs = nodes.map(() => new RedisLimits({ sendCommand, prefix: `limit ${seed}:` }));
-    const ours = nodes.map((node) => rateLimitStore(node, `${seed}`));
+    const durable = start === realNodes || seed % 2 === 0;
+    const ours = nodes.map((node) => rateLimitStore(node, `${seed}`, { durable }));
     expect(await hitLimits(ours, Random.fromSeed(seed))).toEqual(await hitLimits(theirs, Random.fromSeed(seed)));
   });
 

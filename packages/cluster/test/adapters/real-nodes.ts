@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Express } from 'express';
 import { onTestFinished } from 'vitest';
-import { startClusterNode, type ClusterNodeHandle } from '../../src/index.js';
+import { openCluster, startClusterNode, type ClusterNodeHandle } from '../../src/index.js';
 
 /** Nodes with real sockets and files, in this process. */
 export async function realNodes(count: number) {
@@ -28,6 +28,17 @@ export async function realNodes(count: number) {
     await rm(directory, { recursive: true });
   }
   return { nodes, close };
+}
+
+/** Handles of `openCluster` on one directory. */
+export async function realClients(length: number) {
+  const directory = await mkdtemp(join(tmpdir(), 'engram-adapters-'));
+  const nodes = Array.from({ length }, () => openCluster({ directory }));
+  await Promise.all(nodes.map((node) => node.ready()));
+  return {
+    nodes,
+    close: () => Promise.all(nodes.map((node) => node.close())).then(() => rm(directory, { recursive: true })),
+  };
 }
 
 export async function nodesOfTest(count: number) {

@@ -25,6 +25,8 @@ const shortestTtl = (ttlMs: number): number => 0.9 * ttlMs - 10;
 export class History {
   readonly calls = new Map<string, Call[]>();
   readonly counts = { 'store calls': 0, 'store calls refused': 0, 'store calls in doubt': 0 };
+  /** Whether every other read relies on the lease of its primary. */
+  readsUnderLease = false;
   readonly #random: Random;
   readonly #nowMs: () => number;
   readonly #busyKeys: (string | undefined)[];
@@ -68,7 +70,7 @@ export class History {
     const began = this.#events++;
     this.#reading.set(key, (this.#reading.get(key) ?? 0) + 1);
     const entry = await store
-      .getEntry(key, { timeoutMs })
+      .getEntry(key, { timeoutMs, ...(this.readsUnderLease && began % 2 === 0 && { consistency: 'lease' }) })
       .finally(() => this.#reading.set(key, this.#reading.get(key)! - 1));
     if (entry) this.#lastRead.set(key, entry);
     this.#saw(key, began, entry?.value);

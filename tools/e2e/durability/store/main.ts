@@ -49,6 +49,7 @@ for (const name of ['SIGINT', 'SIGTERM'] as const) process.once(name, () => proc
 const random = Random.fromSeed(values.seed);
 const nodes = new LibraryNodes(hosts, count, root, values.clients);
 const history = new History(random.fork('calls'), () => nodes.nowMs());
+history.readsUnderLease = true;
 const violations: string[] = [];
 let [answered, caused, untilMs] = [0, 0, Infinity];
 

@@ -1,5 +1,7 @@
+import type { ServiceHost } from '@engram/kernel/node';
 import type { SessionData } from 'express-session';
-import type { Store } from '../../node/store/store.js';
+import type { NamedStore } from '../../node/store/named-store.js';
+import type { StoreEntry, StoreReadOptions } from '../../node/store/store.js';
 import type { AdapterOptions } from '../adapter-store.js';
 
 /** Both parts are JSON, as in other stores, so a session may hold instances of classes. */
@@ -16,6 +18,8 @@ interface Known {
   readonly cookie?: string;
   /** Undefined until a save has succeeded. */
   data?: string | undefined;
+  /** Spares a second read. It serves one save or renewal, which may outdate it. */
+  read?: { readonly entry: StoreEntry<Row>; readonly atMs: number } | undefined;
 }
 
 /** Throws if the present row must not be replaced. */
@@ -26,20 +30,35 @@ const renewalShare = 0.01;
 
 /** Decides what a request writes of its session. Each change enters the order of its key at once, before anything is awaited. */
 export class SessionRows {
-  readonly #store: Store<Row>;
+  readonly #store: NamedStore<Row>;
   readonly #ttlMs: number;
   readonly #options: AdapterOptions;
+  readonly #readOptions: StoreReadOptions;
+  readonly #host: ServiceHost;
   readonly #known = new WeakMap<object, Known>();
 
-  constructor(store: Store<Row>, ttlMs: number, options: AdapterOptions) {
+  constructor(
+    store: NamedStore<Row>,
+    ttlMs: number,
+    options: AdapterOptions,
+    readOptions: StoreReadOptions,
+    host: ServiceHost,
+  ) {
+    this.#readOptions = readOptions;
+    this.#host = host;
     this.#store = store;
     this.#ttlMs = ttlMs;
     this.#options = options;
   }
 
-  sessionOf(id: string, { cookie, data }: Row): SessionData {
+  async load(id: string): Promise<SessionData | null> {
+    const entry = await this.#store.getEntry(id, this.#readOptions);
+    return entry ? this.sessionOf(id, entry.value, { entry, atMs: this.#host.now() }) : null;
+  }
+
+  sessionOf(id: string, { cookie, data }: Row, read?: Known['read']): SessionData {
     const session = { cookie: JSON.parse(cookie), ...JSON.parse(data) };
-    this.#known.set(session, { id, wasStored: true, cookie, data });
+    this.#known.set(session, { id, wasStored: true, cookie, data, read });
     return session;
   }
 
@@ -54,8 +73,8 @@ export class SessionRows {
     this.#known.set(session, known);
     if (!known.wasStored && ttlMs > 0) await this.#store.set(id, row, { ...this.#options, ttlMs });
     // With `resave`, a request that changed nothing would undo what another one has changed meanwhile.
-    else if (before?.data === row.data) await this.#renew(id, row.cookie, before.cookie, ttlMs, check);
-    else await this.#update(id, row, ttlMs, check);
+    else if (before?.data === row.data) await this.#renew(id, row.cookie, before, ttlMs, check);
+    else await this.#update(id, row, before, ttlMs, check);
     known.wasStored = true;
     known.data = row.data;
   }
@@ -76,12 +95,13 @@ export class SessionRows {
   }
 
   async touch(id: string, session: SessionData): Promise<void> {
-    await this.#renew(id, cookieOf(session), this.#knownOf(id, session)?.cookie, this.#ttlOf(session));
+    await this.#renew(id, cookieOf(session), this.#knownOf(id, session), this.#ttlOf(session));
   }
 
-  async #renew(id: string, cookie: string, loaded: string | undefined, ttlMs: number, check?: Check): Promise<void> {
-    if (ttlMs <= 0 || (loaded && !areAlike(cookie, loaded))) return this.#update(id, { cookie }, ttlMs, check);
-    const entry = await this.#store.getEntry(id, this.#options);
+  async #renew(id: string, cookie: string, known: Known | undefined, ttlMs: number, check?: Check): Promise<void> {
+    const loaded = known?.cookie;
+    if (ttlMs <= 0 || (loaded && !areAlike(cookie, loaded))) return this.#update(id, { cookie }, known, ttlMs, check);
+    const entry = (!check && this.#takeRead(known)) || (await this.#store.getEntry(id, this.#readOptions));
     check?.(entry?.value);
     if (!entry) return;
     // A cookie that differs from the loaded one is the work of another request, and stays.
@@ -91,13 +111,31 @@ export class SessionRows {
       await this.#store.set(id, { ...entry.value, cookie }, { ...this.#options, ttlMs, ifVersion: entry.version });
   }
 
-  async #update(id: string, parts: Partial<Row>, ttlMs: number, check?: Check): Promise<void> {
+  async #update(
+    id: string,
+    parts: Partial<Row>,
+    known: Known | undefined,
+    ttlMs: number,
+    check?: Check,
+  ): Promise<void> {
     const isOver = ttlMs <= 0;
     const change = (present: Row | undefined): Row | undefined => {
       check?.(present);
       return present && !isOver ? { ...present, ...parts } : undefined;
     };
-    await this.#store.update(id, change, { ...this.#options, ttlMs: isOver ? undefined : ttlMs });
+    await this.#store.update(
+      id,
+      change,
+      { ...this.#options, ttlMs: isOver ? undefined : ttlMs },
+      this.#takeRead(known),
+    );
+  }
+
+  #takeRead(known: Known | undefined): StoreEntry<Row> | undefined {
+    if (!known?.read) return undefined;
+    const { entry, atMs } = known.read;
+    known.read = undefined;
+    return { ...entry, ttlMs: entry.ttlMs && entry.ttlMs - (this.#host.now() - atMs) };
   }
 
   #knownOf(id: string, session: object): Known | undefined {

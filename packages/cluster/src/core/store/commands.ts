@@ -6,8 +6,22 @@ import { never, type Binary, type Row, type Rows } from './rows.js';
 export const sequencesFormat = 5;
 
 /** Both lists are stored by index. */
-export const verbs = ['set', 'delete', 'increment', 'get', 'scan', 'await-change', 'time', 'sequence'] as const;
+export const verbs = [
+  'set',
+  'delete',
+  'increment',
+  'get',
+  'scan',
+  'await-change',
+  'time',
+  'sequence',
+  'tally',
+  'tally-refused',
+] as const;
 export const outcomes = ['done', 'unmet', 'full', 'not-a-number', 'out-of-range', 'too-old'] as const;
+
+/** As the value of a `get`: the primary need not have its epoch confirmed while it holds its lease. Release 0.4.0 ignores it. */
+export const underLease = 'L';
 
 export const anyVersion = -1;
 /** As a ttl: the key expires when it would have. */
@@ -55,6 +69,7 @@ export interface Execution {
 
 export const isWrite = ({ verb }: Request): boolean =>
   verb === 'set' || verb === 'delete' || verb === 'increment' || verb === 'sequence';
+export const isTally = ({ verb }: Request): boolean => verb === 'tally' || verb === 'tally-refused';
 /** Whether a call reads or writes the value of one key. */
 export const isStep = ({ verb }: Pick<Request, 'verb'>): boolean => verbs.indexOf(verb) <= verbs.indexOf('get');
 

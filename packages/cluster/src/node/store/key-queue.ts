@@ -1,4 +1,4 @@
-import { isWrite, type Request } from '../../core/store/commands.js';
+import { isWrite, underLease, type Request } from '../../core/store/commands.js';
 import { stepsMax } from '../../core/store/sequences.js';
 import { commandBytes, type Response } from './store-codec.js';
 
@@ -23,11 +23,12 @@ export type KeyQueue = (Call | Hold)[];
  * costs a round trip for each such group, and not for each call.
  */
 export function takeGroup(queue: KeyQueue): Call[] {
-  const writes = isWrite((queue[0] as Call).request);
+  const { request: first } = queue[0] as Call;
+  const writes = isWrite(first);
   let bytes = 0;
   const end = queue.findIndex((call, at) => {
     if (typeof call === 'function') return true;
-    if (!writes) return isWrite(call.request);
+    if (!writes) return isWrite(call.request) || (first.value === underLease && call.request.value !== underLease);
     bytes += commandBytes(call.request);
     return at === stepsMax || (at > 0 && bytes > sequenceBytesMax);
   });

@@ -9,7 +9,7 @@ import {
 } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
 import { partitionOf } from '@engram/placement/core';
-import { anyVersion, packNumber, sameExpiry, type Request } from '../../core/store/commands.js';
+import { anyVersion, packNumber, sameExpiry, underLease, type Request } from '../../core/store/commands.js';
 import { never, type Binary } from '../../core/store/rows.js';
 import { checkTimeout } from '../calls/open-calls.js';
 import type { ValueOptions } from '../turns/replicated-value.js';
@@ -19,7 +19,14 @@ import { requestOf, StoreCaller, type DirectCall } from './store-caller.js';
 import type { Response } from './store-codec.js';
 import { packEvictable, packValue, unpackValue } from './store-values.js';
 import { StoreWatches } from './store-watches.js';
-import type { Store, StoreDeleteOptions, StoreEntry, StoreSetOptions, StoreWriteOptions } from './store.js';
+import type {
+  Store,
+  StoreDeleteOptions,
+  StoreEntry,
+  StoreReadOptions,
+  StoreSetOptions,
+  StoreWriteOptions,
+} from './store.js';
 
 const nameBytesMax = 255;
 const keyBytesMax = 1_024;
@@ -53,14 +60,16 @@ export class NamedStore<Value> implements Store<Value> {
     this.#ports = ports;
   }
 
-  async get(key: string, options?: ValueOptions): Promise<Value | undefined> {
+  async get(key: string, options?: StoreReadOptions): Promise<Value | undefined> {
     return (await this.getEntry(key, options))?.value;
   }
 
-  getEntry(key: string, options: ValueOptions = {}): Promise<StoreEntry<Value> | undefined> {
+  getEntry(key: string, options: StoreReadOptions = {}): Promise<StoreEntry<Value> | undefined> {
     return this.#watched('store.get', async () => {
-      checkOptions('get', options, { timeoutMs: true });
-      return entryOf<Value>(await this.#call(key, requestOf('get', this.#keyOf(key)), timeoutOf(options)));
+      checkOptions('get', options, { consistency: true, timeoutMs: true });
+      return entryOf<Value>(
+        await this.#call(key, requestOf('get', this.#keyOf(key), consistencyOf(options)), timeoutOf(options)),
+      );
     });
   }
 
@@ -109,10 +118,30 @@ export class NamedStore<Value> implements Store<Value> {
     });
   }
 
+  /** Counts hits in the RAM of the key's primary, as `Tallies` describes. It needs format 5. */
+  tally(
+    verb: 'tally' | 'tally-refused',
+    key: string,
+    by: number,
+    limit: number,
+    options: StoreWriteOptions,
+  ): Promise<StoreEntry<number> | undefined | 'unmet'> {
+    return this.#watched('store.tally', async () => {
+      const response = await this.#call(
+        key,
+        requestOf(verb, this.#keyOf(key), packNumber(by), limit, ttlOf(options)),
+        timeoutOf(options),
+      );
+      return response.outcome === 'unmet' ? 'unmet' : entryOf<number>(response);
+    });
+  }
+
+  /** @param known What the caller has read before, which spares a read unless the key has changed. */
   update<Next extends Value | undefined>(
     key: string,
     change: (present: Value | undefined) => Next | PromiseLike<Next>,
     options: StoreWriteOptions = {},
+    known?: StoreEntry<Value>,
   ): Promise<Next> {
     return this.#watched('store.update', async () => {
       checkOptions('update', options, { ttlMs: true, timeoutMs: true });
@@ -136,7 +165,7 @@ export class NamedStore<Value> implements Store<Value> {
           letPass();
           await earlier;
         }
-        return this.#compareAndSet(key, change, ttlMs, endsAtMs, call, letPass);
+        return this.#compareAndSet(key, change, ttlMs, endsAtMs, call, letPass, known);
       });
       const done = calls.settle(work, {
         timeoutMs,
@@ -174,19 +203,20 @@ export class NamedStore<Value> implements Store<Value> {
     endsAtMs: number,
     direct: DirectCall,
     letPass: () => void,
+    known: StoreEntry<Value> | undefined,
   ): Promise<Next> {
     const { host, jitter } = this.#ports;
     const bytes = this.#keyOf(key);
     const call = async (request: Request): Promise<Response> =>
       this.#checked(key, await direct(request, endsAtMs - nowMs(host.clock)));
     for (let conflicts = 0; ; conflicts++) {
-      const present = await call(requestOf('get', bytes));
-      const changing = change(entryOf<Value>(present)?.value);
+      const present = (conflicts === 0 && known) || entryOf<Value>(await call(requestOf('get', bytes)));
+      const changing = change(present?.value);
       if (typeof (changing as PromiseLike<Next> | undefined)?.then === 'function') letPass();
       const next = await changing;
-      if (next === undefined && present.version === 0) return next;
+      if (next === undefined && !present) return next;
       const [verb, value] = next === undefined ? (['delete', ''] as const) : (['set', packValue(next)] as const);
-      if ((await call(requestOf(verb, bytes, value, present.version, ttlMs))).outcome === 'done') return next;
+      if ((await call(requestOf(verb, bytes, value, present?.version ?? 0, ttlMs))).outcome === 'done') return next;
       if (conflicts > 0) await sleep(host.clock, jitter.below(Math.min(2 ** conflicts, 16)));
     }
   }
@@ -245,6 +275,11 @@ function binaryOf(what: string, text: unknown, bytesMax: number): Binary {
   if (bytes === text.length) return text;
   if (/\p{Surrogate}/u.test(text)) throw new OptionsError(what, 'has half of a surrogate pair; use toWellFormed()');
   return Buffer.from(text).toString('latin1');
+}
+
+function consistencyOf({ consistency = 'quorum' }: StoreReadOptions): Binary {
+  if (consistency === 'quorum' || consistency === 'lease') return consistency === 'lease' ? underLease : '';
+  throw new OptionsError('consistency', `must be quorum or lease, not ${describeValue(consistency)}`);
 }
 
 function timeoutOf({ timeoutMs = 10_000 }: ValueOptions): number {

@@ -23,6 +23,7 @@ export class NodeStore {
   readonly #ports: WriterPorts;
   readonly #named: NamedStorePorts;
   readonly #primaries = new Map<number, StorePrimary>();
+  #countsHits = true;
   #stopTending: (() => void) | undefined;
 
   constructor(ports: StorePorts) {
@@ -43,6 +44,7 @@ export class NodeStore {
     node.on('primary-changed', ({ partition }) => {
       this.#named.caller.primaryChanged(partition);
       this.#primaries.get(partition)?.wakeWatchers();
+      void this.#primaries.get(partition)?.handOverHits();
     });
   }
 
@@ -71,6 +73,16 @@ export class NodeStore {
     return size;
   }
 
+  /** Before a stop: saves the hits of rate limits that were counted in RAM, and counts no more there. */
+  stopCountingHits(): Promise<unknown> {
+    this.#countsHits = false;
+    return this.#saveHits();
+  }
+
+  #saveHits(): Promise<unknown> {
+    return Promise.all([...this.#primaries.values()].map((primary) => primary.saveHits()));
+  }
+
   async close(): Promise<void> {
     const { state, forks } = this.#ports;
     state.onFirstUse = undefined;
@@ -80,7 +92,7 @@ export class NodeStore {
   }
 
   #serve(partition: number, command: Command): Promise<Response> {
-    return this.#primaryOf(partition).serve(command);
+    return this.#primaryOf(partition).serve(command, this.#countsHits);
   }
 
   #primaryOf(partition: number): StorePrimary {
@@ -88,7 +100,7 @@ export class NodeStore {
     if (primary) return primary;
     if (!Number.isInteger(partition) || partition < 0 || partition >= this.#ports.partitions)
       throw new EngramError('invalid_argument', `This cluster has no partition ${partition}.`);
-    this.#primaries.set(partition, (primary = new StorePrimary(partition, this.#ports)));
+    this.#primaries.set(partition, (primary = new StorePrimary(partition, this.#ports, this.#named.caller)));
     return primary;
   }
 
@@ -96,6 +108,7 @@ export class NodeStore {
   #tend(): void {
     const { state, node, forks, clocks, fullness, partitions } = this.#ports;
     if (!node.driver.map() || node.failure !== undefined) return;
+    void this.#saveHits();
     if ([...state.replicas.values()].some(({ firstExpiry }) => firstExpiry < never)) void clocks.refresh();
     for (let partition = 0; partition < partitions; partition++)
       fullness.check(partition, state.replicas.get(partition)?.image.rows);

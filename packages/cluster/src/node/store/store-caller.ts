@@ -1,5 +1,5 @@
-import { EngramError, nowMs, type NodeId } from '@engram/kernel';
-import { anyVersion, isStep, isWrite, type Command, type Request } from '../../core/store/commands.js';
+import { EngramError, nowMs, type NodeId, type Random } from '@engram/kernel';
+import { anyVersion, isStep, isTally, isWrite, type Command, type Request } from '../../core/store/commands.js';
 import { never, type Binary } from '../../core/store/rows.js';
 import { resultsOfSequence } from '../../core/store/sequences.js';
 import { CallWindow } from './call-window.js';
@@ -9,6 +9,9 @@ import { commandBytes, type Response } from './store-codec.js';
 
 const openCallsMax = 100_000;
 const openBytesMax = 256 * 1024 * 1024;
+
+/** An id of 53 bits, which a double holds exactly. */
+export const randomId = (random: Random): number => random.below(2 ** 21) * 2 ** 32 + random.uint32();
 
 export function requestOf(
   verb: Request['verb'],
@@ -54,8 +57,7 @@ export class StoreCaller {
 
   constructor(ports: CallerPorts) {
     this.#ports = ports;
-    const random = ports.host.random.fork('store caller');
-    this.#id = random.below(2 ** 21) * 2 ** 32 + random.uint32();
+    this.#id = randomId(ports.host.random.fork('store caller'));
   }
 
   /** @throws EngramError A write has not taken effect and never will, unless `details.indeterminate` is true. */
@@ -102,6 +104,9 @@ export class StoreCaller {
     return new Promise((resolve, reject) => {
       const call = { request, endsAtMs: nowMs(this.#ports.host.clock) + timeoutMs, isOver: false, resolve, reject };
       if (isInOrder) this.#enqueue(partition, request.key, call);
+      // A hit follows the earlier calls of its key, such as a reset, and holds up none.
+      else if (isTally(request) && this.#queues.has(request.key))
+        this.#enqueue(partition, request.key, async () => void this.#drain(partition, [call]));
       else void this.#drain(partition, [call]);
     });
   }

@@ -1,12 +1,23 @@
 import { after } from '@engram/kernel';
-import { awaitChangeMs, isWrite, resultOf, type Command, type Result } from '../../core/store/commands.js';
+import {
+  awaitChangeMs,
+  isTally,
+  isWrite,
+  resultOf,
+  underLease,
+  type Command,
+  type Result,
+} from '../../core/store/commands.js';
 import { never, type Binary } from '../../core/store/rows.js';
 import { Scans } from '../../core/store/scans.js';
 import { BatchWriter, unconfirmed, type WriterPorts } from './batch-writer.js';
+import { HitCounter } from './hit-counter.js';
+import { randomId, type StoreCaller } from './store-caller.js';
 import { encodePage, type KeyedRow, type Response } from './store-codec.js';
 
 const pageKeysMax = 1_000;
 const pageBytes = 256 * 1024;
+const handOverMs = 10_000;
 
 /** Serves the calls for one partition, while this node is its primary. */
 export class StorePrimary {
@@ -17,17 +28,21 @@ export class StorePrimary {
   /** By key, the last write that has arrived and not ended. */
   readonly #writing = new Map<Binary, Promise<unknown>>();
   readonly #scans = new Scans();
+  readonly #caller: StoreCaller;
+  #hits: HitCounter | undefined;
 
-  constructor(partition: number, ports: WriterPorts) {
+  constructor(partition: number, ports: WriterPorts, caller: StoreCaller) {
+    this.#caller = caller;
     this.writer = new BatchWriter(partition, ports);
     this.#partition = partition;
     this.#ports = ports;
   }
 
-  async serve(command: Command): Promise<Response> {
+  /** @param countsHits Whether hits may be counted in RAM. */
+  async serve(command: Command, countsHits = true): Promise<Response> {
     const { outcome, value, version, expiresAt } = await (isWrite(command)
       ? this.#write(command)
-      : this.#read(command));
+      : this.#read(command, countsHits));
     return { outcome, value, version, expiresAt, now: this.writer.now };
   }
 
@@ -35,7 +50,20 @@ export class StorePrimary {
     for (const key of this.#watchers.keys()) this.#wake(key);
   }
 
+  async saveHits(): Promise<void> {
+    await this.#hits?.save();
+  }
+
+  /** Sends the hits that were counted here, and are not saved, to the present primary. */
+  async handOverHits(): Promise<void> {
+    const hits = this.#hits;
+    this.#hits = undefined;
+    const requests = (await hits?.handOver()) ?? [];
+    await Promise.allSettled(requests.map(async (request) => this.#caller.call(this.#partition, request, handOverMs)));
+  }
+
   async #write(command: Command): Promise<Result> {
+    this.#hits?.end(command.key);
     const writing = this.writer.write(command);
     this.#writing.set(command.key, writing);
     try {
@@ -46,22 +74,42 @@ export class StorePrimary {
     }
   }
 
-  async #read(command: Command): Promise<Result> {
+  async #read(command: Command, countsHits: boolean): Promise<Result> {
     const { writer } = this;
     const { verb, key } = command;
+    const isHit = isTally(command);
     // Programs written for Redis respond without awaiting a write, and expect the next request to see it on any process.
-    if (verb === 'get' && this.#writing.has(key)) await this.#writing.get(key)!.catch(() => undefined);
+    if ((verb === 'get' || isHit) && this.#writing.has(key)) await this.#writing.get(key)!.catch(() => undefined);
     if (writer.settledIn === undefined) await writer.tick();
     if (verb === 'time') return resultOf('done');
     if (verb === 'await-change') return resultOf((await this.#awaitChange(command)) ? 'done' : 'unmet');
+    if (isHit && !countsHits) return resultOf('unmet');
+    // A tally begins from a row that no write is about to change.
+    if (verb === 'tally' && this.#writing.has(key)) return this.#read(command, countsHits);
+    if (isHit) return this.#hitCounter().count(command);
+    if (verb === 'scan' && command.value === '' && this.#hits) await this.#hits.save();
     // An expiry goes through the log, or the next primary could undo it.
     const expiresAt = verb === 'scan' ? writer.replica.image.rows.firstExpiry : this.#get(key).expiresAt;
     if (expiresAt <= writer.now) await writer.tick();
     const epoch = writer.settledIn;
     const result = verb === 'scan' ? this.#page(command) : this.#get(key);
+    if (verb === 'get' && command.value === underLease && this.#leasedIn !== undefined) return result;
     if (epoch === undefined || !(await this.#ports.node.driver.checkEpoch(this.#partition, epoch)))
       throw unconfirmed(this.#partition);
     return result;
+  }
+
+  /** The epoch of this primary, if it has every committed batch and no successor can have begun. */
+  get #leasedIn(): number | undefined {
+    const { driver } = this.#ports.node;
+    return driver.failure === undefined && driver.leads(this.#partition) ? this.writer.settledIn : undefined;
+  }
+
+  #hitCounter(): HitCounter {
+    const epoch = this.#leasedIn;
+    if (epoch === undefined) throw unconfirmed(this.#partition);
+    if (this.#hits && this.#hits.epoch !== epoch) void this.handOverHits();
+    return (this.#hits ??= new HitCounter(this.writer, epoch, randomId(this.#ports.host.random)));
   }
 
   #get(key: Binary): Result {

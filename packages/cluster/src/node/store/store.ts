@@ -9,6 +9,15 @@ export interface StoreEntry<Value> {
   readonly ttlMs: number | undefined;
 }
 
+/** What a read relies on, and how long it may take. */
+export interface StoreReadOptions extends ValueOptions {
+  /**
+   * With `quorum`, a majority confirms the primary for each read. With `lease`, the primary responds by itself while it holds its
+   * lease. That saves a round trip, and is as current unless its clock runs far too slowly. @default 'quorum'
+   */
+  readonly consistency?: 'quorum' | 'lease' | undefined;
+}
+
 /** How long a key lives, and how long a call may take. */
 export interface StoreWriteOptions extends ValueOptions {
   /** The key expires after this many milliseconds. */
@@ -36,9 +45,9 @@ export interface StoreSetOptions extends StoreWriteOptions, StoreDeleteOptions {
  */
 export interface Store<Value = unknown> {
   /** Returns the value of a key, or undefined. */
-  get(key: string, options?: ValueOptions): Promise<Value | undefined>;
+  get(key: string, options?: StoreReadOptions): Promise<Value | undefined>;
   /** Returns the value with its version and its remaining ttl, or undefined. */
-  getEntry(key: string, options?: ValueOptions): Promise<StoreEntry<Value> | undefined>;
+  getEntry(key: string, options?: StoreReadOptions): Promise<StoreEntry<Value> | undefined>;
   /**
    * Replaces the value and the ttl of a key. Returns false if a condition was not met.
    *

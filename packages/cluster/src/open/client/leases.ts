@@ -10,7 +10,7 @@ import { partitionOf } from '@engram/placement/core';
 import { awaitChangeMs, packNumber, type Request } from '../../core/store/commands.js';
 import type { Binary } from '../../core/store/rows.js';
 import type { NamedStorePorts } from '../../node/store/named-store.js';
-import { requestOf } from '../../node/store/store-caller.js';
+import { randomId, requestOf } from '../../node/store/store-caller.js';
 import type { Response } from '../../node/store/store-codec.js';
 import type { TurnSource } from '../../node/turns/turn-calls.js';
 import type { TurnEffect } from '../../node/turns/turn-channel.js';
@@ -71,10 +71,9 @@ export class Leases implements TurnSource {
   #listener: ((effect: TurnEffect) => void) | undefined;
 
   constructor(store: NamedStorePorts, devices: Devices) {
-    const random = store.host.random.fork('leases');
     this.#store = store;
     this.#devices = devices;
-    const id = random.below(2 ** 21) * 2 ** 32 + random.uint32();
+    const id = randomId(store.host.random.fork('leases'));
     this.#owner = packNumber(id);
     this.#queues = new LockQueues(store, id);
   }

@@ -1,4 +1,5 @@
 import { EngramError } from '@engram/kernel';
+import { sleep } from '@engram/kernel/node';
 import type { Command } from '../../core/store/commands.js';
 import { answerPeers, callPeer } from '../../node/calls/peer-calls.js';
 import type { Host } from '../../node/host.js';
@@ -22,6 +23,7 @@ import { Hub, hubWaitMs } from './hub.js';
 const servingMark = '+clients';
 /** The version that a node publishes if it serves clients. */
 export const servingVersion = libraryVersion + servingMark;
+const saveHitsMs = 1_000;
 const forwardMs = hubWaitMs + 5_000;
 
 /** Answers the calls of clients from a node, and forwards those whose primary is elsewhere. The clients do all retries. */
@@ -90,6 +92,11 @@ export class NodeService implements ClientService {
           hint: 'Upgrade the nodes before their clients.',
         });
     }
+  }
+
+  /** A stop does not wait long for a majority that may be gone. */
+  saveHits(): Promise<unknown> {
+    return Promise.race([this.#parts.store.stopCountingHits(), sleep(this.#host.clock, saveHitsMs)]);
   }
 
   close(): void {

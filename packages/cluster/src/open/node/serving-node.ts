@@ -86,6 +86,7 @@ async function startAt(
       service!.server.accept(stream, new Uint8Array(), undefined),
     );
     return async () => {
+      await service!.saveHits();
       if (peers) await node!.leave({ permanent: false, timeoutMs: leaveMs }).catch(() => undefined);
       stopListening();
       service!.close();

@@ -1,8 +1,9 @@
 /**
- * Processes of `openCluster` use the store, locks, watches and the hub under all kinds of faults: on one directory, as clients of
+ * Processes of `openCluster` use the store, rate limits, locks, watches and the hub under all kinds of faults: on one directory, as clients of
  * three nodes, or two on each directory of three nodes.
  */
 import { EngramError } from '@engram/kernel';
+import { rateLimitStore } from '../../../src/adapters/express-rate-limit.js';
 import type { Turn } from '../../../src/index.js';
 import type { Client } from '../../../src/open/client/client.js';
 import { faultKinds, randomFaults } from '../../../src/testing/fault-schedule.js';
@@ -36,6 +37,7 @@ export async function runClientTrial({ seed, transcript = 0 }: { seed: number; t
   const world = new Processes(seed, transcript);
   const { random, all } = world;
   const history = new History(random, () => world.nowMs, 2);
+  history.readsUnderLease = true;
   const nemesis = new Nemesis(
     world.world,
     () => all,
@@ -60,6 +62,22 @@ export async function runClientTrial({ seed, transcript = 0 }: { seed: number; t
     holders.delete(holder);
   }
 
+  /** A small limit never admits too many. A large one forgets hits in a crash, and must be exact again afterwards. */
+  const admitted = new Map<string, number>();
+  async function hit(cluster: Client, limit: number, user: string): Promise<void> {
+    const limiter = rateLimitStore(cluster, `${limit}`, { timeoutMs: 30_000 });
+    limiter.init({ limit, windowMs: 86_400_000 } as never);
+    if ((await limiter.increment(user)).totalHits <= limit)
+      admitted.set(`${limit} ${user}`, (admitted.get(`${limit} ${user}`) ?? 0) + 1);
+  }
+
+  async function checkLimits(): Promise<void> {
+    for (let count = 0; count < 25; count++) await world.settle(hit(random.pick(all).cluster, 20, 'last'));
+    for (const [name, count] of admitted)
+      if (name.startsWith('3 ') ? count > 3 : name === '20 last' && count !== 20)
+        violations.push(`limits: ${name} has admitted ${count}`);
+  }
+
   world.program = (cluster, process) => {
     const { host } = cluster;
     const repeat = async (pauseMs: number, step: () => Promise<unknown>): Promise<void> => {
@@ -75,6 +93,7 @@ export async function runClientTrial({ seed, transcript = 0 }: { seed: number; t
         host.sleep(500),
       ]),
     );
+    void repeat(700, () => hit(cluster, random.pick([3, 20]), `${Math.floor(world.nowMs / 4_000)}`).catch(check));
     void repeat(1_500, () => {
       const method = random.pick(['lock', 'tryLock', 'lead'] as const);
       return cluster[method]('name', (turn) => hold(turn, cluster, process), {
@@ -132,6 +151,7 @@ export async function runClientTrial({ seed, transcript = 0 }: { seed: number; t
     if (!(await world.run(60_000, () => all.every(isIdle), 200))) throw new Error('calls did not end');
     await allReady();
     await checkNews();
+    await checkLimits();
     await world.settle(history.scan(random.pick(all).cluster.store(), '', 30_000));
     history.end();
   } catch (error) {

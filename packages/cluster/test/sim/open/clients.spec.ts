@@ -4,16 +4,11 @@ import { schedule } from '../../../src/adapters/schedule.js';
 import { socketIoAdapter } from '../../../src/adapters/socket-io.js';
 import { Directory, key, peers, Processes } from './processes.js';
 
-async function ready(world: Processes) {
-  await world.run(400);
-  for (const { cluster } of world.all) await world.settle(cluster.ready());
-}
-
 /** The first process holds the node. */
 async function oneDirectory() {
   const [world, directory] = [new Processes(1, 0), new Directory('a')];
   const [holder, one, other] = [1, 2, 3].map(() => world.add({ directory }));
-  await ready(world);
+  await world.ready();
   return { world, directory, holder, one, other };
 }
 
@@ -24,7 +19,7 @@ test('each increment counts once while every node loses power in turn, also behi
     world.add({ options: { peers: peers[0], key } }),
     world.add({ options: { peers: peers[1], key }, reachesOnly: peers[1] }),
   ];
-  await ready(world);
+  await world.ready();
   // The primaries spread from the founder.
   await world.run(12_000);
   let calls = 0;
@@ -42,7 +37,7 @@ test('each increment counts once while every node loses power in turn, also behi
     await world.run(3_000);
     node.restart();
     await world.settle(made);
-    await ready(world);
+    await world.ready();
   }
   const counts = await world.settle(Promise.all([...'abcdefgh'].map((name) => clients[0].cluster.store().get(name))));
   expect(new Set(counts)).toEqual(new Set([calls / 8]));
@@ -166,12 +161,12 @@ test('the directory of one machine grows into a cluster of three', async () => {
   const world = new Processes(1, 0);
   const options = {};
   const first = world.add({ directory: new Directory('a'), options });
-  await ready(world);
+  await world.ready();
   await world.settle(first.cluster.store().set('a', 1));
   Object.assign(options, { peers, key });
   const [second] = ['b', 'c'].map((id) => world.add({ directory: new Directory(id), options }));
   first.restart();
-  await ready(world);
+  await world.ready();
   await world.run(75_000);
   first.kill('power');
   expect(await world.settle(second.cluster.store().get('a'))).toBe(1);
@@ -185,7 +180,7 @@ test('a client does not mix two clusters', async () => {
   const client = world.add({
     options: { peers, key, log: { ...console, error: (_, message) => errors.push(message) } },
   });
-  await ready(world);
+  await world.ready();
   await world.run(500);
   expect([client.cluster.metrics().connections, errors]).toEqual([1, [expect.stringContaining('another cluster')]]);
 });

@@ -133,6 +133,12 @@ export class Processes extends Simulation {
     return this.all.at(-1)!;
   }
 
+  /** Starts the processes in their order, so the first of a directory holds it. */
+  async ready(): Promise<void> {
+    await this.run(400);
+    for (const { cluster } of this.all) await this.settle(cluster.ready());
+  }
+
   addNodes(): Process[] {
     return ['a', 'b', 'c'].map((id) => this.add({ directory: new Directory(id), options: { peers, key } }));
   }

@@ -1,0 +1,42 @@
+import { expect, test } from 'vitest';
+import { numberIn, packNumber } from './commands.js';
+import { Tallies, talliesMax } from './tallies.js';
+
+const hit = (by: number, verb = 'tally', key = 'a') => ({ verb, key, value: packNumber(by), ifVersion: 5, ttlMs: 100 });
+const rowOf = (count?: number) =>
+  count === undefined ? undefined : { value: packNumber(count), version: 7, expiresAt: 50 };
+
+test.each([
+  ['tally', undefined, [1, 1], 2, [2]],
+  ['tally', 3, [1, 1, 1], 6, [5]],
+  ['tally', 5, [1], 6, []],
+  ['tally', 8, [1], 9, []],
+  ['tally', 5, [1, -1, -1], 4, [4]],
+  ['tally', 1, [-1, -1], 0, [0]],
+  ['tally', undefined, [-1], NaN, []],
+  ['tally-refused', 4, [1], 'unmet', []],
+  ['tally-refused', 5, [1, 1], 7, []],
+])('with a limit of 5, %s on %s by %j gives %s, and saves %j', (verb, stored, steps, last, saves) => {
+  const tallies = new Tallies();
+  const { outcome, value } = steps.map((by) => tallies.count(hit(by, verb), rowOf(stored), 0)).at(-1)!;
+  expect([outcome === 'done' ? numberIn(value) : outcome, tallies.unsaved(0).map(([, count]) => count)]).toEqual([
+    last,
+    saves,
+  ]);
+});
+
+test('a window ends with its row, and the next begins with a hit', () => {
+  const tallies = new Tallies();
+  expect(tallies.count(hit(1), rowOf(3), 0).expiresAt).toBe(50);
+  expect(tallies.count(hit(1), undefined, 50)).toMatchObject({ value: packNumber(1), expiresAt: 150 });
+  expect(tallies.unsaved(150)).toEqual([]);
+});
+
+test('tallies are bounded, and saved ones make room', () => {
+  const tallies = new Tallies();
+  const outcomeOf = (key: string) => tallies.count(hit(1, 'tally', key), undefined, 0).outcome;
+  for (let key = 0; key < talliesMax; key++) outcomeOf(`${key}`);
+  expect(['new', '0'].map(outcomeOf)).toEqual(['unmet', 'done']);
+  for (const [tally, count] of tallies.unsaved(0)) tally.saved = count;
+  expect([tallies.unsaved(0), outcomeOf('new')]).toEqual([[], 'done']);
+});

@@ -1,0 +1,119 @@
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { rateLimitStore } from '../../../src/adapters/express-rate-limit.js';
+import { sessionStore } from '../../../src/adapters/express-session.js';
+import { ClusterDriver } from '../../../src/node/cluster-driver.js';
+import { StorePrimary } from '../../../src/node/store/store-primary.js';
+import { Directory, key, peers, Processes } from './processes.js';
+
+async function started(hasPeers = false) {
+  const [world, directory] = [new Processes(1, 0), new Directory('a')];
+  const nodes = hasPeers ? world.addNodes() : [world.add({ directory })];
+  const client = world.add(hasPeers ? { options: { peers, key } } : { directory });
+  await world.ready();
+  const { cluster } = client;
+  await world.settle(cluster.store().scan().next());
+  function limiter(limit: number, more = {}) {
+    const store = rateLimitStore(cluster, 'api');
+    store.init({ limit, windowMs: 600_000, ...more });
+    const admitted = async (length: number, user = 'ann') =>
+      (await world.settle(Promise.all(Array.from({ length }, () => store.increment(user))))).filter(
+        ({ totalHits }) => totalHits <= limit,
+      ).length;
+    return { store, admitted };
+  }
+  return { world, nodes, cluster, limiter };
+}
+
+function spy(of: object, method: string) {
+  const spied = vi.spyOn(of, method);
+  onTestFinished(() => spied.mockRestore());
+  return spied;
+}
+
+test.each([
+  [20, 150],
+  [100, 100],
+])('a limit of %i is exact for %i hits, which take one write, and refused hits none', async (limit, hits) => {
+  const { world, limiter } = await started();
+  const [{ admitted }, writes] = [limiter(limit), spy(ClusterDriver.prototype, 'write')];
+  expect([await admitted(hits), writes.mock.calls.length]).toEqual([limit, 0]);
+  for (let round = 0; round < 3; round++) {
+    await world.run(2_100);
+    expect([await admitted(3), writes.mock.calls.length]).toEqual([0, 1]);
+  }
+});
+
+test.each([
+  ['a small limit survives a crash', 5, 0, 'kill'],
+  ['a large one survives it after two seconds', 50, 2_100, 'kill'],
+  ['a large one survives a close', 50, 0, 'stop'],
+])('%s', async (_, limit, waitMs, how) => {
+  const { world, nodes, limiter } = await started();
+  const { admitted } = limiter(limit);
+  await admitted(3);
+  await world.run(waitMs);
+  nodes[0][how]();
+  await world.run(100);
+  expect(await admitted(100)).toBe(limit - 3);
+  const writes = spy(ClusterDriver.prototype, 'write');
+  expect([await admitted(1), writes.mock.calls.length]).toEqual([0, 0]);
+});
+
+test('no hit is lost in a rolling restart', async () => {
+  const { world, nodes, limiter } = await started(true);
+  const [{ store, admitted }, users] = [limiter(1_000), [...'abcdefgh']];
+  let rounds = 0;
+  for (const node of nodes) {
+    for (node.stop(); node.isAlive; rounds++) for (const user of users) await admitted(1, user);
+    node.restart();
+    await world.ready();
+  }
+  for (const user of users) expect(await world.settle(store.get(user))).toMatchObject({ totalHits: rounds });
+});
+
+test('resets reach the hits that are not saved yet', async () => {
+  const { world, limiter } = await started();
+  const { store, admitted } = limiter(20);
+  await admitted(30);
+  void store.resetKey('ann');
+  expect(await admitted(30)).toBe(20);
+  await world.settle(store.resetAll());
+  expect(await world.settle(store.get('ann'))).toBeUndefined();
+});
+
+test('taking a refused hit back admits no further one', async () => {
+  const { world, limiter } = await started();
+  const { store, admitted } = limiter(2, { skipFailedRequests: true });
+  expect([await admitted(2), await admitted(1)]).toEqual([2, 0]);
+  await world.settle(store.decrement('ann'));
+  expect(await admitted(1)).toBe(0);
+});
+
+test('a request reads its session once, without a confirmation', async () => {
+  const { world, cluster } = await started();
+  const sessions = sessionStore(cluster);
+  await world.settle(sessions.set('id', { cookie: { originalMaxAge: 100_000 } }));
+  const [served, confirmed] = [spy(StorePrimary.prototype, 'serve'), spy(ClusterDriver.prototype, 'checkEpoch')];
+  await world.settle(sessions.touch('id', await world.settle(sessions.get('id'))));
+  await world.settle(sessions.set('id', Object.assign(await world.settle(sessions.get('id')), { user: 'ann' })));
+  const slow = await world.settle(sessions.get('id'));
+  await world.run(2_000);
+  await world.settle(sessions.touch('id', slow));
+  expect([served.mock.calls.map(([{ verb }]) => verb).join(), confirmed.mock.calls]).toEqual([
+    'get,get,set,get,set',
+    [],
+  ]);
+});
+
+test('a read is confirmed unless it asks for the lease, and the primary has one', async () => {
+  const { world, cluster } = await started();
+  const confirmed = spy(ClusterDriver.prototype, 'checkEpoch');
+  await world.settle(
+    Promise.all(['lease', 'lease', undefined].map((consistency) => cluster.store().get('a', { consistency }))),
+  );
+  expect(confirmed).toHaveBeenCalledTimes(1);
+  spy(ClusterDriver.prototype, 'leads').mockReturnValue(false);
+  await world.settle(cluster.store().get('a', { consistency: 'lease' }));
+  expect(confirmed).toHaveBeenCalledTimes(2);
+  await expect(cluster.store().get('a', { consistency: 'weak' })).rejects.toThrow('consistency');
+});
