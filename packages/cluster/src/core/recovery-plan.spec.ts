@@ -134,3 +134,9 @@ test.each([{ isStale: true }, { epoch: 2 }])('a replica with %o shows an older d
   const third = { ...survivor('n3'), replicas: new Map([[0, { epoch: 1, seq: 5, promised: 4, ...sign }]]) };
   expect(hasWhole(planRecovery([survivor('n1'), survivor('n2'), third], next))).toBe(false);
 });
+
+test('a survivor is on probation no more', () => {
+  const value = { ...content, roster: roster.map((node) => ({ ...node, probation: 'newcomer' })) };
+  const { state } = planRecovery([{ ...survivor('n1'), accepted: { ...accepted, value } }], next);
+  expect(state.value.roster).toEqual([roster[0]]);
+});

@@ -50,7 +50,9 @@ export function planRecovery(survivors: readonly Survivor[], clusterId: ClusterI
   const { voters, previousVoters = [] } = isKeptOutside(known) ? { voters: [] } : known;
   const left = new Map(survivors.map((survivor) => [survivor.node, survivor]));
   const hasStaying = (id: NodeId): boolean => left.has(id);
-  const roster = map.roster.filter(({ id }) => hasStaying(id)).map((node) => ({ ...node, state: 'active' as const }));
+  const roster = map.roster
+    .filter(({ id }) => hasStaying(id))
+    .map(({ probation: _, ...node }) => ({ ...node, state: 'active' as const }));
   const hasVoters = hasQuorum(survivors, known);
   const plans = planPartitions(map.table, new Map(roster.map(({ id }) => [id, left.get(id)!.replicas])), {
     isLeft: hasStaying,

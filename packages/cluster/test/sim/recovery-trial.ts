@@ -16,7 +16,7 @@ export async function runRecoveryTrial({
   seed: number;
   transcript?: number;
 }): Promise<Outcome> {
-  const world = await RecoveryWorld.formed(seed, 2 + (seed % 5));
+  const world = await RecoveryWorld.formed(seed, 2 + (seed % 5), {}, [60_000, 3_000, 0][seed % 3]);
   const facts: Record<string, number> = {};
   const violations = await play(world, (fact) => (facts[fact] = 1)).then(
     () => [],

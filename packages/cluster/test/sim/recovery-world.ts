@@ -19,9 +19,17 @@ export class RecoveryWorld extends Cluster<ReadableViews> {
   readonly #acknowledged = new Map(keys.map((key) => [key, [] as string[]]));
   #writes = 0;
 
-  static async formed(seed: number, nodes: number, options: Partial<ClusterNodeOptions> = {}): Promise<RecoveryWorld> {
+  static async formed(
+    seed: number,
+    nodes: number,
+    options: Partial<ClusterNodeOptions> = {},
+    probationMs = 0,
+  ): Promise<RecoveryWorld> {
     const node = { policies: { partitions: 8 }, ...options };
-    const world = new RecoveryWorld({ seed, nodes, node, stateMachine: () => new ReadableViews() });
+    const world = new RecoveryWorld(
+      { seed, nodes, node, stateMachine: () => new ReadableViews() },
+      { core: { probationMs } },
+    );
     await world.expectWorking();
     return world;
   }

@@ -10,7 +10,7 @@ import type { ReplicatedParts, ReplicationPerformer } from './replication-perfor
 
 type WritingNode = Pick<
   ClusterDriver,
-  'card' | 'map' | 'mapChanged' | 'leads' | 'isAlive' | 'isInMinorityMode' | 'lackOfRoom'
+  'card' | 'map' | 'mapChanged' | 'leads' | 'isAlive' | 'failure' | 'isInMinorityMode' | 'lackOfRoom'
 >;
 
 /** Lets a write into the replicated log if this node may take it as primary, and otherwise says why not. */
@@ -51,6 +51,11 @@ export class PrimaryWrites {
   checkWritable(partition: number): void {
     if (this.#node.isInMinorityMode && this.#node.map()?.table[partition]?.primary === this.#node.card.id)
       throw refusedInMinorityMode(this.#node.card.id);
+    const { failure } = this.#node;
+    const refusal = failure === undefined ? undefined : this.#writeRefusal(partition);
+    // Its lease does not come back, so waiting is no remedy.
+    if (refusal?.reason === 'no-lease')
+      throw new EngramError('unavailable', failure!, { hint: 'Use another node.', details: { ...refusal, partition } });
     if (this.#node.lackOfRoom && !this.#node.leads(partition)) this.fullDisks.checkOwnDisk(partition);
     this.#replicatedLog().checkWritable(partition);
   }
