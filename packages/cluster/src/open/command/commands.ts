@@ -4,6 +4,7 @@ import type { Client } from '../client/client.js';
 import { dumpLines, dumpToFile, restore, rowsOf } from './dump.js';
 import { runPlainNode } from './plain-node.js';
 import type { Flags } from './run-command.js';
+import { statusReport } from './status-report.js';
 
 interface Invocation {
   readonly client: Client;
@@ -71,23 +72,9 @@ const startMs = 5_000;
 async function status({ client, print }: Invocation): Promise<boolean> {
   await client.ask({ method: 'status' });
   if (client.metrics().holdsNode) await client.ready({ signal: AbortSignal.timeout(startMs) }).catch(() => undefined);
-  const { node, format, clients, failure, waitsFor, lostMajority, members, metrics } = await client.ask({
-    method: 'status',
-  });
-  const { partitions, store, hasQuorum } = metrics;
-  const problem =
-    (failure && `it has failed: ${failure}`) ??
-    (lostMajority &&
-      `a majority is lost; start ${lostMajority.absent.join(', ') || 'the other nodes'}, or run recover`) ??
-    (waitsFor && `it waits for: ${waitsFor}`) ??
-    (hasQuorum ? undefined : 'it reaches no majority');
-  await print(`According to ${node}, ${problem ?? 'the cluster takes writes'}.`);
-  for (const { id, address, state } of members) await print(`  ${id}  ${address}  ${state}`);
-  await print(
-    `Format: ${format ?? 'unknown'}. Partitions: ${partitions.total}, of which ${partitions.underReplicated} have fewer than three live replicas.`,
-  );
-  await print(`This node has ${store.keys} keys, ${store.bytes} bytes and ${clients} clients.`);
-  return problem === undefined;
+  const { lines, isServing } = statusReport(await client.ask({ method: 'status' }));
+  await print(lines.join('\n'));
+  return isServing;
 }
 
 async function list({ client, operands: [name, prefix], print }: Invocation): Promise<void> {

@@ -17,7 +17,11 @@ const gauges: readonly (readonly [name: string, help: string, read: (status: Nod
     ({ members }) => members.filter(({ state }) => state === 'alive').length,
   ],
   ['clients', 'Open connections of clients.', ({ clients }) => clients],
-  ['store_keys', 'Keys in the replicas of this node.', ({ metrics }) => metrics.store.keys],
+  [
+    'store_keys',
+    'Keys in the replicas of this node. A follower counts the latest writes late.',
+    ({ metrics }) => metrics.store.keys,
+  ],
   ['store_bytes', 'Their bytes, as storeBytesMax counts them.', ({ metrics }) => metrics.store.bytes],
   ['partitions_primary', 'Partitions whose primary is this node.', ({ metrics }) => metrics.partitions.primary],
   [

@@ -1,0 +1,31 @@
+import { clientFormat, type NodeStatus } from '../protocol/messages.js';
+
+/** What `status` prints. */
+export function statusReport(status: NodeStatus): { readonly lines: readonly string[]; readonly isServing: boolean } {
+  const { node, format, clients, members, metrics } = status;
+  const problem = problemOf(status);
+  const lines = [
+    `According to ${node}, ${problem ?? 'the cluster takes writes'}.`,
+    ...members.map(({ id, address, state }) => `  ${id}  ${address}  ${state}`),
+  ];
+  const { total, underReplicated } = metrics.partitions;
+  // A follower applies its last batch late, so its count of keys would look like a loss.
+  if (total > 0)
+    lines.push(
+      `Format: ${format ?? 'unknown'}. Partitions: ${total}, of which ${underReplicated} have fewer than three live replicas. Clients of this node: ${clients}.`,
+    );
+  if (!metrics.hasQuorum && members.some(({ state }) => state === 'dead'))
+    lines.push('Start the dead nodes with their disks. If those are lost, run `engram-cluster recover`.');
+  return { lines, isServing: problem === undefined };
+}
+
+function problemOf({ failure, lostMajority, waitsFor, format = 0, metrics }: NodeStatus): string | undefined {
+  if (failure) return `it has failed: ${failure}`;
+  if (lostMajority)
+    return `a majority is lost; start ${lostMajority.absent.join(', ') || 'the other nodes'}, or run recover`;
+  if (waitsFor) return `it waits for: ${waitsFor.replace(/^waiting for /, '')}`;
+  if (!metrics.hasQuorum) return 'it reaches no majority';
+  return format < clientFormat
+    ? 'the cluster serves no clients until all nodes are upgraded, and you run finalize'
+    : undefined;
+}
