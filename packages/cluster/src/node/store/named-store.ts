@@ -68,7 +68,7 @@ export class NamedStore<Value> implements Store<Value> {
     return this.#watched('store.get', async () => {
       checkOptions('get', options, { consistency: true, timeoutMs: true });
       return entryOf<Value>(
-        await this.#call(key, requestOf('get', this.#keyOf(key), consistencyOf(options)), timeoutOf(options)),
+        await this.#call(key, requestOf('get', this.#keyOf(key), consistencyOf(options)), this.#timeoutOf(options)),
       );
     });
   }
@@ -77,14 +77,14 @@ export class NamedStore<Value> implements Store<Value> {
     return this.#watched('store.set', async () => {
       checkOptions('set', options, { ttlMs: true, ifAbsent: true, ifVersion: true, timeoutMs: true });
       const request = requestOf('set', this.#keyOf(key), packValue(value), versionOf(options), ttlOf(options));
-      return (await this.#call(key, request, timeoutOf(options))).outcome === 'done';
+      return (await this.#call(key, request, this.#timeoutOf(options))).outcome === 'done';
     });
   }
 
   /** `set` for a cache. The entry may be evicted, and if it is refused, the one that it should replace is deleted. */
   setEvictable(key: string, value: Value & readonly unknown[], options: StoreWriteOptions): Promise<boolean> {
     return this.#watched('store.set', async () => {
-      const [bytes, timeoutMs] = [this.#keyOf(key), timeoutOf(options)];
+      const [bytes, timeoutMs] = [this.#keyOf(key), this.#timeoutOf(options)];
       try {
         await this.#call(key, requestOf('set', bytes, packEvictable(value), anyVersion, ttlOf(options)), timeoutMs);
         return true;
@@ -99,7 +99,7 @@ export class NamedStore<Value> implements Store<Value> {
     return this.#watched('store.delete', async () => {
       checkOptions('delete', options, { ifVersion: true, timeoutMs: true });
       const request = requestOf('delete', this.#keyOf(key), '', versionOf(options));
-      return (await this.#call(key, request, timeoutOf(options))).outcome === 'done';
+      return (await this.#call(key, request, this.#timeoutOf(options))).outcome === 'done';
     });
   }
 
@@ -114,7 +114,7 @@ export class NamedStore<Value> implements Store<Value> {
       if (!(typeof by === 'number' && Math.abs(by) <= Number.MAX_SAFE_INTEGER))
         throw new OptionsError('by', `must be a number between -2^53 and 2^53, not ${describeValue(by)}`);
       const request = requestOf('increment', this.#keyOf(key), packNumber(by), anyVersion, ttlOf(options));
-      return entryOf<number>(await this.#call(key, request, timeoutOf(options)))!;
+      return entryOf<number>(await this.#call(key, request, this.#timeoutOf(options)))!;
     });
   }
 
@@ -130,7 +130,7 @@ export class NamedStore<Value> implements Store<Value> {
       const response = await this.#call(
         key,
         requestOf(verb, this.#keyOf(key), packNumber(by), limit, ttlOf(options)),
-        timeoutOf(options),
+        this.#timeoutOf(options),
       );
       return response.outcome === 'unmet' ? 'unmet' : entryOf<number>(response);
     });
@@ -147,7 +147,7 @@ export class NamedStore<Value> implements Store<Value> {
       checkOptions('update', options, { ttlMs: true, timeoutMs: true });
       checkFunction('change', change);
       const { updates, host, calls, caller, partitions } = this.#ports;
-      const [bytes, ttlMs, timeoutMs] = [this.#keyOf(key), ttlOf(options) ?? sameExpiry, timeoutOf(options)];
+      const [bytes, ttlMs, timeoutMs] = [this.#keyOf(key), ttlOf(options) ?? sameExpiry, this.#timeoutOf(options)];
       const endsAtMs = nowMs(host.clock) + timeoutMs;
       let turn: Promise<unknown> | undefined;
       const work = caller.hold(partitionOf(key as SpaceId, partitions), bytes, async (call, release): Promise<Next> => {
@@ -186,7 +186,7 @@ export class NamedStore<Value> implements Store<Value> {
 
   async *scan(prefix = '', options: ValueOptions = {}): AsyncIterableIterator<[key: string, value: Value]> {
     checkOptions('scan', options, { timeoutMs: true });
-    const [bytes, timeoutMs] = [this.#prefix + binaryOf('prefix', prefix, keyBytesMax), timeoutOf(options)];
+    const [bytes, timeoutMs] = [this.#prefix + binaryOf('prefix', prefix, keyBytesMax), this.#timeoutOf(options)];
     for (const scan = new RowScan(this.#ports, bytes, timeoutMs); !scan.isDone; ) {
       const read = scan.next();
       // A trace gets the result, and the rows have keys.
@@ -253,6 +253,11 @@ export class NamedStore<Value> implements Store<Value> {
     return this.#ports.callWatch.run(method, this.#name, call);
   }
 
+  #timeoutOf({ timeoutMs = this.#ports.primaries.isStarting ? 60_000 : 10_000 }: ValueOptions): number {
+    checkTimeout(timeoutMs);
+    return timeoutMs;
+  }
+
   #keyOf(key: string): Binary {
     return this.#prefix + binaryOf('key', key, keyBytesMax);
   }
@@ -280,11 +285,6 @@ function binaryOf(what: string, text: unknown, bytesMax: number): Binary {
 function consistencyOf({ consistency = 'quorum' }: StoreReadOptions): Binary {
   if (consistency === 'quorum' || consistency === 'lease') return consistency === 'lease' ? underLease : '';
   throw new OptionsError('consistency', `must be quorum or lease, not ${describeValue(consistency)}`);
-}
-
-function timeoutOf({ timeoutMs = 10_000 }: ValueOptions): number {
-  checkTimeout(timeoutMs);
-  return timeoutMs;
 }
 
 function ttlOf({ ttlMs }: StoreWriteOptions): number | undefined {

@@ -30,6 +30,11 @@ export class Router implements Primaries {
     this.connections = new Connections(ports, () => this.#linksChanged());
   }
 
+  get isStarting(): boolean {
+    const { local } = this.connections;
+    return local !== undefined && local.node === undefined;
+  }
+
   get nodes(): readonly NodeId[] {
     return this.#view?.nodes.map(({ id }) => id) ?? [];
   }
