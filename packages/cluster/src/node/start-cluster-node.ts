@@ -35,6 +35,7 @@ import { engramError } from './replicas/replication-performer.js';
 import type { StateMachine } from './state-machine.js';
 import { CheckpointedState } from './storage/checkpointed-state.js';
 import { checkClusterIsNamed, checkLogExists } from './storage/missing-files.js';
+import { withLogThread } from './storage/log-thread.js';
 import { SlowSnapshots } from './storage/slow-snapshots.js';
 import { waitForDirectory } from './storage/wait-for-directory.js';
 import { NodeStore } from './store/node-store.js';
@@ -55,7 +56,7 @@ import { RequestStreams } from './transport/request-streams.js';
 export async function startClusterNode(options: ClusterNodeOptions, state?: StateMachine): Promise<ClusterNodeHandle> {
   const host = hostOf(options?.host);
   if (host.swim && options.tls) throw new OptionsError('tls', 'must be left out on a simulated host, which has no TLS');
-  return startClusterNodeOn(host, options, state);
+  return startClusterNodeOn(withLogThread(host), options, state);
 }
 
 /** The same on another host, such as a simulated one, with a node that shows its driver. */

@@ -7,6 +7,7 @@ import type { Log } from '@engram/kernel';
 import { jsonSafe } from '@engram/kernel/internal/node';
 import { unlessAborted } from '@engram/kernel/node';
 import { machineHost } from '../../node/host.js';
+import { withLogThread } from '../../node/storage/log-thread.js';
 import { pskSocket } from '../../node/tls/psk-socket.js';
 import { listenLocal } from '../local-socket.js';
 import { lookUp } from '../machine-devices.js';
@@ -37,7 +38,10 @@ export async function run(port: MessagePort, order: ThreadOrder): Promise<void> 
 function siteOf({ id, walPath, settings }: ThreadOrder): NodeSite {
   return {
     id,
-    host: { ...machineHost(), openDirectory: async (path) => ({ path, walPath, release: async () => undefined }) },
+    host: withLogThread({
+      ...machineHost(),
+      openDirectory: async (path) => ({ path, walPath, release: async () => undefined }),
+    }),
     encrypt: pskSocket,
     lookUp,
     ownIps: settings.peers
