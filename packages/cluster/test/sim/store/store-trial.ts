@@ -19,8 +19,8 @@ import { FullCache } from './full-cache.js';
 import { loseMajorityAndPrimary } from './lost-majority.js';
 
 const faultsMs = 8_000;
-/** The bound of a store that a cache keeps full. It has room for the small ballast. */
-const storeBytesMax = 120_000;
+/** The bound of a store that a cache keeps full. The small ballast is its largest name, and would be evicted first. */
+const storeBytesMax = 100_000;
 /** So small that a node which was away needs a snapshot. */
 const smallLog = {
   replication: { appendEntries: 30, appendBytes: 4_000, ringEntries: 16, snapshotChunkBytes: 2_000 },
