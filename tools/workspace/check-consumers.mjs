@@ -104,6 +104,8 @@ try {
   rmSync(scratch, { recursive: true, force: true });
 }
 
+if (isNightly) await import('./check-peers.mjs');
+
 async function checkRunners() {
   await check('Jest', ['node_modules/jest/bin/jest.js', 'jest.test.js']);
   if (isNightly) {
