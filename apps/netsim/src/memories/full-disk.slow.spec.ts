@@ -149,6 +149,13 @@ test.each(Object.keys(troubles))('moves to a newcomer with %s are given up and d
   await trial.run(3_000);
   troubles[trouble]!(trial);
   expect(await trial.run(20_000, () => trial.movesTo('n4') > 0)).toBe(true);
+  // A full disk is announced. Any other trouble shows in rounds of 20 s, and the pause after the third is long.
+  const rounds = (): number =>
+    trial
+      .node('n1')
+      .replicated!.stalledTargets()
+      .get('n4' as NodeId)?.failures ?? 0;
+  if (trouble !== 'a full disk') expect(await trial.run(90_000, () => rounds() === 3)).toBe(true);
   expect(await trial.run(30_000, () => trial.movesTo('n4') === 0)).toBe(true);
   expect(await trial.run(15_000, () => trial.movesTo('n4') > 0)).toBe(false);
   const isNamed = (id: string): boolean =>
