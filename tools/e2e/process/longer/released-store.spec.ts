@@ -13,6 +13,7 @@ import { freePorts } from '../../harness/free-ports.js';
 import { buildRelease } from '../../releases/build-release.js';
 
 const today = { startClusterNode, sessionStore, schedule };
+const log = { info() {}, warn() {}, error: console.error };
 const patient = { timeoutMs: 60_000 };
 
 test('keys, counts, sessions and ticks last through an upgrade, a rollback and finalizing', {
@@ -32,7 +33,7 @@ test('keys, counts, sessions and ticks last through an upgrade, a rollback and f
 
   async function start(release, at) {
     const options = { id: `n${at}`, dataDirectory: join(directory, `${at}`), listen: addresses[at], join: addresses };
-    const node = await release.startClusterNode({ ...options, policies: { partitions: 6 } });
+    const node = await release.startClusterNode({ ...options, policies: { partitions: 6 }, log });
     onTestFinished(() => node.close());
     await node.ready();
     release.schedule(node, 'report', '* * * * * *', ({ tick }) => ticks.push(tick.getTime()));

@@ -48,13 +48,22 @@ export async function damageFileInOutage(
 }
 
 /** A node loses a checkpoint together with the inventory that would show it, so it must get its store from the others. */
-export async function loseCheckpointUnnoticed(cluster: Cluster<Ledger>, random: Random): Promise<void> {
+export async function loseCheckpointUnnoticed(
+  cluster: Cluster<Ledger>,
+  random: Random,
+  rest: (isResting: boolean) => void,
+): Promise<void> {
   const machine = random.pick(cluster.nodes);
   await cluster.run(1_500);
+  // Without new batches, even those that expire keys, a follower must notice by itself.
+  rest(random.chance(0.7));
+  await cluster.run(7_000);
   machine.kill();
   const checkpoints = (await machine.disk.list('/data/checkpoints')).filter((name) => /^\d+$/.test(name));
   for (const path of ['inventory', ...checkpoints.slice(1).map((name) => `checkpoints/${name}`)])
     machine.disk.overwrite(`/data/${path}`, undefined);
   machine.restart();
-  await cluster.run(5_000);
+  await cluster.run(3_000);
+  rest(false);
+  await cluster.run(1_000);
 }

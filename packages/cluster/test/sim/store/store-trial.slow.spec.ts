@@ -3,9 +3,12 @@ import { nightly } from '../../../../../test-tier.js';
 import { admitForks, evictAnything, releaseAtOnce, storeBugs } from './planted-bugs.js';
 import { runStoreTrial } from './store-trial.js';
 
-test.each([1, 2, ...nightly(3, 4, 5), 7])('each key is linearizable under the faults of seed %i', async (seed) => {
-  expect((await runStoreTrial({ seed })).violations).toEqual([]);
-});
+test.each([1, 2, 4, ...nightly(3, 5, 13, 24), 7])(
+  'each key is linearizable under the faults of seed %i',
+  async (seed) => {
+    expect((await runStoreTrial({ seed })).violations).toEqual([]);
+  },
+);
 
 test.each(Object.entries(storeBugs))('Porcupine notices if %s', async (_, plant) => {
   onTestFinished(plant());

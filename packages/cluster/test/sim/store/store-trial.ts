@@ -58,6 +58,7 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
   const areReady = (): boolean => cluster.nodes.every(({ isReady }) => isReady);
   let isOpen = true;
   let readers: readonly Machine<Ledger>[] = [];
+  const rest = (isResting: boolean): void => void (readers = isResting ? cluster.nodes : []);
   let [runs, mayLoseWrites] = [0, losesMajority];
 
   async function callAtRandom(node: ClusterNodeHandle, timeoutMs: number): Promise<unknown> {
@@ -109,6 +110,22 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     }
   }
 
+  /** An operator's commands move primaries in the middle of the other faults. Any of them may be refused. */
+  async function operate(): Promise<void> {
+    for (; isOpen; await cluster.sleep(random.below(1_500))) {
+      const partition = random.below(node.policies.partitions + 1);
+      const command = random.pick([
+        { kind: 'promote', partition, to: undefined },
+        { kind: 'promote', partition, to: random.pick(cluster.nodes).node?.id },
+        { kind: random.pick(['plan-moves', 'read-map', 'finalize-upgrade'] as const) },
+      ] as const);
+      random
+        .pick(cluster.nodes)
+        .within(({ driver }) => driver.execute(command))
+        .catch((error: Error) => error instanceof EngramError || violations.push(`error: ${error.stack}`));
+    }
+  }
+
   async function empty(): Promise<void> {
     const reader = random.pick(cluster.nodes);
     const keys = await cluster.settle(
@@ -143,10 +160,10 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     for (const machine of cluster.nodes) machine.diskSyncMs = random.pick([0.3, 5, 30]);
     nemesis.supervise();
     for (const machine of cluster.nodes) void serve(machine);
+    if (seed % 8 === 1) void operate();
     if (seed % 4 === 2) await deposePrimaries();
-    else if (losesFile)
-      await damageFileInOutage(cluster, nemesis, random, (isResting) => (readers = isResting ? cluster.nodes : []));
-    else if (losesInventory) await loseCheckpointUnnoticed(cluster, random);
+    else if (losesFile) await damageFileInOutage(cluster, nemesis, random, rest);
+    else if (losesInventory) await loseCheckpointUnnoticed(cluster, random, rest);
     else if (losesMajority)
       await loseMajorityAndPrimary(cluster, random, () => {
         history.giveUp(() => true);
