@@ -7,7 +7,7 @@ async function service(nodes: number, ageMs = 0) {
   const cluster = await TestCluster.formed({ seed: 1, nodes, partitions: 2, probationMs, stabilizationMs: 500 });
   const [first] = cluster.nodes;
   const warnings: string[] = [];
-  first.onWarning = (text) => warnings.push(text);
+  first.onWarning = (text) => text.includes(' lose ') && warnings.push(text);
   const count = (on: Node) => cluster.sim.settle(on.within((node) => node.store().increment('visits')));
   await count(first);
   await cluster.run(ageMs);
@@ -35,6 +35,13 @@ test('one script after another does not complete a new cluster', async () => {
   const { first, count, add } = await service(1);
   for (const _ of [1, 2]) (await add(1))[0].kill();
   expect(await count(first)).toBe(2);
+});
+
+test('two nodes are as before once a script has gone', async () => {
+  const { cluster, first, count, add } = await service(2);
+  (await add(1))[0].kill();
+  expect(await cluster.until(() => cluster.agreed.roster.length === 2, 15_000)).toBe(true);
+  expect([await count(first), cluster.agreed.voters.length]).toEqual([2, 1]);
 });
 
 test('three nodes survive a crash right after two scripts', async () => {

@@ -13,7 +13,7 @@ import {
   withVacatingDecommissioned,
   type LeaveMark,
 } from './leave-marks.js';
-import { knowsProbation, provenIn } from './newcomers.js';
+import { isNewcomer, knowsProbation, provenIn } from './newcomers.js';
 import { heardMs } from './roll-call.js';
 import type { Turnover } from './turnover.js';
 
@@ -295,8 +295,11 @@ export class Departure {
       !isPatient &&
       (rollCall.hasSuccessor(id) || (this.#plan.permanent && rollCall.wasDownAtRestart(id))) &&
       !this.#attendance.isPresent(id);
+    // A failed newcomer may be the only successor. If it does not restart, it was a script, and no reason to reject the leave.
+    const isOverdue = msBetween(this.#since, now) >= blockedMs - pointlessMs;
     const goes = (node: RosterNode): boolean =>
       markOf(node) === 'retiring' ||
+      (isOverdue && isNewcomer(node) && !this.#attendance.isPresent(node.id)) ||
       ((markOf(node) !== undefined || neighbours.hasLeft(node.id)) && !isAwaited(node)) ||
       (markOf(node) !== 'away' && isGivenUp(node.id));
     return (

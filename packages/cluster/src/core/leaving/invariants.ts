@@ -2,6 +2,7 @@
 import { assert, type NodeId } from '@engram/kernel';
 import type { ClusterMap, MapContent } from '@engram/placement/core';
 import { hasDeparted, holdersIn, isVacating, markOf } from './leave-marks.js';
+import { hasOnlyGrown, isNewcomer } from './newcomers.js';
 
 /** How many nodes it takes to keep as many replicas as there are, and up to three voters. */
 export function nodesNeeded({ table, policies, voters }: ClusterMap): number {
@@ -20,6 +21,7 @@ export function assertLeaveStep(map: ClusterMap, next: MapContent, self: NodeId,
   for (const node of marked)
     assert(node.id === self || hasDeparted(node), 'only a node itself begins or ends its leave', { id: node.id });
   if (mayShrink || !marked.some((node) => isVacating(node) && !isVacating(before.get(node.id)))) return;
+  if (marked.every(isNewcomer) && hasOnlyGrown(map)) return;
   const left = next.roster.filter((node) => !isVacating(node)).length;
   assert(left >= nodesNeeded(map), 'neither a failure nor a restart lowers the number of copies', { left });
 }

@@ -45,7 +45,11 @@ function story({ nodes = 'abc', marks = {}, down = '', silent = '', events = {},
     leaves.mapChanged(map, before, now);
   };
   const [primary, ...followers] = names.slice(0, 3).reverse();
-  const first = mapOf(names, [placed(primary, followers)], { format: { number: 5, release: '0.5.0' }, ...more.map });
+  const first = mapOf(names, [placed(primary, followers)], {
+    copiesReached: 3,
+    format: { number: 5, release: '0.5.0' },
+    ...more.map,
+  });
   const marked = Object.entries(marks).reduce((each, [id, mark]) => withMark(each, [id], mark), first);
   if (!more.lacksMap) learn({ ...first, ...marked });
   if (plan) leaves.plan({ forgets: true, timeoutMs: 300_000, ...plan }, now);
@@ -112,6 +116,11 @@ describe('a permanent leave', () => {
       { nodes: 'bcda', plan: { permanent: true, forgets: false } },
       '0 a retiring, 0 a dropped, 0 free',
     ],
+    [
+      'warns if a failed newcomer does not return',
+      { nodes: 'ab', down: 'b', map: { voters: [cardOf('a')] }, events: { 0: areNew('b') } },
+      '0 a retiring, 17 a away, 17 unaided',
+    ],
     ['warns if no node stays', { nodes: 'a' }, '0 unaided'],
     ['gives up without a majority', { down: 'bc' }, '0 a retiring, 20 gave-up'],
     ['gives up while moves are paused', { map: { movesPaused: true } }, '0 a retiring, 20 gave-up'],
@@ -164,6 +173,12 @@ describe('a node that stays', () => {
       { nodes: 'abcd', down: 'bd', marks: { b: 'replaced' }, events: { 0: areNew('d') } },
       '',
     ],
+    [
+      'gives up a newcomer that had joined two',
+      { down: 'b', map: { copiesReached: 2 }, events: { 0: areNew('b') } },
+      '5 b replaced',
+    ],
+    ['awaits one that had replaced a third', { down: 'b', events: { 0: areNew('b') } }, ''],
     ['awaits an absent node', { nodes: 'abcd', down: 'b' }, ''],
     ['replaces it when another joins', { down: 'b', events: { 2000: joins } }, '2 b replaced'],
     ['does not in a server', { down: 'b', events: { 0: joins }, absentNodes: 'await' }, ''],

@@ -6,7 +6,8 @@ import { startupGraceMs } from '../node-directory.js';
 import { Attendance, type AttendancePorts } from './attendance.js';
 import { Departure, type DeparturePorts, type LeaveOutcome, type LeavePlan } from './departure.js';
 import { assertLeaveStep } from './invariants.js';
-import { holdersIn, isVacating, markOf, stillVacating } from './leave-marks.js';
+import { holdersIn, isVacating, markOf, stillVacating, withMark } from './leave-marks.js';
+import { hasOnlyGrown } from './newcomers.js';
 import { Probation } from './probation.js';
 import { Turnover } from './turnover.js';
 
@@ -113,7 +114,9 @@ export class Leaves {
     if (this.#departure) return this.#departure.next(map, now);
     if (!this.#ports.holdsLease(now)) return undefined;
     return (
-      (this.#replaces(map, now) ? this.#turnover.withAbsentReplaced(map, now) : undefined) ?? this.#tidied(map, now)
+      (this.#replaces(map, now) ? this.#turnover.withAbsentReplaced(map, now) : undefined) ??
+      this.#tidied(map, now) ??
+      this.#withGrowthUndone(map, now)
     );
   }
 
@@ -157,6 +160,17 @@ export class Leaves {
     return this.#absentNodes !== 'await' && isDue && this.#attendance.areEnoughStaying(map);
   }
 
+  #hasVanished(id: NodeId, now: Instant): boolean {
+    return this.#ports.neighbours.isNewcomer(id) && this.#ports.neighbours.isGoneFor(startupGraceMs, id, now);
+  }
+
+  /** A script that has joined two nodes must not stay as their absent third. */
+  #withGrowthUndone(map: ClusterMap, now: Instant): MapContent | undefined {
+    const gone = map.roster.filter((node) => this.#hasVanished(node.id, now) && !isVacating(node)).map(({ id }) => id);
+    const isDue = gone.length > 0 && this.#absentNodes !== 'await' && hasOnlyGrown(map) && this.#ports.isInCharge(map);
+    return isDue ? withMark(map, gone, 'replaced') : undefined;
+  }
+
   /** The map without the nodes that have stopped and hold nothing, because they have handed over or were newcomers. */
   #tidied(map: ClusterMap, now: Instant): MapContent | undefined {
     const { neighbours, isInCharge } = this.#ports;
@@ -164,9 +178,7 @@ export class Leaves {
     const vacating = stillVacating(map);
     // Without a newcomer that was to replace it, a vacating node would lose its replicas to nobody.
     const isGone = (node: RosterNode): boolean =>
-      isVacating(node)
-        ? !neighbours.isAlive(node.id)
-        : vacating.length === 0 && neighbours.isNewcomer(node.id) && neighbours.isGoneFor(startupGraceMs, node.id, now);
+      isVacating(node) ? !neighbours.isAlive(node.id) : vacating.length === 0 && this.#hasVanished(node.id, now);
     // Each change of the map delays the nodes that are still handing over.
     if (!map.roster.some(isGone) || !isInCharge(map) || vacating.some(({ id }) => neighbours.isCountedOn(id)))
       return undefined;

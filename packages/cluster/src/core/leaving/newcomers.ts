@@ -92,6 +92,12 @@ export function planAroundNewcomers(
   });
 }
 
+/** Whether a cluster with too few nodes has all the copies that it ever had without its newcomers. */
+export function hasOnlyGrown(map: MapContent): boolean {
+  const proven = provenIn(map).length;
+  return proven >= (map.copiesReached ?? 1) && proven <= map.policies.followersWanted;
+}
+
 /** The number of replicas on proven nodes, in the partition that has the fewest. */
 export function provenCopies({ roster, table }: MapContent): number {
   const proven = new Set(roster.filter((node) => !isNewcomer(node)).map(({ id }) => id));

@@ -71,3 +71,7 @@ test.each([
 ])('%s', async (_title, seed) => {
   expect((await runPodTrial(plannedSetUpOf(seed))).violations).toEqual([]);
 });
+
+test('jobs that vanish just as all pods stop make no leave reject', async () => {
+  expect((await runPodTrial(setUpOf(208))).violations).toEqual([]);
+});
