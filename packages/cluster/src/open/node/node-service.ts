@@ -84,7 +84,10 @@ export class NodeService implements ClientService {
       case 'time': {
         await store.clocks.refresh();
         const time = store.clocks.timeOfDay();
-        if (!time) throw new EngramError('unavailable', `Node ${handle.id} cannot compare its clock with another.`);
+        if (!time)
+          throw new EngramError('unavailable', `Node ${handle.id} cannot compare its clock with another.`, {
+            hint: 'Start the other nodes, and check that this one has their peers and key.',
+          });
         return encodeJson(time.earliest);
       }
       default:
