@@ -26,7 +26,9 @@ type Order = { user?: string; order: number; loaded: string; pid: number; holdsN
 type User = (isWanted?: (order: Order) => boolean) => Promise<Order>;
 
 const cases: Record<string, () => Promise<unknown>> = {
-  jest: () => runTests('jest --maxWorkers=3 --no-cache'),
+  jest: () => runTests('jest --maxWorkers=3'),
+  // Jest kills a worker that stays, but not itself.
+  'jest-in-band': () => runTests('jest --runInBand'),
   vitest: () => runTests('vitest run --globals --maxWorkers=3'),
   async script() {
     const user = await serve('node server.cjs');

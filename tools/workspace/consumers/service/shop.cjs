@@ -8,8 +8,7 @@ const { cluster, nextOrder } = require('./orders.cjs');
 const loaded = crypto.randomUUID();
 
 module.exports = express()
-  .set('trust proxy', 'loopback')
-  .use(rateLimit({ limit: 100_000, store: rateLimitStore(cluster, 'api') }))
+  .use(rateLimit({ limit: 100_000, validate: { xForwardedForHeader: false }, store: rateLimitStore(cluster, 'api') }))
   .use(session({ secret: 'secret', resave: false, saveUninitialized: false, store: sessionStore(cluster) }))
   .post('/api/login', (request, response) => response.json((request.session.user = 'ann')))
   .post('/api/orders', async (request, response) => {
