@@ -1,4 +1,4 @@
-# Every night, the recipes of docs/deploy.md and the server's chart, under Kubernetes' controllers and PM2.
+# Every night, the recipe of docs/deploy.md, diskless nodes and the server's chart, under Kubernetes' controllers.
 name: Orchestrators
 on:
   schedule:
@@ -11,7 +11,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        case: [defaults, deployment, statefulset, pm2, chart]
+        case: [clients, defaults, deployment, chart]
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:

@@ -1,10 +1,10 @@
 // A chat with logins, a rate limit and a job that announces the time. Any process serves any request, without sticky sessions.
 import { createServer } from 'node:http';
-import { startClusterNode } from '@engram/cluster';
+import type { Cluster } from '@engram/cluster';
 import { rateLimitStore } from '@engram/cluster/express-rate-limit';
 import { sessionStore } from '@engram/cluster/express-session';
 import { schedule } from '@engram/cluster/schedule';
-import { socketIoAdapter } from '@engram/swim/socket.io';
+import { socketIoAdapter } from '@engram/cluster/socket.io';
 import express, { type Request, type RequestHandler } from 'express';
 import { rateLimit } from 'express-rate-limit';
 import session from 'express-session';
@@ -17,16 +17,15 @@ declare module 'express-session' {
   }
 }
 
-type Settings = { name: string; address: string; peers: readonly string[]; secret: string; announce: string };
+type Settings = { name: string; secret: string; announce: string };
 
-export async function startChat({ name, address, peers, secret, announce }: Settings) {
-  const node = await startClusterNode({ id: name, dataDirectory: `data/${name}`, listen: address, join: peers });
+export function startChat(cluster: Cluster, { name, secret, announce }: Settings) {
   const app = express();
   const server = createServer(app);
-  const io = new Server(server, { adapter: socketIoAdapter(node.swim), transports: ['websocket'] });
+  const io = new Server(server, { adapter: socketIoAdapter(cluster), transports: ['websocket'] });
   const sessions = session({
     secret,
-    store: sessionStore(node),
+    store: sessionStore(cluster),
     resave: false,
     saveUninitialized: false,
     cookie: { sameSite: 'strict' },
@@ -34,10 +33,10 @@ export async function startChat({ name, address, peers, secret, announce }: Sett
   const limit = rateLimit({
     limit: 20,
     windowMs: 60_000,
-    store: rateLimitStore(node, 'messages'),
+    store: rateLimitStore(cluster, 'messages'),
     keyGenerator: ({ session }) => session.user!,
   });
-  schedule(node, 'announce', announce, ({ tick }) => io.emit('message', name, `It is ${tick.toISOString()}.`));
+  schedule(cluster, 'announce', announce, ({ tick }) => io.emit('message', name, `It is ${tick.toISOString()}.`));
 
   const loggedIn: RequestHandler = ({ session }, response, next) => (session.user ? next() : response.sendStatus(401));
   const hasText: RequestHandler = ({ body }, response, next) => (body?.trim() ? next() : response.sendStatus(400));
@@ -73,5 +72,5 @@ export async function startChat({ name, address, peers, secret, announce }: Sett
   });
   io.use((socket, next) => next((socket.request as Request).session.user ? undefined : new Error('Log in first.')));
 
-  return { app, server, io, ready: () => node.ready(), close: () => io.close().then(() => node.leave()) };
+  return { app, server, io };
 }

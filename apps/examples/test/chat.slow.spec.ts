@@ -1,5 +1,6 @@
 import '@engram/netsim/register';
 import assert from 'node:assert/strict';
+import { openCluster } from '@engram/cluster';
 import { simulateService } from '@engram/netsim';
 import inject from 'light-my-request';
 import { expect, test } from 'vitest';
@@ -14,7 +15,7 @@ const ask = ({ app }, method, url, cookie = '', body = undefined) =>
   inject(app, { method, url, body, headers: { cookie, 'content-type': 'text/plain' } }).catch(() => undefined);
 
 /** Users log in and out at random processes. Ann writes far too much, and each process also sends numbers to the others. */
-function chatTest() {
+function chatTest(roleOf) {
   const [users, ticks] = [[], new Set()];
   let [ann, attempts, passed, processes] = [undefined, 0, 0, 0];
 
@@ -33,7 +34,8 @@ function chatTest() {
 
   return {
     async start(settings) {
-      const chat = await startChat({ ...settings, secret: 'secret', announce: '*/2 * * * * *' });
+      const cluster = openCluster(roleOf(settings));
+      const chat = startChat(cluster, { name: settings.name, secret: 'secret', announce: '*/2 * * * * *' });
       chat.app.set('env', 'test');
       const [sender, heard, { emit }] = [++processes, new Map(), chat.io];
       let sent = 0;
@@ -46,7 +48,7 @@ function chatTest() {
         if (number <= heard.get(from)) void Promise.reject(new Error('a message is doubled or out of order'));
         heard.set(from, number);
       });
-      return { ...chat, count: () => chat.io.serverSideEmit('number', sender, ++sent) };
+      return { ...chat, ready: () => cluster.ready(), count: () => chat.io.serverSideEmit('number', sender, ++sent) };
     },
     async workload(chat) {
       chat.count();
@@ -72,11 +74,23 @@ function chatTest() {
   };
 }
 
-test('the chat keeps its logins, its limit and its ticks under faults', async () => {
-  expect(await simulateService(chatTest, options)).toHaveLength(seeds);
+const key = Buffer.alloc(32, 7).toString('base64');
+const alone = () => ({});
+const asNode = ({ peers }) => ({ peers, key, directory: 'data' });
+const asNodeOrClient = ({ address, peers }) => ({
+  peers: peers.slice(0, 3),
+  key,
+  directory: peers.indexOf(address) < 3 ? 'data' : undefined,
 });
 
-test('a kill and a rollout log nobody out', async () => {
-  const changes = [{ kind: 'crash', of: 'process' }, { kind: 'rollout' }];
-  expect(await simulateService(chatTest, { ...options, orchestrator: { changes } })).toHaveLength(seeds);
+test.each([
+  ['alone', alone, 1],
+  ['as three nodes and two clients', asNodeOrClient, 5],
+])('%s, the chat keeps its logins, its limit and its ticks under faults', async (_, roleOf, nodes) => {
+  expect(await simulateService(() => chatTest(roleOf), { ...options, nodes })).toHaveLength(seeds);
+});
+
+test('a kill and a rollout of three nodes log nobody out', async () => {
+  const orchestrator = { controller: 'stateful-set', changes: [{ kind: 'crash', of: 'process' }, { kind: 'rollout' }] };
+  expect(await simulateService(() => chatTest(asNode), { ...options, orchestrator })).toHaveLength(seeds);
 });

@@ -25,7 +25,7 @@ beforeAll(async () => {
   const installed = await run(pnpm, args, { cwd, shell: process.platform === 'win32' });
   await registry.close();
   expect(installed).toMatchObject({ status: 0 });
-  for (const name of ['three-chats', 'chat', 'chat-page']) {
+  for (const name of ['three-chats', 'serve-chat', 'chat', 'chat-page']) {
     const source = readFileSync(join(root, 'apps/examples/src', `${name}.ts`), 'utf8');
     writeFileSync(join(cwd, `${name}.js`), (await transform(source, { loader: 'ts' })).code);
   }
@@ -43,9 +43,9 @@ test('each adapter works from CommonJS, the one for Keyv with its version 6', as
 
 test('in a browser, a kill and a rollout of the chat log nobody out', async ({ skip }) => {
   if (missingBrowser !== undefined) skip(missingBrowser);
-  const ports = (await freePorts(4)).map(String);
-  const env = { ...process.env, ANNOUNCE: '*/2 * * * * *' };
-  const chats = new Terminal(process.execPath, ['three-chats.js', ...ports], { cwd, env });
+  const [PORT] = (await freePorts(1)).map(String);
+  const env = { ...process.env, PORT, ANNOUNCE: '*/2 * * * * *' };
+  const chats = new Terminal(process.execPath, ['three-chats.js'], { cwd, env });
   onTestFinished(async () => void (await chats.kill()));
   const browser = await startBrowser();
   onTestFinished(() => browser.close());
@@ -54,7 +54,7 @@ test('in a browser, a kill and a rollout of the chat log nobody out', async ({ s
   async function visitor(name: string) {
     const page = await browser.newPage();
     page.setDefaultTimeout(60_000);
-    await page.goto(`http://127.0.0.1:${ports[0]}`);
+    await page.goto(`http://127.0.0.1:${PORT}`);
     const state = page.getByRole('status');
     async function submit(label: string, text: string) {
       await page.getByLabel(label).fill(text);

@@ -35,7 +35,7 @@ export async function checkChart(programs: Programs): Promise<void> {
   symlinkSync(join(root, 'deployments'), join(home, 'deployments'));
   writeFileSync(join(home, 'values.json'), JSON.stringify(values));
   writeFileSync(join(home, 'backup.key'), randomBytes(32).toString('base64'), { mode: 0o600 });
-  const kubelet = new Kubelet(programs, ['engram', 'start'], 'IPv6');
+  const kubelet = new Kubelet(programs, () => ['engram', 'start'], 'IPv6');
   await startControlPlane(programs, kubelet.address);
   await step('guards', () => checkGuards(sh));
 

@@ -29,14 +29,6 @@ export function installFromConda(directory: string, packageByProgram: Readonly<R
   return join(prefix, 'bin');
 }
 
-export function installPm2(): string {
-  const version = 'pm2@7.0.4';
-  const bin = join(cache, version, 'node_modules/.bin');
-  if (!existsSync(join(bin, 'pm2')))
-    run('npm', 'install', '--prefix', join(cache, version), '--ignore-scripts', '--no-audit', '--no-fund', version);
-  return bin;
-}
-
 export function run(command: string, ...args: string[]): void {
   if (spawnSync(command, args, { stdio: 'inherit' }).status !== 0)
     throw new Error(`${command} ${args.join(' ')} has failed.`);

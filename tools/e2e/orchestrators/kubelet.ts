@@ -1,6 +1,6 @@
 /**
  * Stands in for the scheduler and the kubelet, which need a container runtime. A pod is a process with a network namespace of its
- * own on a bridge. It is probed and stopped as its manifest says. A pod that crashes is reported, and not restarted.
+ * own on a bridge. It is probed and stopped as its manifest says. A pod that crashes is reported, unless that is expected.
  */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { formatAddress } from '@engram/kernel';
 import { Agent, request } from 'undici';
 import { api, core, watch } from './control-plane.js';
-import { environmentOf, type Pod } from './pod-spec.js';
+import { processOf, type Pod } from './pod-spec.js';
 import { until, type Environment, type Programs } from './programs.js';
 
 export interface RunningPod {
@@ -22,6 +22,7 @@ export interface RunningPod {
   env?: Environment;
   child?: ChildProcess;
   isReady?: boolean;
+  hasRestarted?: boolean;
   killAtMs?: number;
 }
 
@@ -35,19 +36,25 @@ const prober = new Agent({ connect: { rejectUnauthorized: false }, pipelining: 0
 
 export class Kubelet {
   readonly #programs: Programs;
-  /** What runs in place of any image. */
-  readonly #command: readonly string[];
+  /** What runs in place of an image. */
+  readonly #commandOf: (image: string) => readonly string[];
   readonly #family: (typeof families)['IPv4'];
   readonly #running = new Map<string, RunningPod>();
   readonly #seen = new Set<string>();
   /** Pods that have crashed, or were killed at the end of their grace period. */
   readonly problems: string[] = [];
+  /** Images whose pods are expected to crash. They restart in place. */
+  readonly crashingImages = new Set<string>();
   /** Machines that get no new pods. */
   readonly cordoned = new Set<string>();
 
-  constructor(programs: Programs, command: readonly string[], family: keyof typeof families = 'IPv4') {
+  constructor(
+    programs: Programs,
+    commandOf: (image: string) => readonly string[],
+    family: keyof typeof families = 'IPv4',
+  ) {
     this.#programs = programs;
-    this.#command = command;
+    this.#commandOf = commandOf;
     this.#family = families[family];
   }
 
@@ -109,7 +116,7 @@ export class Kubelet {
   async #run(running: RunningPod): Promise<void> {
     const { pod, machine, ip, network } = running;
     const { name, uid } = pod.metadata;
-    const [{ command = this.#command, args = [] }] = pod.spec.containers;
+    const [{ image, command = this.#commandOf(image) }] = pod.spec.containers;
     const programs = this.#programs;
     await api('POST', `${core}/pods/${name}/binding`, { metadata: { name }, target: { name: machine } });
     await programs.run(
@@ -121,24 +128,35 @@ export class Kubelet {
       ip -n ${network} link set eth0 up
       ip -n ${network} link set lo up`,
     );
-    running.env = await environmentOf(pod, ip, programs.home);
+    const { env, args } = await processOf(pod, ip, programs.home);
+    running.env = env;
     await report(pod, { phase: 'Running', podIP: ip, podIPs: [{ ip }] });
-    const child = programs.start(name, ['nsenter', `--net=/run/netns/${network}`, ...command, ...args], running.env);
-    running.child = child;
-    programs.note(`${name} starts at ${ip}`);
-    void this.#probe(running, child);
-    void this.#stopWhenDeleted(running, child);
-
-    const [code, signal] = await once(child, 'exit');
-    programs.note(`${name} ends with ${code ?? signal}`);
-    // SIGTERM itself ends only a process that has not begun its work.
-    if (code !== 0 && signal !== 'SIGTERM') this.problems.push(`${name} has ended with ${code ?? signal}`);
+    const line = ['nsenter', `--net=/run/netns/${network}`, ...command, ...args];
+    const mayCrash = this.crashingImages.has(image);
+    let end = await this.#runContainer(running, line);
+    while (mayCrash && !running.killAtMs) {
+      running.hasRestarted = true;
+      end = await this.#runContainer(running, line);
+    }
+    if (end !== 0 && end !== 'SIGTERM' && !mayCrash) this.problems.push(`${name} has ended with ${end}`);
     await programs.run('ip', 'netns', 'delete', network);
-    await report(pod, { phase: code === 0 ? 'Succeeded' : 'Failed', conditions: [] });
+    await report(pod, { phase: end === 0 ? 'Succeeded' : 'Failed', conditions: [] });
     if (running.killAtMs)
       await api('DELETE', `${core}/pods/${name}`, { gracePeriodSeconds: 0, preconditions: { uid } });
     await rm(join(programs.home, 'volumes', uid), { recursive: true, force: true });
     this.#running.delete(uid);
+  }
+
+  /** Resolves to the exit code or the signal. */
+  async #runContainer(running: RunningPod, line: readonly string[]): Promise<number | string> {
+    const { name } = running.pod.metadata;
+    const child = (running.child = this.#programs.start(name, line, running.env));
+    this.#programs.note(`${name} starts at ${running.ip}`);
+    void this.#probe(running, child);
+    void this.#stopWhenDeleted(running, child);
+    const [code, signal] = await once(child, 'exit');
+    this.#programs.note(`${name} ends with ${code ?? signal}`);
+    return code ?? signal;
   }
 
   async #probe(running: RunningPod, child: ChildProcess): Promise<void> {

@@ -5,22 +5,20 @@ import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { serviceCases } from './cases.js';
-import { installKubernetes, installPm2, run } from './install.js';
+import { installKubernetes, run } from './install.js';
 import { root } from './programs.js';
 
 const usage = `npm run orchestrators -- [CASE…] [--steps 4,rollout,drain,1] [--megabytes N] [--keep-logs]
 
-Runs the recipes of docs/deploy.md under load, and fails if a write is lost or a call fails.
+Deploys services under load, and fails if a write is lost or a call fails.
 It needs Linux, root, iproute2, and micromamba or conda. Without a case, it runs all.
 
-  defaults     the Deployment with Kubernetes' default strategy, grace period and probe
-  deployment   the Deployment of the recipe, with 100 MB
-  statefulset  the StatefulSet of the recipe
-  pm2          pm2 reload; its only step is rollout
-  chart        the server's Helm chart on IPv6, with its guards and its backup; its steps are fixed
+  clients      the recipe of docs/deploy.md: eight pods of the chat beside three plain nodes
+  deployment   pods of startClusterNode without lasting disks, with 100 MB
+  defaults     the same with Kubernetes' default strategy, grace period and probe, and 0.1 MB
+  chart        the server's Helm chart on IPv6, with its guards and its backup
 
-Each case begins with three nodes, and a number in --steps scales to it.`;
+--steps and --megabytes apply to deployment and defaults. They begin with three pods, and a number in --steps scales to it.`;
 
 async function main(): Promise<void> {
   const { values, positionals } = parseArgs({
@@ -34,9 +32,9 @@ async function main(): Promise<void> {
   });
   if (values.help) return console.log(usage);
   const { steps, megabytes } = values;
-  const all = [...Object.keys(serviceCases), 'chart'];
+  const all = ['clients', 'deployment', 'defaults', 'chart'];
   const names = positionals.length > 0 ? positionals : all;
-  const known = names.includes('pm2') ? /^rollout$/ : /^(?:rollout|drain|[1-9]\d?)$/;
+  const known = /^(?:rollout|drain|[1-9]\d?)$/;
   for (const name of names) if (!all.includes(name)) throw new Error(`There is no case "${name}".\n\n${usage}`);
   for (const step of steps ? steps.split(',') : [])
     if (!known.test(step)) throw new Error(`There is no step "${step}".\n\n${usage}`);
@@ -44,11 +42,12 @@ async function main(): Promise<void> {
     throw new Error('--megabytes must be above 0, and at most 500.');
   if (process.platform !== 'linux' || process.getuid!() !== 0)
     throw new Error('This needs Linux and root, for its namespaces.');
-  if (names.includes('chart'))
+  if (names.includes('clients')) run('npm', 'run', '--silent', '--prefix', root, 'build');
+  else if (names.includes('chart'))
     run('npm', 'run', '--silent', '--prefix', root, 'build', '-w', '@engram/kernel', '-w', '@engram/server');
 
   for (const name of names) {
-    const programs = name === 'pm2' ? installPm2() : installKubernetes();
+    const programs = installKubernetes();
     const PATH = [programs, dirname(process.execPath), '/usr/sbin:/usr/bin:/sbin:/bin'].join(':');
     const home = mkdtempSync(join(tmpdir(), 'engram-orchestrator-'));
     const logs = mkdtempSync(join(tmpdir(), `engram-logs-${name}-`));

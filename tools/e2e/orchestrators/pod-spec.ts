@@ -6,15 +6,16 @@ import type { Environment } from './programs.js';
 
 export interface Pod {
   readonly metadata: { name: string; uid: string; deletionGracePeriodSeconds?: number };
-  readonly spec: { containers: [Container]; volumes: Volume[] };
+  readonly spec: { containers: [Container]; volumes?: Volume[] };
 }
 
 interface Container {
+  readonly image: string;
   readonly command?: string[];
   readonly args?: string[];
   readonly env: { name: string; value?: string; valueFrom?: Source }[];
   readonly ports?: { name: string; containerPort: number }[];
-  readonly volumeMounts: { name: string; mountPath: string }[];
+  readonly volumeMounts?: { name: string; mountPath: string }[];
   readonly readinessProbe?: {
     httpGet: { scheme: string; path: string; port: number | string };
     periodSeconds: number;
@@ -32,22 +33,29 @@ type Volume = {
   secret?: { secretName: string; items?: { key: string; path: string }[] };
 };
 
-/** Creates the volumes below `home`. Nothing is mounted: a variable that names a mount point gets its directory instead. */
-export async function environmentOf({ metadata, spec }: Pod, ip: string, home: string): Promise<Environment> {
-  const [{ env: variables, volumeMounts }] = spec.containers;
+/** Creates the volumes below `home`. Nothing is mounted: a variable or argument that names a mount point gets its directory instead. */
+export async function processOf(
+  { metadata, spec }: Pod,
+  ip: string,
+  home: string,
+): Promise<{ env: Environment; args: string[] }> {
+  const [{ env: variables, args = [], volumeMounts = [] }] = spec.containers;
   const fields: Environment = { 'metadata.name': metadata.name, 'status.podIP': ip };
   const directories: Environment = {};
-  for (const volume of spec.volumes) directories[volume.name] = await createVolume(volume, metadata.uid, home);
+  for (const volume of spec.volumes ?? []) directories[volume.name] = await createVolume(volume, metadata.uid, home);
   const env: Environment = {};
   for (const { name, value = '', valueFrom } of variables) {
     const text = valueFrom
       ? await valueOf(valueFrom, fields)
       : value.replaceAll(/\$\((\w+)\)/g, (reference, earlier: string) => env[earlier] ?? reference);
-    if (text === undefined) continue;
-    const mount = volumeMounts.find(({ mountPath }) => `${text}/`.startsWith(`${mountPath}/`));
-    env[name] = mount ? directories[mount.name] + text.slice(mount.mountPath.length) : text;
+    if (text !== undefined) env[name] = mounted(text);
   }
-  return env;
+  return { env, args: args.map(mounted) };
+
+  function mounted(text: string): string {
+    const mount = volumeMounts.find(({ mountPath }) => `${text}/`.startsWith(`${mountPath}/`));
+    return mount ? directories[mount.name] + text.slice(mount.mountPath.length) : text;
+  }
 }
 
 async function createVolume(

@@ -1,11 +1,9 @@
-/** Takes the example service through the steps of a recipe, under load. */
+/** Takes `blob-store.ts` through rollouts and scaling, under load. */
 import { readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { build } from 'esbuild';
 import { BlobLoad } from './blob-load.js';
-import { root, type Programs } from './programs.js';
-
-export const recipes = join(root, 'apps/examples/deploy');
+import { root, type Programs } from '../programs.js';
 
 export interface Orchestrator {
   /** Where clients reach the service. */
@@ -18,7 +16,7 @@ export async function bundleService({ home }: Programs): Promise<void> {
   // For the native add-on of the lock.
   symlinkSync(join(root, 'node_modules'), join(home, 'node_modules'));
   await build({
-    entryPoints: [join(root, 'apps/examples/src/blob-store.ts')],
+    entryPoints: [join(import.meta.dirname, 'blob-store.ts')],
     outfile: join(home, 'blob-store.mjs'),
     bundle: true,
     format: 'esm',

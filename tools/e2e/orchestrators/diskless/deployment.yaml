@@ -38,7 +38,6 @@ spec:
               valueFrom: { configMapKeyRef: { name: blobs-founding, key: nodes, optional: true } }
             - { name: PEERS, value: blobs-peers }
             - { name: DATA, value: /data }
-            - { name: LEAVE, value: permanent }
           readinessProbe:
             httpGet: { path: /ready, port: 8080 }
             periodSeconds: 2

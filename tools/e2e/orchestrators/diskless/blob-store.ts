@@ -1,4 +1,4 @@
-// A service that keeps its data through deploys. The files in ../deploy run it under Kubernetes and PM2.
+// A service whose pods are nodes without lasting disks, and hand their data over in a deploy.
 //
 //   POST /blobs  stores the body, and answers with its hash    GET /blobs/HASH  returns it
 //   POST /ticket answers with a number above all earlier ones  GET /ready       is the readiness probe
@@ -10,8 +10,7 @@ import { dnsSource } from '@engram/discovery';
 import { formatAddress } from '@engram/kernel';
 import { Blobs, hashOf } from './blobs.js';
 
-const { POD_NAME, POD_IP = '127.0.0.1', PEERS, CLUSTER_KEY, FOUNDING_NODES, LEAVE } = process.env;
-const { DATA = 'data', NODE_APP_INSTANCE = '0' } = process.env;
+const { POD_NAME, POD_IP = '127.0.0.1', PEERS, CLUSTER_KEY, FOUNDING_NODES, DATA } = process.env;
 
 const inKubernetes = (id: string): ClusterNodeOptions => ({
   id,
@@ -24,19 +23,8 @@ const inKubernetes = (id: string): ClusterNodeOptions => ({
   ...(FOUNDING_NODES && { expect: Number(FOUNDING_NODES) }),
 });
 
-const inPm2 = (worker: number): ClusterNodeOptions => ({
-  id: `worker-${worker}`,
-  dataDirectory: `${DATA}/${worker}`,
-  // A reload starts this process before it stops the one that has the directory.
-  waitForDirectoryMs: 330_000,
-  listen: `127.0.0.1:${7946 + worker}`,
-  // The first three workers form the cluster, and further ones join it.
-  join: ['127.0.0.1:7946', '127.0.0.1:7947', '127.0.0.1:7948'],
-});
-
 const blobs = new Blobs();
-const options = POD_NAME ? inKubernetes(POD_NAME) : inPm2(Number(NODE_APP_INSTANCE));
-const started = startClusterNode({ cluster: 'blobs', ...options }, blobs);
+const started = startClusterNode({ cluster: 'blobs', ...inKubernetes(POD_NAME!) }, blobs);
 let isReady = false;
 let isStopping = false;
 
@@ -58,7 +46,6 @@ async function answer(request: IncomingMessage): Promise<[status: number, body: 
   return blob?.length ? [200, blob] : [404, 'not found'];
 }
 
-// It listens before the node has started, because PM2 stops the old worker only then.
 const server = createServer(async (request, response) => {
   const [status, body] = await answer(request).catch((error: unknown) => [503, String(error)] as const);
   response.writeHead(status, isStopping ? { connection: 'close' } : {}).end(body);
@@ -72,7 +59,7 @@ async function stop(): Promise<void> {
   await new Promise((resolve) => server.close(resolve));
   const [node, bytes, began] = [await started, blobs.bytes, performance.now()];
   // A leave that gives up rejects, and so ends the process with an error.
-  await node.leave({ permanent: LEAVE === 'permanent' });
+  await node.leave({ permanent: true });
   console.log(`left with ${bytes} bytes in ${Math.ceil(performance.now() - began)} ms`);
   process.exit(0);
 }

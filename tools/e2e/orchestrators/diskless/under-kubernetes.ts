@@ -1,13 +1,13 @@
-/** Installs the example service by the commands of docs/deploy.md. */
+/** Installs `blob-store.ts` as a Deployment. */
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { recipes, type Orchestrator } from './blob-service.js';
-import { endpointsOf, startControlPlane } from './control-plane.js';
-import { Kubelet } from './kubelet.js';
-import { until, type Programs } from './programs.js';
+import { type Orchestrator } from './blob-service.js';
+import { endpointsOf, startControlPlane } from '../control-plane.js';
+import { Kubelet } from '../kubelet.js';
+import { until, type Programs } from '../programs.js';
 
-/** All that the recipe sets differently from Kubernetes' defaults for a rollout. */
+/** All that the manifest sets differently from Kubernetes' defaults for a rollout. */
 const tuning = [
   '/spec/strategy',
   '/spec/template/spec/terminationGracePeriodSeconds',
@@ -15,18 +15,14 @@ const tuning = [
   '/spec/template/spec/containers/0/readinessProbe/timeoutSeconds',
 ];
 
-export async function underKubernetes(
-  programs: Programs,
-  kind: 'deployment' | 'statefulset',
-  { hasDefaults = false } = {},
-): Promise<Orchestrator> {
+export async function underKubernetes(programs: Programs, { hasDefaults = false } = {}): Promise<Orchestrator> {
   const kubectl = (...args: string[]): Promise<string> => programs.run('kubectl', ...args);
-  const kubelet = new Kubelet(programs, [process.execPath, 'blob-store.mjs']);
+  const kubelet = new Kubelet(programs, () => [process.execPath, 'blob-store.mjs']);
   await startControlPlane(programs, kubelet.address);
   await kubelet.start();
   const hosts = endpointsOf('blobs');
 
-  let manifest = join(recipes, `${kind}.yaml`);
+  let manifest = join(import.meta.dirname, 'deployment.yaml');
   if (hasDefaults) {
     const patch = JSON.stringify(tuning.map((path) => ({ op: 'remove', path })));
     const patched = await kubectl('patch', '--local', '-f', manifest, '--type=json', '-p', patch, '--output=yaml');
@@ -40,7 +36,7 @@ export async function underKubernetes(
     `--from-literal=cluster-key=${randomBytes(32).toString('base64')}`,
   );
   await kubectl('create', 'configmap', 'blobs-founding', '--from-literal=nodes=3');
-  await kubectl('apply', '-f', join(recipes, 'services.yaml'), '-f', manifest);
+  await kubectl('apply', '-f', join(import.meta.dirname, 'services.yaml'), '-f', manifest);
   await take('3');
   // With the defaults, every later pod has `expect` too, and must not form a second cluster.
   if (!hasDefaults) await kubectl('delete', 'configmap', 'blobs-founding');
@@ -49,7 +45,7 @@ export async function underKubernetes(
   async function take(step: string): Promise<void> {
     const before = kubelet.pods;
     if (step === 'rollout') {
-      await kubectl('rollout', 'restart', `${kind}/blobs`);
+      await kubectl('rollout', 'restart', 'deployment/blobs');
       await kubelet.settled(before.length, (pod) => !before.includes(pod));
     } else if (step === 'drain') {
       const podsOn = (name: string): number => before.filter((pod) => pod.machine === name).length;
@@ -61,7 +57,7 @@ export async function underKubernetes(
       ]);
       kubelet.cordoned.delete(machine);
     } else {
-      await kubectl('scale', `${kind}/blobs`, `--replicas=${step}`);
+      await kubectl('scale', 'deployment/blobs', `--replicas=${step}`);
       await kubelet.settled(Number(step));
     }
     await until('the endpoints of the Service', () => hosts().length === kubelet.pods.length);
