@@ -17,6 +17,7 @@ test.each([
   ['a follower and a stale one', { b: {}, c: { isStale: true } }, {}, 'behind', false],
   ['the primary and a stale follower', { a: {}, c: { isStale: true } }, {}, 'whole', true],
   ['a stale primary and a follower', { a: { isStale: true }, c: {} }, {}, 'behind', false],
+  ['all replicas, two of them stale', { a: { isStale: true }, b: { isStale: true }, c: {} }, {}, 'behind', true],
   ['a former replica', { d: { hasEntries: true } }, { mayFormerReplicaLead: true }, 'behind', false],
   ['an empty former replica', { d: {} }, { mayFormerReplicaLead: true }, 'gone', false],
   ['a former replica of memories', { d: { hasEntries: true } }, {}, 'gone', false],

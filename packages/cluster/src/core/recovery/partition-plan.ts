@@ -84,10 +84,12 @@ export function planPartitions(
     const hasPrimary = isLeft(placement.primary) && !endOf(placement.primary).isStale;
     // A stale replica has no say in a failover, so it counts only beside a primary that can refill it.
     const counted = hasPrimary ? left : left.filter((id) => !endOf(id).isStale);
-    const hasMajority = 2 * counted.length > replicas.length;
+    const hasEveryWrite = 2 * counted.length > replicas.length;
+    // Stale replicas wait only for absent ones.
+    const hasMajority = hasEveryWrite || left.length === replicas.length;
     const outlook: PartitionOutlook = {
       partition,
-      state: end === undefined ? 'gone' : isMapCurrent && hasMajority ? 'whole' : 'behind',
+      state: end === undefined ? 'gone' : isMapCurrent && hasEveryWrite ? 'whole' : 'behind',
       left: left.length,
       copies: replicas.length,
       end: end && { epoch: end.epoch, seq: end.seq },
