@@ -31,6 +31,8 @@ export interface Host {
   readonly encryption?: Pick<Relaying, 'connectPlain' | 'encrypt'>;
   /** Whether keys encrypt the connections. A simulation could not replay TLS from a seed. @internal */
   readonly hasRealSockets?: boolean;
+  /** Whether no other process has the node's key. It then has nothing to encrypt, and runs where TLS takes no such keys. */
+  readonly isAlone?: boolean;
   /** A simulated machine has none. @internal */
   readonly memoryLimits?: () => MemoryLimits;
   /** Draws the random text of an authentication. @default 32 random bytes */

@@ -13,7 +13,7 @@ export {
   type KeyMaterial,
   type RingKey,
 } from './keyring.js';
-export { hasPskSuite, pskSuite } from './psk-tls.js';
+export { hasPskSuite, pskSuite, pskWarning } from './psk-tls.js';
 export { jsonSafe } from '../json-safe.js';
 export { lengthenShortTurns } from './long-work.js';
 export { checkSignal, onAbort } from './caller-signal.js';

@@ -15,6 +15,11 @@ export const pskSuite: SecureContextOptions = {
   secureOptions: constants.SSL_OP_NO_TICKET,
 };
 
-/** Whether the result of `tls.getCiphers()` has the suite. Deno and FIPS mode lack it. Bun before 1.5 lists it, but ignores the key. */
-export const hasPskSuite = (ciphers: readonly string[], bun: string = process.versions['bun'] ?? ''): boolean =>
-  !/^1\.[0-4]\./.test(bun) && ciphers.includes(pskSuite.ciphers!.toLowerCase());
+/** Whether the result of `tls.getCiphers()` has the suite. Deno and FIPS mode lack it. */
+export const hasPskSuite = (ciphers: readonly string[]): boolean => ciphers.includes(pskSuite.ciphers!.toLowerCase());
+
+/** Bun before 1.5 lists the suite, but fails its handshakes. A process without peers works there, so it is not refused. */
+export const pskWarning = (bun: string = process.versions['bun'] ?? ''): string | undefined =>
+  /^1\.[0-4]\./.test(bun)
+    ? `Bun ${bun} lacks TLS with pre-shared keys, so no connection with a key will succeed; use Bun 1.5 or newer`
+    : undefined;

@@ -148,3 +148,15 @@ test('the timeout of the handshake allows for the round trip of TLS', async () =
   await a.until('failed');
   expect(JSON.stringify([a.events, a.logged])).toContain('within 40 ms');
 });
+
+test.each([
+  [false, [expect.stringContaining('Bun 1.5')]],
+  [true, []],
+])('an old Bun takes keys, and warns unless the node is alone: %s', (isAlone, expected) => {
+  process.versions['bun'] = '1.4.5';
+  onTestFinished(() => void delete process.versions['bun']);
+  const warnings: string[] = [];
+  const log = { warn: (_: object, message: string) => void warnings.push(message) };
+  const keys = peerKeysOf({ keyring: new Keyring(key), tls: undefined }, { ...machineHost(), isAlone }, log)!;
+  expect([warnings, keys.encryption === undefined]).toEqual([expected, isAlone]);
+});

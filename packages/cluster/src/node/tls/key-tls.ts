@@ -1,6 +1,6 @@
 import { getCiphers, TLSSocket } from 'node:tls';
 import { EngramError, OptionsError, type Log, type NodeId } from '@engram/kernel';
-import { hasPskSuite } from '@engram/kernel/internal/node';
+import { hasPskSuite, pskWarning } from '@engram/kernel/internal/node';
 import { type ByteStream, PeerKeys } from '@engram/peers';
 import type { PeerEncryption } from '@engram/peers/internal/node';
 import { encryptedFormat } from '../../core/cluster-formats.js';
@@ -19,12 +19,14 @@ export function peerKeysOf(
 ): PeerKeys | undefined {
   if (!keyring) return undefined;
   const keys = new PeerKeys(keyring.secrets(), host.nonce);
-  if (!host.hasRealSockets || (tls && !tls.isOptional)) return keys;
+  if (!host.hasRealSockets || host.isAlone || (tls && !tls.isOptional)) return keys;
   if (!hasPskSuite(getCiphers()))
     throw new OptionsError(
       'keys',
       'need TLS with pre-shared keys, which this runtime lacks; give certificates in the option tls, or use Node.js without FIPS mode, or Bun 1.5 or newer',
     );
+  const warning = pskWarning();
+  if (warning) log.warn({}, warning);
   keys.encryption = new KeyTls(log);
   return keys;
 }

@@ -54,6 +54,7 @@ async function startAt(
   let node: ClusterNodeHandle | undefined;
   const host: Host = {
     ...site.host,
+    isAlone: !peers,
     divert: {
       claims: isClient,
       take: (stream, first) =>

@@ -1,7 +1,7 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { connect as connectTls, createServer as createTlsServer, getCiphers } from 'node:tls';
 import { EngramError, OptionsError, parseAddress } from '@engram/kernel';
-import { findKey, hasPskSuite, pskSuite, usedKey, type Keyring } from '@engram/kernel/internal/node';
+import { findKey, hasPskSuite, pskSuite, pskWarning, usedKey, type Keyring } from '@engram/kernel/internal/node';
 import { systemCode } from '../file-system.js';
 
 /** The part of a `net.Socket` that the log uses. */
@@ -31,6 +31,8 @@ export function machineSockets(keyring: Keyring | undefined): Sockets {
     );
   if (keyring && typeof keyring.onReplaced !== 'function')
     throw new OptionsError('keyring', 'is of an earlier release; import Keyring from @engram/replication');
+  const warning = keyring && pskWarning();
+  if (warning) process.emitWarning(warning);
   return {
     connect(address) {
       const to = parseAddress(address)!;
