@@ -11,6 +11,8 @@ export interface AdapterBus {
   readonly members: { readonly reachable: readonly { readonly name: string }[]; get(name: string): unknown };
   /** Present from the first `handle` until the members are known. It never rejects, and is read only before sending. */
   readonly joining?: Promise<void> | undefined;
+  /** Lets the bus put off its own end while messages are unsent. */
+  drainWhile?(isSending: () => boolean): void;
   on(
     type: 'dead' | 'left' | 'restarted',
     listener: (event: { readonly member: { readonly name: string } }) => void,

@@ -85,6 +85,7 @@ export class Peers<Message> {
     this.#topic = topic;
     this.#receiver = receiver;
     this.#sender = this.#count = Math.floor(swim.host.random() * 2 ** 47);
+    swim.drainWhile?.(() => this.#isSending);
   }
 
   get #names(): string[] {
@@ -177,7 +178,10 @@ export class Peers<Message> {
   }
 
   get #isFlushing(): boolean {
-    if (this.#state === 'open') return false;
+    return this.#state !== 'open' && this.#isSending;
+  }
+
+  get #isSending(): boolean {
     return (
       this.#held !== undefined ||
       this.#questions.size > 0 ||

@@ -187,6 +187,10 @@ export class NamedStore<Value> implements Store<Value> {
   async *scan(prefix = '', options: ValueOptions = {}): AsyncIterableIterator<[key: string, value: Value]> {
     checkOptions('scan', options, { timeoutMs: true });
     const [bytes, timeoutMs] = [this.#prefix + binaryOf('prefix', prefix, keyBytesMax), this.#timeoutOf(options)];
+    // Otherwise clearing a cache would miss a write that nobody has awaited.
+    const earlier = this.#ports.caller.afterCallsOf(bytes);
+    const terms = { timeoutMs, late: 'The calls before this scan did not end in time.', isWrite: false };
+    if (earlier) await this.#watched('store.scan', async () => void (await this.#ports.calls.settle(earlier, terms)));
     for (const scan = new RowScan(this.#ports, bytes, timeoutMs); !scan.isDone; ) {
       const read = scan.next();
       // A trace gets the result, and the rows have keys.

@@ -82,6 +82,14 @@ export class StoreCaller {
     });
   }
 
+  /** Resolves after the calls so far of the keys with a prefix. Undefined if there are none. */
+  afterCallsOf(prefix: Binary): Promise<unknown> | undefined {
+    const ends: Promise<void>[] = [];
+    for (const [key, queue] of this.#queues)
+      if (key.startsWith(prefix)) ends.push(new Promise((resolve) => void queue.push(async () => resolve())));
+    return ends.length > 0 ? Promise.all(ends) : undefined;
+  }
+
   /** A primary that has lost power never ends its streams, so calls do not wait for that. */
   primaryChanged(partition: number): void {
     const attempts = this.#routes[partition]?.attempts;

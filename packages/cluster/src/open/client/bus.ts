@@ -17,6 +17,7 @@ export class Bus {
   readonly name: string;
   readonly host: ServiceHost;
   readonly members = { reachable: [] as readonly Member[], get: (name: string): boolean => this.#names.has(name) };
+  isSending = (): boolean => false;
   readonly #topic: string;
   readonly #router: Router;
   readonly #devices: Devices;
@@ -42,6 +43,10 @@ export class Bus {
   /** The adapter asks only when it has something to send. */
   get joining(): Promise<void> | undefined {
     return this.#joining?.then(this.#devices.keepAlive());
+  }
+
+  drainWhile(isSending: () => boolean): void {
+    this.isSending = isSending;
   }
 
   on(type: string, listener: (event: { readonly member: Member }) => void): () => void {

@@ -16,6 +16,8 @@ import { Leases } from './leases.js';
 import { closedError, Router } from './router.js';
 
 const callMs = 10_000;
+/** As long as `io.close()` waits for a process that takes no messages. */
+const drainMs = 2_000;
 const advice = /* @__PURE__ */ new Advice('service');
 
 type Work<Result> = (turn: Turn) => Result | PromiseLike<Result>;
@@ -33,6 +35,8 @@ export class Client implements Cluster {
   readonly #buses = new Map<string, Bus>();
   /** Ends a watch. */
   readonly #watches = new Set<() => void>();
+  /** Counts the calls of the store that begin from now on. Undefined once they are refused. */
+  #storeCalls: { open: number } | undefined = { open: 0 };
   #closed: Promise<void> | undefined;
 
   constructor(ports: ConnectionsPorts, host: ServiceHost) {
@@ -49,7 +53,7 @@ export class Client implements Cluster {
       partitions: settings.partitions,
       primaries: this.#router,
       calls: this.#calls,
-      callWatch: { run: (method, name, call) => this.#run(method, name, call) },
+      callWatch: { run: (method, name, call) => this.#callStore(method, name, call) },
     });
     this.storePorts = { ...store, watches: { add: (...watch) => this.#watching(() => store.watches.add(...watch)) } };
     this.#router.onPrimaryChanged = (partition) => store.caller.primaryChanged(partition);
@@ -136,13 +140,19 @@ export class Client implements Cluster {
     if (!metrics.isReady || !metrics.hasQuorum) throw new EngramError('not_ready', `Node ${node} is not ready.`);
   }
 
-  #run<Result>(method: string, name: unknown, call: () => Promise<Result>): Promise<Result> {
-    return this.#callWatch.run(method, name, call).finally(this.#ports.devices.keepAlive());
+  #callStore<Result>(method: string, name: unknown, call: () => Promise<Result>): Promise<Result> {
+    const calls = this.#storeCalls;
+    if (!calls) return Promise.reject(closedError());
+    const release = this.#ports.devices.keepAlive();
+    calls.open++;
+    return this.#callWatch.run(method, name, call).finally(() => (calls.open--, release()));
   }
 
   /** A call ends after its release, so that a process which exits next leaves no lease behind. */
   #takeTurn<Result>(method: string, name: string, call: () => Promise<Result>): Promise<Result> {
-    return this.#run(method, name, () => call().finally(() => this.#leases.released(keyOfTurn(name))));
+    return this.#callWatch
+      .run(method, name, () => call().finally(() => this.#leases.released(keyOfTurn(name))))
+      .finally(this.#ports.devices.keepAlive());
   }
 
   #watching(begin: () => () => void): () => void {
@@ -158,11 +168,21 @@ export class Client implements Cluster {
 
   async #close(): Promise<void> {
     const { clock } = this.#ports.devices;
-    const isBusy = (): boolean =>
-      Object.entries(this.#callWatch.metrics()).some(([method, { open }]) => method.startsWith('store.') && open > 0);
+    const waitWhile = async (isBusy: () => boolean, endsAtMs: number): Promise<void> => {
+      while (isBusy() && nowMs(clock) < endsAtMs) await sleep(clock, 5);
+    };
     for (const end of this.#watches) end();
     await this.#turns.close();
-    for (const endsAtMs = nowMs(clock) + callMs; isBusy() && nowMs(clock) < endsAtMs; ) await sleep(clock, 5);
+    // An open call may need further ones. After those, a loop of calls must not keep this from ending.
+    const endsAtMs = nowMs(clock) + callMs;
+    for (const next of [{ open: 0 }, undefined]) {
+      const calls = this.#storeCalls!;
+      this.#storeCalls = next;
+      await waitWhile(() => calls.open > 0, endsAtMs);
+    }
+    const isSending = (): boolean => [...this.#buses.values()].some((bus) => bus.isSending());
+    await waitWhile(isSending, nowMs(clock) + drainMs);
+    if (isSending()) this.#ports.log.warn({}, 'the last messages of Socket.IO may not have reached every process');
     await this.#router.close();
     this.#calls.end();
   }

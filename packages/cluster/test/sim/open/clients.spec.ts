@@ -1,5 +1,6 @@
 import { Server } from 'socket.io';
 import { expect, test } from 'vitest';
+import { keyvStore } from '../../../src/adapters/keyv.js';
 import { schedule } from '../../../src/adapters/schedule.js';
 import { socketIoAdapter } from '../../../src/adapters/socket-io.js';
 import { Directory, key, peers, Processes } from './processes.js';
@@ -129,6 +130,39 @@ test('close finishes the open writes, and hands a schedule over at once', async 
   );
   await world.run(2_800);
   expect(ticks.map((tick) => tick - ticks[0])).toEqual([0, 1, 2, 3, 4, 5]);
+});
+
+test('close ends a loop of calls at once, and leaves none in doubt', async () => {
+  const { world, one, other } = await oneDirectory();
+  const store = one.cluster.store();
+  let count = 0;
+  const loop = (async () => {
+    for (;;) count = await store.increment('n');
+  })().catch(({ code, details }) => [code, details.indeterminate]);
+  const nested = store.update('a', () => one.cluster.host.sleep(100).then(() => store.increment('b')));
+  await world.settle(one.cluster.close(), 1_000);
+  expect([await loop, await nested]).toEqual([['shutting_down', undefined], 1]);
+  expect(await world.settle(other.cluster.store().get('n'))).toBe(count);
+});
+
+test.each([0, 100])('close sends what a server of Socket.IO has emitted %i ms after its start', async (ms) => {
+  const { world, one, other } = await oneDirectory();
+  const heard = [];
+  new Server({ adapter: socketIoAdapter(other.cluster) }).on('news', (news) => heard.push(news));
+  await world.run(100);
+  const from = new Server({ adapter: socketIoAdapter(one.cluster) });
+  if (ms) await world.run(ms);
+  from.serverSideEmit('news', 1);
+  await world.settle(one.cluster.close(), 1_000);
+  expect(heard).toEqual([1]);
+});
+
+test('clearing a cache deletes the writes before it that nobody has awaited', async () => {
+  const { world, one } = await oneDirectory();
+  const cache = keyvStore(one.cluster);
+  for (const value of [1, 2]) void cache.set('a', value);
+  await world.settle(cache.clear());
+  expect(await world.settle(cache.get('a'))).toBeUndefined();
 });
 
 test('messages of Socket.IO arrive once and in order through a takeover, and a crashed server is not waited for', async () => {
