@@ -229,8 +229,7 @@ export function nextMoves(
   const isRepair = (from: NodeId | undefined): boolean => from === undefined || !isAlive(from);
   const nodes = [...standings.keys()];
   const planned = withVacatingDecommissioned(map);
-  const canTake = (node: NodeId): boolean => isAlive(node) && standings.get(node) !== 'paused';
-  const targets = planAroundNewcomers(withoutLost(planned, isLost), newcomersIn(map), canTake, {
+  const targets = planAroundNewcomers(withoutLost(planned, isLost), newcomersIn(map), isSound, {
     strategy,
     full: nodes.filter((id) => standings.get(id) === 'full'),
     avoided: nodes.filter((id) => !isSound(id)),

@@ -88,3 +88,9 @@ test('a stored map keeps the probations and the copies reached', () => {
   const content = { ...contentOf(cluster('a! b c?', 'abc')), copiesReached: 2 };
   expect(clusterMapCodec.decode(clusterMapCodec.encode(content))).toMatchObject(content);
 });
+
+test('a repair does not wait for a proven node to which moves stall', () => {
+  const standingOf = (id) => (id === 'z' ? 'doubtful' : undefined);
+  const { content } = nextMoves(cluster('a b x? z', 'abz', 'ab'), () => true, 'random', { standingOf });
+  expect(content.table.map(({ moving }) => moving.to).join('')).toBe('xxxxxx');
+});

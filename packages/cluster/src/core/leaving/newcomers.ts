@@ -67,7 +67,7 @@ export function eligibleToVote(
 /**
  * Plans a table in which newcomers get no primary role, and only the replicas that no proven node can take.
  *
- * @param canTake Whether a move to the node can begin.
+ * @param canTake Whether the node is alive, and moves to it make progress.
  */
 export function planAroundNewcomers(
   map: ClusterMap,
