@@ -5,7 +5,7 @@ import { hubPartition, type Delivery, type HubCall, type ResultOf } from '../pro
 import { closedError, type Router } from './router.js';
 
 const joinMs = 10_000;
-/** How long the members of an earlier hub may take to find the next one. Their messages wait meanwhile. */
+/** How long the members may take to subscribe again, after a hub has moved or failed. Their messages wait meanwhile. */
 const rejoinMs = 3_000;
 const retryMs = 100;
 
@@ -25,7 +25,7 @@ export class Bus {
   readonly #onLeft = new Set<(event: { readonly member: Member }) => void>();
   #names = new Set<string>();
   #listed: readonly string[] = [];
-  /** Members of an earlier hub that the present one has not listed yet. */
+  /** Members from before that, which the hub has not listed yet. */
   #awaited: readonly string[] = [];
   #cancelAwaiting: (() => void) | undefined;
   #joining: Promise<void> | undefined;
@@ -106,6 +106,8 @@ export class Bus {
           hasWarned = true;
           this.#log.warn({ err: error }, 'Socket.IO gets no messages of other processes, and keeps trying');
         }
+        // What has ended this subscription, such as a stall of the node, may have ended those of the others too.
+        stamp = '';
         await this.#router.changed(retryMs);
       }
     }
@@ -114,7 +116,7 @@ export class Bus {
 
   #noteMembers({ stamp, members }: Delivery, earlierStamp: string): void {
     if (!members) return;
-    if (earlierStamp !== '' && hubOf(stamp) !== hubOf(earlierStamp)) {
+    if (this.#names.size > 0 && hubOf(stamp) !== hubOf(earlierStamp)) {
       this.#awaited = [...this.#names];
       this.#cancelAwaiting?.();
       this.#cancelAwaiting = after(this.#devices.clock, rejoinMs, () => this.#setMembers(this.#listed, []));

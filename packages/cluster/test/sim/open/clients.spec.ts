@@ -183,6 +183,21 @@ test('messages of Socket.IO arrive once and in order through a takeover, and a c
   expect(await world.settle(stays.fetchSockets(), 1_000)).toEqual([]);
 });
 
+test('no message of Socket.IO is lost between two processes while their node stalls', async () => {
+  const { world, holder, one, other } = await oneDirectory();
+  const servers = [one, other].map(({ cluster }) => new Server({ adapter: socketIoAdapter(cluster) }));
+  let heard = 0;
+  for (const server of servers) server.on('news', () => heard++);
+  await world.run(100);
+  for (const stallMs of [5_000, 6_000, 9_000, 13_000]) {
+    holder.pause(stallMs);
+    await world.run(stallMs - 500);
+    for (const server of servers) server.serverSideEmit('news');
+    await world.run(5_000);
+  }
+  expect(heard).toBe(8);
+});
+
 test('a process is refused whose settings contradict those of its directory', async () => {
   const { world, directory } = await oneDirectory();
   const [withPeers, finer] = [{ peers, key }, { partitions: 8 }].map((options) => world.add({ directory, options }));
