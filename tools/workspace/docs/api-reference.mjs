@@ -35,7 +35,7 @@ const unnamed = {
   '@engram/discovery': ['Failure'],
   '@engram/kernel': ['Id', 'RingKey'],
   '@engram/memory': ['Database'],
-  '@engram/peers': ['MessageFns'],
+  '@engram/peers': ['MessageFns', 'ResponseOf'],
   '@engram/replication': ['EffectKinds', 'LegacyEvent', 'LegacyWireMessage', 'Renamed'],
   '@engram/rpc': [
     'HandlerOf',
@@ -43,7 +43,6 @@ const unnamed = {
     'Requiring',
     'FirstMethods',
     'SecondMethods',
-    'ResponseOf',
     'StreamsOf',
     'MessageFns',
     'Builtin',
