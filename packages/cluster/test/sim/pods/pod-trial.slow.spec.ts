@@ -75,3 +75,7 @@ test.each([
 test('jobs that vanish just as all pods stop make no leave reject', async () => {
   expect((await runPodTrial(setUpOf(208))).violations).toEqual([]);
 });
+
+test('pods that all stop do not wait for a release that was rolled back', async () => {
+  expect((await runPodTrial(setUpOf(305))).violations).toEqual([]);
+});
