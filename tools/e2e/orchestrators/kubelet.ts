@@ -168,7 +168,7 @@ export class Kubelet {
     const url = `${httpGet.scheme}://${formatAddress({ host: ip, port })}${httpGet.path}`;
     for (let failures = 0, last = ''; ; await sleep(periodSeconds * 1_000)) {
       const answer = await request(url, { dispatcher: prober, signal: AbortSignal.timeout(timeoutSeconds * 1_000) })
-        .then(async ({ statusCode, body }) => `${statusCode} ${await body.text()}`)
+        .then(async ({ statusCode, body }) => `${statusCode} ${(await body.text()).split('\n')[0]}`)
         .catch(String);
       if (running.killAtMs || hasEnded(child)) return;
       if (answer !== last) this.#programs.note(`${pod.metadata.name} is probed: ${(last = answer)}`);

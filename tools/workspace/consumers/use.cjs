@@ -63,6 +63,12 @@ module.exports = async function use(
   await assert.rejects(start(), (error) => isOurs(error) && error.code === 'data_directory_locked');
   await node.close();
 
+  // The handles stay open, and the program must end all the same.
+  const handles = [1, 2].map(() => cluster.openCluster({ directory: `${directory}/shared` }));
+  const counts = await Promise.all(handles.map((handle) => handle.store().increment('visits')));
+  assert.equal(counts.sort().join(), '1,2');
+  assert.equal(await asEach(() => handles[0].lock('lock', seen)), 'a,b');
+
   const opening = engine.openMemoryNode({ id: 'one', dataDirectory: `${directory}/memories`, log });
   if (process.env.WITHOUT_NODE_MODULES) return assert.rejects(opening, /lmdb is not installed/);
   const memories = await opening;
