@@ -13,7 +13,7 @@ import {
 import type { Failovers } from './failovers.js';
 import type { FailureSigns } from './failure-signs.js';
 import { hasHandOver, holdersIn, stillVacating } from './leaving/leave-marks.js';
-import { withCopiesReached, withProven } from './leaving/newcomers.js';
+import { canRegainMajority, withCopiesReached, withProven } from './leaving/newcomers.js';
 import type { TableBatches } from './leaving/table-batches.js';
 import type { MapWriter } from './map-writer.js';
 import type { MoveTargets } from './move-targets.js';
@@ -164,10 +164,11 @@ export class ControllerDuties {
     const { stabilizationMs, founding } = this.#options;
     const isThere = (id: NodeId): boolean => this.#canStore(id);
     const standingOf = (id: NodeId): TargetStanding | undefined => this.#standingOf(id, now);
-    // While a node is being decommissioned, or a newcomer has gone with replicas, moves do not wait for stable membership.
+    // While a node is being decommissioned, or newcomers must give replicas up, moves do not wait for stable membership.
     const isHurried = stillVacating(map).length > 0;
     const mayBalance =
       isHurried ||
+      canRegainMajority(map) ||
       map.roster.some(
         ({ id, state }) =>
           state === 'decommissioning' || (neighbours.isNewcomer(id) && isLost(id) && holdersIn(map).has(id)),

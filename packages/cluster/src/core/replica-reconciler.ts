@@ -173,10 +173,13 @@ export class ReplicaReconciler {
 
   /** Hands over every partition of this node, each to its most advanced replica. Is called repeatedly until `until`. */
   handAllOver(map: ClusterMap, until: Instant, now: Instant): void {
+    // Nobody can lead without the only voter, and only as their primary can it drop newcomers that have gone by its return.
+    const isOnlyVoter = map.voters.length === 1 && map.voters[0]!.id === this.#self;
     for (const [partition, placement] of map.table.entries()) {
       const handover = this.#handovers.get(partition);
       if (handover) this.#askAgain(partition, placement, handover, now);
-      else this.#beginHandOver(map, partition, undefined, until, now);
+      else if (!isOnlyVoter || !placement.followers.every((id) => this.#ports.isDispensable?.(id)))
+        this.#beginHandOver(map, partition, undefined, until, now);
     }
   }
 

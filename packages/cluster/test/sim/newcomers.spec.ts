@@ -31,6 +31,27 @@ test.each([
   expect(await count(first)).toBe(2);
 });
 
+test('one node that leaves to return gives a script no primary role', async () => {
+  const { cluster, first, count, add } = await service(1);
+  const [script] = await add(1);
+  await cluster.sim.settle(first.within((node) => node.leave({ permanent: false })));
+  script.kill();
+  first.restart();
+  await cluster.until(() => first.isReady, 15_000);
+  expect(await count(first)).toBe(2);
+});
+
+test('a node that scripts have replaced during its restart takes the majorities back', async () => {
+  const { cluster, first, count, add } = await service(2);
+  const [second, scripts] = [cluster.nodes[1], await add(2)];
+  await cluster.sim.settle(second.within((node) => node.leave({ permanent: false })));
+  expect(await cluster.until(() => first.node.driver.map().roster.length === 3, 3_000)).toBe(true);
+  second.restart();
+  await cluster.run(3_000);
+  for (const script of scripts) script.kill();
+  expect(await count(first)).toBe(2);
+});
+
 test('one script after another does not complete a new cluster', async () => {
   const { first, count, add } = await service(1);
   for (const _ of [1, 2]) (await add(1))[0].kill();

@@ -32,6 +32,10 @@ test.each([
   ['the only vote passes to the proven node', 'a- x? y? z', 'a', '', 'az'],
   ['newcomers take over from nodes that leave', 'a- b x? y?', 'abx', '', 'abxy'],
   ['also from the only one', 'a- x?', 'a', '', 'ax'],
+  ['a node that returns takes a seat from a majority of newcomers', 'a b x? y?', 'axy', '', 'axyb'],
+  ['of which one then goes', 'a b x? y?', 'axyb', '', 'axb'],
+  ['but not while that node is down', 'a b x? y?', 'axy', 'b', undefined],
+  ['nor from a minority', 'a b c x?', 'abx', '', undefined],
 ])('voters: %s', (_title, nodes, voters, down, expected) => {
   const next = nextVoters(cluster(nodes, voters), (id) => !down.includes(id));
   expect(next?.map(({ id }) => id).join('')).toBe(expected);

@@ -6,13 +6,14 @@ import type { NodeId } from '@engram/kernel';
 import {
   contentOf,
   planPlacement,
+  replicasOf,
   type BalanceOptions,
   type ClusterMap,
   type MapContent,
   type RosterNode,
   type TargetPlacement,
 } from '@engram/placement/core';
-import { isVacating } from './leave-marks.js';
+import { isVacating, stillVacating } from './leave-marks.js';
 
 /** From this format on, the map has `probation`, `copiesReached` and the mark `making-way`. */
 const probationFormat = 5;
@@ -34,6 +35,20 @@ export function newcomersIn(map: ClusterMap): ReadonlySet<NodeId> {
   const newcomers = new Set(map.roster.filter(isNewcomer).map(({ id }) => id));
   const majority = map.voters.length >= 3 || map.voters.some(({ id }) => newcomers.has(id)) ? 2 : 1;
   return provenIn(map).length >= majority ? newcomers : nobody;
+}
+
+/** Whether several newcomers would take the majority of a group with them, as after they have replaced nodes that restarted. */
+function dependsOn(newcomers: ReadonlySet<NodeId>, group: readonly NodeId[]): boolean {
+  const { length } = group.filter((id) => newcomers.has(id));
+  return length > 1 && 2 * length >= group.length;
+}
+
+/** Whether proven nodes can take the majority of a partition back from newcomers. */
+export function canRegainMajority(map: ClusterMap): boolean {
+  const newcomers = newcomersIn(map);
+  if (newcomers.size < 2) return false;
+  const { length: proven } = provenIn(map);
+  return map.table.map(replicasOf).some((group) => 2 * proven > group.length && dependsOn(newcomers, group));
 }
 
 /** The map in which the probation of some nodes has ended. Undefined if none of them was on probation. */
@@ -61,7 +76,13 @@ export function eligibleToVote(
     .filter((node) => isNewcomer(node) && stays(node))
     .sort((a, b) => +counts(b) - +counts(a) || +votes(b) - +votes(a))
     .slice(0, Math.max(0, seats - proven.length));
-  return map.roster.filter((node) => !isNewcomer(node) || votes(node) || seated.includes(node));
+  const voters = map.voters.map(({ id }) => id);
+  const mustYield = dependsOn(newcomers, voters) && stillVacating(map).length === 0;
+  return map.roster.flatMap((node) => {
+    if (!isNewcomer(node) || seated.includes(node)) return node;
+    if (!votes(node)) return [];
+    return mustYield ? { ...node, state: 'decommissioning' as const } : node;
+  });
 }
 
 /**
@@ -82,7 +103,17 @@ export function planAroundNewcomers(
     newcomers.has(node.id) && node.state === 'active' ? { ...node, state: 'draining' as const } : node,
   );
   const full = [...(options.full ?? []), ...proven.filter((id) => !canTake(id))];
-  const { table, underReplicated } = planPlacement({ ...map, roster }, undefined, { ...options, full });
+  const regained = map.table.map((placement) => {
+    const replicas = replicasOf(placement);
+    const spare = dependsOn(newcomers, replicas) && proven.find((id) => !replicas.includes(id) && canTake(id));
+    if (!spare) return placement;
+    const yielding = placement.followers.find((id) => newcomers.has(id));
+    return { ...placement, followers: placement.followers.map((id) => (id === yielding ? spare : id)) };
+  });
+  const { table, underReplicated } = planPlacement({ ...map, roster, table: regained }, undefined, {
+    ...options,
+    full,
+  });
   const filled = underReplicated.length > 0 ? planPlacement({ ...map, table }, undefined, options).table : table;
   return table.map((target, partition) => {
     const chosen = target.followers.length < map.policies.followersWanted ? filled[partition]! : target;
