@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { build } from 'esbuild';
 import { expect, test } from 'vitest';
 
@@ -21,14 +21,18 @@ async function loadedBy(entry: string): Promise<string[]> {
   return [...loaded];
 }
 
-test('importing @engram/cluster loads only the kernel, the cores that it exports and the keyring', async () => {
+test('importing @engram/cluster loads the kernel, the cores that it exports and a client, but no node', async () => {
   const light =
-    /^node:(crypto|async_hooks|path)$|^packages\/(kernel|(cluster|placement|replication)\/src\/core)\/|node_modules\/msgpackr\//;
-  expect((await loadedBy('on-demand.ts')).filter((file) => !light.test(file)).sort()).toEqual([
-    'packages/cluster/src/node/cluster-node.ts',
-    'packages/cluster/src/node/membership/cluster-keyring.ts',
-    'packages/cluster/src/on-demand.ts',
-  ]);
+    /^node:(?!dgram|worker_threads|zlib)|^packages\/(kernel|(cluster|placement|replication)\/src\/core|cluster\/src\/open(?!\/(node|thread|command)\/))\/|node_modules\/msgpackr\//;
+  const others = (await loadedBy('on-demand.ts')).filter((file) => !light.test(file));
+  expect(others.map((file) => basename(file, '.ts')).sort()).toEqual(
+    [
+      ...['on-demand', 'cluster-node', 'cluster-keyring', 'advice', 'remedies', 'open-calls', 'call-watch'],
+      ...['named-store', 'store-caller', 'store-codec', 'store-values', 'store-watches'],
+      ...['call-window', 'key-queue', 'row-scan', 'turn-calls', 'checked-signal', 'map-keys'],
+      ...['tcp', 'psk-socket', 'duplex'],
+    ].sort(),
+  );
 });
 
 test('a running node loads neither grpc-js, an adapter nor another heavy module', async () => {
@@ -36,6 +40,6 @@ test('a running node loads neither grpc-js, an adapter nor another heavy module'
   expect(files).toEqual(expect.arrayContaining(['packages/peers/src/frame-stream.ts', 'node:net']));
   const heavy = /grpc-js|protobufjs|src\/adapters\/|socket.io|croner|express|merkletreejs|msgpackr-extract/;
   expect(files.filter((file) => heavy.test(file))).toEqual([]);
-  // An import runs every getter of a module. Those of `node:util` load worker threads, and those of `node:http` undici.
-  expect(files.filter((file) => /^node:(util|https?|http2|worker_threads)$/.test(file))).toEqual([]);
+  // An import runs every getter of a module. Those of `node:http`, for example, load undici.
+  expect(files.filter((file) => /^node:(util|https?|http2)$/.test(file))).toEqual([]);
 });

@@ -2,8 +2,8 @@ import { lookup } from 'node:dns/promises';
 import { resolve } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import timers from 'node:timers';
-import { format } from 'node:util';
 import { instant, msBetween, type Clock, type Instant } from '@engram/kernel';
+import { jsonSafe } from '@engram/kernel/internal/node';
 import { pskSocket } from '../node/tls/psk-socket.js';
 import { connectTcp } from '../node/transport/tcp.js';
 import type { Devices } from './devices.js';
@@ -40,7 +40,9 @@ export function keepAlive(): () => void {
 
 /** A node outlives the test file that has started it, and Jest fails a run that uses the console of a finished one. */
 const write = (details: object, message: string): void =>
-  void process.stderr.write(`engram: ${message}${Object.keys(details).length > 0 ? format('', details) : ''}\n`);
+  void process.stderr.write(
+    `engram: ${message}${Object.keys(details).length > 0 ? ` ${JSON.stringify(jsonSafe(details))}` : ''}\n`,
+  );
 
 export const lookUp: Devices['lookUp'] = async (host) =>
   (await lookup(host, { all: true })).map(({ address }) => address);

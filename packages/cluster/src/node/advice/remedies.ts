@@ -131,6 +131,7 @@ export const remedies: readonly Remedy[] = [
   {
     server: 'decommission them. GET /api/v1/cluster/nodes shows their versions',
     library: 'remove them with removeNode()',
+    service: 'replace them',
   },
 
   // Memories
