@@ -33,7 +33,7 @@ export function startChat(cluster: Cluster, { name, secret, announce }: Settings
   const limit = rateLimit({
     limit: 20,
     windowMs: 60_000,
-    store: rateLimitStore(cluster, 'messages'),
+    store: rateLimitStore(cluster, 'messages', { durable: true }),
     keyGenerator: ({ session }) => session.user!,
   });
   schedule(cluster, 'announce', announce, ({ tick }) => io.emit('message', name, `It is ${tick.toISOString()}.`));
