@@ -27,7 +27,8 @@ export interface NodeMetrics {
     /** Those in `lostMajority`. */
     readonly withoutMajority: number;
   };
-  readonly redundancy: Redundancy;
+  /** A node always reports it. It is optional for programs that make up metrics, as in a test. */
+  readonly redundancy?: Redundancy;
   readonly replication: {
     /** The entries of this primary that its slowest follower lacks. */
     readonly lagEntries: number;
