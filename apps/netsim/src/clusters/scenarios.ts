@@ -106,8 +106,8 @@ export const clusterScenarios: readonly ClusterScenario[] = [
   {
     name: 'join',
     summary: 'A new node joins the running cluster, and is given replicas while clients write.',
-    // Replicas move once the cluster has been stable for ten seconds.
-    afterwardsMs: 20_000,
+    // Replicas move after the minute of probation, once the cluster has been stable for ten seconds.
+    afterwardsMs: 80_000,
     schedule: (names) => [{ atMs: calmMs, kind: 'join', node: `n${names.length + 1}` }],
   },
   {
