@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { request } from 'undici';
 import { freePorts } from './free-ports.js';
 import { startEtcdMember, type LocalServer } from './local-servers.js';
@@ -34,7 +35,7 @@ export class EtcdMembers {
   }
 
   /** The number of the member that leads the others. Asks those that are neither killed nor paused. */
-  async leader(): Promise<number> {
+  async leader(untilMs = performance.now() + 60_000): Promise<number> {
     for (const endpoint of this.endpoints) {
       const status = await request(`http://${endpoint}/v3/maintenance/status`, {
         method: 'POST',
@@ -46,7 +47,10 @@ export class EtcdMembers {
       if (status?.leader === status?.header.member_id && status?.leader !== undefined)
         return this.endpoints.indexOf(endpoint);
     }
-    throw new Error('no member of etcd leads');
+    if (performance.now() > untilMs) throw new Error('no member of etcd leads');
+    // A member that returns from a pause can force an election.
+    await pause(100);
+    return this.leader(untilMs);
   }
 
   async kill(...which: readonly number[]): Promise<void> {
