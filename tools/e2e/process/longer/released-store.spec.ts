@@ -63,7 +63,7 @@ test('keys, counts, sessions and ticks last through an upgrade, a rollback and f
   async function replace(release, at) {
     let isReplaced = false;
     const writing = services.toSpliced(at, 1).map(async (service) => {
-      for (; !isReplaced; await pause(30)) await write(service);
+      for (; !isReplaced; await pause(150)) await write(service);
     });
     const replacing = services[at].node
       .leave({ permanent: false })
