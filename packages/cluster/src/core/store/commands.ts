@@ -17,6 +17,7 @@ export const verbs = [
   'sequence',
   'tally',
   'tally-refused',
+  'tally-moved',
 ] as const;
 export const outcomes = ['done', 'unmet', 'full', 'not-a-number', 'out-of-range', 'too-old'] as const;
 
@@ -69,7 +70,7 @@ export interface Execution {
 
 export const isWrite = ({ verb }: Request): boolean =>
   verb === 'set' || verb === 'delete' || verb === 'increment' || verb === 'sequence';
-export const isTally = ({ verb }: Request): boolean => verb === 'tally' || verb === 'tally-refused';
+export const isTally = ({ verb }: Request): boolean => verb.startsWith('tally');
 /** Whether a call reads or writes the value of one key. */
 export const isStep = ({ verb }: Pick<Request, 'verb'>): boolean => verbs.indexOf(verb) <= verbs.indexOf('get');
 

@@ -14,6 +14,8 @@ test.each([
   ['tally', 5, [1, -1, -1], 4, [4]],
   ['tally', 1, [-1, -1], 0, [0]],
   ['tally', undefined, [-1], NaN, []],
+  ['tally-moved', 1, [3], 3, [3]],
+  ['tally-moved', 4, [3], 4, []],
   ['tally-refused', 4, [1], 'unmet', []],
   ['tally-refused', 5, [1, 1], 7, []],
 ])('with a limit of 5, %s on %s by %j gives %s, and saves %j', (verb, stored, steps, last, saves) => {

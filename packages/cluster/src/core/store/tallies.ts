@@ -21,11 +21,12 @@ export class Tallies {
 
   /**
    * Runs `tally`, or `tally-refused`, which counts only if the row has reached the limit. Their `ifVersion` is that limit.
+   * `tally-moved` has the count of the last primary, which cannot know whether its last save has arrived.
    * After the outcome `unmet`, the caller must use `increment`.
    */
   count({ verb, key, value, ifVersion: limit, ttlMs }: Request, row: Row | undefined, now: number): Result {
-    const [by, known] = [numberIn(value), this.#tallies.get(key)];
-    const saved = row ? numberIn(row.value) : 0;
+    const [saved, known] = [row ? numberIn(row.value) : 0, this.#tallies.get(key)];
+    const by = verb === 'tally-moved' ? Math.max(0, numberIn(value) - saved) : numberIn(value);
     if (Number.isNaN(saved + by) || (verb === 'tally-refused' && saved < limit)) return resultOf('unmet');
     let tally = known && known.expiresAt > now ? known : undefined;
     if (!tally && !row && by <= 0) return resultOf('done');

@@ -48,8 +48,8 @@ export class HitCounter {
     const { now } = this.#writer;
     return this.#tallies
       .unsaved(now)
-      .map(([{ key, saved, limit, expiresAt }, count]) =>
-        requestOf('tally', key, packNumber(count - saved), limit, expiresAt - now),
+      .map(([{ key, limit, expiresAt }, count]) =>
+        requestOf('tally-moved', key, packNumber(count), limit, expiresAt - now),
       );
   }
 

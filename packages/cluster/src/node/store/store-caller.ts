@@ -171,7 +171,7 @@ export class StoreCaller {
     let [isInDoubt, beganAt] = [false, 0];
     if (writes) route.open.add(number);
     for (let pauseMs = 10; ; pauseMs = Math.min(2 * pauseMs, 200)) {
-      let isSent = false;
+      let [isSent, isTooOld] = [false, false];
       try {
         if (writes && route.timeOffset === undefined) await this.#askTime(partition, route, endsAtMs);
         // Only a higher `lowestOpen` keeps an abandoned write from running after this one.
@@ -180,12 +180,15 @@ export class StoreCaller {
         if (writes && !isInDoubt) beganAt = nowMs(host.clock) + route.timeOffset!;
         isSent = writes;
         const command = this.#commandOf(request, route, number, beganAt);
-        this.#answer(group, request, await this.#attempt(partition, route, command, endsAtMs));
+        const response = await this.#attempt(partition, route, command, endsAtMs);
+        isTooOld = response.outcome === 'too-old';
+        this.#answer(group, request, response);
         isInDoubt = false;
         break;
       } catch (error) {
         isInDoubt ||= isSent && error instanceof EngramError && error.details['indeterminate'] === true;
-        const mayRepeat = this.#mayRepeat(error);
+        // A write in doubt keeps its time, so it stays too old.
+        const mayRepeat = this.#mayRepeat(error) && !(isTooOld && isInDoubt);
         this.#failUpTo(mayRepeat ? nowMs(host.clock) + pauseMs : Infinity, group, error, isInDoubt);
         if (mayRepeat) this.#failUpTo(nowMs(host.clock) + pauseMs, queue, error, false);
         dropEnded(queue);
@@ -247,7 +250,8 @@ export class StoreCaller {
   #attempt(partition: number, route: Route, command: Command, endsAtMs: number): Promise<Response> {
     return new Promise((resolve, reject) => {
       const primary = this.#ports.primaries.primaryOf(partition);
-      route.attempts.add(reject);
+      // A hit has no receipt, so it is repeated only once its attempt has failed.
+      if (!isTally(command)) route.attempts.add(reject);
       this.#send(primary, partition, command, endsAtMs).then(
         (response) => {
           route.attempts.delete(reject);

@@ -85,7 +85,7 @@ export class StorePrimary {
     if (verb === 'await-change') return resultOf((await this.#awaitChange(command)) ? 'done' : 'unmet');
     if (isHit && !countsHits) return resultOf('unmet');
     // A tally begins from a row that no write is about to change.
-    if (verb === 'tally' && this.#writing.has(key)) return this.#read(command, countsHits);
+    if (isHit && verb !== 'tally-refused' && this.#writing.has(key)) return this.#read(command, countsHits);
     if (isHit) return this.#hitCounter().count(command);
     if (verb === 'scan' && command.value === '' && this.#hits) await this.#hits.save();
     // An expiry goes through the log, or the next primary could undo it.

@@ -4,7 +4,7 @@ import { Receipts } from '../../../src/core/store/receipts.js';
 import { Leases } from '../../../src/open/client/leases.js';
 import { runClientTrial } from './client-trial.js';
 
-test.each([1, 2, 3, ...nightly(4, 5, 6)])(
+test.each([1, 2, 3, 5318, ...nightly(4, 5, 6)])(
   'the guarantees hold through clients under the faults of seed %i',
   async (seed) => {
     expect((await runClientTrial({ seed })).violations).toEqual([]);

@@ -37,7 +37,7 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
   const hasSmallLog = seed % 3 > 0 || losesMajority;
   // All processes have a state machine, or none, or every second one as in a deploy that adds it.
   const stateMachineEvery = losesInventory ? Infinity : [1, 1, 1, 2, 1, 2, Infinity][seed % 7]!;
-  let starts = 0;
+  let [starts, recoveries] = [0, 0];
   let appender: Machine<Ledger> | undefined;
   const ballast = losesMajority ? 0 : seed % 11 < 2 ? 120 : 20;
   const cache = ballast === 20 && seed % 11 < 6 ? new FullCache(storeBytesMax) : undefined;
@@ -126,6 +126,23 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     }
   }
 
+  /** Plain leaves can shrink the voters to one. If that disk is lost next, the cluster must say so, and a recovery must keep all data. */
+  async function recoverOnlyVoter(): Promise<boolean> {
+    const disks = cluster.nodes.map(({ node }) => node?.driver.card.storageId);
+    const witness = cluster.nodes.find(({ node }) => {
+      const voters = node?.lostMajority && node.driver.map()?.voters;
+      return voters?.length === 1 && !disks.includes(voters[0]!.storageId);
+    });
+    if (!witness || !nemesis.caused.some(({ kind }) => kind === 'stop')) return false;
+    recoveries++;
+    return (
+      await cluster.settle(
+        witness.within((node) => node.recover()),
+        200_000,
+      )
+    ).isNeeded;
+  }
+
   async function empty(): Promise<void> {
     const reader = random.pick(cluster.nodes);
     const keys = await cluster.settle(
@@ -188,7 +205,8 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     }
     const isIdle = ({ node }: Machine<Ledger>): boolean =>
       node !== undefined && Object.values(node.metrics().calls).every(({ open }) => open === 0);
-    if (!(await cluster.run(60_000, () => areReady() && cluster.nodes.every(isIdle), 200)))
+    const heals = () => cluster.run(60_000, () => areReady() && cluster.nodes.every(isIdle), 200);
+    if (!(await heals()) && !((await recoverOnlyVoter()) && (await heals())))
       throw new Error('the cluster did not heal');
     await empty();
     const haveEntries = (): boolean => !cluster.nodes.some((each) => lacksEntries(each, node.policies.partitions));
@@ -202,6 +220,7 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
   const facts = {
     ...history.counts,
     ...damage,
+    'recoveries from the loss of the only voter': recoveries,
     'runs of calls': runs,
     evictions: cache?.evictions ?? 0,
     faults: nemesis.caused.filter(({ of }) => of !== undefined).length,
