@@ -29,7 +29,7 @@ test('importing @engram/cluster loads the kernel, the cores that it exports and 
     [
       ...['on-demand', 'cluster-node', 'cluster-keyring', 'advice', 'remedies', 'open-calls', 'call-watch'],
       ...['named-store', 'store-caller', 'store-codec', 'store-values', 'store-watches'],
-      ...['call-window', 'key-queue', 'row-scan', 'turn-calls', 'checked-signal', 'map-keys'],
+      ...['attempts', 'chain', 'call-window', 'key-queue', 'row-scan', 'turn-calls', 'checked-signal', 'map-keys'],
       ...['tcp', 'psk-socket', 'duplex'],
     ].sort(),
   );

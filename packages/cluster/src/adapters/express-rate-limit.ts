@@ -8,6 +8,7 @@
  * @packageDocumentation
  */
 import { checkOptions, describeValue, OptionsError } from '@engram/kernel';
+import { unknownLimit } from '../core/store/tallies.js';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
 import type { NamedStore } from '../node/store/named-store.js';
 import type { StoreEntry } from '../node/store/store.js';
@@ -51,7 +52,8 @@ export interface RateLimitStore {
 /** Where the hits of a limiter are counted. */
 export interface RateLimitStoreOptions extends AdapterOptions {
   /**
-   * Whether an admitted request waits until its hit is on disk. If not, a crash of a node forgets about two seconds of hits.
+   * Whether an admitted request waits until its hit is on disk. If not, a crash of a node forgets about two seconds of hits,
+   * and of earlier ones less than 1 % of the limit.
    * @default false with `openCluster` and a fixed `limit` of 20 or more; otherwise true
    */
   readonly durable?: boolean;
@@ -88,32 +90,33 @@ export function rateLimitStore(
   const prefix = `express-rate-limit:${name}`;
   const store = node.store(prefix) as NamedStore<number>;
   const call = callOptionsOf(options);
-  let [ttlMs, hasLimiter] = [60_000, false];
+  const host = hostOf(node);
+  let [window, hasLimiter] = [{ ...call, ttlMs: 60_000 }, false];
   // A `keyGenerator` may return a number, or nothing for a missing header. The limiter's own store counts those too.
   const keyOf = (key: unknown): string => storeKeyOf(String(key));
-  const add = (key: string, by: number) => store.incrementEntry(keyOf(key), by, { ...call, ttlMs });
+  const add = (key: string, by: number) => store.incrementEntry(keyOf(key), by, window);
   let counting: ReturnType<typeof countingOf>;
   const tally = (key: string, by: number) =>
     counting && (counting.verb === 'tally' || by >= 0)
-      ? store.tally(counting.verb, keyOf(key), by, counting.limit, { ...call, ttlMs })
+      ? store.tally(counting.verb, keyOf(key), by, counting.limit, window)
       : undefined;
   /** Counts in RAM where that is allowed and possible, and otherwise in the row. */
   const count = (key: string, by: number, inRow: () => Promise<StoreEntry<number> | undefined>) =>
     tally(key, by)?.then((entry) => (entry === 'unmet' ? inRow() : entry)) ?? inRow();
   const hitsOf = (entry: StoreEntry<number>, least: number): RateLimitHits => ({
     totalHits: Math.max(least, entry.value),
-    resetTime: new Date(hostOf(node).now() + (entry.ttlMs ?? ttlMs)),
+    resetTime: new Date(host.now() + (entry.ttlMs ?? window.ttlMs)),
   });
   return {
     prefix,
     init(limiter) {
       const { windowMs } = limiter;
       counting = isCluster(node) ? countingOf(limiter, durable) : undefined;
-      if (hasLimiter && windowMs !== ttlMs)
+      if (hasLimiter && windowMs !== window.ttlMs)
         console.warn(
-          `Two limiters share the rateLimitStore ${name}, so windowMs ${ttlMs} is ignored. Give each a store with its own name.`,
+          `Two limiters share the rateLimitStore ${name}, so windowMs ${window.ttlMs} is ignored. Give each a store with its own name.`,
         );
-      [ttlMs, hasLimiter] = [windowMs, true];
+      [window, hasLimiter] = [{ ...call, ttlMs: windowMs }, true];
     },
     async get(key) {
       const entry = await count(key, 0, () => store.getEntry(keyOf(key), call));
@@ -139,7 +142,7 @@ function countingOf(
 ): { readonly verb: 'tally' | 'tally-refused'; readonly limit: number } | undefined {
   const isFixed = typeof limit === 'number' && limit >= 1 && limit <= Number.MAX_SAFE_INTEGER;
   if (!(durable ?? (!isFixed || limit < volatileLimitMin)))
-    return { verb: 'tally', limit: isFixed ? limit : Number.MAX_SAFE_INTEGER };
+    return { verb: 'tally', limit: isFixed ? limit : unknownLimit };
   // A refused hit that is taken back must have been in the row.
   return isFixed && !skipFailedRequests && !skipSuccessfulRequests ? { verb: 'tally-refused', limit } : undefined;
 }

@@ -10,6 +10,7 @@
 import type { ServerResponse } from 'node:http';
 import { checkOptions, describeValue, OptionsError } from '@engram/kernel';
 import { Store as BaseStore, type SessionData } from 'express-session';
+import { Chain } from '../node/calls/chain.js';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
 import type { NamedStore } from '../node/store/named-store.js';
 import type { Store } from '../node/store/store.js';
@@ -77,8 +78,8 @@ class ClusterSessionStore extends BaseStore {
   readonly #store: Store<Row>;
   readonly #options: AdapterOptions;
   readonly #rows: SessionRows;
-  /** The open responses of each loaded session. `destroy` is told only the id. */
-  readonly #responses = new Map<string, Set<ServerResponse>>();
+  /** The open responses that have loaded a session. `destroy` is told only the id. */
+  readonly #responses = new Chain<{ readonly id: string; readonly response: ServerResponse }>();
 
   constructor(store: Store<Row>, rows: SessionRows, options: AdapterOptions) {
     super();
@@ -92,10 +93,11 @@ class ClusterSessionStore extends BaseStore {
   }
 
   override createSession(...[request, loaded]: Parameters<BaseStore['createSession']>) {
+    const isReload = request.session !== undefined;
     const session = super.createSession(request, loaded);
     this.#rows.copied(loaded, session);
     // A pipelined response has no socket yet, and may never close.
-    if (request.res?.socket?.destroyed === false) this.#follow(session.id, request.res);
+    if (!isReload && request.res?.socket?.destroyed === false) this.#follow(session.id, request.res);
     return session;
   }
 
@@ -115,7 +117,7 @@ class ClusterSessionStore extends BaseStore {
 
   destroy(id: string, callback?: Callback): Promise<void> {
     const deleting = this.#store.delete(id, this.#options).then(() => undefined);
-    for (const response of this.#responses.get(id) ?? []) holdResponse(response, deleting);
+    for (const open of this.#responses.items()) if (open.id === id) holdResponse(open.response, deleting);
     return report(deleting, callback);
   }
 
@@ -142,13 +144,8 @@ class ClusterSessionStore extends BaseStore {
   }
 
   #follow(id: string, response: ServerResponse): void {
-    const responses = this.#responses.get(id) ?? new Set();
-    if (responses.has(response)) return;
-    this.#responses.set(id, responses.add(response));
-    response.once('close', () => {
-      responses.delete(response);
-      if (responses.size === 0) this.#responses.delete(id);
-    });
+    const link = this.#responses.add({ id, response });
+    response.on('close', () => this.#responses.remove(link));
   }
 
   async #forEach(visit: (id: string, row: Row) => unknown): Promise<void> {

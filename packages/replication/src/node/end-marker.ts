@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { msBetween, type Instant } from '@engram/kernel';
 import { CLEAN_SHUTDOWN_FILE, encodeCleanMark, type CleanShutdownMarker, type Lsn } from '../core/index.js';
-import { createWhole, ignoreMissing, withFile, writeFully, type LogFileSystem } from './file-system.js';
+import { createWhole, ignoreMissing, writeFully, type LogFile, type LogFileSystem } from './file-system.js';
 import { checksum } from './log-directory.js';
 
 const everyMs = 200;
@@ -18,6 +18,7 @@ export class EndMarker {
   #writtenAt: Instant | undefined;
   #writing: Promise<void> = Promise.resolve();
   #isQueued = false;
+  #file: LogFile | undefined;
 
   constructor(files: LogFileSystem, directory: string, { logId, nextLsn }: CleanShutdownMarker) {
     this.#files = files;
@@ -39,6 +40,7 @@ export class EndMarker {
   /** @param mark The end of a log that has not failed. It is written durably. */
   async close(mark: CleanShutdownMarker | undefined): Promise<void> {
     await this.#writing;
+    await this.#file?.close().catch(() => undefined);
     if (mark)
       await createWhole(this.#files, this.#directory, this.#path, encodeCleanMark(mark, checksum)).catch(
         () => undefined,
@@ -47,8 +49,8 @@ export class EndMarker {
 
   async #write(): Promise<void> {
     this.#isQueued = false;
-    const file =
+    this.#file ??=
       (await this.#files.openForWriting(this.#path).catch(ignoreMissing)) ?? (await this.#files.create(this.#path));
-    await withFile(file, () => writeFully(file, encodeCleanMark(this.#mark, checksum), 0));
+    await writeFully(this.#file, encodeCleanMark(this.#mark, checksum), 0);
   }
 }

@@ -3,6 +3,7 @@ import type { SessionData } from 'express-session';
 import type { NamedStore } from '../../node/store/named-store.js';
 import type { StoreEntry, StoreReadOptions } from '../../node/store/store.js';
 import type { AdapterOptions } from '../adapter-store.js';
+import { hiddenField } from './hidden-field.js';
 
 /** Both parts are JSON, as in other stores, so a session may hold instances of classes. */
 export interface Row {
@@ -35,7 +36,7 @@ export class SessionRows {
   readonly #options: AdapterOptions;
   readonly #readOptions: StoreReadOptions;
   readonly #host: ServiceHost;
-  readonly #known = new WeakMap<object, Known>();
+  readonly #known = hiddenField<Known>();
 
   constructor(
     store: NamedStore<Row>,
@@ -105,7 +106,8 @@ export class SessionRows {
     check?.(entry?.value);
     if (!entry) return;
     // A cookie that differs from the loaded one is the work of another request, and stays.
-    const isDue = areAlike(cookie, entry.value.cookie) ? !isNear(ttlMs, entry.ttlMs ?? ttlMs) : loaded === undefined;
+    const isAlike = entry.value.cookie === loaded || areAlike(cookie, entry.value.cookie);
+    const isDue = isAlike ? !isNear(ttlMs, entry.ttlMs ?? ttlMs) : loaded === undefined;
     // Any write that comes between has renewed the session too.
     if (isDue)
       await this.#store.set(id, { ...entry.value, cookie }, { ...this.#options, ttlMs, ifVersion: entry.version });
@@ -157,9 +159,15 @@ const rowOf = (session: SessionData): Row => ({
 });
 const isNear = (ms: number, otherMs: number): boolean => Math.abs(ms - otherMs) < ms * renewalShare;
 
+/** A cookie as express-session writes it, which is compared without parsing. */
+const cookieStart = /^\{"originalMaxAge":(\d+),"expires":"[\w:.-]*"(.*)$/s;
+
 /** Whether two cookies differ only in when they were renewed. Each renewal can take a millisecond off `originalMaxAge`. */
 function areAlike(cookie: string, other: string): boolean {
   if (cookie === other) return true;
+  const start = cookieStart.exec(cookie);
+  const otherStart = start && cookieStart.exec(other);
+  if (otherStart && start[2] === otherStart[2] && isNear(Number(start[1]), Number(otherStart[1]))) return true;
   const [a, b] = [JSON.parse(cookie), JSON.parse(other)];
   const moving = isNear(a.originalMaxAge, b.originalMaxAge) ? ['originalMaxAge', 'expires'] : [];
   return Object.keys({ ...a, ...b }).every(

@@ -70,7 +70,8 @@ export interface Execution {
 
 export const isWrite = ({ verb }: Request): boolean =>
   verb === 'set' || verb === 'delete' || verb === 'increment' || verb === 'sequence';
-export const isTally = ({ verb }: Request): boolean => verb.startsWith('tally');
+export const isTally = ({ verb }: Request): boolean =>
+  verb === 'tally' || verb === 'tally-refused' || verb === 'tally-moved';
 /** Whether a call reads or writes the value of one key. */
 export const isStep = ({ verb }: Pick<Request, 'verb'>): boolean => verbs.indexOf(verb) <= verbs.indexOf('get');
 
@@ -105,11 +106,12 @@ export function execute({ verb, key, value, ifVersion, ttlMs }: Request, executi
 const float64Mark = 0xcb;
 const float64 = new Uint8Array(8);
 const view = new DataView(float64.buffer);
+const byte = (at: number): number => float64[at]!;
 
 /** A number as a float of MessagePack, which is the only form that `increment` reads. */
 export function packNumber(number: number): Binary {
   view.setFloat64(0, number);
-  return String.fromCharCode(float64Mark, ...float64);
+  return String.fromCharCode(float64Mark, byte(0), byte(1), byte(2), byte(3), byte(4), byte(5), byte(6), byte(7));
 }
 
 /** NaN for any other value. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { numberIn, packNumber } from './commands.js';
-import { Tallies, talliesMax } from './tallies.js';
+import { Tallies, talliesMax, unknownLimit } from './tallies.js';
 
 const hit = (by: number, verb = 'tally', key = 'a') => ({ verb, key, value: packNumber(by), ifVersion: 5, ttlMs: 100 });
 const rowOf = (count?: number) =>
@@ -41,4 +41,19 @@ test('tallies are bounded, and saved ones make room', () => {
   expect(['new', '0'].map(outcomeOf)).toEqual(['unmet', 'done']);
   for (const [tally, count] of tallies.unsaved(0)) tally.saved = count;
   expect([tallies.unsaved(0), outcomeOf('new')]).toEqual([[], 'done']);
+});
+
+test.each([
+  ['a hit of a small limit', 100, 0, 1, 1, 1],
+  ['less than 1 % of the limit', 1_000, 50, 9, 1, 0],
+  ['1 % of the limit', 1_000, 50, 10, 1, 1],
+  ['the last hit of the limit', 1_000, 999, 1, 1, 1],
+  ['a hit that is taken back', 1_000, 50, -1, 1, 1],
+  ['a hit of an unknown limit', unknownLimit, 0, 1, 1, 1],
+  ['the hits of very many keys', 1_000, 0, 1, 257, 257],
+])('what is due of %s', (_, limit, stored, by, keys, due) => {
+  const tallies = new Tallies();
+  for (let key = 0; key < keys; key++)
+    tallies.count({ ...hit(by, 'tally', `${key}`), ifVersion: limit }, rowOf(stored), 0);
+  expect([tallies.unsaved(0, 'due').length, tallies.unsaved(0, 'all').length]).toEqual([due, keys]);
 });

@@ -7,6 +7,13 @@ import { numberIn, packNumber, resultOf, type Request, type Result } from './com
 import type { Binary, Row } from './rows.js';
 
 export const talliesMax = 4_096;
+/** As a limit: the limiter computes it for each request. */
+export const unknownLimit = Number.MAX_SAFE_INTEGER;
+/** Fewer hits than this share of their limit are not worth a write, until there are more tallies than `keptMax`. */
+const dueShare = 0.01;
+const keptMax = talliesMax / 16;
+
+export type Unsaved = 'all' | 'due';
 
 export interface Tally {
   readonly key: Binary;
@@ -25,7 +32,8 @@ export class Tallies {
    * After the outcome `unmet`, the caller must use `increment`.
    */
   count({ verb, key, value, ifVersion: limit, ttlMs }: Request, row: Row | undefined, now: number): Result {
-    const [saved, known] = [row ? numberIn(row.value) : 0, this.#tallies.get(key)];
+    const saved = row ? numberIn(row.value) : 0;
+    const known = this.#tallies.get(key);
     const by = verb === 'tally-moved' ? Math.max(0, numberIn(value) - saved) : numberIn(value);
     if (Number.isNaN(saved + by) || (verb === 'tally-refused' && saved < limit)) return resultOf('unmet');
     let tally = known && known.expiresAt > now ? known : undefined;
@@ -45,13 +53,17 @@ export class Tallies {
   }
 
   /** Returns the tallies with the count that their row lacks, and forgets those that add nothing to it. Refused hits are never saved. */
-  unsaved(now: number): (readonly [Tally, count: number])[] {
+  unsaved(now: number, which: Unsaved = 'all'): (readonly [Tally, count: number])[] {
     const due: [Tally, number][] = [];
+    const takesAll = which === 'all' || this.#tallies.size > keptMax;
     for (const tally of this.#tallies.values()) {
       const count = Math.min(tally.count, Math.max(tally.limit, tally.saved));
       if (tally.expiresAt <= now || tally.count === tally.saved) this.#tallies.delete(tally.key);
-      else if (count !== tally.saved) due.push([tally, count]);
+      else if (count !== tally.saved && (takesAll || isDue(tally))) due.push([tally, count]);
     }
     return due;
   }
 }
+
+const isDue = ({ count, saved, limit }: Tally): boolean =>
+  count - saved >= dueShare * limit || count < saved || count >= limit || limit === unknownLimit;

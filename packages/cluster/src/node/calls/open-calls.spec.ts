@@ -1,4 +1,4 @@
-import type { Clock } from '@engram/kernel';
+import { ManualClock, nowMs, type Clock } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { OpenCalls } from './open-calls.js';
 
@@ -11,4 +11,20 @@ test('a call that is open when the node closes is rejected, and leaves no timer'
   calls.end();
   await expect(call).rejects.toMatchObject({ code: 'shutting_down' });
   expect(timers.size).toBe(0);
+});
+
+test.each([1, 500, 501, 10_000])('a call of %i ms ends at its deadline, whatever began before it', (timeoutMs) => {
+  const clock = new ManualClock();
+  const [calls, ended] = [new OpenCalls(clock), []];
+  const add = (late, ms) =>
+    calls.add({ timeoutMs: ms, late, isWrite: false }, nowMs(clock) + ms, ({ message }) => ended.push(message));
+  add('long', 60_000);
+  clock.advance(100);
+  const [first, , last] = ['first', 'open', 'last'].map((name) => add(name, timeoutMs));
+  calls.remove(first);
+  clock.advance(timeoutMs - 1);
+  calls.remove(last);
+  expect(ended).toEqual([]);
+  clock.advance(1);
+  expect(ended).toEqual(['open']);
 });

@@ -1,4 +1,5 @@
-import { after, describeValue, EngramError, OptionsError, type Clock } from '@engram/kernel';
+import { after, describeValue, EngramError, nowMs, OptionsError, type Clock } from '@engram/kernel';
+import { Chain, type ChainLink } from './chain.js';
 
 /** How long a call may take, and how its errors describe it. */
 export interface CallTerms {
@@ -9,38 +10,77 @@ export interface CallTerms {
   readonly isWrite: boolean;
 }
 
-/** The calls of this process that its node has not answered yet. Each of them ends, whatever happens to the node. */
+interface OpenCall {
+  readonly terms: CallTerms;
+  readonly endsAtMs: number;
+  readonly reject: (error: EngramError) => void;
+  cancelTimer: (() => void) | undefined;
+}
+
+export type Deadline = ChainLink<OpenCall>;
+
+/** Most calls end within this time, and so never cost a timer. */
+const graceMs = 500;
+
+/**
+ * The calls of this process that its node has not answered yet. Each of them ends, whatever happens to the node.
+ *
+ * Invariant: a call has its own timer, or the shared one fires before its deadline and gives it one.
+ */
 export class OpenCalls {
   readonly #clock: Clock;
-  readonly #closed = new Set<() => void>();
+  readonly #open = new Chain<OpenCall>();
+  #cancelShared: (() => void) | undefined;
+  #hasEnded = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   /** Returns the result of the work. Rejects after the timeout, and when the node is closed; the work may go on. */
-  settle<Result>(work: Promise<Result>, { timeoutMs, late, isWrite }: CallTerms): Promise<Result> {
+  settle<Result>(work: Promise<Result>, terms: CallTerms): Promise<Result> {
     return new Promise((resolve, reject) => {
-      const fail = (code: 'deadline_exceeded' | 'shutting_down', message: string): void =>
-        reject(new EngramError(code, message, isWrite ? { details: { indeterminate: true } } : {}));
-      const cancel = after(this.#clock, timeoutMs, () => fail('deadline_exceeded', late));
-      const closed = (): void => {
-        // The work may never settle, and its timer would keep the process alive.
-        cancel();
-        fail('shutting_down', 'This node was closed meanwhile.');
-      };
-      this.#closed.add(closed);
-      void work.then(resolve, reject).finally(() => {
-        cancel();
-        this.#closed.delete(closed);
-      });
+      const deadline = this.add(terms, nowMs(this.#clock) + terms.timeoutMs, reject);
+      void work.then(resolve, reject).then(() => this.remove(deadline));
     });
   }
 
-  /** Rejects the calls that are left once the node is closed. */
-  end(): void {
-    for (const closed of this.#closed) closed();
+  /** `settle` for a caller that has a promise of its own. It must `remove` the result. */
+  add(terms: CallTerms, endsAtMs: number, reject: OpenCall['reject']): Deadline {
+    const call: OpenCall = { terms, endsAtMs, reject, cancelTimer: undefined };
+    if (terms.timeoutMs <= graceMs || this.#hasEnded) this.#startTimer(call);
+    else this.#cancelShared ??= after(this.#clock, graceMs, this.#startTimers);
+    return this.#open.add(call);
   }
+
+  remove(deadline: Deadline): void {
+    deadline.item?.cancelTimer?.();
+    this.#open.remove(deadline);
+  }
+
+  /** Rejects the calls that are left once the node is closed. Their work may never settle, and a timer would keep the process alive. */
+  end(): void {
+    this.#hasEnded = true;
+    this.#cancelShared?.();
+    for (const call of this.#open.items()) {
+      call.cancelTimer?.();
+      fail(call, 'shutting_down', 'This node was closed meanwhile.');
+    }
+  }
+
+  readonly #startTimers = (): void => {
+    this.#cancelShared = undefined;
+    for (const call of this.#open.items()) if (!call.cancelTimer) this.#startTimer(call);
+  };
+
+  #startTimer(call: OpenCall): void {
+    const leftMs = Math.max(0, call.endsAtMs - nowMs(this.#clock));
+    call.cancelTimer = after(this.#clock, leftMs, () => fail(call, 'deadline_exceeded', call.terms.late));
+  }
+}
+
+function fail({ terms, reject }: OpenCall, code: 'deadline_exceeded' | 'shutting_down', message: string): void {
+  reject(new EngramError(code, message, terms.isWrite ? { details: { indeterminate: true } } : {}));
 }
 
 /** @throws OptionsError unless the timeout is a positive number */

@@ -27,6 +27,6 @@ export interface CallerPorts {
   readonly log: Log;
   readonly partitions: number;
   readonly primaries: Primaries;
-  readonly calls: Pick<OpenCalls, 'settle'>;
+  readonly calls: Pick<OpenCalls, 'settle' | 'add' | 'remove'>;
   readonly callWatch: Pick<CallWatch, 'run'>;
 }

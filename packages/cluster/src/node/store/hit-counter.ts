@@ -1,6 +1,6 @@
 import { packNumber, sameExpiry, type Request, type Result } from '../../core/store/commands.js';
 import type { Binary } from '../../core/store/rows.js';
-import { Tallies, type Tally } from '../../core/store/tallies.js';
+import { Tallies, type Tally, type Unsaved } from '../../core/store/tallies.js';
 import type { BatchWriter } from './batch-writer.js';
 import { requestOf } from './store-caller.js';
 
@@ -20,9 +20,8 @@ export class HitCounter {
     this.#caller = caller;
   }
 
-  count(request: Request): Result {
-    const { now, replica } = this.#writer;
-    return this.#tallies.count(request, replica.image.rows.get(request.key, now), now);
+  count(request: Request, now: number): Result {
+    return this.#tallies.count(request, this.#writer.replica.image.rows.get(request.key, now), now);
   }
 
   /** Must precede another write of the key, which then finds the count in the row. */
@@ -34,11 +33,11 @@ export class HitCounter {
   }
 
   /** Writes the hits so far. What fails stays due. */
-  async save(): Promise<void> {
-    if (this.#saving) await this.#saving;
+  async save(which: Unsaved): Promise<void> {
+    while (this.#saving) await this.#saving;
     if (this.#writer.settledIn !== this.epoch) return;
-    await (this.#saving ??= Promise.allSettled(
-      this.#tallies.unsaved(this.#writer.now).map(([tally, count]) => this.#write(tally, count)),
+    await (this.#saving = Promise.allSettled(
+      this.#tallies.unsaved(this.#writer.now, which).map(([tally, count]) => this.#write(tally, count)),
     ).finally(() => (this.#saving = undefined)));
   }
 

@@ -1,5 +1,6 @@
 import { isWrite, underLease, type Request } from '../../core/store/commands.js';
 import { stepsMax } from '../../core/store/sequences.js';
+import type { Deadline } from '../calls/open-calls.js';
 import { commandBytes, type Response } from './store-codec.js';
 
 const sequenceBytesMax = 512 * 1024;
@@ -7,6 +8,7 @@ const sequenceBytesMax = 512 * 1024;
 export interface Call {
   readonly request: Request;
   readonly endsAtMs: number;
+  deadline: Deadline | undefined;
   isOver: boolean;
   resolve(response: Response): void;
   reject(error: unknown): void;

@@ -68,7 +68,7 @@ export class NamedStore<Value> implements Store<Value> {
     return this.#watched('store.get', async () => {
       checkOptions('get', options, { consistency: true, timeoutMs: true });
       return entryOf<Value>(
-        await this.#call(key, requestOf('get', this.#keyOf(key), consistencyOf(options)), this.#timeoutOf(options)),
+        await this.#send(key, requestOf('get', this.#keyOf(key), consistencyOf(options)), this.#timeoutOf(options)),
       );
     });
   }
@@ -127,7 +127,7 @@ export class NamedStore<Value> implements Store<Value> {
     options: StoreWriteOptions,
   ): Promise<StoreEntry<number> | undefined | 'unmet'> {
     return this.#watched('store.tally', async () => {
-      const response = await this.#call(
+      const response = await this.#send(
         key,
         requestOf(verb, this.#keyOf(key), packNumber(by), limit, ttlOf(options)),
         this.#timeoutOf(options),
@@ -226,8 +226,12 @@ export class NamedStore<Value> implements Store<Value> {
   }
 
   async #call(key: string, request: Request, timeoutMs: number): Promise<Response> {
+    return this.#checked(key, await this.#send(key, request, timeoutMs));
+  }
+
+  #send(key: string, request: Request, timeoutMs: number): Promise<Response> {
     const { caller, partitions } = this.#ports;
-    return this.#checked(key, await caller.call(partitionOf(key as SpaceId, partitions), request, timeoutMs));
+    return caller.call(partitionOf(key as SpaceId, partitions), request, timeoutMs);
   }
 
   #checked(key: string, response: Response): Response {

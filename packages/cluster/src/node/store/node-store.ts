@@ -2,6 +2,7 @@ import { EngramError, every } from '@engram/kernel';
 import type { LogEntry } from '@engram/replication';
 import type { Command } from '../../core/store/commands.js';
 import { never } from '../../core/store/rows.js';
+import type { Unsaved } from '../../core/store/tallies.js';
 import { answerPeers } from '../calls/peer-calls.js';
 import type { WriterPorts } from './batch-writer.js';
 import { ForkRepair } from './fork-repair.js';
@@ -59,6 +60,13 @@ export class NodeStore {
     return new NamedStore(name, this.#named);
   }
 
+  /** As in `StorePrimary`. */
+  serveAtOnce(partition: number, command: Command): Response | undefined {
+    return this.#ports.node.isClosing
+      ? undefined
+      : this.#primaries.get(partition)?.serveAtOnce(command, this.#countsHits);
+  }
+
   prepareFor(entries: readonly LogEntry[]): Promise<void> | undefined {
     return this.#ports.forks.prepareFor(entries);
   }
@@ -76,11 +84,11 @@ export class NodeStore {
   /** Before a stop: saves the hits of rate limits that were counted in RAM, and counts no more there. */
   stopCountingHits(): Promise<unknown> {
     this.#countsHits = false;
-    return this.#saveHits();
+    return this.#saveHits('all');
   }
 
-  #saveHits(): Promise<unknown> {
-    return Promise.all([...this.#primaries.values()].map((primary) => primary.saveHits()));
+  #saveHits(which: Unsaved): Promise<unknown> {
+    return Promise.all([...this.#primaries.values()].map((primary) => primary.saveHits(which)));
   }
 
   async close(): Promise<void> {
@@ -92,7 +100,8 @@ export class NodeStore {
   }
 
   #serve(partition: number, command: Command): Promise<Response> {
-    return this.#primaryOf(partition).serve(command, this.#countsHits);
+    const response = this.serveAtOnce(partition, command);
+    return response ? Promise.resolve(response) : this.#primaryOf(partition).serve(command, this.#countsHits);
   }
 
   #primaryOf(partition: number): StorePrimary {
@@ -108,7 +117,7 @@ export class NodeStore {
   #tend(): void {
     const { state, node, forks, clocks, fullness, partitions } = this.#ports;
     if (!node.driver.map() || node.failure !== undefined) return;
-    void this.#saveHits();
+    void this.#saveHits('due');
     if ([...state.replicas.values()].some(({ firstExpiry }) => firstExpiry < never)) void clocks.refresh();
     for (let partition = 0; partition < partitions; partition++)
       fullness.check(partition, state.replicas.get(partition)?.image.rows);

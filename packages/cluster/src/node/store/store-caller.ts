@@ -1,14 +1,15 @@
-import { EngramError, nowMs, type NodeId, type Random } from '@engram/kernel';
+import { EngramError, nowMs, type Random } from '@engram/kernel';
 import { anyVersion, isStep, isTally, isWrite, type Command, type Request } from '../../core/store/commands.js';
 import { never, type Binary } from '../../core/store/rows.js';
 import { resultsOfSequence } from '../../core/store/sequences.js';
-import { CallWindow } from './call-window.js';
+import { Attempts } from './attempts.js';
 import type { CallerPorts } from './caller-ports.js';
 import { dropEnded, takeGroup, type Call, type Hold, type KeyQueue } from './key-queue.js';
 import { commandBytes, type Response } from './store-codec.js';
 
 const openCallsMax = 100_000;
 const openBytesMax = 256 * 1024 * 1024;
+const late = 'A majority did not confirm this call of the store in time.';
 
 /** An id of 53 bits, which a double holds exactly. */
 export const randomId = (random: Random): number => random.below(2 ** 21) * 2 ** 32 + random.uint32();
@@ -27,8 +28,6 @@ export function requestOf(
 class Route {
   /** The numbers of the writes that have not settled. */
   readonly open = new Set<number>();
-  /** Ends the wait of each attempt in flight. */
-  readonly attempts = new Set<(error: EngramError) => void>();
   lowestOpen = 0;
   nextNumber = 0;
   /** The highest number of a write that was given up in doubt, and may still be on its way. */
@@ -49,7 +48,7 @@ export class StoreCaller {
   readonly #ports: CallerPorts;
   readonly #id: number;
   readonly #routes: Route[] = [];
-  readonly #windows = new Map<NodeId, CallWindow>();
+  readonly #attempts: Attempts;
   /** Only keys that have a command in flight, or are held. */
   readonly #queues = new Map<Binary, KeyQueue>();
   #openCalls = 0;
@@ -57,16 +56,13 @@ export class StoreCaller {
 
   constructor(ports: CallerPorts) {
     this.#ports = ports;
+    this.#attempts = new Attempts(ports);
     this.#id = randomId(ports.host.random.fork('store caller'));
   }
 
   /** @throws EngramError A write has not taken effect and never will, unless `details.indeterminate` is true. */
   call(partition: number, request: Request, timeoutMs: number): Promise<Response> {
-    return this.#ports.calls.settle(this.#open(partition, request, timeoutMs, isStep(request)), {
-      timeoutMs,
-      late: 'A majority did not confirm this call of the store in time.',
-      isWrite: isWrite(request),
-    });
+    return this.#open(partition, request, timeoutMs, false);
   }
 
   /** Runs work after the earlier calls of a key. Later ones wait until it has ended, or has called `release`. */
@@ -75,7 +71,7 @@ export class StoreCaller {
     key: Binary,
     work: (call: DirectCall, release: () => void) => Promise<Result>,
   ): Promise<Result> {
-    const call: DirectCall = (request, timeoutMs) => this.#open(partition, request, timeoutMs, false);
+    const call: DirectCall = (request, timeoutMs) => this.#open(partition, request, timeoutMs, true);
     return new Promise((resolve, reject) => {
       const hold: Hold = () => new Promise((release) => void work(call, release).then(resolve, reject).then(release));
       this.#enqueue(partition, key, hold);
@@ -90,17 +86,11 @@ export class StoreCaller {
     return ends.length > 0 ? Promise.all(ends) : undefined;
   }
 
-  /** A primary that has lost power never ends its streams, so calls do not wait for that. */
   primaryChanged(partition: number): void {
-    const attempts = this.#routes[partition]?.attempts;
-    if (!attempts?.size) return;
-    const error = new EngramError('unavailable', 'The primary of this key has changed.', {
-      details: { indeterminate: true },
-    });
-    for (const end of attempts) end(error);
+    this.#attempts.primaryChanged(partition);
   }
 
-  #open(partition: number, request: Request, timeoutMs: number, isInOrder: boolean): Promise<Response> {
+  #open(partition: number, request: Request, timeoutMs: number, isDirect: boolean): Promise<Response> {
     if (this.#openCalls >= openCallsMax || this.#openBytes >= openBytesMax)
       throw new EngramError(
         'overloaded',
@@ -110,12 +100,40 @@ export class StoreCaller {
     this.#openCalls++;
     this.#openBytes += commandBytes(request);
     return new Promise((resolve, reject) => {
-      const call = { request, endsAtMs: nowMs(this.#ports.host.clock) + timeoutMs, isOver: false, resolve, reject };
-      if (isInOrder) this.#enqueue(partition, request.key, call);
+      const { host, calls, primaries } = this.#ports;
+      const endsAtMs = nowMs(host.clock) + timeoutMs;
+      const writes = isWrite(request);
+      const deadline = isDirect ? undefined : calls.add({ timeoutMs, late, isWrite: writes }, endsAtMs, reject);
+      const call = { request, endsAtMs, deadline, isOver: false, resolve, reject };
+      if (isDirect) void this.#drain(partition, [call]);
+      else if (!writes && !this.#queues.has(request.key) && !primaries.lacksSequences) this.#readAlone(partition, call);
+      else if (isStep(request)) this.#enqueue(partition, request.key, call);
       // A hit follows the earlier calls of its key, such as a reset, and holds up none.
-      else if (isTally(request) && this.#queues.has(request.key))
-        this.#enqueue(partition, request.key, async () => void this.#drain(partition, [call]));
-      else void this.#drain(partition, [call]);
+      else if (isTally(request)) this.#enqueue(partition, request.key, async () => this.#readAlone(partition, call));
+      else this.#readAlone(partition, call);
+    });
+  }
+
+  /** The commonest call waits for no other, and succeeds at once. This spares it the promises of `#drain` and `#repeat`. */
+  #readAlone(partition: number, call: Call): void {
+    const { request, endsAtMs } = call;
+    const route = (this.#routes[partition] ??= new Route());
+    const key = request.verb === 'get' ? request.key : undefined;
+    const queue: KeyQueue = [];
+    if (key !== undefined) this.#queues.set(key, queue);
+    const goOn = (): void => {
+      if (queue.length > 0) this.#ports.host.clock.soon(() => void this.#drain(partition, queue, key));
+      else if (key !== undefined) this.#queues.delete(key);
+    };
+    this.#attempts.make({
+      partition,
+      command: this.#commandOf(request, route, -1, 0),
+      endsAtMs,
+      resolve: (response) => {
+        this.#close(call)?.resolve(this.#noteTime(route, response));
+        goOn();
+      },
+      reject: (error) => void this.#repeat(partition, [call], queue, Promise.reject(error)).then(goOn),
     });
   }
 
@@ -123,6 +141,7 @@ export class StoreCaller {
   #close(call: Call): Call | undefined {
     if (call.isOver) return undefined;
     call.isOver = true;
+    if (call.deadline) this.#ports.calls.remove(call.deadline);
     this.#openCalls--;
     this.#openBytes -= commandBytes(call.request);
     return call;
@@ -160,8 +179,12 @@ export class StoreCaller {
     if (key !== undefined) this.#queues.delete(key);
   }
 
-  /** Ends the calls of a group, or returns some to the queue if the group has certainly not run. */
-  async #repeat(partition: number, group: readonly Call[], queue: KeyQueue): Promise<void> {
+  /**
+   * Ends the calls of a group, or returns some to the queue if the group has certainly not run.
+   *
+   * @param first The first attempt of a read, if it has been made.
+   */
+  async #repeat(partition: number, group: readonly Call[], queue: KeyQueue, first?: Promise<Response>): Promise<void> {
     const { host, primaries } = this.#ports;
     const route = (this.#routes[partition] ??= new Route());
     const endsAtMs = group.reduce((last, call) => Math.max(last, call.endsAtMs), -Infinity);
@@ -170,7 +193,7 @@ export class StoreCaller {
     const number = writes ? route.nextNumber++ : -1;
     let [isInDoubt, beganAt] = [false, 0];
     if (writes) route.open.add(number);
-    for (let pauseMs = 10; ; pauseMs = Math.min(2 * pauseMs, 200)) {
+    for (let pauseMs = 10; ; pauseMs = Math.min(2 * pauseMs, 200), first = undefined) {
       let [isSent, isTooOld] = [false, false];
       try {
         if (writes && route.timeOffset === undefined) await this.#askTime(partition, route, endsAtMs);
@@ -180,7 +203,7 @@ export class StoreCaller {
         if (writes && !isInDoubt) beganAt = nowMs(host.clock) + route.timeOffset!;
         isSent = writes;
         const command = this.#commandOf(request, route, number, beganAt);
-        const response = await this.#attempt(partition, route, command, endsAtMs);
+        const response = await (first ?? this.#attempt(partition, route, command, endsAtMs));
         isTooOld = response.outcome === 'too-old';
         this.#answer(group, request, response);
         isInDoubt = false;
@@ -248,46 +271,15 @@ export class StoreCaller {
   }
 
   #attempt(partition: number, route: Route, command: Command, endsAtMs: number): Promise<Response> {
-    return new Promise((resolve, reject) => {
-      const primary = this.#ports.primaries.primaryOf(partition);
-      // A hit has no receipt, so it is repeated only once its attempt has failed.
-      if (!isTally(command)) route.attempts.add(reject);
-      this.#send(primary, partition, command, endsAtMs).then(
-        (response) => {
-          route.attempts.delete(reject);
-          route.timeOffset = response.now - nowMs(this.#ports.host.clock);
-          resolve(response);
-        },
-        (error: unknown) => {
-          route.attempts.delete(reject);
-          reject(error);
-        },
-      );
+    return new Promise((done, reject) => {
+      const resolve = (response: Response): void => done(this.#noteTime(route, response));
+      this.#attempts.make({ partition, command, endsAtMs, resolve, reject });
     });
   }
 
-  async #send(primary: NodeId, partition: number, command: Command, endsAtMs: number): Promise<Response> {
-    const { host, primaries } = this.#ports;
-    const window = command.verb === 'await-change' ? undefined : this.#windowTo(primary);
-    const turn = window?.enter(commandBytes(command));
-    try {
-      if (turn) await turn;
-      const leftMs = endsAtMs - nowMs(host.clock);
-      if (leftMs <= 0 || (turn && primaries.primaryOf(partition) !== primary))
-        throw new EngramError('deadline_exceeded', `This call has waited too long for node ${primary}.`);
-      return await primaries.send(primary, partition, command, leftMs);
-    } finally {
-      window?.leave(commandBytes(command));
-    }
-  }
-
-  #windowTo(primary: NodeId): CallWindow {
-    let window = this.#windows.get(primary);
-    if (window) return window;
-    const { nodes } = this.#ports.primaries;
-    for (const [node, { isIdle }] of this.#windows) if (isIdle && !nodes.includes(node)) this.#windows.delete(node);
-    this.#windows.set(primary, (window = new CallWindow()));
-    return window;
+  #noteTime(route: Route, response: Response): Response {
+    route.timeOffset = response.now - nowMs(this.#ports.host.clock);
+    return response;
   }
 }
 

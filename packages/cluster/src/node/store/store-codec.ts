@@ -101,7 +101,8 @@ class Reader {
   }
 
   text(): Binary {
-    return this.#bytes.toString('latin1', this.#take(this.#bytes.readUInt32LE(this.#take(4))), this.#at);
+    const length = this.#bytes.readUInt32LE(this.#take(4));
+    return length === 0 ? '' : this.#bytes.toString('latin1', this.#take(length), this.#at);
   }
 
   id(): BatchId {
@@ -198,7 +199,9 @@ export function encodeResponse(response: Response): Buffer {
 
 export function decodeResponse(bytes: Uint8Array): Response {
   const reader = new Reader(bytes);
-  const [outcome, now, { value, version, expiresAt }] = [reader.oneOf(outcomes), reader.number(), reader.row()];
+  const outcome = reader.oneOf(outcomes);
+  const now = reader.number();
+  const { value, version, expiresAt } = reader.row();
   return { outcome, value, version, expiresAt, now };
 }
 

@@ -10,6 +10,7 @@ import {
 } from '../../core/store/commands.js';
 import { never, type Binary } from '../../core/store/rows.js';
 import { Scans } from '../../core/store/scans.js';
+import type { Unsaved } from '../../core/store/tallies.js';
 import { BatchWriter, unconfirmed, type WriterPorts } from './batch-writer.js';
 import { HitCounter } from './hit-counter.js';
 import { randomId, type StoreCaller } from './store-caller.js';
@@ -18,6 +19,8 @@ import { encodePage, type KeyedRow, type Response } from './store-codec.js';
 const pageKeysMax = 1_000;
 const pageBytes = 256 * 1024;
 const handOverMs = 10_000;
+
+const isUnderLease = ({ verb, value }: Command): boolean => verb === 'get' && value === underLease;
 
 /** Serves the calls for one partition, while this node is its primary. */
 export class StorePrimary {
@@ -46,12 +49,25 @@ export class StorePrimary {
     return { outcome, value, version, expiresAt, now: this.writer.now };
   }
 
+  /** Serves a hit or a read under the lease, unless `serve` would have to wait for something. */
+  serveAtOnce(command: Command, countsHits: boolean): Response | undefined {
+    const isHit = isTally(command);
+    if (!(isHit ? countsHits : isUnderLease(command)) || this.#writing.has(command.key)) return undefined;
+    const epoch = this.#leasedIn;
+    if (epoch === undefined) return undefined;
+    const { now } = this.writer;
+    const { outcome, value, version, expiresAt } = isHit
+      ? this.#hitCounter(epoch).count(command, now)
+      : this.#get(command.key);
+    return isHit || expiresAt > now ? { outcome, value, version, expiresAt, now } : undefined;
+  }
+
   wakeWatchers(): void {
     for (const key of this.#watchers.keys()) this.#wake(key);
   }
 
-  async saveHits(): Promise<void> {
-    await this.#hits?.save();
+  async saveHits(which: Unsaved): Promise<void> {
+    await this.#hits?.save(which);
   }
 
   /** Sends the hits that were counted here, and are not saved, to the present primary. */
@@ -86,14 +102,14 @@ export class StorePrimary {
     if (isHit && !countsHits) return resultOf('unmet');
     // A tally begins from a row that no write is about to change.
     if (isHit && verb !== 'tally-refused' && this.#writing.has(key)) return this.#read(command, countsHits);
-    if (isHit) return this.#hitCounter().count(command);
-    if (verb === 'scan' && command.value === '' && this.#hits) await this.#hits.save();
+    if (isHit) return this.#hitCounter(this.#leasedIn).count(command, writer.now);
+    if (verb === 'scan' && command.value === '' && this.#hits) await this.#hits.save('all');
     // An expiry goes through the log, or the next primary could undo it.
     const expiresAt = verb === 'scan' ? writer.replica.image.rows.firstExpiry : this.#get(key).expiresAt;
     if (expiresAt <= writer.now) await writer.tick();
     const epoch = writer.settledIn;
     const result = verb === 'scan' ? this.#page(command) : this.#get(key);
-    if (verb === 'get' && command.value === underLease && this.#leasedIn !== undefined) return result;
+    if (isUnderLease(command) && this.#leasedIn !== undefined) return result;
     if (epoch === undefined || !(await this.#ports.node.driver.checkEpoch(this.#partition, epoch)))
       throw unconfirmed(this.#partition);
     return result;
@@ -105,8 +121,7 @@ export class StorePrimary {
     return driver.failure === undefined && driver.leads(this.#partition) ? this.writer.settledIn : undefined;
   }
 
-  #hitCounter(): HitCounter {
-    const epoch = this.#leasedIn;
+  #hitCounter(epoch: number | undefined): HitCounter {
     if (epoch === undefined) throw unconfirmed(this.#partition);
     if (this.#hits && this.#hits.epoch !== epoch) void this.handOverHits();
     return (this.#hits ??= new HitCounter(this.writer, epoch, randomId(this.#ports.host.random)));

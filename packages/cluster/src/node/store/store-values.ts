@@ -2,7 +2,7 @@
 import types from 'node:util/types';
 import { describeValue, EngramError, OptionsError } from '@engram/kernel';
 import { Packr } from '@engram/kernel/internal/packr';
-import { packNumber } from '../../core/store/commands.js';
+import { numberIn, packNumber } from '../../core/store/commands.js';
 import { evictableMark } from '../../core/store/name-usage.js';
 import type { Binary } from '../../core/store/rows.js';
 
@@ -41,6 +41,8 @@ export function packEvictable(items: readonly unknown[]): Binary {
 }
 
 export function unpackValue(packed: Binary): unknown {
+  const number = numberIn(packed);
+  if (!Number.isNaN(number)) return number;
   const bytes = Buffer.from(packed, 'latin1');
   if (packed[0] !== escapedValue) return codec().unpack(bytes);
   return copied(codec().unpack(bytes.subarray(1)), (text) =>

@@ -28,24 +28,26 @@ export class CallWatch {
   }
 
   /** @param key The key, name or space that the call is about. */
-  run<Result>(method: string, key: unknown, call: () => Promise<Result>): Promise<Result> {
+  run<Result>(method: string, key: unknown, call: () => Promise<Result>, onSettled?: () => void): Promise<Result> {
     const startedAtMs = nowMs(this.#clock);
     const running = channel.tracePromise(call, { node: this.#node, method, key });
-    const counts = this.#counts.get(method) ?? { open: 0, resolved: 0, rejected: 0, seconds: 0 };
-    this.#counts.set(method, counts);
+    let counts = this.#counts.get(method);
+    if (!counts) this.#counts.set(method, (counts = { open: 0, resolved: 0, rejected: 0, seconds: 0 }));
     counts.open++;
-    const settled = (outcome: 'resolved' | 'rejected'): void => {
+    const settled = (): void => {
       counts.open--;
-      counts[outcome]++;
       counts.seconds += (nowMs(this.#clock) - startedAtMs) / 1_000;
+      onSettled?.();
     };
     return running.then(
       (result) => {
-        settled('resolved');
+        counts.resolved++;
+        settled();
         return result;
       },
       (error: unknown) => {
-        settled('rejected');
+        counts.rejected++;
+        settled();
         return this.#advice.rethrow(error);
       },
     );

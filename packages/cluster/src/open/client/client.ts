@@ -145,7 +145,7 @@ export class Client implements Cluster {
     if (!calls) return Promise.reject(closedError());
     const release = this.#ports.devices.keepAlive();
     calls.open++;
-    return this.#callWatch.run(method, name, call).finally(() => (calls.open--, release()));
+    return this.#callWatch.run(method, name, call, () => (calls.open--, release()));
   }
 
   /** A call ends after its release, so that a process which exits next leaves no lease behind. */

@@ -28,7 +28,8 @@ export interface LinkListener {
 
 interface OpenRequest {
   readonly isWrite: boolean;
-  resolve(body: Buffer): void;
+  decode(body: Buffer): unknown;
+  resolve(result: unknown): void;
   reject(error: EngramError): void;
 }
 
@@ -37,11 +38,12 @@ export class Link {
   /** Undefined until the node has responded, and once the link is closed. */
   view: View | undefined;
   readonly #stream: ByteStream;
-  readonly #requests = new Map<number, OpenRequest>();
+  /** By id. A request gets one response, after which its id is free. */
+  readonly #requests: (OpenRequest | undefined)[] = [];
+  readonly #freeIds: number[] = [];
   readonly #stopTicking: () => void;
   #listener: LinkListener | undefined;
   #channel: Channel | undefined;
-  #lastId = 0;
   #silentTicks = 0;
   #idleTicks = 0;
 
@@ -63,17 +65,23 @@ export class Link {
   }
 
   /** The link must have a view. */
-  request(kind: 'store' | 'call', body: Buffer, isWrite: boolean): Promise<Buffer> {
+  request<Result>(
+    kind: 'store' | 'call',
+    body: Buffer,
+    isWrite: boolean,
+    decode: (body: Buffer) => Result,
+  ): Promise<Result> {
     return new Promise((resolve, reject) => {
-      const id = (this.#lastId = (this.#lastId + 1) >>> 0);
+      const isAlone = this.#isIdle;
+      const id = this.#freeIds.pop() ?? this.#requests.length;
       this.#idleTicks = 0;
-      this.#requests.set(id, { isWrite, resolve, reject });
-      this.#channel!.send({ kind, id, body });
+      this.#requests[id] = { isWrite, decode, resolve, reject };
+      this.#channel!.send({ kind, id, body }, isAlone);
     });
   }
 
-  async call<Made extends Call>(call: Made): Promise<ResultOf<Made>> {
-    return decodeJson(await this.request('call', encodeJson(call), false));
+  call<Made extends Call>(call: Made): Promise<ResultOf<Made>> {
+    return this.request('call', encodeJson(call), false, decodeJson<ResultOf<Made>>);
   }
 
   close(why: Error): void {
@@ -83,14 +91,17 @@ export class Link {
     this.#stopTicking();
     if (this.#channel) this.#channel.close(why.message);
     else this.#stream.destroy();
-    for (const { isWrite, reject } of this.#requests.values())
+    for (const { isWrite, reject } of this.#requests.splice(0).filter((request) => request !== undefined))
       reject(
         new EngramError('unavailable', `Node ${node} did not respond: ${why.message}.`, {
           details: { node, ...(isWrite && { indeterminate: true }) },
         }),
       );
-    this.#requests.clear();
     listener.closed(why);
+  }
+
+  get #isIdle(): boolean {
+    return this.#freeIds.length === this.#requests.length;
   }
 
   #receive({ kind, id, body }: Frame): void {
@@ -98,15 +109,16 @@ export class Link {
       this.view = decodeView(body);
       return this.#listener?.viewChanged();
     }
-    const request = this.#requests.get(id);
-    if (request && kind === 'result') request.resolve(body);
+    const request = this.#requests[id];
+    if (request && kind === 'result') request.resolve(request.decode(body));
     else if (request && kind === 'error') request.reject(receivedError(decodeJson(body)));
     else throw malformed('a frame that belongs to no request');
-    this.#requests.delete(id);
+    this.#requests[id] = undefined;
+    this.#freeIds.push(id);
   }
 
   #tick(): void {
-    if (this.view && this.#requests.size === 0) {
+    if (this.view && this.#isIdle) {
       if (++this.#idleTicks >= idleTicksMax) this.close(new Error('the connection was idle'));
     } else if (++this.#silentTicks >= silentTicksMax) this.close(new Error('it has been silent for seconds'));
     else if (this.#silentTicks === 2) this.#channel?.send(ping);

@@ -52,10 +52,8 @@ export class Router implements Primaries {
     return primaryIn(view, partition)!;
   }
 
-  async send(primary: NodeId, partition: number, command: Command): Promise<Response> {
-    return decodeResponse(
-      await this.linkTo(primary).request('store', encodeRequest(partition, command), isWrite(command)),
-    );
+  send(primary: NodeId, partition: number, command: Command): Promise<Response> {
+    return this.linkTo(primary).request('store', encodeRequest(partition, command), isWrite(command), decodeResponse);
   }
 
   /** @param primary What `primaryOf` has just returned. */

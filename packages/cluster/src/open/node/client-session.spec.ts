@@ -13,7 +13,13 @@ function session(respond = () => new Promise<Buffer>(() => undefined)) {
     write: (bytes) => written.push(...decoder.read(bytes)),
     destroy: vi.fn(),
   });
-  const service = { partitions: 4, view: () => Buffer.alloc(2 ** 20), store, call: store };
+  const service = {
+    partitions: 4,
+    view: () => Buffer.alloc(2 ** 20),
+    storeAtOnce: () => undefined,
+    store,
+    call: store,
+  };
   const served = new ClientSession(stream, { soon: queueMicrotask }, service, () => undefined);
   async function send(frame, times = 1) {
     stream.emit('data', encodeFrames(Array.from({ length: times }, () => frame)));

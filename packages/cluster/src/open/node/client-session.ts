@@ -20,6 +20,8 @@ const numbersApartMax = 2 ** 24;
 export interface ClientService {
   readonly partitions: number;
   view(): Buffer;
+  /** Undefined if the command has to wait for anything. */
+  storeAtOnce(partition: number, command: Command): Buffer | undefined;
   store(partition: number, command: Command): Promise<Buffer>;
   call(call: Call): Promise<Buffer>;
 }
@@ -60,6 +62,8 @@ export class ClientSession {
     if (frame.kind === 'store') {
       const { partition, command } = decodeRequest(frame.body);
       if (!isBelow(partition, this.#service.partitions) || !isSound(command)) throw malformed('an impossible command');
+      const body = this.#channel.unsentBytes < unsentBytesMax && this.#service.storeAtOnce(partition, command);
+      if (body) return this.#send({ kind: 'result', id: frame.id, body });
       return this.#serve(frame, command.verb === 'await-change' ? 'wait' : isWrite(command) ? 'write' : 'read', () =>
         this.#service.store(partition, command),
       );
@@ -95,7 +99,8 @@ export class ClientSession {
     work().then(
       (body) => {
         settled();
-        if (kind !== 'read' || this.#channel.unsentBytes < unsentBytesMax) this.#send({ kind: 'result', id, body });
+        if (kind !== 'read' || this.#channel.unsentBytes < unsentBytesMax)
+          this.#send({ kind: 'result', id, body }, !waits && open.calls === 0);
         else this.#refuse(id, overloaded('has too many unread responses'));
       },
       (error: unknown) => {
@@ -109,8 +114,8 @@ export class ClientSession {
     this.#send({ kind: 'error', id, body: encodeJson(sentError(error)) });
   }
 
-  #send(frame: Frame): void {
-    if (this.#channel.unsentBytes < 2 * unsentBytesMax) this.#channel.send(frame);
+  #send(frame: Frame, isAlone = false): void {
+    if (this.#channel.unsentBytes < 2 * unsentBytesMax) this.#channel.send(frame, isAlone);
     else this.close();
   }
 }

@@ -58,6 +58,11 @@ export class NodeService implements ClientService {
     return (this.#view ??= encodeJson(this.#presentView()));
   }
 
+  storeAtOnce(partition: number, command: Command): Buffer | undefined {
+    const response = this.#parts.store.serveAtOnce(partition, command);
+    return response && encodeResponse(response);
+  }
+
   async store(partition: number, command: Command): Promise<Buffer> {
     const { primaries } = this.#parts.store;
     if (command.key.startsWith(lockPrefix) && (command.steps ?? [command]).some(({ verb }) => verb === 'increment'))

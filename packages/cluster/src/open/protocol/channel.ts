@@ -11,13 +11,14 @@ export interface ChannelListener {
   closed(reason: string): void;
 }
 
-/** One end of a connection between a client and a node. The frames of one turn of the event loop leave in one write. */
+/** One end of a connection between a client and a node. Frames leave together, after a read or after a turn of the event loop. */
 export class Channel {
   readonly #stream: ByteStream;
   readonly #clock: Clock;
   #listener: ChannelListener | undefined;
   #waiting: Frame[] = [];
   #unsentBytes = 0;
+  #isReading = false;
 
   constructor(stream: ByteStream, clock: Clock, listener: ChannelListener) {
     this.#stream = stream;
@@ -27,12 +28,15 @@ export class Channel {
     stream.on('error', ({ message }) => this.close(message));
     stream.on('close', () => this.close('the connection was closed'));
     stream.on('data', (bytes) => {
+      this.#isReading = true;
       try {
         this.#listener?.heard();
         for (const frame of decoder.read(bytes)) this.#listener?.received(frame);
       } catch (error) {
         this.close((error as Error).message);
       }
+      this.#isReading = false;
+      this.#flush();
     });
   }
 
@@ -41,10 +45,13 @@ export class Channel {
     return this.#unsentBytes;
   }
 
-  send(frame: Frame): void {
+  /** @param isAlone Whether no other frame is likely to follow. */
+  send(frame: Frame, isAlone = false): void {
     if (!this.#listener) return;
     this.#unsentBytes += frameBytes(frame);
-    if (this.#waiting.push(frame) === 1) this.#clock.soon(() => this.#flush());
+    if (this.#waiting.push(frame) > 1 || this.#isReading) return;
+    if (isAlone) this.#flush();
+    else this.#clock.soon(() => this.#flush());
   }
 
   close(reason: string): void {
@@ -56,7 +63,7 @@ export class Channel {
   }
 
   #flush(): void {
-    if (!this.#listener) return;
+    if (!this.#listener || this.#waiting.length === 0) return;
     const bytes = encodeFrames(this.#waiting);
     this.#waiting = [];
     this.#stream.write(bytes, () => (this.#unsentBytes -= bytes.length));

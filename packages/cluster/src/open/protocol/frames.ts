@@ -56,7 +56,8 @@ export class FrameDecoder {
     const frames: Frame[] = [];
     let at = 0;
     for (this.#neededBytes = headBytes; bytes.length - at >= headBytes; this.#neededBytes = headBytes) {
-      const [length, kind] = [bytes.readUInt32LE(at), frameKinds[bytes[at + 4]!]];
+      const length = bytes.readUInt32LE(at);
+      const kind = frameKinds[bytes[at + 4]!];
       if (kind === undefined) throw malformed('a frame of an unknown kind');
       if (length > bodyBytesMax) throw malformed(`a frame of ${length} bytes`);
       this.#neededBytes += length;

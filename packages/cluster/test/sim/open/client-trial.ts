@@ -93,7 +93,7 @@ export async function runClientTrial({ seed, transcript = 0 }: { seed: number; t
         host.sleep(500),
       ]),
     );
-    void repeat(700, () => hit(cluster, random.pick([3, 20]), `${Math.floor(world.nowMs / 4_000)}`).catch(check));
+    void repeat(700, () => hit(cluster, random.pick([3, 20, 500]), `${Math.floor(world.nowMs / 4_000)}`).catch(check));
     void repeat(1_500, () => {
       const method = random.pick(['lock', 'tryLock', 'lead'] as const);
       return cluster[method]('name', (turn) => hold(turn, cluster, process), {

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { rateLimitStore } from '../../../src/adapters/express-rate-limit.js';
 import { sessionStore } from '../../../src/adapters/express-session.js';
 import { ClusterDriver } from '../../../src/node/cluster-driver.js';
-import { StorePrimary } from '../../../src/node/store/store-primary.js';
+import { Router } from '../../../src/open/client/router.js';
 import { Directory, key, peers, Processes } from './processes.js';
 
 async function started(hasPeers = false) {
@@ -59,6 +59,34 @@ test.each([
   expect([await admitted(1), writes.mock.calls.length]).toEqual([0, 0]);
 });
 
+test.each([
+  ['kill', 12],
+  ['stop', 21],
+])('of hits below 1 %% of the limit, only a crash forgets any: %s', async (how, totalHits) => {
+  const { world, nodes, limiter } = await started();
+  const { store, admitted } = limiter(1_000);
+  for (const hits of [12, 9]) await admitted(hits).then(() => world.run(2_100));
+  nodes[0][how]();
+  await world.run(100);
+  expect(await world.settle(store.get('ann'))).toMatchObject({ totalHits });
+});
+
+test('a read under the lease sees a write that has arrived, and an expiry', async () => {
+  const { world, nodes, cluster } = await started();
+  const [writer, read] = [nodes[0].cluster.store(), () => cluster.store().get('a', { consistency: 'lease' })];
+  const write = ClusterDriver.prototype.write;
+  let reading;
+  spy(ClusterDriver.prototype, 'write').mockImplementationOnce(async function (...args) {
+    reading = read();
+    await cluster.host.sleep(50);
+    return write.apply(this, args);
+  });
+  await world.settle(writer.set('a', 1, { ttlMs: 200 }));
+  expect(await world.settle(reading)).toBe(1);
+  await world.run(200);
+  expect(await world.settle(read())).toBeUndefined();
+});
+
 test('no hit is lost in a rolling restart', async () => {
   const { world, nodes, limiter } = await started(true);
   const [{ store, admitted }, users] = [limiter(1_000), [...'abcdefgh']];
@@ -93,13 +121,13 @@ test('a request reads its session once, without a confirmation', async () => {
   const { world, cluster } = await started();
   const sessions = sessionStore(cluster);
   await world.settle(sessions.set('id', { cookie: { originalMaxAge: 100_000 } }));
-  const [served, confirmed] = [spy(StorePrimary.prototype, 'serve'), spy(ClusterDriver.prototype, 'checkEpoch')];
+  const [served, confirmed] = [spy(Router.prototype, 'send'), spy(ClusterDriver.prototype, 'checkEpoch')];
   await world.settle(sessions.touch('id', await world.settle(sessions.get('id'))));
   await world.settle(sessions.set('id', Object.assign(await world.settle(sessions.get('id')), { user: 'ann' })));
   const slow = await world.settle(sessions.get('id'));
   await world.run(2_000);
   await world.settle(sessions.touch('id', slow));
-  expect([served.mock.calls.map(([{ verb }]) => verb).join(), confirmed.mock.calls]).toEqual([
+  expect([served.mock.calls.map(([, , { verb }]) => verb).join(), confirmed.mock.calls]).toEqual([
     'get,get,set,get,set',
     [],
   ]);
