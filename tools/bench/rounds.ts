@@ -31,6 +31,8 @@ export class Series {
   readonly perSecond: number[] = [];
   /** CPU time of the servers per request. */
   readonly micros: number[] = [];
+  /** CPU time of the callers, in percent of theirs and the servers' together. */
+  readonly callersPercent: number[] = [];
   readonly p99Ms: number[] = [];
   readonly #load: Load;
   readonly #callers: number;
@@ -72,6 +74,11 @@ export class Series {
     });
   }
 
+  /** Callers share the cores with the servers, so a costly client lowers a rate by about this share. */
+  callersShare(): Finding {
+    return { label: `${this.#load.label}, CPU of the callers`, value: median(this.callersPercent), unit: '%' };
+  }
+
   bar(): Bar {
     return {
       label: this.#load.label + this.#pace + (this.#refused > 0 ? ` (${this.#refused} refused)` : ''),
@@ -88,6 +95,7 @@ export class Series {
     const callers = await load.open(this.#callers);
     const latency = new LatencyHistogram();
     const cpuBefore = load.cpuSeconds();
+    const ownBefore = process.cpuUsage();
     const began = performance.now();
     try {
       await send(callers, async (caller, since) => {
@@ -97,12 +105,14 @@ export class Series {
         this.latency.record(ms);
       });
       const seconds = (performance.now() - began) / 1_000;
+      const { user, system } = process.cpuUsage(ownBefore);
       await load.finish?.();
       await untilIdle(load);
       const { n: requests, p99Ms } = latency.summary();
       const n = requests * (load.items ?? 1);
       this.perSecond.push(n / seconds);
       this.micros.push(((load.cpuSeconds() - cpuBefore) * 1e6) / n);
+      this.callersPercent.push((100 * (user + system)) / (user + system + n * this.micros.at(-1)!));
       this.p99Ms.push(p99Ms);
       return n / seconds;
     } finally {

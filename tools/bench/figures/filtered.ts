@@ -47,6 +47,8 @@ export async function measureFiltered(world: BenchContext, parts: readonly strin
       findings.push(
         ratioOf(`${label}, ${CLIENTS} clients ÷ PostgreSQL`, ours.perSecond, theirs.perSecond, '/s', AIM),
         ratioOf(`${label}, CPU ÷ PostgreSQL`, ours.micros, theirs.micros, 'µs'),
+        ours.callersShare(),
+        theirs.callersShare(),
       );
     }
   }

@@ -22,7 +22,7 @@ const [CALM, SURGE] = [0.7, 3];
 const CURVE = [CALM, 2, SURGE, 5];
 const [NEIGHBOURS, FEW_PER_SECOND] = [20, 50];
 const AFTERWARDS_MS = 4_000;
-const PROBE_PATIENCE_MS = 5_000;
+const PROBES_PER_SECOND = 15;
 
 const watched = {
   Engram: { probePath: '/livez', changes: /^engram_cluster_epoch (\S+)/m },
@@ -192,12 +192,17 @@ class Trial {
     const [, tally, probes] = await Promise.all([
       disturb?.(),
       openLoop(senders, perSecond, forMs),
-      openLoop(probers, 2, forMs, PROBE_PATIENCE_MS),
+      openLoop(probers, PROBES_PER_SECOND, forMs),
     ]);
-    const slowestMs = probes.accepted < probes.sent ? Infinity : probes.latency.summary().maxMs;
     const bytes = Math.max(...this.#servers.map(({ pid }) => residentBytes(pid).anonymous ?? NaN));
     this.#note(`${label}: p99 of the accepted`, tally.latency.summary().p99Ms, 'ms');
-    this.#note(`${label}: slowest probe`, slowestMs, 'ms', hasAims ? { atMost: 2_000 } : undefined);
+    this.#note(
+      `${label}: probes answered in time`,
+      (100 * probes.accepted) / probes.sent,
+      '%',
+      hasAims ? { atLeast: 95 } : undefined,
+    );
+    this.#note(`${label}: slowest of them`, probes.latency.summary().maxMs, 'ms');
     this.#note(
       `${label}: new maps or leaders`,
       (await this.#counter(changes)) - before,

@@ -90,6 +90,7 @@ export async function measureSearch(
         unit: '',
       }),
     ),
+    ...searchers.map(({ series }) => series[1]!.callersShare()),
     { label: `${kind}, recalls of Engram per core-second`, value: 1e6 / median(ours.series[1]!.micros), unit: '' },
   ];
   return {

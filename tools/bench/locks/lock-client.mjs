@@ -1,9 +1,8 @@
 /** One of three measured processes: a node of the cluster, or a client of one member of etcd. It runs the loads that it is sent. */
 import { startClusterNode } from '@engram/cluster';
-import { request } from 'undici';
 
 const { etcdUrl, ...options } = JSON.parse(process.argv[2]);
-const newCaller = await (etcdUrl === undefined ? engram() : etcd());
+const newCaller = await (etcdUrl === undefined ? engram() : (await import('./etcd-client.ts')).etcdLocks(etcdUrl));
 
 process.on('message', async ({ names, seconds }) => {
   const callers = await Promise.all(names.map(newCaller));
@@ -27,23 +26,4 @@ async function engram() {
   const node = await startClusterNode({ ...options, log }, { apply() {}, snapshot: () => [], merge() {} });
   await node.ready();
   return (name) => () => node.lock(name, () => undefined);
-}
-
-/** Each caller has one lease for all its locks, like a session of etcd's Go client. */
-function etcd() {
-  const post = async (path, fields) => {
-    const { statusCode, body } = await request(`${etcdUrl}/v3/${path}`, {
-      method: 'POST',
-      body: JSON.stringify(fields),
-    });
-    if (statusCode !== 200) throw new Error(`etcd answers ${path} with ${statusCode}: ${await body.text()}`);
-    return body.json();
-  };
-  return async (name) => {
-    const { ID: lease } = await post('lease/grant', { TTL: 3_600 });
-    return async () => {
-      const { key } = await post('lock/lock', { name: Buffer.from(name).toString('base64'), lease });
-      await post('lock/unlock', { key });
-    };
-  };
 }

@@ -82,7 +82,9 @@ async function compare(): Promise<void> {
 }
 
 function start(options: object): ChildProcess {
-  const child = fork(join(import.meta.dirname, 'lock-client.mjs'), [JSON.stringify(options)], { execArgv: [] });
+  // Without the loader, a node runs the build.
+  const execArgv = 'etcdUrl' in options ? process.execArgv : [];
+  const child = fork(join(import.meta.dirname, 'lock-client.mjs'), [JSON.stringify(options)], { execArgv });
   endWithThisProcess(child);
   return child;
 }

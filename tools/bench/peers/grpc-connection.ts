@@ -99,11 +99,17 @@ export class GrpcConnection {
 
 const indexedHeaders = Buffer.from([67, 66, 65, 64, 63, 62].map((place) => 0x80 | place));
 
-/** A framed protobuf message whose fields 1, 2, … are these bytes, each shorter than 16 KiB. */
-export function grpcMessage(...fields: readonly Buffer[]): Buffer {
-  const varint = (length: number): number[] => (length < 128 ? [length] : [0x80 | (length & 127), length >> 7]);
+const varint = (number: number): number[] =>
+  number < 128 ? [number] : [0x80 | (number & 127), ...varint(number >> 7)];
+
+/** A framed protobuf message whose fields 1, 2, … are these bytes, or these integers below 2^31. */
+export function grpcMessage(...fields: readonly (Buffer | number)[]): Buffer {
   const body = Buffer.concat(
-    fields.flatMap((field, at) => [Buffer.from([((at + 1) << 3) | 2, ...varint(field.length)]), field]),
+    fields.flatMap((field, at) =>
+      typeof field === 'number'
+        ? [Buffer.from([(at + 1) << 3, ...varint(field)])]
+        : [Buffer.from([((at + 1) << 3) | 2, ...varint(field.length)]), field],
+    ),
   );
   const prefix = Buffer.alloc(5);
   prefix.writeUInt32BE(body.length, 1);

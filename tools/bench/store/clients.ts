@@ -1,13 +1,16 @@
-/** The three calls of the benchmark for each system, through the client that a Node.js service would use. For etcd, that client is the limit, so a minimal one runs too. */
+/** The calls of the benchmark for each system, through the client that a Node.js service would use, and through a minimal one. */
 import { createRequire } from 'node:module';
 import { startClusterNode, type ClusterNodeOptions } from '@engram/cluster';
 import { GrpcConnection, grpcMessage } from '../peers/grpc-connection.js';
+import { MinimalRedis } from './minimal-redis.js';
 
-export type Caller = Record<'set' | 'get' | 'increment', (key: string) => Promise<unknown>>;
+type Call = (key: string) => Promise<unknown>;
+/** A peer has no `getUnderLease`, and runs `get` in its place. */
+export type Caller = Record<'set' | 'get' | 'increment', Call> & { readonly getUnderLease?: Call };
 
 export type Target =
   | { readonly system: 'store'; readonly options: ClusterNodeOptions }
-  | { readonly system: 'minimal etcd'; readonly address: string }
+  | { readonly system: 'minimal etcd' | 'minimal redis'; readonly address: string }
   | { readonly system: 'etcd' | 'redis' | 'plain redis'; readonly address: string; readonly clientDirectory: string };
 
 export const value = 'v'.repeat(100);
@@ -17,7 +20,8 @@ export const undecoded = Symbol('undecoded');
 /** Returns a function that gives the caller with a number. */
 export async function connect(target: Target): Promise<(caller: number) => Partial<Caller>> {
   if (target.system === 'store') return storeCallers(target.options);
-  if (target.system === 'minimal etcd') return minimalEtcdCallers(target.address);
+  if (!('clientDirectory' in target))
+    return (target.system === 'minimal etcd' ? minimalEtcdCallers : minimalRedisCallers)(target.address);
   const load = createRequire(`${target.clientDirectory}/`);
   return target.system === 'etcd'
     ? etcdCallers(load, target.address)
@@ -31,6 +35,7 @@ async function storeCallers(options: ClusterNodeOptions): Promise<() => Caller> 
   return () => ({
     set: (key) => store.set(key, value),
     get: (key) => store.get(key),
+    getUnderLease: (key) => store.get(key, { consistency: 'lease' }),
     increment: (key) => store.increment(key),
   });
 }
@@ -63,6 +68,15 @@ async function minimalEtcdCallers(address: string): Promise<() => Partial<Caller
   };
   const caller = { set: await open('Put', value), get: await open('Range') };
   return () => caller;
+}
+
+function minimalRedisCallers(address: string): () => Caller {
+  const redis = new MinimalRedis(address);
+  return () => ({
+    set: (key) => redis.replicate('SET', key, value),
+    get: (key) => redis.call('GET', key),
+    increment: (key) => redis.replicate('INCR', key),
+  });
 }
 
 /**

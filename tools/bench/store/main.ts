@@ -38,6 +38,7 @@ const sets: Load = { verb: 'set', callers: 64, keys: fewKeys };
 const loads: Readonly<Record<string, Load>> = {
   'sets per second, 64 callers': sets,
   'gets per second, 64 callers': { ...sets, verb: 'get' },
+  'gets under the lease per second, 64 callers': { ...sets, verb: 'getUnderLease' },
   'increments of one key per second, 64 callers': { verb: 'increment', callers: 64, keys: 1 },
   'p50 of a set in ms, one caller': { ...sets, callers: 1 },
 };
@@ -79,10 +80,11 @@ async function comparePeers(world: BenchContext): Promise<void> {
       await startService((at) => ({ system: 'etcd', address: etcd.servers[at]!.url, clientDirectory: etcdClient })),
       await startService(() => ({ system: 'redis', address: primary, clientDirectory: redisClient })),
       await startService(() => ({ system: 'plain redis', address: plain, clientDirectory: redisClient })),
+      await startService(() => ({ system: 'minimal redis', address: primary })),
       await startService((at) => ({ system: 'minimal etcd', address: etcd.servers[at]!.url })),
     ];
     console.log(
-      '| | store | ÷ etcd through etcd3 | ÷ replicated Redis | ÷ one plain Redis | ÷ etcd through a minimal client |\n|---|--:|--:|--:|--:|--:|',
+      '| | store | ÷ etcd through etcd3 | ÷ replicated Redis | ÷ one plain Redis | ÷ replicated Redis through a minimal client | ÷ etcd through a minimal client |\n|---|--:|--:|--:|--:|--:|--:|',
     );
     for (const [title, load] of Object.entries(loads)) {
       const able = load.verb === 'increment' ? services.slice(0, -1) : services;

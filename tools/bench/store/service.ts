@@ -32,7 +32,7 @@ const mainThreadMs = (): number => Number.parseInt(readFileSync('/proc/thread-se
 async function measure({ verb, callers, keys, seconds, calls }: Load): Promise<Measured> {
   const [delay, tookMs, beganAt] = [monitorEventLoopDelay({ resolution: 5 }), [] as number[], performance.now()];
   const run = async (caller: number): Promise<void> => {
-    const call = callerOf(caller)[verb]!;
+    const call = callerOf(caller)[verb] ?? callerOf(caller).get!;
     for (
       let next = caller;
       seconds ? performance.now() < beganAt + 1_000 * seconds : next < (calls ?? keys);
@@ -40,7 +40,7 @@ async function measure({ verb, callers, keys, seconds, calls }: Load): Promise<M
     ) {
       const [key, at] = [seconds || calls ? Math.floor(Math.random() * keys) : next, performance.now()];
       const result = await call(`${verb === 'increment' ? 'sum' : 'key'}${String(key).padStart(7, '0')}`);
-      if (verb === 'get' && result !== value && result !== undecoded)
+      if (verb.startsWith('get') && result !== value && result !== undecoded)
         throw new Error(`key ${key} has the value ${result}`);
       tookMs.push(performance.now() - at);
     }
