@@ -28,18 +28,21 @@ test('only one server gets a port, whether they start together or in turn', asyn
   await expect(start(port)).rejects.toMatchObject({ code: 'EADDRINUSE' });
 });
 
-test('a turn of the event loop accepts several connections where sockets can share a port', async () => {
+test.runIf(process.platform === 'linux')('a turn of the event loop accepts several connections', async () => {
   const port = await freePort();
-  let [accepted, most] = [0, 0];
+  let accepted = 0;
   (await start(port)).on('connection', () => accepted++);
-  for (let at = 0; at < 64; at++) connect(port, host).on('error', () => undefined);
-  for (let before = 0; before < 64; before = accepted) {
-    await nextTurn();
-    most = Math.max(most, accepted - before);
+  async function mostInOneTurn() {
+    const sockets = Array.from({ length: 64 }, () => connect(port, host).on('error', () => undefined));
+    let most = 0;
+    for (let before = (accepted = 0); before < 64; before = accepted) {
+      await nextTurn();
+      most = Math.max(most, accepted - before);
+    }
+    for (const socket of sockets) socket.destroy();
+    return most;
   }
-  const canShare =
-    process.platform === 'linux' && process.versions.node.localeCompare('22.12', 'en', { numeric: true }) >= 0;
-  expect(most).toBeGreaterThan(canShare ? 4 : 0);
+  await expect.poll(mostInOneTurn, { timeout: 20_000, interval: 500 }).toBeGreaterThan(16);
 });
 
 test('closing frees the port at once, and waits for the requests of all sockets', async () => {

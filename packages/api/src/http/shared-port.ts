@@ -5,13 +5,17 @@
 import { once } from 'node:events';
 import { createServer, isIP, type ListenOptions, type Server } from 'node:net';
 import type { Address } from '@engram/kernel';
+import { copyHandle } from './copy-handle.js';
 
 type PortOptions = Address & { readonly backlog?: number };
 
-const furtherSockets = 15;
+const furtherSockets = 63;
+/** Copying takes a process, which would slow the start. During a surge, it would take too many turns. */
+const copyAfterMs = 3_000;
 
 /**
- * Makes a server listen, with several sockets if that is possible. Node.js before 22.12 ignores `reusePort`, and gets one.
+ * Makes a server listen, with several sockets if that is possible. Node.js before 22.12 ignores `reusePort`, and gets
+ * copies of its one socket.
  *
  * @param listen Opens the server's own socket.
  */
@@ -30,23 +34,34 @@ export async function listenOnSeveralSockets(
     const shared = { ...options, reusePort: true };
     await listen(shared);
     const tried = await Promise.all(Array.from({ length: furtherSockets }, () => tryListening(shared, server)));
-    closeTogether(
-      server,
-      tried.flatMap((one) => one ?? []),
-    );
+    const others = tried.flatMap((one) => one ?? []);
+    if (others.length === 0) setTimeout(addCopies, copyAfterMs, server, others, options.backlog).unref();
+    closeTogether(server, others);
   } finally {
     lock?.close();
   }
 }
 
+function addCopies(server: Server, copies: Server[], backlog: number | undefined): void {
+  if (!server.listening) return;
+  copyHandle(server, furtherSockets, (handle) =>
+    server.listening ? copies.push(listenerFor(server).listen(handle, backlog)) : handle.close(),
+  );
+}
+
 /** @param target Gets the connections, with the options of those of an HTTP server. Without it they are closed. */
-async function tryListening(options: ListenOptions, target?: Server): Promise<Server | undefined> {
-  const listener = createServer({ allowHalfOpen: true, noDelay: true }, (socket) =>
+function listenerFor(target?: Server): Server {
+  const listener: Server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) =>
     target ? target.emit('connection', socket) : socket.destroy(),
   );
+  return listener.on('error', (error) => listener.listening && target?.emit('error', error));
+}
+
+async function tryListening(options: ListenOptions, target?: Server): Promise<Server | undefined> {
+  const listener = listenerFor(target);
   try {
     await once(listener.listen(options), 'listening');
-    return listener.on('error', (error) => target?.emit('error', error));
+    return listener;
   } catch {
     return undefined;
   }
