@@ -1,9 +1,8 @@
-/** Credentials of any shape that the text calls so: `DB_PASSWORD=…`, `--token …`, "the password is …", `user:…@host`. */
+/** Credentials that need not look random, because their place gives them away: `DB_PASSWORD=…`, "the password is …", `user:…@host`. */
 import { matchesOf, type Secret } from './secret.js';
 
-const passwordName = /pass(?:word|wd|phrase|wort)|(?<=[_.-])(?:pass|pwd)|(?<![a-z])pw/;
-const keyName =
-  /secret(?:[_ -]?key(?:_base)?)?|token|(?:api|access|private|account|auth|license|master|encryption|signing|app)[_ -]?key/;
+const passwordName =
+  /pass(?:word|wd|phrase|wort)|(?<=[_.-])(?<!(?:proxy|cgi|wsgi|grpc|render|first|second|single|multi|one|two|low|high)[_-])(?:pass|pwd)|(?<![a-z])pw/;
 
 const assigned = /(?:\\?["']|\*\*)?[ \t]{0,8}(?<sign>:=|=>|=(?!=)|:(?!:))(?:\*\*)?[ \t]{0,8}/;
 const told = /(?: (?:for|of|to|on)(?: [^\s,;]{1,40}){1,4}?)?(?: (?<verb>is|was|ist|lautet)(?: now| still)?:?|:) /;
@@ -13,8 +12,7 @@ const adjacent = /(?: to)? /;
 const value =
   /(?<quote>\\?["'`]|\*\*)?(?<value>(?<=["'`])[^\n"'`\\]{1,512}(?=\k<quote>)|[^\s"'`,;=*\\](?:(?!&\w{1,30}=|\)\])[^\s"'`,;\\]){0,511}(?<![.:)\]}?*]))/;
 
-const labelled = (name: RegExp, link: RegExp) =>
-  new RegExp(`(?<name>${name.source})${link.source}${value.source}`, 'dgi');
+const labelled = (link: RegExp) => new RegExp(`(?:${passwordName.source})${link.source}${value.source}`, 'dgi');
 
 type Test = (value: string, match: RegExpExecArray) => boolean;
 
@@ -31,15 +29,14 @@ const labels: readonly (readonly [kind: string, pattern: RegExp, isSecret: Test]
     /\b(?:[Bb]earer|Authorization: (?:Basic|[Tt]oken)) (?<value>[\w.~+/=-]{12,})/dg,
     (text) => /\d|=$|(?:[a-z][A-Z].*?){4}/.test(text),
   ],
-  ['password', labelled(passwordName, assigned), isAssignedPassword],
-  ['password', labelled(passwordName, told), isToldPassword],
-  ['password', labelled(passwordName, adjacent), (text) => looksChosen(text) && /\d/.test(text)],
-  ...[assigned, told, adjacent].map((link) => ['token', labelled(keyName, link), isKey] as const),
+  ['password', labelled(assigned), isAssignedPassword],
+  ['password', labelled(told), isToldPassword],
+  ['password', labelled(adjacent), (text) => looksChosen(text) && /\d/.test(text) && !dateOrVersion.test(text)],
 ];
 
-/** A variable, a template, a path, an address, a call, or what has been masked. */
+/** A variable, a template, a path, an address, a call, a link, a rule of validation, or what has been masked. */
 const isReference =
-  /^(?:\$[A-Z_{(]|\$[a-z_]+$|[<[{(%]|~?\.{0,2}\/[\w.-]+\/|\w+:\/\/|--)|^[A-Z]+(?:_[A-Z0-9]+)+$|^[\w.]+(?:\(|\[|<)|^[A-Za-z_]\w*(?:\??\.[A-Za-z_]+)+!?$|\.\.\.|…|\*{3}|x{4}|your|example|placeholder|redacted|changeme/;
+  /^(?:\$[A-Z_{(]|\$[a-z_]+$|[<[{(%]|~?\.{0,2}\/[\w.-]+\/|\w+:\/\/|--)|^[A-Z]+(?:_[A-Z0-9]+)+$|^\$?[\w.]+(?:\(|\[|<|::|->|\]\()|^(?:required\||m(?:in|ax):\d)|^[A-Za-z_]\w*(?:\??\.[A-Za-z_]+)+!?$|\.\.\.|…|\*{3}|x{4}|your|example|placeholder|redacted|changeme/;
 
 /** What follows the word "password" in sentences and in code, without being one. */
 const commonWord =
@@ -48,6 +45,7 @@ const commonWord =
 const wordEnding = /^[a-z]+(?:ed|ing|ly|able|ible|less|ive|ory|al)$/i;
 const standIn =
   /^(?:redacted|masked|omitted|removed|(?:url)?encoded|encrypted|generated|required|optional|credential|(?:some|any)thing)$/i;
+const dateOrVersion = /^v?\d+([.-])\d+\1\d+$/;
 const joinedWords = /^(?:[A-Z][a-z]+){2,}$/;
 
 const isWord = (text: string): boolean => commonWord.test(text) || wordEnding.test(text);
@@ -89,16 +87,4 @@ function isToldPassword(text: string, match: RegExpExecArray): boolean {
 
 function endsClause({ input, index, 0: matched }: RegExpExecArray): boolean {
   return /^(?:[.,;]?[ \t]*(?:\r?\n|$)|[.,;] )/.test(input.slice(index + matched.length, index + matched.length + 8));
-}
-
-/** Keys are long and random. A mere "token" that is a UUID or a commit hash names something, as a token of a page or a lock does. */
-function isKey(text: string, { groups, input, index }: RegExpExecArray): boolean {
-  const isId = /^(?:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9a-f]{7,12}|[0-9a-f]{40})$/i.test(text);
-  const isOfLogin = /(?:api|auth|access|bearer|refresh|bot)[_ -]?$/i.test(input.slice(Math.max(0, index - 8), index));
-  if (isId && /^[Tt]oken$/.test(groups?.['name'] ?? '') && !isOfLogin) return false;
-  const pieces = text.split(/[^A-Za-z0-9]+/);
-  const isRandom = (piece: string) =>
-    /\d[A-Za-z].*\d|[A-Za-z]\d+[A-Za-z]+\d|^[A-Za-z]+\d{3,}$/.test(piece) ||
-    (piece.match(/[a-z][A-Z]/g)?.length ?? 0) * 5 > piece.length;
-  return /^\S{12,}$/.test(text) && pieces.some((piece) => piece.length >= 8 && isRandom(piece));
 }

@@ -1,5 +1,6 @@
 import { knownTokens } from './known-tokens.js';
 import { labelledSecrets } from './labelled-secrets.js';
+import { randomSecrets } from './random-secrets.js';
 import type { Secret } from './secret.js';
 
 export const secretMask = '[secret]';
@@ -18,7 +19,7 @@ const turnCharacters = 32_000;
  * Looking random is not enough, so commit hashes and UUIDs stay. The time is linear in the length of the text.
  */
 export function findSecrets(text: string): Secret[] {
-  return joined([...knownTokens(text), ...labelledSecrets(text)]);
+  return joined([...knownTokens(text), ...labelledSecrets(text), ...randomSecrets(text)]);
 }
 
 /** Replaces each credential with `[secret]`. Mask a text before it is split or shortened: half a key is not recognized. */
