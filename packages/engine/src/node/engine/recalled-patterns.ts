@@ -1,5 +1,6 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
-import type { Memory, MemoryStore } from '@engram/memory';
+import type { Cue, Memory, MemoryStore } from '@engram/memory';
+import { cueLimits } from '@engram/memory/core';
 import type { AgedPattern } from '../../core/patterns/consolidation-record.js';
 import type { RecalledMemory, RecallRequest } from './gather-recall.js';
 
@@ -30,9 +31,11 @@ export async function recalledPatterns(
 ): Promise<readonly RecalledPattern[]> {
   const bySpace = idsBySpace(hits);
   const found: (AgedPattern & { readonly space: SpaceId })[] = [];
-  for (const [space, ids] of bySpace)
-    if (ids.size >= hitsMin)
-      for (const pattern of await store.patterns(space, 'recent')) found.push({ ...pattern, space });
+  for (const [space, ids] of bySpace) {
+    if (ids.size < hitsMin) continue;
+    const ofHits = (await store.patterns(space, 'recent')).filter(({ sources }) => sources.some((id) => ids.has(id)));
+    for (const pattern of withinFilter(store, space, cue, ofHits)) found.push({ ...pattern, space });
+  }
   const ranked = new Map<SpaceId, readonly Memory[]>();
   return bestPatterns(found, hits).map(({ space, id, label, sources, strength, confidence, ageMs }) => {
     const others =
@@ -42,6 +45,24 @@ export async function recalledPatterns(
     const memories = others.filter((memory) => wanted.has(memory.id)).slice(0, memoriesMax);
     return { id, label, sources, strength, confidence, space, memories, ...(ageMs !== undefined && { ageMs }) };
   });
+}
+
+/**
+ * A pattern shows the ids and words of its sources, so each of them must pass the filter of the cue. One with a source beyond the
+ * latest matches is left out unchecked.
+ */
+function withinFilter(
+  store: Pick<MemoryStore, 'recall'>,
+  space: SpaceId,
+  cue: Cue,
+  patterns: readonly AgedPattern[],
+): readonly AgedPattern[] {
+  const { text: _text, embedding: _embedding, superseded: _superseded, ...filter } = cue;
+  const isSet = (part: unknown): boolean => typeof part === 'number' || Object.keys(part ?? {}).length > 0;
+  if (patterns.length === 0 || !Object.values(filter).some(isSet)) return patterns;
+  const { hits } = store.recall([space], { ...filter, superseded: true }, { limit: cueLimits.limitMax });
+  const passing = new Set(hits.map(({ memory }) => memory.id));
+  return patterns.filter(({ sources }) => sources.every((id) => passing.has(id)));
 }
 
 /** The patterns that fit these hits best. Nodes choose from their own in this way, and then one node from theirs. */
