@@ -19,11 +19,17 @@ export function isWithin({ gt, gte, lt, lte }: Range, size: number): boolean {
 }
 
 const decimal = /^-?\d+(\.\d+)?(e[+-]\d+)?$/;
-const date = /^\d{4}-\d\d-\d\d$/;
+const time = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d(?:\.\d+)?)?(?: ?(?:Z|UTC|([+-]\d\d)(?::?(\d\d))?))?)?$/i;
+/** From ten to eleven, rather than ten in the zone -11:00. */
+const period = / \d\d:\d\d ?-/;
 
-/** Reads a number, an RFC 3339 time, or a date, which means midnight UTC. */
+/** Reads a number, or a date or time as ISO 8601 and SQL write them. Without a zone it is in UTC, so that all replicas agree. */
 export function magnitudeOf(text: string): Magnitude | undefined {
   if (decimal.test(text)) return { scale: scales.number, size: Number(text) };
-  const ms = parseRfc3339(date.test(text) ? `${text}T00:00:00Z` : text);
+  const [, day, clock = '00:00', seconds = ':00', zoneHours = '+00', zoneMinutes = '00'] = time.exec(text) ?? [];
+  const ms =
+    day === undefined || period.test(text)
+      ? undefined
+      : parseRfc3339(`${day}T${clock}${seconds}${zoneHours}:${zoneMinutes}`);
   return ms === undefined ? undefined : { scale: scales.time, size: ms };
 }

@@ -21,6 +21,7 @@ const times = new Map<unknown, number>([
   ['2026-05-01', 0],
   ['2026-05-01T01:00:00+02:00', -1],
   ['2026-05-01T00:00:00Z', 0],
+  ['2026-05-01 03:00:00', 3],
   ['2026-05-01T09:00:00Z', 9],
 ]);
 const scalar = fc.constantFrom(...numbers.keys(), ...times.keys(), 'ada', '', true, ':3', '[3', '?', '!');

@@ -16,7 +16,7 @@ export interface Condition {
   readonly ne?: string | number | boolean;
   /** The opposite of `in`. */
   readonly nin?: readonly (string | number | boolean)[];
-  /** It is above this number, date or RFC 3339 time. */
+  /** It is above this number, date or time. A time without a zone is in UTC. */
   readonly gt?: number | string;
   /** It is at least this. */
   readonly gte?: number | string;
