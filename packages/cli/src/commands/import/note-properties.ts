@@ -46,6 +46,24 @@ export function dayIn(stem: string): string | undefined {
   return time.kind === 'time' ? time.iso : undefined;
 }
 
+const dateLine =
+  /^(?:[-*+>|] +)?[*_]{0,2}(?:decision )?date[*_]{0,2}(?: ?::?| +\|)[*_]{0,2}(.+)|^#{2,3} +date[ \t]*\n+(.+)/gim;
+const headLinesMax = 20;
+
+/** The date under the title of a decision record or of minutes. A file with several is a log, which has no single date. */
+export function statedDateIn(body: string): string | undefined {
+  const [only, other] = body.matchAll(dateLine);
+  if (only === undefined || other !== undefined) return undefined;
+  const above = body.slice(0, only.index).trimStart();
+  if (above.split('\n').length > headLinesMax || /\n#+ (?!status\b)|```|~~~/i.test(above)) return undefined;
+  return (
+    (only[1] ?? only[2]!)
+      .replace(/[*_`|[\]\\]|[<(].*/g, '')
+      .trim()
+      .replace(/\.$/, '') || undefined
+  );
+}
+
 /** The property, or what a decision record says under "Status" once it has ceased to hold. */
 export function statusOf(matter: Fields, notes: readonly Note[]): string | undefined {
   const given = Object.entries(matter).find(([key]) => key.toLowerCase() === 'status')?.[1];

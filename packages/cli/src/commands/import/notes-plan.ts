@@ -98,7 +98,8 @@ export class NotesPlan {
       const same = here.findLast(
         (stored) =>
           stored.isInPlace &&
-          ((stored.isOwn && !stored.isUndated) || !this.#isSync) &&
+          ((stored.isOwn && !stored.isUndated && stored.when === (note.fields['when'] ?? stored.when)) ||
+            !this.#isSync) &&
           stored.details === details &&
           stored === (overruling ?? stored),
       );

@@ -11,6 +11,7 @@ import {
   dayIn,
   folderLabelOf,
   propertiesText,
+  statedDateIn,
   statusOf,
   stemOf,
   subjectOf,
@@ -40,6 +41,9 @@ const ownKeys: readonly string[] = [
   ...Object.values(originKeys),
 ];
 
+const unclearProperty = 'a date in front matter is not clear, so it is only kept in the metadata';
+const unclearLine = 'the date under a title is not clear, so it does not date the notes; write it like 2024-03-05';
+
 /** Yields a `FileNote` for each note of a file, and a `Draft` for each note of standard input. */
 export async function* readMarkdown(text: Text, origin: NotesOrigin): AsyncGenerator<Entry> {
   const prefix = origin.shown === undefined ? '' : `${origin.shown}, `;
@@ -64,7 +68,11 @@ function* readPart(
   const { description, tags: ownTags, categories, ...others } = matter;
   const tags = yield* fittingTags(placeOf(0), [project, ...splitTags(ownTags), ...splitTags(categories)]);
   const stem = source === undefined ? undefined : stemOf(source);
-  const when = (yield* timeOf(matter, placeOf(0))) ?? (stem && dayIn(stem));
+  const date = [matter['date'], matter['created'], matter['created_at']].find(isText);
+  const when =
+    (yield* timeOf(date, unclearProperty, placeOf(0))) ??
+    dayIn(stem ?? '') ??
+    (yield* timeOf(statedDateIn(body), unclearLine, placeOf(1)));
   const kept = Object.entries({ ...others, ...(!isText(description) && { description }) })
     .filter(([, value]) => value !== '' && value !== undefined && value !== null)
     .map(([key, value]) => [ownKeys.includes(key) ? `front_matter_${key}` : key, value]);
@@ -116,11 +124,9 @@ function* readPart(
   }
 }
 
-function* timeOf(matter: Fields, place: string): Generator<Entry, string | undefined> {
-  const date = [matter['date'], matter['created'], matter['created_at']].find(isText);
+function* timeOf(date: string | undefined, unclear: string, place: string): Generator<Entry, string | undefined> {
   const time = readTime(date);
-  if (date !== undefined && time.kind !== 'time')
-    yield remark('a date in front matter is not clear, so it is only kept in the metadata', place);
+  if (date !== undefined && time.kind !== 'time') yield remark(unclear, place);
   if (time.kind === 'time' && time.has === 'clock') yield remark(zoneAssumed, place);
   return time.kind === 'time' ? time.iso : undefined;
 }

@@ -31,3 +31,19 @@ test('only a real sync removes notes, and only those that its own readable files
   expect(await afterImport('notes', '--sync', '--dry-run')).toBe('tea,rum,gin,ale');
   expect(await afterImport('notes', '--sync')).toBe('tea,gin,ale');
 });
+
+test('a sync gives all notes of a file the date under its title', async () => {
+  const root = mkdtempSync(join(tmpdir(), 'engram-sync-'));
+  const node = await httpNode();
+  onTestFinished(() => node.close().then(() => rmSync(root, { recursive: true })));
+  const url = await node.server.listen({ host: '127.0.0.1', port: 0 });
+  const sync = async (head: string): Promise<string> => {
+    writeFileSync(join(root, 'queues.md'), `# Queues\n\n${head}\n\nWe use queues.\n`);
+    return (await run(['import', join(root, 'queues.md'), '--sync', '--url', url], { env: { HOME: root } })).out;
+  };
+  await sync('');
+  await sync('Date: 2021-03-04');
+  const when = '2021-03-04T00:00:00.000Z';
+  expect((await node.server.inject('/api/v1/memory')).json()).toMatchObject([{ when }, { when }]);
+  expect(await sync('Date: 2021-03-04')).toContain('0 stored, 2 stored before, 0 removed');
+});
