@@ -94,3 +94,33 @@ test('a retry does not bring back a memory that was stored and forgotten before 
   await expect(through(engine, one, true).store(draft, keyed)).rejects.toMatchObject({ code: 'id_forgotten' });
   await expect(through(engine, other, true).store(draft, keyed)).rejects.toThrow();
 });
+
+test.for([
+  ['has disconnected', { isGone: () => true }],
+  ['has cancelled', { signal: AbortSignal.abort() }],
+  ['has no time left', { remainingMs: () => 0 }],
+] as const)('the model stops for a client that %s, and the retry goes on from there', async ([, gone]) => {
+  const read: string[] = [];
+  const embed = async (texts: readonly string[]) => texts.map((text) => Float32Array.of(1, read.push(text)));
+  const engine = await alone();
+  const operationsFor = withVectors(operationsAlone(engine), { embed }, { warn() {} });
+  const caller = { header: () => undefined, remainingMs: () => Infinity, requestId: 'r' };
+  const drafts = Array.from({ length: 20 }, (_, at) => ({ ...draft, id: parseMemoryId(`n${at}`), content: `${at}` }));
+  const outcomes = async (more: object) =>
+    (await operationsFor({ ...caller, ...more }).storeBatch(drafts)).map(({ outcome }) => outcome);
+
+  expect(await outcomes(gone)).toEqual(drafts.map((_, at) => (at < 8 ? 'stored' : 'refused')));
+  expect(await outcomes({})).toEqual(drafts.map((_, at) => (at < 8 ? 'already-stored' : 'stored')));
+  expect(read).toEqual(drafts.map(({ content }) => content));
+  expect(drafts.map(({ space, id }) => engine.get(space, id).embedding![1])).toEqual(drafts.map((_, at) => at + 1));
+});
+
+test('the ids that a key gives do not depend on the slices of a batch', async () => {
+  const node = through(await primary(), one, true);
+  const all = await node.storeBatch(
+    Array.from({ length: 10 }, () => draft),
+    keyed,
+  );
+  expect(new Set(all.map(({ memory }) => memory.id)).size).toBe(10);
+  expect(await node.storeBatch([draft], { ...keyed, firstItem: 9 })).toMatchObject([{ memory: all[9]!.memory }]);
+});

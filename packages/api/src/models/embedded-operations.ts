@@ -3,6 +3,7 @@ import {
   idOfDraft,
   itemKey,
   type BatchResult,
+  type Caller,
   type MemoryOperations,
   type OperationsFor,
 } from '@engram/engine/internal/node';
@@ -21,6 +22,11 @@ type Embed = (texts: readonly string[], role?: 'question') => Promise<readonly (
 const toldEveryMs = 60_000;
 
 const textMsMax = 3_000;
+
+/** The model gets a batch in slices of this size, so it does no more than one for a client that has given up. */
+const sliceTexts = 8;
+/** A space that is unavailable must not hold up the others of a batch. */
+const lookupMsMax = 1_000;
 
 /**
  * A longer cue is a trace, a diff or a description of a task. Its rare words find more than the mean of all its tokens, which would
@@ -60,11 +66,19 @@ export function withVectors(
       return texts.map(() => undefined);
     }
   };
-  return (caller) => new EmbeddedOperations(operationsFor(caller), embed, namesRequests);
+  return (caller) => new EmbeddedOperations(operationsFor(caller), caller, embed, namesRequests);
 }
+
+const outOfTime: BatchResult = {
+  outcome: 'refused',
+  error: new EngramError('deadline_exceeded', 'The model did not reach this memory in the time of the request.', {
+    hint: 'Send it again. Smaller batches or a longer timeout avoid this.',
+  }),
+};
 
 class EmbeddedOperations implements MemoryOperations {
   readonly #operations: MemoryOperations;
+  readonly #caller: Caller;
   readonly #embed: Embed;
   readonly #namesRequests: () => boolean;
   readonly forget: MemoryOperations['forget'];
@@ -77,8 +91,9 @@ class EmbeddedOperations implements MemoryOperations {
   readonly decideConflict: MemoryOperations['decideConflict'];
   readonly setSpacePolicy: MemoryOperations['setSpacePolicy'];
 
-  constructor(operations: MemoryOperations, embed: Embed, namesRequests: () => boolean) {
+  constructor(operations: MemoryOperations, caller: Caller, embed: Embed, namesRequests: () => boolean) {
     this.#operations = operations;
+    this.#caller = caller;
     this.#embed = embed;
     this.#namesRequests = namesRequests;
     this.forget = operations.forget.bind(operations);
@@ -115,7 +130,7 @@ class EmbeddedOperations implements MemoryOperations {
   }
 
   async storeBatch(...[drafts, options = {}]: Parameters1<'storeBatch'>): ReturnType<MemoryOperations['storeBatch']> {
-    const embedded = await this.#withVectors(drafts, (at) =>
+    const embedded = await this.#whileAwaited(drafts, (at) =>
       itemKey(options.idempotencyKey, (options.firstItem ?? 0) + at),
     );
     const results: BatchResult[] = [...(await this.#operations.storeBatch(embedded, options))];
@@ -126,7 +141,7 @@ class EmbeddedOperations implements MemoryOperations {
       const firstItem = (options.firstItem ?? 0) + at;
       [results[at]] = (await this.#operations.storeBatch([again], { ...options, firstItem })) as [BatchResult];
     }
-    return results;
+    return [...results, ...drafts.slice(embedded.length).map(() => outOfTime)];
   }
 
   async recall(
@@ -142,6 +157,39 @@ class EmbeddedOperations implements MemoryOperations {
       if (!isMismatch(error)) throw error;
       return this.#operations.recall(request);
     }
+  }
+
+  /**
+   * The drafts with their vectors, as far as the model gets while the client waits. So an abandoned attempt stores the start of its
+   * batch, and the retry finds those vectors instead of computing them again.
+   */
+  async #whileAwaited(
+    drafts: readonly MemoryDraft[],
+    keyOf: (at: number) => string | undefined,
+  ): Promise<readonly MemoryDraft[]> {
+    if (drafts.filter(({ embedding }) => embedding === undefined).length <= sliceTexts)
+      return this.#withVectors(drafts, keyOf);
+    const caller = this.#caller;
+    const done: MemoryDraft[] = [];
+    for (let mayBeStored = true; done.length < drafts.length; ) {
+      const [first, beganMs] = [done.length, performance.now()];
+      const slice = drafts.slice(first, first + sliceTexts);
+      const known: readonly MemoryDraft[] = mayBeStored ? await this.#withStoredVectors(slice) : slice;
+      mayBeStored &&= known.some(({ embedding }) => embedding !== undefined);
+      done.push(...(await this.#withVectors(known, (at) => keyOf(first + at))));
+      if (caller.isGone?.() || caller.signal?.aborted || caller.remainingMs() <= performance.now() - beganMs) break;
+    }
+    return done;
+  }
+
+  async #withStoredVectors(drafts: readonly MemoryDraft[]): Promise<readonly MemoryDraft[]> {
+    const lookUp = async (draft: MemoryDraft): Promise<MemoryDraft> => {
+      if (draft.id === undefined || draft.embedding !== undefined) return draft;
+      const { content, embedding } = await this.#operations.get(draft.space, draft.id);
+      return embedding !== undefined && content === draft.content ? { ...draft, embedding } : draft;
+    };
+    const known = Promise.all(drafts.map((draft) => lookUp(draft).catch(() => draft)));
+    return (await within(lookupMsMax, known, backgroundClock)) ? known : drafts;
   }
 
   /** Returns the same object for a draft that has a vector already, or gets none. */

@@ -61,7 +61,7 @@ export class ApiClient {
   readonly #connections: http.Agent;
   readonly #basePath: string;
   readonly #key: string | undefined;
-  readonly #timeoutMs: number;
+  readonly timeoutMs: number;
   readonly #signal: AbortSignal | undefined;
   readonly #session = new SessionTracker();
 
@@ -78,7 +78,7 @@ export class ApiClient {
     this.#options = options;
     this.#basePath = parsed.pathname.replace(/\/+$/, '');
     this.#key = key;
-    this.#timeoutMs = timeoutMs;
+    this.timeoutMs = timeoutMs;
     this.#signal = signal;
     const connections = { keepAlive: true, maxSockets: options.connections ?? 4, timeout: idleMs };
     this.#http = parsed.protocol === 'https:' ? https : http;
@@ -345,7 +345,7 @@ export class ApiClient {
     path: string,
     options: { body?: string | Buffer; headers?: Record<string, string> } = {},
   ): Promise<{ bytes: Buffer; text: string; link: string | undefined; partial: string | undefined }> {
-    const timeout = AbortSignal.timeout(this.#timeoutMs);
+    const timeout = AbortSignal.timeout(this.timeoutMs);
     const { token } = this.#session;
     const sent = {
       ...options.headers,
@@ -374,7 +374,7 @@ export class ApiClient {
 
   #transportError(error: unknown, timedOut: boolean): EngramError {
     if (timedOut || /TIMEOUT/.test((error as NodeJS.ErrnoException).code ?? '')) {
-      return new EngramError('deadline_exceeded', `${this.url} did not respond within ${this.#timeoutMs} ms`, {
+      return new EngramError('deadline_exceeded', `${this.url} did not respond within ${this.timeoutMs} ms`, {
         hint: 'The node hangs or is overloaded: check its log and its host, or raise --timeout. A write may still have happened: repeat it with the same id or idempotency key.',
         cause: error,
       });

@@ -150,19 +150,23 @@ test('a full node stops the import, and its refusal is printed once', async () =
 
 test('a file of any length is sent in chunks of limited size', async () => {
   const { batches, out } = await importInto(
-    [storeAll, storeAll, storeAll],
+    [storeAll, storeAll, storeAll, storeAll],
     drafts(...Array.from({ length: 1_100 }, (_, i) => String(i))),
   );
-  expect(batches.map(({ length }) => length)).toEqual([512, 512, 76]);
+  expect(batches.map(({ length }) => length)).toEqual([16, 496, 512, 76]);
   expect(out).toBe('1100 lines: 1100 stored, 0 stored before, 0 failed\n');
 });
 
 test('without a terminal, progress is printed as occasional lines', async () => {
   const slow: Answer = (lines, response) => (clock.advance(6_000), storeAll(lines, response));
   const clock = { advance: (_ms: number): void => {} };
-  const { err } = await importInto([slow, slow], drafts(...Array.from({ length: 600 }, (_, i) => String(i))), {
-    onStart: (cli) => (clock.advance = (ms) => cli.advance(ms)),
-  });
+  const { err } = await importInto(
+    [storeAll, slow, slow],
+    drafts(...Array.from({ length: 600 }, (_, i) => String(i))),
+    {
+      onStart: (cli) => (clock.advance = (ms) => cli.advance(ms)),
+    },
+  );
   expect(err).toMatch(
     /^importing: \d+\.\d KiB, 512 lines: 512 stored, 0 stored before, 0 failed\nimporting: \d+\.\d KiB, 600 lines: 600 stored, 0 stored before, 0 failed\n$/,
   );
@@ -172,15 +176,42 @@ test('an interruption stops the import and sets the exit code', async () => {
   let interrupt = (): void => {};
   const interrupted: Answer = () => interrupt();
   const { code, err, batches } = await importInto(
-    [storeAll, interrupted],
+    [storeAll, storeAll, interrupted],
     drafts(...Array.from({ length: 1_100 }, (_, i) => String(i))),
     {
       onStart: (cli) => (interrupt = () => cli.interrupt()),
     },
   );
   expect(code).toBe(130);
-  expect(batches).toHaveLength(2);
+  expect(batches).toHaveLength(3);
   expect(err).toBe(
-    'stopped after 1024 lines: 512 stored, 0 stored before, 0 failed; run the command again to continue\ninterrupted\n',
+    'stopped after 1024 lines: 512 stored, 0 stored before, 0 failed, 512 possibly stored; run the command again to continue\ninterrupted\n',
   );
+});
+
+test.each([
+  ['a model', 0, 100, [16, 50, 34]],
+  ['a model that misses the timeout', 0, 2_000, [16, 3, 3]],
+  ['a slow link', 6_000, 0, [16, 16, 16]],
+])('requests have the size that is answered in time behind %s', async (_name, linkMs, lineMs, sizes) => {
+  let advance: (ms: number) => void;
+  const slow: Answer = (lines, response) => {
+    const tookMs = linkMs + lineMs * lines.length;
+    advance(Math.min(tookMs, 30_000));
+    (tookMs > 30_000 ? lostResponse : storeAll)(lines, response);
+  };
+  const { out, batches } = await importInto(
+    Array.from({ length: 40 }, () => slow),
+    drafts(...Array.from({ length: 100 }, (_, i) => String(i))),
+    { onStart: (cli) => (advance = cli.advance) },
+  );
+  expect(batches.slice(0, 3).map(({ length }) => length)).toEqual(sizes);
+  expect(out).toBe('100 lines: 100 stored, 0 stored before, 0 failed\n');
+});
+
+test('what an attempt without a response has stored counts as stored, and what is older does not', async () => {
+  const known = (line: number, at: Date) => `${JSON.stringify({ line, outcome: 'already_stored', stored_at: at })}\n`;
+  const again: Answer = (_lines, response) => response.end(known(1, new Date()) + known(2, new Date(0)));
+  const { out } = await importInto([lostResponse, again], drafts('a', 'b'));
+  expect(out).toBe('2 lines: 1 stored, 1 stored before, 0 failed\n');
 });

@@ -97,9 +97,10 @@ export class Report {
   }
 
   /** Says how far an import has come that cannot go on. */
-  stop(): void {
+  stop(unconfirmed: number): void {
+    const doubt = unconfirmed > 0 ? `, ${unconfirmed} possibly stored` : '';
     if (this.lines > 0 && !this.#isDryRun)
-      print(this.#cli.stderr, `stopped after ${this.counts()}; run the command again to continue`);
+      print(this.#cli.stderr, `stopped after ${this.counts()}${doubt}; run the command again to continue`);
   }
 
   /** Prints the remarks and the summary, and returns the exit code. */

@@ -11,7 +11,6 @@ import type { Entry, Exchange, Fields } from './entries.js';
 import { exchangePartIdOf, withGeneration } from './ids.js';
 import { eachWithPrefix } from './prefix-list.js';
 import { withRetries } from './retry.js';
-import { send } from './send.js';
 import type { NotesImport } from './store-notes.js';
 import { removalsAtOnce, requestsAtOnce, Tombstones } from './tombstones.js';
 
@@ -133,7 +132,7 @@ class ChatImport {
   }
 
   async #apply(changes: readonly Change[] = []): Promise<void> {
-    const { cli, destination, report, options } = this.#import;
+    const { sender, report, options } = this.#import;
     const failed = new Set<string>();
     let open = changes.flatMap(({ parts }) => parts);
     while (open.length > 0) {
@@ -143,13 +142,15 @@ class ChatImport {
         return lineOf(draft, options.space) as Line;
       });
       const results = new Map<Line, BatchLine>();
-      await send(cli, destination, lines, results);
+      try {
+        await sender.send(lines, results);
+      } finally {
+        for (const [line, result] of results)
+          if (result.error?.code !== 'id_forgotten' && !report.count(line, result))
+            failed.add(open[lines.indexOf(line)]!.id);
+      }
       const next = await inBatches(open, requestsAtOnce, async (part, at) => {
-        const result = results.get(lines[at]!)!;
-        if (result.error?.code !== 'id_forgotten') {
-          if (!report.count(lines[at]!, result)) failed.add(part.id);
-          return [];
-        }
+        if (results.get(lines[at]!)!.error?.code !== 'id_forgotten') return [];
         const generation = await this.#tombstones.openGeneration(part.id, part.generation);
         if (generation !== part.generation) return [{ ...part, generation }];
         report.forgotten += 1;

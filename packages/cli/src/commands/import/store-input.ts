@@ -11,7 +11,7 @@ import type { Input } from './input.js';
 import { Lifetimes } from './lifetimes.js';
 import { Report } from './report.js';
 import { withRetries } from './retry.js';
-import { send, type Destination } from './send.js';
+import { Sender, type Destination } from './send.js';
 import { requestsAtOnce } from './tombstones.js';
 
 /**
@@ -29,6 +29,7 @@ export async function storeInput(
   const report = new Report(cli, input.form, options);
   const destination: Destination =
     node === undefined || dryRun ? new (await import('./dry-run.js')).DryRun(node, (one) => report.add(one)) : node;
+  const sender = new Sender(cli, destination);
   const earlier = new EarlierIds({
     list: async (request) => (node === undefined ? { memories: [] } : withRetries(cli, () => node.list(request))),
   });
@@ -49,9 +50,7 @@ export async function storeInput(
       return before.kind === 'draft' ? [{ line, before }] : [];
     });
     const answers = new Map<Line, BatchLine>();
-    await send(
-      cli,
-      destination,
+    await sender.send(
       pairs.map(({ before }) => before),
       answers,
     );
@@ -63,7 +62,7 @@ export async function storeInput(
     report.lines += lines.length;
     const results = new Map<Line, BatchLine>();
     try {
-      await send(cli, destination, lines, results);
+      await sender.send(lines, results);
       await compareEarlier(results);
     } finally {
       for (const entry of chunk)
@@ -81,7 +80,7 @@ export async function storeInput(
   };
   const isCompared = input.form === 'transcript' || input.trees.length > 0;
   const wide = isCompared ? node?.with({ connections: requestsAtOnce }) : undefined;
-  const compared = { cli, node: wide, destination, report, options, onStep };
+  const compared = { cli, node: wide, sender, report, options, onStep };
   try {
     if (input.form === 'transcript') await (await import('./store-chats.js')).storeChats(compared, input.entries);
     else
@@ -92,7 +91,7 @@ export async function storeInput(
     if (input.trees.length > 0) await (await import('./store-notes.js')).storeNotes(compared, input.trees);
   } catch (error) {
     progress?.stop();
-    report.stop();
+    report.stop(sender.unconfirmed);
     throw error;
   } finally {
     wide?.close();

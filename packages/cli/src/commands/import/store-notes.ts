@@ -18,7 +18,7 @@ import { NotesPlan, type NewNote, type Verdict } from './notes-plan.js';
 import { sourceOf, type NotesTree } from './notes-tree.js';
 import type { Report } from './report.js';
 import { withRetries } from './retry.js';
-import { send, type Destination } from './send.js';
+import type { Sender } from './send.js';
 import { StandIns } from './stand-ins.js';
 import { storedNotesOf, type StoredNote } from './stored-notes.js';
 import { removalsAtOnce, requestsAtOnce, Tombstones } from './tombstones.js';
@@ -28,7 +28,7 @@ export interface NotesImport {
   readonly cli: Cli;
   /** Undefined only in a dry run. */
   readonly node: ApiClient | undefined;
-  readonly destination: Destination;
+  readonly sender: Sender;
   readonly report: Report;
   readonly options: ImportOptions;
   /** Throws if the import has to stop. */
@@ -175,7 +175,7 @@ class TreeImport {
 
   async #store(plan: NotesPlan, notes: readonly NewNote[] = []): Promise<void> {
     if (notes.length === 0) return;
-    const { cli, destination, report, options, onStep } = this.#import;
+    const { sender, report, options, onStep } = this.#import;
     report.lines += notes.length;
     let open = await this.#withoutFormerlyForgotten(notes);
     while (open.length > 0) {
@@ -196,7 +196,7 @@ class TreeImport {
       const results = new Map<Line, BatchLine>();
       const taken: NewNote[] = [];
       try {
-        await send(cli, destination, [...lines.keys()], results);
+        await sender.send([...lines.keys()], results);
       } finally {
         for (const [line, result] of results) {
           if (result.outcome === 'stored') this.#changes.stored += 1;

@@ -11,7 +11,7 @@ import type { Cli } from '../cli.js';
 import type { Line } from './chunks.js';
 import { withGeneration } from './ids.js';
 import { withRetries } from './retry.js';
-import { send } from './send.js';
+import { Sender } from './send.js';
 
 /** Requests that are under way at once share a sync of the node's disk. */
 export const requestsAtOnce = 32;
@@ -76,7 +76,7 @@ export class Tombstones {
       return { kind: 'draft', place: id, fields: placeholder, id, isDerived: true, space, json };
     });
     const results = new Map<Line, BatchLine>();
-    await send(this.#cli, this.#node, lines, results);
+    await new Sender(this.#cli, this.#node).send(lines, results);
     await inBatches([...results], requestsAtOnce, async ([{ place: id }, { error }]) => {
       if (error === undefined) await this.#forget(id);
       else if (error.code !== 'id_forgotten' && error.code !== 'id_conflict')
