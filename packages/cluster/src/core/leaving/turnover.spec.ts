@@ -1,0 +1,49 @@
+import { plusMs } from '@engram/kernel';
+import { expect, test } from 'vitest';
+import { mapOf, rosterNode } from '../../../test/maps.js';
+import { withMark } from './leave-marks.js';
+import { Turnover } from './turnover.js';
+
+/** In a script, `+d` joins, `-d` is dropped, `b:away` gets a mark, `b:` loses it, and a number lets seconds pass. */
+function after(script, hasNewDisk = true) {
+  const turnover = new Turnover('a', hasNewDisk, { absent: () => ['b'] });
+  let [map, now] = [withMark(mapOf(['b', 'c'], []), ['c'], 'replaced'), 0];
+  turnover.mapChanged(map, undefined, now);
+  for (const step of script.split(' ')) {
+    const before = map;
+    if (step[0] === '+') map = { ...map, roster: [...map.roster, rosterNode(step[1])] };
+    else if (step[0] === '-') map = { ...map, roster: map.roster.filter(({ id }) => id !== step[1]) };
+    else if (step[1] === ':') map = withMark(map, [step[0]], step.slice(2));
+    else now = plusMs(now, 1_000 * step);
+    turnover.mapChanged(map, before, now);
+  }
+  return {
+    hasNewcomer: turnover.hasNewcomer(now),
+    hasScaledIn: turnover.hasScaledIn(map, now),
+    doDisksLast: turnover.doDisksLast,
+    gone: ['b', 'c'].filter((id) => turnover.isGoneSinceStart(id)).join(),
+    replaces: turnover.withAbsentReplaced(map, now) !== undefined,
+  };
+}
+
+test.each([
+  ['+d 59', { hasNewcomer: true, doDisksLast: false, replaces: true }],
+  ['+d 60', { hasNewcomer: false }],
+  ['+d b:retiring 299', { hasNewcomer: true }],
+  ['+d b:retiring 300', { hasNewcomer: false }],
+  ['+d c:', { hasNewcomer: false, doDisksLast: true, gone: '' }],
+  ['-b -c +b', { hasNewcomer: false, doDisksLast: true }],
+  ['+d b:away 29', { hasScaledIn: false, gone: 'c' }],
+  ['+d b:away 20 +e 10', { hasScaledIn: true }],
+  ['+d b:away 30 b:replaced', { hasScaledIn: false }],
+  ['b:away 30', { hasScaledIn: false }],
+  ['b:away b: 4 +d', { replaces: false }],
+  ['b:away b: 5', { replaces: true }],
+])('after "%s", a node infers %j', (script, expected) => {
+  expect(after(script)).toMatchObject(expected);
+});
+
+test.each([true, false])('a node is its own newcomer only with a new disk: %s', (hasNewDisk) => {
+  expect(after('+a', hasNewDisk)).toMatchObject({ hasNewcomer: hasNewDisk, doDisksLast: !hasNewDisk });
+  expect(after('+d', hasNewDisk)).toMatchObject({ hasNewcomer: true, doDisksLast: !hasNewDisk });
+});

@@ -1,0 +1,134 @@
+import { Random } from '@engram/kernel';
+import { expect, test } from 'vitest';
+import { failure, SteppedClock } from '../../../test/stand-ins.js';
+import { execute, isWrite, resultOf } from '../../core/store/commands.js';
+import { Rows } from '../../core/store/rows.js';
+import { Leases } from './leases.js';
+
+/** Processes that want one lock in a store in RAM. The `fate` of a process decides what becomes of its calls. */
+function processes() {
+  const [clock, rows, events, polls] = [new SteppedClock(), new Rows(), [], []];
+  const execution = { rows, version: 0, makeRoom: () => true };
+  function run(request) {
+    const row = rows.get(request.key, (execution.now = clock.ms));
+    if (request.verb === 'await-change' && request.ifVersion === (row?.version ?? 0))
+      return new Promise((resolve) => polls.push(resolve));
+    if (!isWrite(request)) return resultOf('done', row);
+    if (request.key.includes('held:')) for (const resolve of polls.splice(0)) resolve({});
+    return execute(request, execution);
+  }
+  function start(name, leaseMs = 3_000, fate = (go) => go()) {
+    const self = { fate, sleptMs: 0 };
+    const call = async (request) => self.fate(() => run(request), request);
+    const store = {
+      host: { clock, random: Random.fromSeed(name) },
+      partitions: 1,
+      primaries: {},
+      updates: new Map(),
+      calls: { settle: (work) => work },
+      caller: { call: (_partition, request) => call(request), hold: (_partition, _key, work) => work(call) },
+    };
+    const leases = new Leases(store, { clock, wallClockMs: () => clock.ms + self.sleptMs });
+    leases.onRefused = (_name, { code }) => events.push(code);
+    leases.listen(({ kind, token }) => {
+      self.token = token;
+      events.push(`${name} ${kind.slice(5)} ${clock.ms}`);
+      leases.want('job', false);
+    });
+    leases.want('job', true, 0, leaseMs);
+    return Object.assign(self, { leases, finish: () => leases.finish('job', self.token) });
+  }
+  return { clock, rows, events, start };
+}
+const cutOff = () => failure('unavailable');
+
+test.each([
+  [1, 450],
+  [3_000, 2_700],
+  [0, 9_000],
+])('a holder with leaseMs %i that is cut off ends its turn after %i ms', async (leaseMs, endMs) => {
+  const { clock, events, start } = processes();
+  const a = start('a', leaseMs);
+  await clock.pass();
+  a.fate = cutOff;
+  await clock.pass(endMs - 1, 200);
+  expect([a.leases.has('job', a.token), a.leases.has('job', 99)]).toEqual([true, false]);
+  await clock.pass(1);
+  expect([a.leases.has('job', a.token), events]).toEqual([false, ['a began 0', `a ended ${endMs}`]]);
+});
+
+test.each([
+  ['nothing', () => {}, 5_000, true],
+  ['the end of another turn', (a) => a.leases.finish('job', 99), 5_000, true],
+  ['a sleep of the machine', (a) => (a.sleptMs = 2_700), 0, false],
+  [
+    'a sleep, whatever the clock does then',
+    (a) => ((a.sleptMs = 2_700), a.leases.has('job', a.token), (a.sleptMs = 0)),
+    0,
+    false,
+  ],
+  ['the loss of its key', (_, rows) => rows.delete(rows.keys[0]), 1_100, false],
+  [
+    'renewals that miss their version',
+    (a) => (a.fate = (go, { verb }) => (verb === 'set' ? resultOf('unmet') : go())),
+    2_700,
+    false,
+  ],
+])('whether a turn outlasts %s', async (_, act, ms, isHeld) => {
+  const { clock, rows, start } = processes();
+  const a = start('a');
+  await clock.pass();
+  act(a, rows);
+  await clock.pass(ms, 100);
+  expect(a.leases.has('job', a.token)).toBe(isHeld);
+});
+
+test.each([
+  [900, 'delete'],
+  [2_500, 'get set get set get delete'],
+])('a turn of %i ms takes the calls "%s", and leaves nothing', async (ms, expected) => {
+  const { clock, rows, start } = processes();
+  const [a, verbs] = [start('a'), []];
+  await clock.pass();
+  a.fate = (go, { verb }) => (verbs.push(verb), go());
+  await clock.pass(ms, 100);
+  expect([a.leases.hasClaims, a.leases.released('job')]).toEqual([true, undefined]);
+  a.finish();
+  await a.leases.released('job');
+  expect([verbs.join(' '), rows.keys]).toEqual([expected, []]);
+  await clock.pass();
+  expect([a.leases.hasClaims, clock.pending]).toEqual([false, 0]);
+});
+
+test.each([
+  ['loses its answer', (go) => (go(), cutOff()), ['a began 100']],
+  ['meets a full store', () => resultOf('full'), ['capacity_exhausted', 'a began 100']],
+])('a claim that %s is made again', async (_, fault, expected) => {
+  const { clock, events, start } = processes();
+  start('a', 3_000, (go, { verb }) => (verb === 'increment' && clock.ms === 0 ? fault(go) : go()));
+  await clock.pass(100);
+  expect(events).toEqual(expected);
+});
+
+test.each([
+  ['waits', () => {}, 'b began 1100'],
+  ['gives up', (b) => b.leases.want('job', false), 'c began 1100'],
+  ['has crashed', (b) => (b.fate = cutOff), 'c began 1600'],
+])('who is next if the first in the queue %s', async (_, act, expected) => {
+  const { clock, rows, events, start } = processes();
+  const [a, b] = [start('a'), start('b')];
+  await clock.pass();
+  expect([a.leases.isBehind('job'), b.leases.isBehind('job'), b.leases.hasClaims, rows.keys.length]).toEqual([
+    false,
+    true,
+    false,
+    1,
+  ]);
+  await clock.pass(1_100, 100);
+  act(b);
+  start('c');
+  await clock.pass();
+  a.finish();
+  await clock.pass(600, 100);
+  expect(events).toEqual(['a began 0', expected]);
+});

@@ -1,0 +1,36 @@
+/** For tests of asynchronous parts whose ports are stand-ins. */
+import { setImmediate as turn } from 'node:timers/promises';
+import { EngramError, ManualClock, nowMs } from '@engram/kernel';
+
+export class SteppedClock extends ManualClock {
+  get ms() {
+    return nowMs(this);
+  }
+
+  /** Advances in steps, and lets promises settle around each. */
+  async pass(ms = 0, stepMs = ms) {
+    await turn();
+    do {
+      this.advance(Math.min(ms, stepMs));
+      await turn();
+    } while ((ms -= stepMs) > 0);
+  }
+}
+
+/** `state` is `open`, then the result, or the code of the error with a question mark if that is indeterminate. */
+export function tracked(promise) {
+  const call = { state: 'open' };
+  promise.then(
+    (result) => (call.state = result),
+    ({ code, message, details }) => (call.state = (code ?? message) + (details?.indeterminate ? '?' : '')),
+  );
+  return call;
+}
+
+export const failure = (code, details = {}) => Promise.reject(new EngramError(code, code, { details }));
+
+export function recordedLog() {
+  const lines = [];
+  const note = (_details, text) => lines.push(text);
+  return { lines, info() {}, warn: note, error: note };
+}

@@ -1,0 +1,68 @@
+import { setImmediate as turn } from 'node:timers/promises';
+import { EngramError, ManualClock, nowMs } from '@engram/kernel';
+import { expect, test } from 'vitest';
+import { decodeBatch, queueBytesMax } from './batch.js';
+import { Outbox } from './outbox.js';
+
+/** `refusalOf` returns the code and the details with which an attempt fails. */
+function outboxWith(refusalOf) {
+  const [clock, events, times] = [new ManualClock(), [], []];
+  const outbox = new Outbox({
+    host: { clock, backgroundClock: clock },
+    nextId: () => ({ sender: 1, number: 1 }),
+    async request(batch) {
+      const { bytes, continues } = decodeBatch(batch);
+      const [code, details] = refusalOf(times.push(nowMs(clock)), bytes) || [];
+      if (code) throw new EngramError(code, code, { details });
+      events.push((continues ? '+' : '') + `${bytes}`.replaceAll('\n', '|'));
+    },
+    onAbsent: () => events.push('absent'),
+    onNodeStopped: () => events.push('stopped'),
+    onIdle() {},
+    onError: ({ code }) => events.push(code),
+  });
+  async function send(lines, stepMs = 10) {
+    for (const line of lines) outbox.push(typeof line === 'string' ? Buffer.from(`${line}\n`) : line);
+    for (await turn(); outbox.sending; await turn()) clock.advance(stepMs);
+    return events.splice(0).join(' ');
+  }
+  return { outbox, times, send };
+}
+
+test.each([
+  ['deadline_exceeded', { mayHaveRun: false }, 'ab|c|'],
+  ['unavailable', { mayHaveRun: true }, 'ab|c|'],
+  ['unavailable', { mayHaveRun: false }, 'absent ab|c|'],
+  ['route_not_found', {}, 'absent'],
+  ['precondition_failed', {}, 'absent'],
+  ['shutting_down', { member: 'b' }, 'absent'],
+  ['shutting_down', {}, 'stopped absent'],
+  ['not_ready', {}, 'stopped ab|c|'],
+  ['payload_too_large', {}, 'ab +|c +|'],
+])('%s with %j leads to "%s"', async (code, details, expected) => {
+  const { send } = outboxWith((attempt) => attempt === 1 && [code, details]);
+  expect([await send(['ab', 'c']), await send(['d'])]).toEqual([expected, 'd|']);
+});
+
+test('the pauses between attempts grow to half a second', async () => {
+  const { send, times } = outboxWith((attempt) => attempt < 8 && ['unavailable']);
+  await send(['a']);
+  expect(times).toEqual([0, 10, 30, 70, 150, 310, 630, 1_130]);
+});
+
+test.each(['unavailable', 'payload_too_large'])('after 30 s of %s, the loss is reported', async (code) => {
+  const { send, times } = outboxWith(() => [code]);
+  expect([await send(['a'], 10_000), times.at(-1)]).toEqual([code, 30_000]);
+});
+
+test('each overflow is reported once, and what is discarded makes room', async () => {
+  const { send } = outboxWith(() => ['route_not_found']);
+  const full = Buffer.allocUnsafe(queueBytesMax);
+  for (const _ of [1, 2]) expect(await send([full, 'a', 'b'])).toBe('overloaded absent');
+  expect(await send([full])).toBe('absent');
+});
+
+test('a closed outbox neither repeats nor reports', async () => {
+  const { outbox, send, times } = outboxWith(() => (outbox.close(), ['not_ready']));
+  expect([await send(['a']), times]).toEqual(['', [0]]);
+});
