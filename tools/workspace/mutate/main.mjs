@@ -99,7 +99,7 @@ function mutate(name) {
     tempDirName: join(folder, 'sandboxes'),
     cleanTempDir: 'always',
     concurrency: 1,
-    timeoutMS: 20_000,
+    timeoutMS: 120_000,
     dryRunTimeoutMinutes: 30,
     reporters: ['json'],
     jsonReporter: { fileName: reportFile },

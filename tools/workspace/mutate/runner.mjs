@@ -4,12 +4,16 @@
  * the shortest tests that reach it with Vitest's task runner. It relies on modules keeping no state, as `isolate: false` does.
  */
 import { globSync } from 'node:fs';
+import { availableParallelism, loadavg } from 'node:os';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { isSampled } from './sample.mjs';
 
 /** What instrumented code reads and writes. */
 const stryker = (globalThis.__stryker__ ??= {});
+
+/** A test that times out on a busy machine would count as having noticed its mutant. */
+const stretched = (ms) => ms * Math.max(1, loadavg()[0] / availableParallelism());
 
 class ShortTests {
   static inject = ['options'];
@@ -44,7 +48,7 @@ class ShortTests {
     const coverage = (stryker.mutantCoverage ??= { static: {}, perTest: {} });
     const [tests, perTest] = [[], {}];
     for (const file of files) {
-      for (const { id, name, result, ms } of await this.#run(file, 30_000)) {
+      for (const { id, name, result, ms } of await this.#run(file, stretched(30_000))) {
         if (result?.state !== 'pass') continue;
         const test = { id: JSON.stringify([ms, file, id]), name, status: 0, timeSpentMs: ms };
         tests.push(test);
@@ -59,13 +63,15 @@ class ShortTests {
     const chosen = [];
     let leftMs = this.#options.testsMs;
     for (const [ms, file, id] of testFilter.map((text) => JSON.parse(text)).sort(([a], [b]) => a - b))
-      if ((leftMs -= ms) >= 0) chosen.push({ file, id });
+      if ((leftMs -= ms) >= 0) chosen.push({ ms, file, id });
     Object.assign(stryker, { activeMutant: activeMutant.id, hitCount: 0, hitLimit });
     try {
       for (const [file, tests] of Map.groupBy(chosen, ({ file }) => file)) {
-        const ran = await this.#run(file, 2_000 + 4 * this.#options.testsMs, new Set(tests.map(({ id }) => id)));
+        const timeoutMs = 2_000 + stretched(4 * tests.at(-1).ms);
+        const ran = await this.#run(file, timeoutMs, new Set(tests.map(({ id }) => id)));
         const failed = ran.find(({ result }) => result?.state === 'fail');
-        if (failed) return { status: 'killed', killedBy: [], failureMessage: failed.name, nrOfTests: ran.length };
+        const failureMessage = `${failed?.name}: ${failed?.result.errors?.[0]?.message}`;
+        if (failed) return { status: 'killed', killedBy: [], failureMessage, nrOfTests: ran.length };
       }
       return { status: 'survived', nrOfTests: chosen.length };
     } finally {

@@ -24,10 +24,10 @@ export const subjects = {
     'replication/src/core/{log/resumption,shipping/entry-comparison}.ts',
   ],
   leaving: ['cluster/src/core/leaving/*.ts'],
-  recovery: ['cluster/src/core/{recovery-plan,recovery/*}.ts'],
+  recovery: ['cluster/src/core/{recovery-plan,recovery/*}.ts', 'cluster/src/node/recovery/*.ts'],
   store: ['cluster/src/{core,node}/store/*.ts'],
   adapters: ['cluster/src/adapters/**/*.ts', 'swim/src/socket-io/*.ts'],
-  open: ['cluster/src/open/*.ts'],
+  open: ['cluster/src/open/**/*.ts'],
   merges: [
     'conflict/src/core/{counter,dots,observed-map,observed-set,register,version-vector}.ts',
     'gossip/src/core/{creations,map-core,map-records,stored-actor}.ts',
