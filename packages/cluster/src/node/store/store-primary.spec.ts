@@ -193,7 +193,7 @@ test.each([
     late: () => serve(requestOf('tally', 'k', ...hit.slice(1)), false),
     add: () => call('increment', packNumber(1)),
     scan: () => call('scan'),
-    save: () => primary.saveHits(),
+    save: () => primary.saveHits('all'),
     wait: () => clock.pass(500),
     epoch: () => driver.epoch++,
   };
@@ -205,7 +205,7 @@ test('hits keep their window when they are saved, and when they move to the next
   const { clock, driver, moved, primary, call } = primaryAlone();
   await call(...hit);
   await clock.pass(300);
-  await primary.saveHits();
+  await primary.saveHits('all');
   await call(...hit);
   driver.epoch++;
   await call(...hit);

@@ -99,13 +99,13 @@ test.each([
   ['is silent for a moment', 3_000, (_stream, view) => (view.isSilent = true), 'open open'],
   ['stays silent', 4_000, (_stream, view) => (view.isSilent = true), 'unavailable unavailable?'],
   ['resets the connection', 0, (stream) => stream.emit('error', new Error('reset')), 'unavailable unavailable?'],
-  ['answers', 0, ({ send }) => (send('result', 7, 1), send('error', { code: 'disk_full' }, 2)), '7 disk_full'],
-  ['answers twice', 0, ({ send }) => (send('result', 7, 1), send('result', 7, 1)), '7 unavailable?'],
-  ['sends a request', 0, ({ send }) => send('call', {}, 1), 'unavailable unavailable?'],
+  ['answers', 0, ({ send }) => (send('result', 7, 0), send('error', { code: 'disk_full' }, 1)), '7 disk_full'],
+  ['answers twice', 0, ({ send }) => (send('result', 7, 0), send('result', 7, 0)), '7 unavailable?'],
+  ['sends a request', 0, ({ send }) => send('call', {}, 0), 'unavailable unavailable?'],
 ])('a read and a write at a node that %s', async (_, ms, act, expected) => {
   const a = {};
   const { clock, router, streams } = await clientOf({ a });
-  const calls = [router.anyLink().call({}), router.anyLink().request('store', Buffer.of(), true)].map(tracked);
+  const calls = [router.anyLink().call({}), router.anyLink().request('store', Buffer.of(), true, String)].map(tracked);
   act(streams.a, a);
   await clock.pass(ms, 1_000);
   expect(calls.map(({ state }) => state).join(' ')).toBe(expected);
