@@ -51,8 +51,10 @@ const rounds = 4;
 const slowMs = 500;
 /** Time for the commit that follows a write. */
 const commitMs = 250;
-/** Time for the checkpoints and segments that follow many writes. */
-const settleMs = 7_000;
+/** Longer than the pause between two looks of a node at whether a checkpoint is due. */
+const quietMs = 7_000;
+const quietBytesMax = 100_000;
+const quietTriesMax = 10;
 const stepsOfDay = 4;
 const multiples = [1, 10];
 
@@ -67,6 +69,18 @@ interface Trial {
 const progress = (text: string): void => console.error(`… ${process.uptime().toFixed(0)} s: ${text}`);
 const note = ({ rows }: Trial, row: string, costs: readonly Cost[]): unknown =>
   rows.set(row, [...(rows.get(row) ?? []), ...costs]);
+
+/**
+ * Waits for the checkpoints and segments that follow many writes, which take longer on a busy machine. A process that never stops
+ * writing shows in the next row.
+ */
+async function untilQuiet({ process: child }: Pick<Running, 'process'>): Promise<void> {
+  for (let tries = 0; tries < quietTriesMax; tries++) {
+    const before = child.writtenBytes;
+    await pause(quietMs);
+    if (child.writtenBytes - before < quietBytesMax) return;
+  }
+}
 
 /** The CPU time is that of the cheapest round, in which the code was compiled and no garbage of others was collected. */
 async function costsOf(pair: readonly Running[], operation: string): Promise<Cost[]> {
@@ -91,7 +105,9 @@ async function costsOf(pair: readonly Running[], operation: string): Promise<Cos
 async function confirmedCostsOf({ name, pair, rows }: Trial, operation: string): Promise<Cost[]> {
   const costs = await costsOf(pair, operation);
   const faults = unexcused([...(rows.get(operation) ?? costs), ...costs], subjects[name]!.excuses[operation]);
-  return faults.length === 0 ? costs : costsOf(pair, operation);
+  if (faults.length === 0) return costs;
+  await Promise.all(pair.map(untilQuiet));
+  return costsOf(pair, operation);
 }
 
 /** Lets a day pass. The churn is in proportion to the size, so its cost is divided by that. */
@@ -101,7 +117,7 @@ async function dayCost({ process: child, churn }: Running, times: number): Promi
     await child.ask('moveClocks', 86_400_000 / stepsOfDay);
     await churn();
   }
-  await pause(settleMs);
+  await untilQuiet({ process: child });
   return { cpuMs: (child.cpuMs - cpuMs) / times, writtenBytes: (child.writtenBytes - writtenBytes) / times };
 }
 
@@ -138,7 +154,7 @@ try {
     progress(`filling: ${name}`);
     for (const times of multiples) pair.push(await subjects[name]!.start(times * size, mkdtempSync(join(home, name))));
   }
-  await pause(settleMs);
+  await Promise.all(trials.flatMap(({ pair }) => pair.map(untilQuiet)));
   await measure(trials, 'fresh');
   for (const day of [1, 2]) {
     progress(`day ${day} passes`);
