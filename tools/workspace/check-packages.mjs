@@ -28,7 +28,7 @@ for (const { manifest, file, contents } of readTarballs()) {
 
   if (!exports) continue;
   const withoutSource = contents
-    .filter((path) => path.endsWith('.d.ts'))
+    .filter((path) => path.endsWith('.d.ts') && !path.startsWith('dist/cjs/'))
     .filter((path) => {
       const { sources } = JSON.parse(unpacked.tryReadFile(`/node_modules/${name}/${path}.map`) ?? '{}');
       return !sources?.every((source) => contents.includes(posix.join(path, '..', source)));

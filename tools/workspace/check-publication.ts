@@ -14,6 +14,9 @@ import { expect, run } from './check.mjs';
 import { installTool } from './node-versions.mjs';
 import { published } from './pack.mjs';
 
+/** What an install may take, in MB. */
+const sizeLimits: Readonly<Record<string, number>> = { '@engram/cluster': 18 };
+
 const named = process.argv.slice(2);
 const chosen = published.filter(({ folder }) => named.length === 0 || named.includes(basename(folder)));
 if (chosen.length < named.length) throw new Error(`Not all of these are published packages: ${named.join(' ')}`);
@@ -61,14 +64,17 @@ async function use(name: string): Promise<void> {
 
   const [example] = examplesIn(readme);
   if (example === undefined) return useServer(project);
+  const { count, megabytes } = sizeOf(project);
+  const limit = sizeLimits[name] ?? Infinity;
+  expect(
+    `${name}: installs ${count} packages, ${megabytes.toFixed(1)} MB`,
+    megabytes <= limit,
+    `The limit is ${limit} MB.`,
+  );
   const printed = await runExample(example.code, root, project);
   // The report of netsim names a temporary file.
   const isExact = example.output !== undefined && name !== '@engram/netsim';
-  expect(
-    `${name}: its example runs (${sizeOf(project)})`,
-    isExact ? printed === example.output : printed !== '',
-    printed,
-  );
+  expect(`${name}: its example runs`, isExact ? printed === example.output : printed !== '', printed);
 }
 
 async function useServer(cwd: string): Promise<void> {
@@ -90,10 +96,10 @@ async function succeeds(command: string, args: string[], cwd: string): Promise<s
   return stdout;
 }
 
-function sizeOf(project: string): string {
+function sizeOf(project: string): { count: number; megabytes: number } {
   const installed = JSON.parse(readFileSync(join(project, 'node_modules/.package-lock.json'), 'utf8')).packages;
   const bytes = readdirSync(join(project, 'node_modules'), { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .reduce((sum, { parentPath, name }) => sum + statSync(join(parentPath, name)).size, 0);
-  return `${Object.keys(installed).length} packages, ${(bytes / 1e6).toFixed(1)} MB`;
+  return { count: Object.keys(installed).length, megabytes: bytes / 1e6 };
 }

@@ -1,8 +1,9 @@
 /**
  * Writes the CommonJS build of a library to `dist/cjs`, by converting its ES modules file by file. The entry points then share
  * their chunks, so each class exists once. tsup's own splitting of CommonJS would turn the code into older, slower JavaScript.
+ * It has no source maps: Node.js and bundlers take the ES modules, and every user would install them.
  */
-import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { build } from 'tsup';
 
@@ -23,7 +24,6 @@ export async function emitCommonJs(inlined, programs = []) {
     outExtension: () => ({ js: '.js' }),
     format: 'cjs',
     target: 'node20',
-    sourcemap: true,
     noExternal: [/./],
     esbuildPlugins: [keepImports(inlined)],
     esbuildOptions(options) {
@@ -31,13 +31,12 @@ export async function emitCommonJs(inlined, programs = []) {
       options.supported = { 'dynamic-import': false };
       options.define = { 'import.meta.url': 'importMetaUrl' };
       options.inject = [importMetaUrl];
-      options.sourcesContent = false;
     },
   });
-  for (const file of files.filter((each) => each.endsWith('.d.ts'))) cpSync(join('dist', file), join('dist/cjs', file));
-  for (const file of files.filter((each) => each.endsWith('.d.ts.map'))) {
-    const map = JSON.parse(readFileSync(join('dist', file), 'utf8'));
-    writeFileSync(join('dist/cjs', file), JSON.stringify({ ...map, sources: map.sources.map((path) => `../${path}`) }));
+  for (const file of files.filter((each) => each.endsWith('.d.ts'))) {
+    const declarations = readFileSync(join('dist', file), 'utf8');
+    mkdirSync(join('dist/cjs', file, '..'), { recursive: true });
+    writeFileSync(join('dist/cjs', file), declarations.replace(/^\/\/# sourceMappingURL=.*/m, ''));
   }
   writeFileSync('dist/cjs/package.json', '{ "type": "commonjs", "sideEffects": false }\n');
 }

@@ -3,7 +3,7 @@
  * It does not check types: `npm run typecheck` does.
  */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 const tsc = join(import.meta.dirname, '../../node_modules/typescript-native/bin/tsc');
@@ -35,4 +35,17 @@ export function emitDeclarations(directory, entry) {
     }),
   );
   execFileSync(process.execPath, [tsc, '--project', project, '--singleThreaded'], { stdio: 'inherit' });
+  dropUnreachable(join(directory, 'dist'), entry);
+}
+
+/** TypeScript declares every module that the code imports. A user needs only those that the declarations import. */
+function dropUnreachable(dist, entry) {
+  const reached = new Set(entry.map((file) => join(dist, file.replace(/^src\/(.*)\.ts$/, '$1.d.ts'))));
+  for (const file of reached) {
+    const code = readFileSync(file, 'utf8').replace(/^ *\/\*\*[^]*?\*\//gm, '');
+    for (const [, path] of code.matchAll(/(?:from |import[ (])['"](\.[^'"]*)\.js['"]/g))
+      reached.add(join(file, '..', `${path}.d.ts`));
+  }
+  for (const file of readdirSync(dist, { recursive: true }).map((name) => join(dist, name)))
+    if (/\.d\.ts(\.map)?$/.test(file) && !reached.has(file.replace(/\.map$/, ''))) rmSync(file);
 }

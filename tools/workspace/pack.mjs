@@ -8,7 +8,7 @@
 import { execSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join, relative, resolve, sep, toNamespacedPath } from 'node:path';
+import { basename, join, relative, resolve, toNamespacedPath } from 'node:path';
 import { packedPage, publishedPage } from './packed-pages.mjs';
 import { requireBuild } from './require-build.mjs';
 import { root } from './ensure-installed.mjs';
@@ -41,7 +41,7 @@ export function pack(destination, { adapt = (manifest) => manifest, repository }
     const manifests = published.map(({ manifest, application, folder }) =>
       adapt(application ? withLockedVersions(manifest, folder, lock) : manifest),
     );
-    const directories = published.map(({ directory, folder }, index) => {
+    const directories = published.map(({ directory, folder, application }, index) => {
       requireBuild(directory);
       const copy = join(scratch, basename(directory));
       // On Windows some versions of Node.js pass the path with the prefix `\\?\`.
@@ -50,7 +50,7 @@ export function pack(destination, { adapt = (manifest) => manifest, repository }
         !/^(node_modules|out-tsc|test)$/.test(relative(toNamespacedPath(directory), toNamespacedPath(path)));
       cpSync(directory, copy, { recursive: true, filter });
       manifests[index] = packPages(copy, folder, manifests[index], repository);
-      if (manifests[index].files.includes('src')) dropEmbeddedSources(copy);
+      if (!application) dropMapsOfCode(copy);
       writeFileSync(join(copy, 'package.json'), `${JSON.stringify(manifests[index], null, 2)}\n`);
       return `./${basename(copy)}`;
     });
@@ -88,14 +88,12 @@ function packPages(copy, folder, manifest, repository) {
   return { ...manifest, ...origin, files: [...files] };
 }
 
-/** A source map needs no copy of the files that are packed in `src`. */
-function dropEmbeddedSources(copy) {
+/** They would be a tenth of an install, and the code is not minified. The maps of the declarations stay, for editors. */
+function dropMapsOfCode(copy) {
   for (const name of readdirSync(join(copy, 'dist'), { recursive: true }).filter((file) => file.endsWith('.js.map'))) {
-    const file = join(copy, 'dist', name);
-    const map = readJson(file);
-    const isPacked = (at) => resolve(file, '..', map.sources[at]).startsWith(join(copy, 'src', sep));
-    const sourcesContent = map.sourcesContent?.map((text, at) => (isPacked(at) ? null : text));
-    writeFileSync(file, JSON.stringify({ ...map, sourcesContent }));
+    const file = join(copy, 'dist', name.slice(0, -'.map'.length));
+    writeFileSync(file, readFileSync(file, 'utf8').replace(/\n\/\/# sourceMappingURL=.*\s*$/, '\n'));
+    rmSync(`${file}.map`);
   }
 }
 
