@@ -16,6 +16,7 @@ delete process.env.GATE_RECORDS;
 delete process.env.FORCE_COLOR;
 
 const task = `${project}:${target}`;
+if ([task, target].includes(process.env.NIGHTLY_PART ?? '')) process.env.TEST_NIGHTLY = '1';
 if (process.env.GATE_COMPUTING?.split(',').includes(task))
   process.env.PATH = process.env.GATE_FASTER_NODE + delimiter + process.env.PATH;
 const file = records && join(records, encodeURIComponent(task));

@@ -3,7 +3,7 @@
  * failures and the totals come last, because some tools only show the end of a long output.
  *
  * `npm test -- lint unit` runs only these steps, and `npm test -- slow` what `npm run test:full` adds.
- * `npm test -- nightly` runs the slow tier with its longer proofs.
+ * `npm test -- nightly` runs the slow tier with its longer proofs, and `npm test -- part` with one part of them.
  * Further options go to Nx: `npm test -- --skip-nx-cache`.
  */
 import { spawn } from 'node:child_process';
@@ -13,6 +13,7 @@ import { createRequire } from 'node:module';
 import { availableParallelism, homedir, tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { ensureInstalled, root } from './ensure-installed.mjs';
+import { nightlyPart } from './nightly-part.mjs';
 import { installNode } from './node-versions.mjs';
 import { TestReport } from './test-report.mjs';
 
@@ -56,6 +57,7 @@ const tiers = {
 const steps = {
   quick: Object.values(tiers.quick).flat(),
   slow: Object.values(tiers.slow).flat(),
+  part: Object.values(tiers.slow).flat(),
   nightly: Object.values({ ...tiers.slow, ...tiers.nightly }).flat(),
   ...tiers.quick,
   ...tiers.slow,
@@ -79,6 +81,11 @@ if (unknown.length > 0) {
 ensureInstalled();
 
 const targets = new Set((named.length > 0 ? named : ['quick']).flatMap((name) => steps[name]));
+if (named.includes('part')) {
+  const part = (process.env.NIGHTLY_PART = nightlyPart(Object.values(tiers.nightly)));
+  console.log(`NIGHTLY_PART=${part}`);
+  if (steps.nightly.includes(part)) targets.add(part);
+}
 // Where .ci/install-programs puts the programs of the full tier.
 const programs = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'engram-tests/programs/bin');
 if (process.platform !== 'win32') process.env.PATH = [process.env.PATH, '/usr/sbin', '/sbin', programs].join(delimiter);
