@@ -47,7 +47,8 @@ function rowsOf(members: readonly ts.TypeElement[], prefix: string): string[] {
   return members.filter(ts.isPropertySignature).flatMap((member) => {
     const name = prefix + member.name.getText();
     const comment = /^\s*\/\*\*([^]*?)\*\//.exec(member.getFullText())?.[1]!.replaceAll(/\s*\n\s*\*?\s*/g, ' ') ?? '';
-    if (/@deprecated|@internal/.test(comment)) return [];
+    // The parts that only tests replace are left to the API reference.
+    if (/@deprecated|@internal|, for (tests|simulations)[.:]/.test(comment)) return [];
     const [meaning = '', given] = comment.split('@default').map((part) => part.trim());
     if (meaning === '') throw new Error(`The option ${name} has no description. Write one above it in the source.`);
     const type = member.type!;

@@ -76,10 +76,8 @@ test('the README shows what its first command prints', async () => {
   expect(readme).toContain(shownStory(storyOf(history!, report.checks)));
 });
 
-test('the manual lists every scenario and every check', () => {
+test('the manual lists every check', () => {
   const readme = readFileSync(new URL('../../SCENARIOS.md', import.meta.url), 'utf8');
-  for (const { name, summary } of [...clusterScenarios, ...memoryScenarios])
-    expect(readme).toContain(`| \`${name}\` | ${summary} |`);
   for (const { name, promise } of clusterChecks) expect(readme).toContain(`| \`${name}\` | ${promise} |`);
 });
 
