@@ -96,7 +96,8 @@ export function schedule(
     while (!signal.aborted) {
       const tick = await claim(signal).catch((error: unknown) => {
         // The next leader takes over a tick that was certainly not claimed.
-        if (!signal.aborted || (error instanceof EngramError && error.details['indeterminate'])) onError(error);
+        const mayBeClaimed = error !== signal.reason && error instanceof EngramError && error.details['indeterminate'];
+        if (!signal.aborted || mayBeClaimed) onError(error);
         return host.sleep(retryMs, { signal }).then(() => undefined);
       });
       if (tick !== undefined) await (async () => job({ tick: new Date(tick), signal, token }))().catch(onError);

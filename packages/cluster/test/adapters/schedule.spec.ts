@@ -64,7 +64,7 @@ test('nothing starts without a majority, and the missed ticks follow in order', 
 });
 
 test('a schedule without a majority gives up its lead at once, and blames no job', async () => {
-  const { cluster, schedules, leader } = await scheduled();
+  const { cluster, schedules, leader, errors } = await scheduled();
   const [machine, warnings] = [leader(), []];
   machine.onWarning = (line) => warnings.push(line);
   await cluster.run(1_000, () => (cluster.nodes[0].latest.env.wallClockMs() + 100) % 1_000 < 20, 10);
@@ -74,6 +74,7 @@ test('a schedule without a majority gives up its lead at once, and blames no job
   await cluster.settle(machine.within(() => schedules[cluster.nodes.indexOf(machine)].stop()));
   expect(cluster.nowMs - stoppedAtMs).toBeLessThan(100);
   expect(warnings.join()).not.toContain('ignores its signal');
+  expect(errors).toEqual([]);
 });
 
 test('a node refuses a second schedule of one name until the first is stopped', async () => {
