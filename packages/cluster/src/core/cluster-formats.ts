@@ -21,6 +21,9 @@ export const earlyShippingFormat = 3;
 /** From this format on, no primary commits through a replica that awaits the entries after its snapshot. */
 export const awaitedEntriesFormat = 5;
 
+/** From this format on, a node tells a recovery that its disk has gone back in time. */
+export const staleSurveyFormat = 5;
+
 /** From this format on, nodes that have keys refuse a peer that does not encrypt. */
 export const encryptedFormat = 4;
 

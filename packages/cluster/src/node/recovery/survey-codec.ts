@@ -7,10 +7,12 @@ import {
   type Accepted,
   type MapContent,
 } from '@engram/placement/core';
+import { staleSurveyFormat } from '../../core/cluster-formats.js';
 import type { Survey } from '../../core/recovery/survey.js';
 
 /** JSON, with the maps as a voter stores them. */
-export function encodeSurvey({ chosen, vote, replicas, ...plain }: Survey): Buffer {
+export function encodeSurvey(survey: Survey): Buffer {
+  const { chosen, vote, replicas, ...plain } = inFormatOfMap(survey);
   const maps = { chosen: encodeVote(chosen && { ballot: ballotZero, state: chosen }), vote: encodeVote(vote) };
   return Buffer.from(JSON.stringify({ ...plain, ...maps, replicas: [...replicas] }));
 }
@@ -19,6 +21,12 @@ export function encodeSurvey({ chosen, vote, replicas, ...plain }: Survey): Buff
 export function decodeSurvey(bytes: Buffer): Survey {
   const { chosen, vote, replicas, ...plain } = JSON.parse(bytes.toString());
   return { ...plain, chosen: decodeVote(chosen)?.state, vote: decodeVote(vote), replicas: new Map(replicas) };
+}
+
+function inFormatOfMap(survey: Survey): Survey {
+  if (((survey.chosen ?? survey.vote?.state)?.value.format?.number ?? 1) >= staleSurveyFormat) return survey;
+  const replicas = new Map([...survey.replicas].map(([partition, { isStale: _, ...end }]) => [partition, end]));
+  return { ...survey, withholdsVote: undefined, replicas };
 }
 
 function encodeVote(accepted: Accepted<MapContent> | undefined): string {
