@@ -43,6 +43,19 @@ test.for(someOf([1, 2, 3]))(
   },
 );
 
+test('it also fails if it has restarted before the others call', async () => {
+  const { cluster } = await grown(1, 2);
+  const [first, ...others] = cluster.nodes;
+  cluster.partition([first], others);
+  first.restart('empty');
+  await cluster.run(3_000);
+  expect(first.isReady).toBe(true);
+  first.restart();
+  cluster.heal();
+  await cluster.run(30_000, () => first.node?.failure !== undefined);
+  expect(first.node.failure).toContain('founded a second cluster');
+});
+
 test.for([
   ['is older than a minute', 1, 61_000],
   ['has a second node', 2, 0],

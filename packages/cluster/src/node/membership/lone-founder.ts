@@ -3,15 +3,14 @@
  * It cannot ask anybody first. But the nodes of its former cluster keep calling its address, and the new cluster then gives way.
  */
 import { join } from 'node:path';
-import { EngramError, nowMs } from '@engram/kernel';
+import { EngramError } from '@engram/kernel';
+import type { ClusterMap } from '@engram/placement';
 import type { MembershipSettings } from '../node-settings.js';
 import { readText, writeDurably } from '../storage/durable-file.js';
 import type { MembershipParts, NodeMembership } from './node-membership.js';
 
 /** Keeps a supervisor's restart from bringing the second cluster back. */
 const markName = 'second-cluster';
-/** A cluster calls a missing seed at least twice in this time. A later caller may be a stray node, which must stop nobody. */
-const calledWithinMs = 60_000;
 const remedy = 'name the other nodes in its seeds, and remove its bootstrap_expect';
 
 /** On a port that the system has chosen, a caller was looking for some other process. */
@@ -33,14 +32,16 @@ export async function checkIsNoSecondCluster({ directory, host }: MembershipPart
   );
 }
 
+/** A cluster calls a missing seed at least twice during a probation. A later caller may be a stray node, which must stop nobody. */
+function isUnproven(map: ClusterMap | undefined): boolean {
+  return map?.roster.length === 1 && map.roster[0]!.probation === 'founder';
+}
+
 export function guardLoneFounder(membership: NodeMembership, parts: MembershipParts): void {
   const { directory, driver, host, log, stop } = parts;
-  let yieldsUntilMs = -Infinity;
+  let hasYielded = false;
   let hasWarned = false;
   membership.observe({
-    onJoined(_, how) {
-      if (how === 'bootstrapped') yieldsUntilMs = nowMs(host.clock) + calledWithinMs;
-    },
     onMembers(others) {
       if (hasWarned || others.length === 0) return;
       hasWarned = true;
@@ -51,8 +52,8 @@ export function guardLoneFounder(membership: NodeMembership, parts: MembershipPa
     },
   });
   membership.swim.on('rejected', ({ reason, from }) => {
-    if (reason !== 'other-cluster-id' || nowMs(host.clock) > yieldsUntilMs || driver.map()?.roster.length !== 1) return;
-    yieldsUntilMs = -Infinity;
+    if (reason !== 'other-cluster-id' || hasYielded || !isUnproven(driver.map())) return;
+    hasYielded = true;
     const finding = `it has founded a second cluster, while a node at ${from} looks for it as a member of the first`;
     // The mark comes first, because a listener of the failure may end the process.
     void writeDurably(join(directory, markName), `${finding}\n`, host.files)
