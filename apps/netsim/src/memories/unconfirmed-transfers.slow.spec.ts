@@ -108,7 +108,8 @@ test.each(unconfirmed)('nothing comes of %s if the sender of a snapshot is lost'
   await cluster.run(1_000);
   expect(shown(follower)).toEqual(expect.arrayContaining(teas(['doomed', 'old'])));
   expect(shown(follower)).not.toContain('tea of new');
-  expect(engineOf(follower).space(space).policy).toEqual({});
+  // A sender that has restarted knows only the requested policy.
+  expect(engineOf(follower).space(space).policy).toEqual(write === unconfirmed[1][1] ? { ttlMs: 3_600_000 } : {});
 
   // The follower may lack what the primary has destroyed, so it must not take over.
   other.restart();
@@ -116,6 +117,7 @@ test.each(unconfirmed)('nothing comes of %s if the sender of a snapshot is lost'
   expect(leads(other)).toBe(true);
   await cluster.run(20_000);
   for (const machine of [other, follower]) expect(shown(machine)).toEqual(teas(['doomed', 'missed', 'old']));
+  for (const machine of [other, follower]) expect(engineOf(machine).space(space).policy).toEqual({});
 });
 
 test.each(['quorum', 'local'] as const)(

@@ -82,8 +82,8 @@ test('a snapshot has the state before the unconfirmed entries', async () => {
 test.each<[string, Options]>([
   ['a restart', { isRestarted: true }],
   ['too many unconfirmed entries', { bytesMax: 0 }],
-])('where that state is lost after %s, it has neither, but keeps earlier tombstones', async (_why, options) => {
-  expect(await snapshotOf(before, after, options)).toEqual([noPolicy, forgetting('gone', 1), storing('kept')]);
+])('where that state is lost after %s, it keeps earlier tombstones, and makes up no policy', async (_why, options) => {
+  expect(await snapshotOf(before, after, options)).toEqual([keeping(1), forgetting('gone', 1), storing('kept')]);
 });
 
 test('diverged entries are left out, unless the log has them again at or before the position', async () => {

@@ -2,7 +2,7 @@
  * Takes the effects of unconfirmed entries out of a snapshot. Its receiver would show them, and could not take them back. It gets these
  * entries from the log instead, and hides them like any other replica.
  *
- * Where an entry has destroyed what was there before, the snapshot has neither. That loses nothing, because the entry decides the
+ * Where an entry has destroyed a memory, the snapshot has neither. That loses nothing, because the entry decides the
  * state by itself when it arrives.
  */
 import { isDeepStrictEqual } from 'node:util';
@@ -113,6 +113,8 @@ export class ConfirmedSnapshot {
       case 'set-space-policy': {
         if (this.#isDeletionPending(space, entries)) return undefined;
         const policy = policyAt(operation.policy, entries.policies);
+        // The entry may be lost with this node. It may then still take effect, which a policy that nobody has set must not.
+        if (policy === undefined) return { ...operation };
         return isDeepStrictEqual(policy, operation.policy) ? operation : { ...operation, policy };
       }
       case 'conflict':
@@ -128,7 +130,7 @@ export class ConfirmedSnapshot {
     if (!mayBeDeleted) return false;
     const { memories = 0, forgotten = 0, policy = {} } = this.#store.space!(space) ?? {};
     const leftOut = [...this.#states.get(space)!.values()].filter((memory) => memory === undefined).length;
-    return memories + forgotten <= leftOut && Object.keys(policyAt(policy, policies)).length === 0;
+    return memories + forgotten <= leftOut && Object.keys(policyAt(policy, policies) ?? {}).length === 0;
   }
 
   #conflictAt(conflict: ConflictOperation, { byId }: SpaceEntries): Operation | undefined {
@@ -150,11 +152,11 @@ export class ConfirmedSnapshot {
 
 const newSplit = (): Split => ({ covered: [], later: [] });
 
-/** Where the earlier policy is unknown, the empty one stands in, because it lets nothing expire. */
-function policyAt(stored: SpacePolicy, { later }: Split): SpacePolicy {
+/** Undefined if the policy before the later entries is unknown. */
+function policyAt(stored: SpacePolicy, { later }: Split): SpacePolicy | undefined {
   const last = later.at(-1)?.operation;
   if (last?.kind !== 'set-space-policy' || !isDeepStrictEqual(last.policy, stored)) return stored;
-  return (later[0]!.isTraced ? later[0]!.earlierPolicy : undefined) ?? {};
+  return later[0]!.isTraced ? (later[0]!.earlierPolicy ?? {}) : undefined;
 }
 
 export function idOf(operation: Operation): MemoryId | undefined {
