@@ -105,3 +105,17 @@ test('partitions without a majority are named and make the cluster critical, but
   expect(clusterSummaryOf(membership, placement).status).toBe('critical');
   expect(readinessOf({ ready: true, reasons: [] }, membership, placement).ready).toBe(true);
 });
+
+test.each([
+  ['two newcomers', 'newcomer', [], 'degraded'],
+  ['one live newcomer', 'newcomer', ['node-3'], 'healthy'],
+  ['proven nodes', undefined, [], 'healthy'],
+])('the health of the only voter beside %s', (_title, probation, gone, status) => {
+  const [membership, placement] = [new FakeMembership(), new FakePlacement()];
+  const map = mapOf('the-cluster', ['node-1', 'node-2', 'node-3'].map(parseNodeId));
+  placement.known = { ...map, roster: map.roster.map((node, at) => (at > 0 ? { ...node, probation } : node)) };
+  placement.gone = gone;
+  const reasons = status === 'healthy' ? [] : [expect.stringContaining('cannot lose node-1 yet: node-2, node-3')];
+  expect(nodeHealthOf({ status: 'healthy', reasons: [] }, membership, placement)).toEqual({ status, reasons });
+  expect(clusterSummaryOf(membership, placement).status).toBe(status);
+});

@@ -246,7 +246,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       isInCharge: (map) => this.#duties.isInCharge(map),
     };
     const stored = start.acceptor?.accepted?.state.value.roster.find(({ storageId }) => storageId === this.#storageId);
-    this.#leaves = new Leaves(this.#options.absentNodes, start.fresh, leavesPorts, this.#options.probationMs, stored);
+    this.#leaves = new Leaves(this.#options.absentNodes, start.fresh, leavesPorts, this.#options, stored);
     this.#source = new MapSource(
       {
         coordinator: this.#coordinator,

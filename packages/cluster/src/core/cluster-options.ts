@@ -41,6 +41,8 @@ export interface ClusterCoreOptions {
   readonly lostMs?: number;
   /** How long a node that joins must run before votes and replicas move to it without need. @default 60_000 */
   readonly probationMs?: number;
+  /** Whether this node is set up to run alone. If it joins a founder all the same, it serves its whole probation. @default false */
+  readonly expectsNoOthers?: boolean;
   /** What becomes of an absent node when another one joins. @default 'await' */
   readonly absentNodes?: 'await' | 'replace' | 'forget';
   /** How long the bootstrapping node waits for the expected nodes. @default 5_000 */
@@ -62,6 +64,7 @@ export function resolveCoreOptions(options: ClusterCoreOptions): Required<Cluste
     stabilizationMs: 10_000,
     lostMs: lostAfterMs,
     probationMs: 60_000,
+    expectsNoOthers: false,
     absentNodes: 'await' as const,
     bootstrapWaitMs: 5_000,
     formats: readableFormats,

@@ -19,7 +19,10 @@ export interface ReplicatedNodeOptions {
   readonly founding: BootstrapPolicies;
   readonly replication: ReplicationOptions;
   /** @default those of the core */
-  readonly timing?: Pick<ClusterCoreOptions, 'stabilizationMs' | 'lostMs' | 'probationMs' | 'absentNodes'>;
+  readonly timing?: Pick<
+    ClusterCoreOptions,
+    'stabilizationMs' | 'lostMs' | 'probationMs' | 'expectsNoOthers' | 'absentNodes'
+  >;
   /** How often this node compares the replicas of its partitions. @default 5000 */
   readonly compareEveryMs?: number;
   readonly ack: AckLevel;

@@ -70,6 +70,7 @@ export function settingsOfOptions(
   tuning: NodeTuning = {},
 ): NodeSettings {
   const { id, cluster, expect, join, discovery = [], keyring, policies, log } = options;
+  const knowsOthers = join.some((seed) => seed !== options.listen && seed !== options.advertise);
   const [key, ...otherKeys] = options.keys.map((each) => each.toString('base64'));
   return {
     version: tuning.version,
@@ -77,7 +78,7 @@ export function settingsOfOptions(
     membership: {
       cluster,
       expect,
-      mayOutnumberFounders: discovery.length > 0 || join.length > (expect ?? Infinity),
+      mayOutnumberFounders: discovery.length > 0 || join.length > (expect ?? Infinity) || (expect === 1 && knowsOthers),
       bind: options.listen,
       advertise: options.advertise,
       preset: options.preset,
@@ -103,7 +104,7 @@ export function settingsOfOptions(
         tokensAbove: options.tokensAbove,
       },
       replication: tuning.replication ?? {},
-      timing: { absentNodes: 'replace', ...tuning.core },
+      timing: { absentNodes: 'replace', expectsNoOthers: expect === 1, ...tuning.core },
       formats: tuning.formats,
       engine: tuning.engine?.(id, host.clock),
       ack: policies.ack,

@@ -11,9 +11,9 @@ async function service(nodes: number, ageMs = 0) {
   const count = (on: Node) => cluster.sim.settle(on.within((node) => node.store().increment('visits')));
   await count(first);
   await cluster.run(ageMs);
-  async function add(length: number) {
+  async function add(length: number, withinMs = 7_000) {
     const added = Array.from({ length }, () => cluster.join());
-    expect(await cluster.until(() => added.every(({ isReady }) => isReady), 7_000)).toBe(true);
+    expect(await cluster.until(() => added.every(({ isReady }) => isReady), withinMs)).toBe(true);
     return added;
   }
   return { cluster, first, warnings, count, add };
@@ -21,13 +21,53 @@ async function service(nodes: number, ageMs = 0) {
 
 test.each([
   [1, 0, false],
-  [2, probationMs, false],
+  [1, probationMs, false],
   [1, 0, true],
 ])('one node outlives %i scripts (age: %i ms, restart: %s)', async (scripts, ageMs, restarts) => {
   const { cluster, first, count, add } = await service(1, ageMs);
   for (const script of await add(scripts)) script.kill('power');
   if (restarts) first.restart();
   await cluster.until(() => first.node !== undefined, 1_000);
+  expect(await count(first)).toBe(2);
+});
+
+test.each([
+  ['an older node', probationMs, {}],
+  ['a founder whose settings they share', 0, { expect: 1 }],
+])('scripts beside %s get ready in turn, and their wait proves nothing', async (_, ageMs, options) => {
+  const { cluster, first, count } = await service(1, ageMs);
+  cluster.sim.program.optionsOf = () => options;
+  const scripts = new Set([cluster.join(), cluster.join(), cluster.join()]);
+  while (scripts.size > 0) {
+    const ready = () => [...scripts].filter(({ isReady }) => isReady);
+    await cluster.until(() => ready().length > 0, 7_000);
+    await cluster.run(2_000);
+    const [script, ...others] = ready();
+    expect(others).toHaveLength(0);
+    await cluster.sim.settle(script.within((node) => node.close()));
+    scripts.delete(script);
+  }
+  expect(await count(first)).toBe(2);
+});
+
+test('one node takes back what its plain leave has handed to a script', async () => {
+  const { cluster, first, count, add } = await service(1);
+  const [script] = await add(1);
+  await cluster.sim.settle(first.within((node) => node.leave()));
+  cluster.sim.program.optionsOf = () => ({ join: [script.swimAddress] });
+  first.restart();
+  await cluster.run(4_000);
+  script.kill();
+  expect(await count(first)).toBe(2);
+});
+
+test('scripts do not take the majority in place of a node that returns', async () => {
+  const { cluster, first, count, add } = await service(2);
+  const [second, scripts] = [cluster.nodes[1], await add(2)];
+  await cluster.sim.settle(second.within((node) => node.leave({ permanent: false })));
+  await cluster.run(3_000);
+  for (const script of scripts) script.kill();
+  second.restart();
   expect(await count(first)).toBe(2);
 });
 
@@ -44,7 +84,7 @@ test('one node that leaves to return gives a script no primary role', async () =
 test('a node that scripts have replaced during its restart takes the majorities back', async () => {
   const { cluster, first, count, add } = await service(2);
   const [second, scripts] = [cluster.nodes[1], await add(2)];
-  await cluster.sim.settle(second.within((node) => node.leave({ permanent: false })));
+  await cluster.sim.settle(second.within((node) => node.leave()));
   expect(await cluster.until(() => first.node.driver.map().roster.length === 3, 3_000)).toBe(true);
   second.restart();
   await cluster.run(3_000);
@@ -84,16 +124,18 @@ test('leaving nodes give no vote to scripts that have only just vanished', async
   expect(driver.core.vote.state.voters.map(({ id }) => id)).toEqual(['n1', 'n2', 'n3']);
 });
 
-test('nodes that start one after the other can lose the first once they are ready', async () => {
-  const { first, count, add } = await service(1);
-  const [[second]] = [await add(1), await add(1)];
+test.each([0, probationMs])('a node of age %i ms can be lost once two more are ready', async (ageMs) => {
+  const { first, count, add } = await service(1, ageMs);
+  const [[second]] = [await add(1), await add(1, 4_000 + ageMs)];
   first.kill();
   expect(await count(second)).toBe(2);
 });
 
 test.each(['its time', 'a rebalance'])('a node that grows says when it can be lost, after %s', async (after) => {
   const { cluster, first, warnings, count, add } = await service(1, probationMs);
-  const [second] = await add(2);
+  const [[second], third] = [await add(1), cluster.join()];
+  await cluster.run(3_000);
+  expect(third.node.waitsFor).toContain('n2 to end its minute of probation');
   expect(first.node.metrics().redundancy).toMatchObject({ copies: 3, copiesReached: 1, canLoseNode: false });
   if (after === 'a rebalance') await cluster.ask(second, { kind: 'plan-moves' });
   await cluster.run(after === 'a rebalance' ? 2_000 : probationMs + 1_000);

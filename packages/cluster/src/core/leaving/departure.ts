@@ -10,6 +10,7 @@ import {
   markOf,
   stillVacating,
   withMark,
+  withReturnOf,
   withVacatingDecommissioned,
   type LeaveMark,
 } from './leave-marks.js';
@@ -160,10 +161,15 @@ export class Departure {
     const mark = this.#dueMark(map, now);
     if (mark === 'waiting' && msBetween(this.#since, now) < rollCallMs && this.#canBeSpared(map)) return undefined;
     this.#proposed = mark;
-    if (mark !== this.#ownMark(map)) return withMark(map, [self], mark);
+    if (mark !== this.#ownMark(map)) return this.#withOwnMark(map, mark);
     if (mark === 'retiring' && this.#isEmpty(map, now)) return this.#withSelfRemoved(map);
     const replaces = this.#replacesAbsent(map, now) && holdsLease(now) && this.#hasHeir(map);
     return replaces ? this.#turnover.withAbsentReplaced(map, now) : undefined;
+  }
+
+  #withOwnMark(map: ClusterMap, mark: LeaveMark): MapContent {
+    const marked = withMark(map, [this.#ports.id], mark);
+    return this.#plan.returns && knowsProbation(map) ? withReturnOf(marked, this.#ports.id) : marked;
   }
 
   get #handsOver(): boolean {

@@ -44,6 +44,16 @@ export function withMark(map: MapContent, nodes: readonly NodeId[], leave: Leave
   return { ...contentOf(map), roster };
 }
 
+/** Whether the node has said that it comes back with its disk. */
+export function returns({ addresses }: RosterNode): boolean {
+  return addresses['returns'] !== undefined;
+}
+
+export function withReturnOf(map: MapContent, id: NodeId): MapContent {
+  const noted = (node: RosterNode): RosterNode => ({ ...node, addresses: { ...node.addresses, returns: 'yes' } });
+  return { ...map, roster: map.roster.map((node) => (node.id === id ? noted(node) : node)) };
+}
+
 /** The map that voters and moves are planned for. It is never stored, because a decommissioned node could not return. */
 export function withVacatingDecommissioned(map: ClusterMap): ClusterMap {
   if (!map.roster.some(isVacating)) return map;

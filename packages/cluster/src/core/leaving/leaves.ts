@@ -8,7 +8,7 @@ import { Departure, type DeparturePorts, type LeaveOutcome, type LeavePlan } fro
 import { assertLeaveStep } from './invariants.js';
 import { holdersIn, isVacating, markOf, stillVacating, withMark } from './leave-marks.js';
 import { hasOnlyGrown } from './newcomers.js';
-import { Probation } from './probation.js';
+import { Probation, type ProbationTerms } from './probation.js';
 import { Turnover } from './turnover.js';
 
 /**
@@ -36,12 +36,18 @@ export class Leaves {
   #firstMapAt: Instant | undefined;
   #yields = false;
 
-  constructor(absentNodes: AbsentNodes, hasNewDisk: boolean, ports: LeavesPorts, probationMs = 0, stored?: RosterNode) {
+  constructor(
+    absentNodes: AbsentNodes,
+    hasNewDisk: boolean,
+    ports: LeavesPorts,
+    terms: ProbationTerms = { probationMs: 0 },
+    stored?: RosterNode,
+  ) {
     this.#absentNodes = absentNodes;
     this.#ports = ports;
     this.#attendance = new Attendance(ports);
     this.#turnover = new Turnover(ports.id, hasNewDisk, this.#attendance);
-    this.#probation = new Probation(ports.id, probationMs, stored, (node) => this.#attendance.isPresent(node));
+    this.#probation = new Probation(ports.id, terms, stored, (node) => this.#attendance.isPresent(node));
   }
 
   /** Whether this node wants to leave. */
@@ -132,7 +138,8 @@ export class Leaves {
     const lacking = map.table.map(replicasOf).filter((group) => !this.#attendance.hasMajority(group)).length;
     if (lacking > 0) return `a majority of the replicas of ${lacking} partitions`;
     if (markOf(map.roster.find(({ id }) => id === self))) return 'the cluster to record its return';
-    if (this.#probation.cofounders(map).length > 0) return 'the next voters of the cluster';
+    const ahead = this.#probation.ahead(map, (id) => !neighbours.isLost(id, now));
+    if (ahead !== undefined) return `${ahead} to end its minute of probation, so that three nodes can vote`;
     const canReplace = this.#attendance.areEnoughStaying(map);
     const vacating = stillVacating(map).filter(({ id }) => canReplace || neighbours.isCountedOn(id));
     const holders = this.#replaces(map, now) ? holdersIn(map) : undefined;

@@ -35,7 +35,9 @@ test.each([
   ['a node that returns takes a seat from a majority of newcomers', 'a b x? y?', 'axy', '', 'axyb'],
   ['of which one then goes', 'a b x? y?', 'axyb', '', 'axb'],
   ['but not while that node is down', 'a b x? y?', 'axy', 'b', undefined],
-  ['nor from a minority', 'a b c x?', 'abx', '', undefined],
+  ['a single node that returns gets a vote', 'a x? y?', 'x', '', 'xa'],
+  ['and then has the only one', 'a x? y?', 'xa', '', 'a'],
+  ['no node takes a seat from a minority', 'a b c x?', 'abx', '', undefined],
 ])('voters: %s', (_title, nodes, voters, down, expected) => {
   const next = nextVoters(cluster(nodes, voters), (id) => !down.includes(id));
   expect(next?.map(({ id }) => id).join('')).toBe(expected);
@@ -65,6 +67,7 @@ describe('the probation of x', () => {
     ['ends when a third node completes a new cluster', 'a! x? y?', {}, 'a'],
     ['not on the word of the third', 'a! y? x?', {}, 'ayx'],
     ['nor if that has gone', 'a! x? y?', { down: 'y' }, 'axy'],
+    ['nor for a node that was to run alone', 'a! x? y?', { terms: { expectsNoOthers: true } }, 'axy'],
     ['nor in an older cluster', 'a x? y?', {}, 'xy'],
     ['leaves that of others alone', 'a y?', {}, 'yx'],
     ['ends that of the nodes that have taken over', 'a- y? z?', { down: 'z' }, 'zx'],
@@ -73,7 +76,7 @@ describe('the probation of x', () => {
       { ...cluster(nodes, 'a'), ...more.map },
       { ...cardOf('x'), ...more.card },
     ];
-    const probation = new Probation('x', 60_000, stored, (id) => !down.includes(id));
+    const probation = new Probation('x', { probationMs: 60_000, ...more.terms }, stored, (id) => !down.includes(id));
     const { roster } = probation.next(map, card, 0) ?? probation.next(map, card, plusMs(0, ms)) ?? map;
     expect(roster.flatMap((node) => (node.probation ? node.id : [])).join('')).toBe(onProbation);
   });

@@ -15,7 +15,7 @@ import {
 } from '@engram/placement/core';
 import { isVacating, stillVacating } from './leave-marks.js';
 
-/** From this format on, the map has `probation`, `copiesReached` and the mark `making-way`. */
+/** From this format on, the map has `probation`, `copiesReached` and the marks `making-way` and `returns`. */
 const probationFormat = 5;
 const nobody: ReadonlySet<NodeId> = new Set();
 
@@ -34,7 +34,17 @@ export function newcomersIn(map: ClusterMap): ReadonlySet<NodeId> {
   if (!map.roster.some(isNewcomer)) return nobody;
   const newcomers = new Set(map.roster.filter(isNewcomer).map(({ id }) => id));
   const majority = map.voters.length >= 3 || map.voters.some(({ id }) => newcomers.has(id)) ? 2 : 1;
-  return provenIn(map).length >= majority ? newcomers : nobody;
+  return provenIn(map).length >= majority || isSingleNode(map) ? newcomers : nobody;
+}
+
+/** Whether the cluster has never been more than its one proven node, even if that has passed its vote on for a restart. */
+function isSingleNode(map: ClusterMap): boolean {
+  return map.voters.length < 3 && provenIn(map).length === 1 && (map.copiesReached ?? 1) === 1;
+}
+
+/** Whether newcomers would have the majority if they took the places of these nodes. */
+export function wouldTakeMajority(map: ClusterMap, replaced: readonly NodeId[], places: number): boolean {
+  return newcomersIn(map).size > 1 && 2 * provenIn(map).filter(({ id }) => !replaced.includes(id)).length <= places;
 }
 
 /** Whether several newcomers would take the majority of a group with them, as after they have replaced nodes that restarted. */
@@ -46,7 +56,8 @@ function dependsOn(newcomers: ReadonlySet<NodeId>, group: readonly NodeId[]): bo
 /** Whether proven nodes can take the majority of a partition back from newcomers. */
 export function canRegainMajority(map: ClusterMap): boolean {
   const newcomers = newcomersIn(map);
-  if (newcomers.size < 2) return false;
+  if (newcomers.size === 0) return false;
+  if (isSingleNode(map)) return map.table.some(({ primary }) => newcomers.has(primary));
   const { length: proven } = provenIn(map);
   return map.table.map(replicasOf).some((group) => 2 * proven > group.length && dependsOn(newcomers, group));
 }
@@ -71,13 +82,13 @@ export function eligibleToVote(
     votes(node) ? !isLost(node.id) : node.state === 'active' && canVote(node.id);
   const proven = provenIn(map).filter(counts);
   const hasFive = proven.filter(votes).length >= (map.policies.followersWanted >= 4 ? 3 : 4);
-  const seats = hasFive ? 5 : proven.length === 1 && map.voters.length === 1 ? 1 : 3;
+  const seats = hasFive ? 5 : proven.length === 1 && (map.voters.length === 1 || isSingleNode(map)) ? 1 : 3;
   const seated = map.roster
     .filter((node) => isNewcomer(node) && stays(node))
     .sort((a, b) => +counts(b) - +counts(a) || +votes(b) - +votes(a))
     .slice(0, Math.max(0, seats - proven.length));
   const voters = map.voters.map(({ id }) => id);
-  const mustYield = dependsOn(newcomers, voters) && stillVacating(map).length === 0;
+  const mustYield = (isSingleNode(map) || dependsOn(newcomers, voters)) && stillVacating(map).length === 0;
   return map.roster.flatMap((node) => {
     if (!isNewcomer(node) || seated.includes(node)) return node;
     if (!votes(node)) return [];

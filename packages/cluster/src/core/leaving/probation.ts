@@ -2,24 +2,38 @@ import { msBetween, type Instant, type NodeId } from '@engram/kernel';
 import type { ClusterMap, MapContent, RosterNode } from '@engram/placement/core';
 import type { NodeInfo } from '../cluster-messages.js';
 import { withNodeRegistered } from '../controller.js';
+import { isKeptOutside } from '../coordinator.js';
 import { markOf } from './leave-marks.js';
-import { isNewcomer, knowsProbation, newcomersIn, withProven } from './newcomers.js';
+import { isNewcomer, knowsProbation, newcomersIn, provenIn, withProven } from './newcomers.js';
+
+export interface ProbationTerms {
+  readonly probationMs: number;
+  /** Whether this node has the settings of a single node, as a script has that imports those of its service. */
+  readonly expectsNoOthers?: boolean;
+}
 
 /** Begins and ends the probation of this node. A node ends its own, so the change of the map shows that it still runs. */
 export class Probation {
   readonly #self: NodeId;
-  readonly #probationMs: number;
+  readonly #terms: ProbationTerms;
   readonly #isPresent: (node: NodeId) => boolean;
   /** When this process first found its mark. A process that keeps crashing never gets far. */
   #since: Instant | undefined;
   #wasProven: boolean;
+  /** The newcomer that keeps this process from getting ready. */
+  #waitsBehind: NodeId | undefined;
 
   /** @param stored This disk in the map that it has last voted for. */
-  constructor(self: NodeId, probationMs: number, stored: RosterNode | undefined, isPresent: (node: NodeId) => boolean) {
+  constructor(
+    self: NodeId,
+    terms: ProbationTerms,
+    stored: RosterNode | undefined,
+    isPresent: (node: NodeId) => boolean,
+  ) {
     this.#self = self;
-    this.#probationMs = probationMs;
+    this.#terms = terms;
     this.#isPresent = isPresent;
-    this.#wasProven = probationMs === 0 || (stored !== undefined && !isNewcomer(stored));
+    this.#wasProven = terms.probationMs === 0 || (stored !== undefined && !isNewcomer(stored));
   }
 
   /** The map with this node registered, or past its probation. Undefined if neither is due. */
@@ -30,14 +44,33 @@ export class Probation {
     this.#wasProven ||= !probation;
     const registered = withNodeRegistered(map, probation ? { ...card, probation } : card);
     if (registered || !probation) return registered;
-    if (msBetween((this.#since ??= now), now) >= this.#probationMs) return withProven(map, (id) => id === this.#self);
+    if (this.#servedMs(map, now) >= this.#terms.probationMs) return withProven(map, (id) => id === this.#self);
     // Each of the others has registered while the first one ran, so they are not one script after another.
-    const cofounders = this.cofounders(map);
+    const cofounders = this.#terms.expectsNoOthers ? [] : this.#cofounders(map);
     return cofounders[0] === this.#self ? withProven(map, (id) => cofounders.includes(id)) : undefined;
   }
 
+  /**
+   * The earlier newcomer beside the only voter. Three nodes that are ready can lose any one, so this one is not ready until that is
+   * proven or gone. Scripts thus run one after the other.
+   */
+  ahead(map: ClusterMap, isAlive = this.#isPresent): NodeId | undefined {
+    if (map.voters.length > 1 || isKeptOutside(map) || provenIn(map).length !== 1) return undefined;
+    const line = map.roster.filter((node) => isNewcomer(node) && !markOf(node)).map(({ id }) => id);
+    return line.slice(0, Math.max(0, line.indexOf(this.#self))).find(isAlive);
+  }
+
+  /** The wait behind a script does not count, because this process may be one that has yet to begin its work. */
+  #servedMs(map: ClusterMap, now: Instant): number {
+    const before = this.#waitsBehind;
+    if (this.#since === undefined || before !== undefined) this.#waitsBehind = this.ahead(map);
+    const isProven = ({ id }: RosterNode): boolean => id === before;
+    if (before !== undefined && before !== this.#waitsBehind && !provenIn(map).some(isProven)) this.#since = now;
+    return msBetween((this.#since ??= now), now);
+  }
+
   /** The newcomers that complete a cluster which one node has only just founded. That node is no more proven than they are. */
-  cofounders({ roster }: ClusterMap): readonly NodeId[] {
+  #cofounders({ roster }: ClusterMap): readonly NodeId[] {
     if (!roster.every(({ probation }) => probation) || roster.every(isNewcomer)) return [];
     const present = roster.filter((node) => isNewcomer(node) && !markOf(node) && this.#isPresent(node.id));
     return present.length >= 2 ? present.map(({ id }) => id) : [];

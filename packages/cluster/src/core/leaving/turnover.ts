@@ -1,7 +1,9 @@
 import { msBetween, type Instant, type NodeId } from '@engram/kernel';
 import { removedMax, type ClusterMap, type MapContent } from '@engram/placement/core';
 import type { Attendance } from './attendance.js';
-import { hasDeparted, isVacating, markOf, withMark } from './leave-marks.js';
+import { nodesNeeded } from './invariants.js';
+import { hasDeparted, isVacating, markOf, returns, withMark } from './leave-marks.js';
+import { provenIn, wouldTakeMajority } from './newcomers.js';
 
 /** How long a node that has joined is taken for the successor of one that goes. */
 const newcomerMs = 60_000;
@@ -81,7 +83,10 @@ export class Turnover {
       const at = this.#returnedAt.get(id);
       return at === undefined || msBetween(at, now) >= markAgainMs;
     });
-    return absent.length > 0 ? withMark(map, absent, 'replaced') : undefined;
+    // A node that returns is a safer part of the majority than a newcomer.
+    const awaited = wouldTakeMajority(map, absent, nodesNeeded(map)) ? provenIn(map).filter(returns) : [];
+    const replaced = absent.filter((id) => !awaited.some((node) => node.id === id));
+    return replaced.length > 0 ? withMark(map, replaced, 'replaced') : undefined;
   }
 
   #returned(node: NodeId, now: Instant): void {

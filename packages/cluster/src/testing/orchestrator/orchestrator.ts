@@ -26,8 +26,8 @@ export interface BadRelease {
 const tickMs = 50;
 /** Each machine takes an address of one subnet. */
 const machinesMax = 254;
-/** A change is stuck if no pod has become ready for the first time, or has gone, for this long beyond a grace period. */
-const progressMsMax = 60_000;
+/** A change is stuck if no pod has become ready for the first time, or has gone, for this long beyond a grace period. It outlasts a probation. */
+const progressMsMax = 65_000;
 
 /** Runs simulated machines as Kubernetes runs pods. */
 export class Orchestrator<Machine extends SimulatedMachine> {
