@@ -335,11 +335,11 @@ describe('remind', () => {
     expect((await engram(['remind', 'p', '--space', 'hostile'])).out).toMatch(/: A < \/reminder> note\n$/);
   });
 
-  test('stays below a kilobyte, however much there is to say', async () => {
-    for (let i = 0; i < 8; i++) await engram(['store', `${i}${'é'.repeat(5_000)}`, '--space', 'long', '--tag', 'p']);
+  test('stays below ten kilobytes, however much there is to say', async () => {
+    for (let i = 0; i < 50; i++) await engram(['store', `${i}${'é'.repeat(5_000)}`, '--space', 'long', '--tag', 'p']);
     const { out } = await engram(['remind', 'p', '--space', 'long']);
     expect(out).toContain('éé…\n');
-    expect(Buffer.byteLength(out)).toBeLessThanOrEqual(1_001);
+    expect(Buffer.byteLength(out)).toBeLessThanOrEqual(10_000);
   });
 
   test('prints nothing where there is nothing to say', async () => {

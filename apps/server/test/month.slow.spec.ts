@@ -178,11 +178,11 @@ test('a session begins with the personal pins, and with all pins or their count,
     'In every project, write in the imperative',
     'Handover: half done',
   ]);
-  for (let rule = 0; rule < 12; rule++) await vault.remember(`${rule} ${'word '.repeat(80)}`, { tags: ['pinned'] });
+  for (let rule = 0; rule < 90; rule++) await vault.remember(`${rule} ${'word '.repeat(80)}`, { tags: ['pinned'] });
   const { out } = await lab.engram(['remind', '--space', 'top'], {
     env: { CLAUDE_PROJECT_DIR: join(lab.home, 'vault') },
   });
-  expect(out).toMatch(/\(3 more pinned.*all 15\.\)\n.*Handover/);
+  expect(out).toMatch(/\(15 more not shown.*\)\n$/);
 });
 
 test('a task gets a fact once in a conversation and again after a compaction, with its source and without its secret', async () => {
@@ -200,7 +200,8 @@ test('a task gets a fact once in a conversation and again after a compaction, wi
   expect(await hook('prompt', 'two')).toMatch(shown);
   expect(await hook('session', 'one')).toMatch(shown);
   expect(await hook('prompt', 'one')).toBe('');
-  for (let n = 0; n < 5; n++) await lab.engram(['store', `Fixed typo ${n}`, '--tag', 'orchard', '--space', 'once']);
+  for (let n = 0; n < 90; n++)
+    await lab.engram(['store', `Fixed typo ${n} ${'x'.repeat(99)}`, '--tag', 'orchard', '--space', 'once']);
   await hook('session', 'one');
   expect(await hook('prompt', 'one')).toMatch(shown);
   const { out } = await lab.engram(['secrets', '--space', 'once']);

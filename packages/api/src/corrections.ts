@@ -11,6 +11,7 @@ const ofOneVersion: readonly string[] = [
   originKeys.changed,
   originKeys.checkout,
   originKeys.steps,
+  originKeys.facts,
 ];
 
 /** A version names this many of those before it. */

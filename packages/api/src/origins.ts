@@ -17,8 +17,12 @@ export const originKeys = {
   changed: 'engram_changed_ms',
   /** The worktree or clone from which a note was stored. */
   checkout: 'engram_checkout',
+  /** The id of the `Clone` in which it was stored. */
+  clone: 'engram_clone',
   /** How many steps of an exchange in a chat were read. A reading with fewer does not replace it. */
   steps: 'engram_steps',
+  /** The ids of the facts that an exchange has stored or restates. A node forgets it with any of them. */
+  facts: 'engram_facts',
   /** From the third version of a memory on: the id of the first. A filter finds the later ones by it. */
   firstVersion: 'engram_first_version',
 } as const;
@@ -30,12 +34,44 @@ export interface Project {
   readonly name: string;
   /** New memories get the first. Earlier ones may have any. Empty if only the name is known. */
   readonly ids: readonly string[];
+  /**
+   * The ids of the checkout before it moved or its remote changed. Another project may still have them, so only what `clone` has
+   * stored under them counts.
+   */
+  readonly earlierIds?: readonly string[];
+  readonly clone?: Clone;
+}
+
+/** A repository on one disk, with its worktrees. It stays the same when it moves, and a copy is another one. */
+export interface Clone {
+  readonly id: string;
+  /** What its memories from before release 0.5.0 have in place of the id. Only notes have a `checkout`. */
+  readonly unmarked?: { readonly name: string; readonly checkout: string };
+}
+
+interface Stored {
+  readonly metadata?: Readonly<Record<string, unknown>> | undefined;
 }
 
 /** The metadata that makes a memory one of the project. */
 export function projectMetadata(project: Project | undefined): Record<string, string> {
   const id = project?.ids[0];
-  return id === undefined ? {} : { [originKeys.project]: id, [originKeys.projectName]: project!.name };
+  if (id === undefined) return {};
+  const { name, clone } = project!;
+  return { [originKeys.project]: id, [originKeys.projectName]: name, ...(clone && { [originKeys.clone]: clone.id }) };
+}
+
+/** Whether the recorded origin of a memory is this project. */
+export function isStoredIn({ ids, earlierIds = [], clone }: Project, memory: Stored): boolean {
+  const id = memory.metadata?.[originKeys.project] as string;
+  return ids.includes(id) || (earlierIds.includes(id) && isStoredBy(clone, memory));
+}
+
+export function isStoredBy(clone: Clone | undefined, { metadata = {} }: Stored): boolean {
+  const { [originKeys.clone]: id, [originKeys.checkout]: checkout, [originKeys.projectName]: name } = metadata;
+  if (id !== undefined) return id === clone?.id;
+  if (checkout !== undefined) return checkout === clone?.unmarked?.checkout;
+  return name !== undefined && name === clone?.unmarked?.name;
 }
 
 /** The start of the id of an imported note or message, which all those of its file share. Undefined for any other id. */

@@ -12,7 +12,7 @@ import { originKeys, type Project } from '../origins.js';
 import { laterFirst } from '../repeats/close-texts.js';
 import { replacedAmong, type Copy } from '../repeats/copies.js';
 import { recallDistinct } from '../repeats/distinct.js';
-import { preferring } from '../repeats/projects.js';
+import { preferring, relationOf } from '../repeats/projects.js';
 import { callsAtOnce, copiesOf, latestVersionOf, remembering, type Search } from '../repeats/search.js';
 import { taskWordsLabel } from '../repeats/task-words.js';
 import { maskSecretsInTurns } from '../secrets/index.js';
@@ -20,9 +20,16 @@ import { version } from '../version.js';
 import { correctionTags, tagsMax } from './correction-tags.js';
 import { excerptStarts } from './excerpts.js';
 import { lockedTo } from './locked-space.js';
-import { newOrigin } from './new-origin.js';
+import { correctionOrigin, newOrigin } from './new-origin.js';
 import { listInOrder } from './ordered-list.js';
-import { copiesToForget, knownCopies, saysAll, similarMemories, targetOf } from './repeated-writes.js';
+import {
+  copiesToForget,
+  exchangesToForget,
+  knownCopies,
+  saysAll,
+  similarMemories,
+  targetOf,
+} from './repeated-writes.js';
 import { count, text, texts, toolArguments } from './tool-arguments.js';
 import { resolveNames } from './tool-names.js';
 import {
@@ -39,7 +46,7 @@ import {
   type Reader,
 } from './tool-results.js';
 import { isUseful } from './useful-hits.js';
-import { warningAbout, warningOfKept } from './write-warnings.js';
+import { foreignWarning, sentences, warningAbout, warningOfKept } from './write-warnings.js';
 
 /** What the tools call. */
 export type ToolMemories = Pick<EngramClient, 'remember' | 'recall' | 'forget' | 'list' | 'get' | 'history'>;
@@ -186,9 +193,12 @@ export function memoryTools(
         const named = supersedes === undefined ? undefined : await memories.get(idOf('supersedes', supersedes), where);
         if (supersedes !== undefined && named === undefined) throw nothingToSupersede(supersedes);
         const search = remembering(searchIn({ ...where, timeoutMs: copySearchMs }));
-        const target = named && (await targetOf(search, named, content, given.tags ?? []));
-        const older = target?.older;
         const reader = await findReader();
+        const meant = named && (await targetOf(search, named, content, given.tags ?? []));
+        const isForeign =
+          meant !== undefined && reader.project !== undefined && relationOf(meant.older, reader.project) === 'other';
+        const target = isForeign ? undefined : meant;
+        const older = target?.older;
         const expires = given.expires === undefined ? undefined : expiryOf(given.expires, given.tags);
         const asked = given.tags ?? [];
         const tags =
@@ -197,7 +207,11 @@ export function memoryTools(
         const inherited =
           older === undefined
             ? newOrigin(content, asked, reader.project)
-            : { ...inheritedMetadata(older.metadata), ...newOrigin(content, asked, undefined) };
+            : {
+                ...inheritedMetadata(older.metadata),
+                ...correctionOrigin(older, reader.project),
+                ...newOrigin(content, asked, undefined),
+              };
         const metadata = {
           ...inherited,
           ...(originKeys.project in inherited && { [originKeys.remembered]: true }),
@@ -226,7 +240,10 @@ export function memoryTools(
           ...(known.length > 0 && { known: true }),
           ...(secrets > 0 && { masked: secrets }),
           ...(similar.length > 0 && { similar: similar.map((each) => fields(each, reader, similarCharacters)) }),
-          ...textsOf({ expires, warning: warningAbout(stored, asked, known, target, secrets, core) }),
+          ...textsOf({
+            expires,
+            warning: sentences(isForeign && foreignWarning, warningAbout(stored, asked, known, target, secrets, core)),
+          }),
         };
       }),
   );
@@ -311,14 +328,17 @@ export function memoryTools(
         const target = await memories.get(idOf('id', id), where);
         if (target === undefined) return { forgotten: await memories.forget(id, where) };
         const { going, kept, isComplete } = await copiesToForget(searchIn(where), target, tags);
+        const [{ project }, core] = await Promise.all([findReader(), loadCore()]);
+        const exchanges = await exchangesToForget(searchIn(where), target, project, (text) => core.analyse(text).terms);
+        const copies = [...going, ...exchanges];
         // The named one goes last, so that a call that fails can be repeated.
-        await inBatches(going, callsAtOnce, (copy) => memories.forget(copy.id, where));
+        await inBatches(copies, callsAtOnce, (copy) => memories.forget(copy.id, where));
         const forgotten = await memories.forget(id, where);
         // The memory is gone, whatever becomes of this advice.
         const returned = await returnedVersion(target, where).catch(() => undefined);
         return {
           forgotten,
-          ...(going.length > 0 && { copies: going.length }),
+          ...(copies.length > 0 && { copies: copies.length }),
           ...textsOf({ warning: warningOfKept(kept, isComplete, returned) }),
         };
       }),

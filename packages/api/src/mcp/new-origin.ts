@@ -1,7 +1,16 @@
-import { personal, projectMetadata, type Project } from '../origins.js';
+import { isStoredIn, originKeys, personal, projectMetadata, type Project } from '../origins.js';
+import { projectIdOf, type Copy } from '../repeats/copies.js';
 
 const forEveryProject =
   /^\s*(?:in|for|across) (?:every|all|any)(?: of)?(?: my| our)? (?:projects?|repos?|repositor(?:y|ies))\s?[,:]/i;
+
+/** What a correction does not inherit: its clone, and an id that the checkout has left. */
+export function correctionOrigin(older: Copy, project: Project | undefined): Record<string, string> {
+  if (project?.clone === undefined || !isStoredIn(project, older)) return {};
+  return project.ids.includes(projectIdOf(older) as string)
+    ? { [originKeys.clone]: project.clone.id }
+    : projectMetadata(project);
+}
 
 /** The project of a new memory. It is the personal one if a tag or the first words of the text ask for that. */
 export function newOrigin(

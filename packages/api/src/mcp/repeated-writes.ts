@@ -10,16 +10,18 @@ import {
   dayMs,
   hasOnlyTags,
   holdsBeyond,
+  isPersonal,
   projectIdOf,
   statedMs,
   textKey,
   type Copy,
 } from '../repeats/copies.js';
-import { personal, type Project } from '../origins.js';
+import { filePrefixIn, isOfChat, personal, type Project } from '../origins.js';
 import { relationOf } from '../repeats/projects.js';
 import { recallDistinct } from '../repeats/distinct.js';
-import { copiesOf, cueCharactersMax, latestVersionOf, type Search } from '../repeats/search.js';
-import { taskWordsOf } from '../repeats/task-words.js';
+import { copiesOf, cueCharactersMax, latestVersionOf, windows, type Search } from '../repeats/search.js';
+import { restating, wordingOf } from '../repeats/restated.js';
+import { statementOf, taskWordsOf } from '../repeats/task-words.js';
 
 /** What an agent wants to have remembered. */
 export interface Statement {
@@ -106,6 +108,22 @@ export function saysAll(copy: Copy, { content, tags = [], whenMs, metadata = {} 
       isDeepStrictEqual(copy.metadata?.[key], metadata[key]),
     )
   );
+}
+
+/** The exchanges of chats that restate a fact. A node knows only of those that were imported after the fact was stored. */
+export async function exchangesToForget(
+  search: Search,
+  fact: Copy,
+  project: Project | undefined,
+  termsOf: TermsOf,
+): Promise<Copy[]> {
+  const text = textStart(statementOf(fact.content).trim(), cueCharactersMax);
+  if (text === '' || filePrefixIn(fact.id) !== undefined) return [];
+  const wording = wordingOf(text, termsOf);
+  return (await search({ text, superseded: true }, windows[1])).memories
+    .map(({ memory }) => memory)
+    .filter((memory) => isOfChat(memory.id) && (isPersonal(fact) || !areOfTwoProjects(memory, fact, project)))
+    .filter(({ content }) => restating(content, termsOf)(wording));
 }
 
 /** The copies that are forgotten with a memory, and those that stay because they have other tags or another project, or are personal. */

@@ -8,6 +8,9 @@ import type { Target } from './repeated-writes.js';
 
 const namedMax = 10;
 
+export const foreignWarning =
+  'The memory to supersede is of another project, and still holds there. Yours was stored as a new one.';
+
 /** @param known The earlier copies of its text. */
 export function warningAbout(
   stored: Copy,
@@ -58,5 +61,5 @@ export function warningOfKept(
 
 const quoted = ({ content }: Copy): string => JSON.stringify(shorten(maskedPart(content, 0, 1_000), 300));
 
-const sentences = (...all: readonly (string | false)[]): string | undefined =>
+export const sentences = (...all: readonly (string | false | undefined)[]): string | undefined =>
   all.filter(Boolean).join(' ') || undefined;

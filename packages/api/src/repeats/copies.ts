@@ -2,7 +2,7 @@
 import type { Memory } from '@engram/client';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { earlierVersionsOf } from '../corrections.js';
-import { originKeys, personal, type Project } from '../origins.js';
+import { isStoredIn, originKeys, personal, type Project } from '../origins.js';
 import { statementOf } from './task-words.js';
 
 /** The fields of a memory that decide this. */
@@ -78,7 +78,7 @@ export function holdsBeyond(copy: Copy, other: Copy): boolean {
 
 /** The same words are a separate fact in each project. The reader's `project` may have had several ids. */
 export function areOfTwoProjects(a: Pick<Copy, 'metadata'>, b: Pick<Copy, 'metadata'>, project?: Project): boolean {
-  if ([a, b].every((copy) => project?.ids.includes(projectIdOf(copy) as string))) return false;
+  if (project !== undefined && isStoredIn(project, a) && isStoredIn(project, b)) return false;
   return projectIdOf(a) !== undefined && projectIdOf(b) !== undefined && projectIdOf(a) !== projectIdOf(b);
 }
 

@@ -110,7 +110,7 @@ function withOtherCopies(
 }
 
 /** A cue that finds the copies of these hits. */
-function beginnings(hits: readonly Hit[]): string {
+export function beginnings(hits: readonly Pick<Hit, 'memory'>[]): string {
   const share = Math.floor(cueCharactersMax / hits.length) - 1;
   return [...new Set(hits.map(({ memory }) => textStart(statementOf(memory.content).trim(), share)))].join('\n');
 }

@@ -1,7 +1,8 @@
 export { laterFirst } from './close-texts.js';
 export { groupBy, isPersonal, textKey, type Copy } from './copies.js';
-export { recallDistinct } from './distinct.js';
+export { beginnings, recallDistinct } from './distinct.js';
 export { firstMention, mentions } from './mentions.js';
 export { filtersOf, preferring, relationOf } from './projects.js';
-export { remembering, windows, type Hit, type Search } from './search.js';
+export { restating, wordingOf, type Wording } from './restated.js';
+export { callsAtOnce, copiesOf, remembering, windows, type Hit, type Search } from './search.js';
 export { hasTaskWords, statementOf, taskWordsOf } from './task-words.js';

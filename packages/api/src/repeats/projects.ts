@@ -1,6 +1,6 @@
 /** Which memories are of the project that an agent works in, and a recall that prefers them. */
 import type { Cue } from '@engram/client';
-import { originKeys, personal, type Project } from '../origins.js';
+import { isStoredIn, originKeys, personal, type Project } from '../origins.js';
 import { isPersonal, projectIdOf, type Copy } from './copies.js';
 import { mentions } from './mentions.js';
 import { scaled, type Found, type Hit, type Search } from './search.js';
@@ -11,22 +11,24 @@ export type Relation = 'own' | 'personal' | 'unknown' | 'other';
 /** How much of its evidence a hit keeps. Another project's comes first if it matches three times as well. */
 const shares: Record<Relation, number> = { own: 1, personal: 1, unknown: 0.75, other: 1 / 3 };
 
-/** A tag with the name counts too, unless the memory is of another project of that name. */
-export function relationOf(memory: Copy, { name, ids }: Project): Relation {
-  const isName = (text: unknown): boolean => typeof text === 'string' && folded(text) === folded(name);
+/** A tag may as well name a topic, so it decides only where no project is recorded. */
+export function relationOf(memory: Copy, project: Project | undefined): Relation {
   const id = projectIdOf(memory);
-  if (ids.includes(id as string)) return 'own';
-  if (id !== undefined && id !== personal && isName(memory.metadata?.[originKeys.projectName]))
-    return ids.length === 0 ? 'own' : 'other';
-  if (memory.tags.some(isName)) return 'own';
+  if (project !== undefined) {
+    const isName = (text: unknown): boolean => typeof text === 'string' && folded(text) === folded(project.name);
+    if (id === undefined ? memory.tags.some(isName) : isStoredIn(project, memory)) return 'own';
+    if (project.ids.length === 0 && isName(memory.metadata?.[originKeys.projectName])) return 'own';
+  }
   return isPersonal(memory) ? 'personal' : id === undefined ? 'unknown' : 'other';
 }
 
 const folded = (text: string): string => text.normalize().toLowerCase();
 
 /** The filters of metadata that together find what was stored in the project. */
-export function filtersOf({ name, ids }: Project): Record<string, string>[] {
-  return ids.length === 0 ? [{ [originKeys.projectName]: name }] : ids.map((id) => ({ [originKeys.project]: id }));
+export function filtersOf({ name, ids, earlierIds = [] }: Project): Record<string, string>[] {
+  return ids.length === 0
+    ? [{ [originKeys.projectName]: name }]
+    : [...ids, ...earlierIds].map((id) => ({ [originKeys.project]: id }));
 }
 
 /** Lowers the scores of imported texts, and of what is not of the project. Confidences stay. */

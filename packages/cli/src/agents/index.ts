@@ -2,4 +2,3 @@ export { runNode } from './node-process.js';
 export { readNote, writeNote } from './noted-models.js';
 export { SharedNode, type SharedNodeOptions } from './shared-node.js';
 export { projectOfAgent } from '../commands/agents/project.js';
-export { notesFor } from '../commands/agents/prompt-notes.js';

@@ -1,34 +1,103 @@
 /**
- * The ids that the project of a checkout has had, or was merged with. They are lines of a file in the directory of Git, which
- * worktrees share and which moves with the checkout.
+ * What a checkout knows of its past. The files are in the directory of Git, which worktrees share and which moves with the
+ * checkout. A copy of the checkout has them too, so each entry says for which directory it was written.
  */
-import { constants } from 'node:fs';
-import { appendFile, readFile, stat } from 'node:fs/promises';
+import { randomUUID } from 'node:crypto';
+import { readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { personal } from '@engram/api/origins';
+import { personal, type Clone } from '@engram/api/origins';
+import { digest } from '../import/ids.js';
+
+export interface CheckoutPlace {
+  readonly name: string;
+  /** The directory that stands for all worktrees. */
+  readonly main: string;
+  readonly gitDirectory: string;
+}
+
+interface Entry extends Clone {
+  /** Hashes. A move keeps the inode, a restored backup keeps the path, and a copy keeps neither. */
+  readonly path: string;
+  readonly inode: string;
+  readonly merged: readonly string[];
+}
 
 /** Each one costs every session some recalls. */
 export const recordedMax = 16;
+/** A container or WSL may see one checkout under another path and inode. */
+const entriesMax = 8;
+/** A line for each id that the checkout has had or was merged with. Release 0.4.0 reads it too. */
+const idsFile = 'engram-projects';
+const entriesFile = 'engram-clones';
 
 export const isProjectId = (text: string): boolean => text === personal || /^[\da-f]{16}$/.test(text);
 
-export const recordFile = (gitDirectory: string): string => join(gitDirectory, 'engram-projects');
+/** Records the present id, unless the checkout is read-only or another user's. Processes that do so at once write the same. */
+export async function openRecord(
+  { name, main, gitDirectory }: CheckoutPlace,
+  present: string,
+): Promise<{ readonly clone: Clone; readonly recorded: readonly string[]; readonly merged: readonly string[] }> {
+  const [recorded, entries, stats] = await Promise.all([
+    recordedIds(gitDirectory),
+    entriesIn(gitDirectory),
+    stat(gitDirectory, { bigint: true }).catch(() => undefined),
+  ]);
+  const path = digest(gitDirectory.normalize(), 16);
+  // Some network drives have no inodes.
+  const inode = stats?.ino ? digest(`${stats.ino} ${stats.birthtimeNs}`, 16) : path;
+  const known = entries.find((each) => each.inode === inode) ?? entries.find((each) => each.path === path);
+  // Release 0.4.0 did not mark a merge, but wrote it after the present id.
+  const original = {
+    unmarked: { name, checkout: digest(main, 8) },
+    merged: recorded.filter((id, at) => id === personal || at < recorded.indexOf(present)),
+  };
+  const fresh = { id: digest([path, inode], 16), ...(entries.length === 0 ? original : { merged: [] }) };
+  const entry: Entry = { ...(known ?? fresh), path, inode };
+  const save = async (): Promise<void> => {
+    if (known?.path !== path || known.inode !== inode)
+      await writeEntries(gitDirectory, [entry, ...entries.filter((each) => each !== known)]);
+    if (!recorded.includes(present)) await writeIds(gitDirectory, [present, ...recorded]);
+  };
+  if (process.getuid === undefined || Number(stats?.uid) === process.getuid()) await save().catch(() => undefined);
+  return { clone: entry, recorded, merged: recorded.filter((id) => entry.merged.includes(id)) };
+}
+
+/** Gives the clone all memories of the project `id`, or none of them. Returns false if it has no record that can be changed. */
+export async function setMerged(gitDirectory: string, clone: Clone, id: string, isMerged: boolean): Promise<boolean> {
+  const changed = (ids: readonly string[]) => [...(isMerged ? [id] : []), ...ids.filter((each) => each !== id)];
+  const entries = await entriesIn(gitDirectory);
+  const own = entries.find((each) => each.id === clone.id);
+  if (own === undefined) return false;
+  await writeEntries(gitDirectory, entries.with(entries.indexOf(own), { ...own, merged: changed(own.merged) }));
+  await writeIds(gitDirectory, changed(await recordedIds(gitDirectory)));
+  return true;
+}
 
 /** The latest first. */
 export async function recordedIds(gitDirectory: string): Promise<string[]> {
-  const text = await readFile(recordFile(gitDirectory), 'utf8').catch(() => '');
+  const text = await readFile(join(gitDirectory, idsFile), 'utf8').catch(() => '');
   return [...new Set(text.split(/\s+/).filter(isProjectId).reverse())].slice(0, recordedMax);
 }
 
-/** Several processes may append at once. */
-export function recordId(gitDirectory: string, id: string): Promise<void> {
-  const { O_WRONLY, O_CREAT, O_APPEND, O_NOFOLLOW } = constants;
-  return appendFile(recordFile(gitDirectory), `${id}\n`, { flag: O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW });
+async function entriesIn(gitDirectory: string): Promise<Entry[]> {
+  return readFile(join(gitDirectory, entriesFile), 'utf8')
+    .then((text) => JSON.parse(text.trim()) as Entry[])
+    .then((entries) => entries.filter(({ id, merged }) => typeof id === 'string' && Array.isArray(merged)))
+    .catch(() => []);
 }
 
-/** Leaves a checkout alone that is read-only or another user's. It still has its present id. */
-export async function recordIdIfOwn(gitDirectory: string, id: string): Promise<void> {
-  await stat(gitDirectory)
-    .then(({ uid }) => (uid === (process.getuid?.() ?? uid) ? recordId(gitDirectory, id) : undefined))
-    .catch(() => undefined);
+const writeIds = (gitDirectory: string, ids: readonly string[]): Promise<void> =>
+  replace(join(gitDirectory, idsFile), ids.toReversed().join('\n'));
+
+const writeEntries = (gitDirectory: string, entries: readonly Entry[]): Promise<void> =>
+  replace(join(gitDirectory, entriesFile), JSON.stringify(entries.slice(0, entriesMax)));
+
+async function replace(file: string, text: string): Promise<void> {
+  const draft = `${file}.${randomUUID()}`;
+  try {
+    await writeFile(draft, `${text}\n`, { flag: 'wx' });
+    await rename(draft, file);
+  } finally {
+    await rm(draft, { force: true });
+  }
 }

@@ -1,6 +1,6 @@
 /**
  * Chooses the facts that a prompt calls for. Each word that the two share is evidence, and the sum has to outweigh
- * what such a prompt shares with some fact by chance. The numbers are tuned with `npm run bench -- agent-commands --cases`.
+ * what such a prompt shares with some fact by chance.
  */
 import { textStart } from '@engram/kernel';
 import { hasTaskWords, statementOf, taskWordsOf } from '@engram/api/repeats';
@@ -57,6 +57,7 @@ export function factsFor(
   text: string,
   texts: readonly string[],
   holders: ReadonlyMap<string, number> | undefined,
+  isShown: (text: string) => boolean,
 ): string[] {
   const prompt = new Prompt(text);
   const facts = texts.map(readFact);
@@ -80,7 +81,10 @@ export function factsFor(
       Math.max(1, fact.places.size / 12) ** exponents.factLength
     );
   };
-  const ranked = facts.map((fact) => ({ fact, strength: strengthOf(fact) })).sort((a, b) => b.strength - a.strength);
+  const ranked = facts
+    .filter((fact) => !isShown(fact.text))
+    .map((fact) => ({ fact, strength: strengthOf(fact) }))
+    .sort((a, b) => b.strength - a.strength);
   const least = strengthMin / (holders === undefined ? factors.withoutNotes : 1);
   return ranked
     .filter(({ strength }) => strength >= Math.max(least, furtherShare * ranked[0]!.strength))

@@ -1,14 +1,19 @@
-/** Chooses the memories with which a session begins. */
+/** Lists the facts with which a conversation begins. The number of recalls does not grow with that of the facts. */
 import type { Cue } from '@engram/client';
 import { pinnedTag } from '@engram/memory/choices';
-import { filePrefixIn, originKeys, type Project } from '@engram/api/origins';
+import { inBatches } from '@engram/api/in-batches';
+import { filePrefixIn, originKeys, personal, type Project } from '@engram/api/origins';
 import {
+  beginnings,
+  callsAtOnce,
+  copiesOf,
   filtersOf,
+  groupBy,
   isPersonal,
   mentions,
-  recallDistinct,
   relationOf,
   textKey,
+  windows,
   type Copy,
   type Search,
 } from '@engram/api/repeats';
@@ -17,91 +22,105 @@ import {
 export type Note = Copy & { readonly correctedBy?: string | undefined };
 
 export interface SessionNotes {
-  /** Those of the project and the personal ones, latest first. */
-  readonly pinned: readonly Note[];
-  /** With those that are too many to show. */
-  readonly pinnedCount: number;
-  readonly recent: readonly Note[];
+  /** In the order in which they get a line. */
+  readonly facts: readonly Note[];
+  /** False if there are more than a node returns. */
+  readonly isComplete: boolean;
 }
 
-/** Each one takes further recalls, which look for corrections of its copies. */
-const pinnedMax = 40;
-const recentMax = 5;
-/** Imported notes, and memories that have only a part of the name or are of another project, may come first. */
-const candidatesMax = 100;
-/** The most that a node returns. */
-const countedMax = 1_000;
+/** No list has more lines. Further facts are only counted. */
+export const listedMax = 300;
+const namingMax = 5;
+const recalledMax = windows[2];
 
-/**
- * The pinned memories, then what was remembered in the project or has its name as a tag, latest first, then memories that
- * contain its name. Imported notes and chats appear only if they are pinned: no task has asked for them yet.
- */
+export const isPinned = ({ tags }: Copy): boolean => tags.includes(pinnedTag);
+/** An imported note or chat is a fact only if it is pinned. */
+const isStated = (memory: Copy): boolean => isPinned(memory) || filePrefixIn(memory.id) === undefined;
+
+export function isFactOf(project: Project | undefined, memory: Copy): boolean {
+  return isStated(memory) && ['own', 'personal'].includes(relationOf(memory, project));
+}
+
+/** The recalls that together find the facts of a project and the personal ones. */
+export function factCues(project: Project | undefined): Cue[] {
+  const stored = [...(project ? filtersOf(project) : []), { [originKeys.project]: personal }].flatMap((metadata) => [
+    { metadata, tags: [pinnedTag] },
+    { metadata: { ...metadata, [originKeys.remembered]: true } },
+  ]);
+  const tagged = [[pinnedTag], [personal], ...(project ? [[project.name], [project.name, pinnedTag]] : [])];
+  return [...stored, ...tagged.map((tags) => ({ tags }))];
+}
+
+export async function recallAll(search: Search, cue: Cue, limit: number = recalledMax): Promise<Copy[]> {
+  return (await search(cue, limit)).memories.map(({ memory }) => memory);
+}
+
+/** The pinned facts, then the project's and the personal ones, latest first, then a few without a project that name this one. */
 export async function notesAbout(search: Search, project: Project | undefined): Promise<SessionNotes> {
-  const applies = (memory: Copy): boolean =>
-    isPersonal(memory) || (project !== undefined && relationOf(memory, project) === 'own');
-  const ofProject: Cue[] = (project ? filtersOf(project) : []).map((metadata) => ({ metadata, tags: [pinnedTag] }));
-  const cues = [...ofProject, ...(project ? [{ tags: [project.name, pinnedTag] }] : []), { tags: [pinnedTag] }];
-  const [found, recent] = await Promise.all([
-    find(search, project, cues, pinnedMax, applies),
-    project === undefined ? [] : recentIn(search, project),
+  const cues = factCues(project);
+  const [naming, ...found] = await Promise.all([
+    project === undefined ? [] : namingOf(search, project),
+    ...cues.map(async (cue) => (await recallAll(search, cue)).filter((memory) => isFactOf(project, memory))),
   ]);
-  const pinned = withoutCopies(byTime(found));
-  const all = pinned.length < pinnedMax ? [] : await Promise.all(cues.map((cue) => search(cue, countedMax)));
-  const others = all.flatMap(({ memories }) => memories.map(({ memory }) => memory)).filter(applies);
-  return {
-    pinned,
-    pinnedCount: withoutCopies([...pinned, ...others]).length,
-    recent: withoutCopies([...pinned, ...recent])
-      .slice(pinned.length)
-      .slice(0, recentMax),
-  };
-}
-
-async function recentIn(search: Search, project: Project): Promise<Note[]> {
-  const { name } = project;
-  const isWork = (memory: Copy): boolean =>
-    relationOf(memory, project) === 'own' && filePrefixIn(memory.id) === undefined && !memory.tags.includes(pinnedTag);
-  const remembered = filtersOf(project).map((filter) => ({ metadata: { ...filter, [originKeys.remembered]: true } }));
-  const isFiller = ({ id, tags }: Copy): boolean => filePrefixIn(id) !== undefined && !tags.includes(pinnedTag);
-  // Recall also returns what is only related.
-  const names = (memory: Copy): boolean =>
-    isWork(memory) ||
-    (relationOf(memory, project) === 'unknown' && !isFiller(memory) && mentions(memory.content, name));
-  const [latest, naming] = await Promise.all([
-    find(search, project, [...remembered, { tags: [name] }], recentMax, isWork),
-    find(search, project, [{ text: name }], recentMax, names),
+  const latest = [...new Map(found.flat().map((fact) => [fact.id, fact])).values()].sort((a, b) => b.whenMs - a.whenMs);
+  // The two kinds take turns, so that neither crowds out the other.
+  const unpinned = groupBy(
+    latest.filter((fact) => !isPinned(fact)),
+    isPersonal,
+  )
+    .flatMap((kind) => kind.map((fact, turn) => ({ fact, turn })))
+    .sort((a, b) => a.turn - b.turn);
+  const texts = byText([...latest.filter(isPinned), ...unpinned.map(({ fact }) => fact), ...naming]);
+  const words = beginnings(texts.slice(0, listedMax).map(([memory]) => ({ memory: memory! }))).trim();
+  const corrected = await correctedTexts(search, [
+    ...cues.filter((_, at) => found[at]!.length > 0),
+    ...(words === '' ? [] : [{ text: words }]),
   ]);
-  return [...byTime(latest), ...naming.filter(({ correctedBy }) => correctedBy === undefined)];
-}
-
-async function find(
-  search: Search,
-  project: Project | undefined,
-  cues: readonly Cue[],
-  limit: number,
-  isWanted: (memory: Copy) => boolean,
-): Promise<Note[]> {
-  const options = {
-    limit,
-    project,
-    candidates: candidatesMax,
-    isWanted: ({ memory }: { memory: Copy }) => isWanted(memory),
-  };
-  const found = await Promise.all(cues.map((cue) => recallDistinct(search, cue, options)));
-  return found.flatMap(({ hits }) =>
-    hits.flatMap(({ copies, correctedBy }) => {
-      const memory = copies.find(isWanted);
-      return memory === undefined ? [] : { ...memory, correctedBy };
-    }),
+  const notes = await inBatches(
+    texts,
+    callsAtOnce,
+    async (copies, at): Promise<Note[]> =>
+      at < listedMax && corrected.has(textKey(copies[0]!.content)) ? stillHolding(search, copies, project) : copies,
   );
+  return {
+    facts: notes.flatMap((copies) => copies.toSorted(byDoubt).slice(0, 1)).sort(byDoubt),
+    isComplete: found.every(({ length }) => length < recalledMax),
+  };
 }
 
-function byTime(notes: readonly Note[]): Note[] {
-  const isCorrected = ({ correctedBy }: Note): number => Number(correctedBy !== undefined);
-  return notes.toSorted((a, b) => isCorrected(a) - isCorrected(b) || b.whenMs - a.whenMs);
+/** A fact under an earlier id of the checkout that another clone has stored. Only the user knows whether the two are one project. */
+export async function factLeftBehind(search: Search, project: Project | undefined): Promise<Copy | undefined> {
+  const cues = (project?.earlierIds ?? []).map((id) => ({
+    metadata: { [originKeys.project]: id, [originKeys.remembered]: true },
+  }));
+  const found = await Promise.all(cues.map((cue) => recallAll(search, cue)));
+  return found.flat().find((memory) => !isFactOf(project, memory));
 }
 
-function withoutCopies(notes: readonly Note[]): Note[] {
-  const keys = notes.map(({ content }) => textKey(content));
-  return notes.filter((_, at) => keys.indexOf(keys[at]!) === at);
+async function namingOf(search: Search, project: Project): Promise<Copy[]> {
+  const found = (await recallAll(search, { text: project.name }, windows[1])).filter(
+    (memory) => isStated(memory) && relationOf(memory, project) === 'unknown' && mentions(memory.content, project.name),
+  );
+  return byText(found).slice(0, namingMax).flat();
 }
+
+/** The keys of the texts that have a superseded copy. */
+async function correctedTexts(search: Search, cues: readonly Cue[]): Promise<Set<string>> {
+  const superseded = await inBatches(cues, callsAtOnce, async (cue) => {
+    const [current, all] = await Promise.all([recallAll(search, cue), recallAll(search, { ...cue, superseded: true })]);
+    const ids = new Set(current.map(({ id }) => id));
+    return all.filter(({ id }) => !ids.has(id));
+  });
+  return new Set(superseded.flat().map(({ content }) => textKey(content)));
+}
+
+async function stillHolding(search: Search, own: readonly Copy[], project: Project | undefined): Promise<Note[]> {
+  const { copies } = await copiesOf(search, own[0]!.content, own[0], project);
+  return own.flatMap((note) => {
+    const standing = copies.find(({ memory }) => memory.id === note.id);
+    return standing?.isReplaced === false ? { ...note, correctedBy: standing.correctedBy } : [];
+  });
+}
+
+const byText = (memories: readonly Copy[]): Copy[][] => groupBy(memories, ({ content }) => textKey(content));
+const byDoubt = (a: Note, b: Note): number => Number(a.correctedBy !== undefined) - Number(b.correctedBy !== undefined);

@@ -3,13 +3,15 @@ import { createHash } from 'node:crypto';
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { personal, type Project } from '@engram/api/origins';
+import { personal, type Clone, type Project } from '@engram/api/origins';
 import type { Cli } from '../cli.js';
-import { recordedIds, recordIdIfOwn } from './checkout-record.js';
+import { openRecord, type CheckoutPlace } from './checkout-record.js';
 import { addressOf, expanded, remoteIn } from './git-remote.js';
 import { homeOf } from '../home-paths.js';
 
 export interface Repository extends Project {
+  readonly earlierIds: readonly string[];
+  readonly clone: Clone;
   /** The top of this worktree. */
   readonly root: string;
   /** The directory of Git that all worktrees share. */
@@ -57,11 +59,12 @@ export async function repositoryOf(begin: string, home: string): Promise<Reposit
     const { name, main, gitDirectory } = found;
     // What was stored before the repository had a remote has the id of its directory.
     const present = [...(await idsOfRemote(gitDirectory, main, home, clonesMax)), await idOfDirectory(main)];
-    const recorded = await recordedIds(gitDirectory);
-    if (!recorded.includes(present[0]!)) await recordIdIfOwn(gitDirectory, present[0]!);
+    const place = { name, main: await withoutLinks(main), gitDirectory: await withoutLinks(gitDirectory) };
+    const { clone, recorded, merged } = await openRecord(place, present[0]!);
     // New memories get the id of the present remote, so that two projects made from one template part ways.
-    const ids = [...recorded.filter((id) => id === personal), ...present, ...recorded];
-    return { name, root, gitDirectory, ids: [...new Set(ids)] };
+    const ids = [...new Set([...merged.filter((id) => id === personal), ...present, ...merged])];
+    const earlierIds = recorded.filter((id) => id !== personal && !ids.includes(id));
+    return { name, root, gitDirectory, ids, earlierIds, clone };
   }
   return undefined;
 }
@@ -69,11 +72,7 @@ export async function repositoryOf(begin: string, home: string): Promise<Reposit
 /** Some keep their whole home directory in a repository. */
 const isPlace = (directory: string, home: string): boolean => directory !== home && dirname(directory) !== directory;
 
-/** `main` is the directory that stands for all worktrees. */
-async function checkoutAt(
-  directory: string,
-  home: string,
-): Promise<{ readonly name: string; readonly main: string; readonly gitDirectory: string } | undefined> {
+async function checkoutAt(directory: string, home: string): Promise<CheckoutPlace | undefined> {
   const git = join(directory, '.git');
   const found = await stat(git).catch(() => undefined);
   if (found === undefined) return undefined;

@@ -1,5 +1,7 @@
 import type { Command } from 'commander';
-import { originKeys, personal } from '@engram/api/origins';
+import { metadataKeys } from '@engram/memory/choices';
+import type { Wire } from '@engram/api/http/types';
+import { isStoredBy, originKeys, personal } from '@engram/api/origins';
 import { jsonText, print, type Cli } from '../cli.js';
 import type { ApiClient } from '../connection/api-client.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
@@ -7,11 +9,12 @@ import { defaultCommand } from '../default-command.js';
 import { homeOf } from '../home-paths.js';
 import { UsageError } from '../output/failures.js';
 import { oneLine, renderTable } from '../output/tables.js';
-import { isProjectId, recordedIds, recordedMax, recordFile, recordId } from './checkout-record.js';
+import { isProjectId, recordedIds, recordedMax, setMerged } from './checkout-record.js';
 import { directoryOfClient, projectOf, type Repository } from './project.js';
 
 interface ProjectsOptions extends RemoteOptions {
   readonly space?: string;
+  readonly take?: readonly string[];
 }
 
 interface Listed {
@@ -24,7 +27,9 @@ interface Listed {
 }
 
 export function projectsCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
-  const command = program.command('projects').description('list the projects that have memories, or merge two');
+  const command = program
+    .command('projects')
+    .description('list the projects that have memories, merge two, or split them');
   const subcommand = (one: Command) =>
     withRemoteOptions(one).option('-s, --space <space>', 'only this space (default: all)');
   subcommand(defaultCommand(command, 'list'))
@@ -36,15 +41,28 @@ export function projectsCommand(program: Command, cli: Cli, exit: (code: number)
     .description('make the memories of another project those of this checkout, without changing any')
     .argument('<project>', `its id or name; \`${personal}\` lets the notes of this checkout hold in every project`)
     .action((named: string, options: ProjectsOptions) => merge(cli, named, options));
+  subcommand(command.command('split'))
+    .description('part this checkout from a project that it was copied from or merged with')
+    .argument('<project>', 'its id or name')
+    .option('--take <ids...>', 'move these facts from that project to this one')
+    .action((named: string, options: ProjectsOptions) =>
+      withClient(cli, options, async (client) => exit(await split(cli, client, named, options))),
+    );
 }
 
 const projectHere = ({ env }: Cli) => projectOf(directoryOfClient(env) ?? process.cwd(), homeOf(env));
 
 async function list(cli: Cli, client: ApiClient, { space, json }: ProjectsOptions): Promise<number> {
   const [{ projects, code }, own] = await Promise.all([readProjects(cli, client, space), projectHere(cli)]);
-  const marked = projects.map((project) => ({ ...project, here: own?.ids.includes(project.id) === true }));
-  const rows = marked.map(({ name, id, memories, remembered, latest, here }) =>
-    [name, id, memories, remembered, latest.slice(0, 10), here ? 'yes' : ''].map((cell) => oneLine(String(cell), 40)),
+  const marked = projects.map((project) => ({
+    ...project,
+    here: own?.ids.includes(project.id) === true,
+    earlier: own?.earlierIds?.includes(project.id) === true,
+  }));
+  const rows = marked.map(({ name, id, memories, remembered, latest, here, earlier }) =>
+    [name, id, memories, remembered, latest.slice(0, 10), here ? 'yes' : earlier ? 'earlier' : ''].map((cell) =>
+      oneLine(String(cell), 40),
+    ),
   );
   const head = ['project', 'id', 'memories', 'remembered', 'latest', 'this checkout'];
   if (json === true) print(cli.stdout, jsonText({ projects: marked }));
@@ -69,28 +87,93 @@ async function readProjects(cli: Cli, client: ApiClient, space: string | undefin
   return { projects: [...projects.values()].sort((a, b) => b.latest.localeCompare(a.latest)), code };
 }
 
-async function merge(cli: Cli, named: string, options: ProjectsOptions): Promise<void> {
+async function checkoutHere(cli: Cli): Promise<Repository> {
   const here = await projectHere(cli);
-  if (here === undefined || !('gitDirectory' in here))
-    throw new UsageError('this directory is in no Git repository', 'Run this in a checkout of the project that stays.');
-  const { name, ids, gitDirectory } = here as Repository;
+  if (here !== undefined && 'gitDirectory' in here) return here as Repository;
+  throw new UsageError('this directory is in no Git repository', 'Run this in a checkout of the project.');
+}
+
+async function record({ gitDirectory, clone }: Repository, id: string, isMerged: boolean): Promise<void> {
+  if (!(await setMerged(gitDirectory, clone, id, isMerged)))
+    throw new UsageError(`${gitDirectory} is read-only or another user's`, 'Run this as the owner of the checkout.');
+}
+
+async function merge(cli: Cli, named: string, options: ProjectsOptions): Promise<void> {
+  const here = await checkoutHere(cli);
+  const { name, ids, earlierIds, gitDirectory } = here;
   const id =
     named === personal
       ? personal
       : await withClient(cli, options, async (client) =>
           idNamed(named, (await readProjects(cli, client, options.space)).projects, ids),
         );
-  const file = recordFile(gitDirectory);
   if (!ids.includes(id)) {
-    if ((await recordedIds(gitDirectory)).length === recordedMax)
-      throw new UsageError(`this checkout has ${recordedMax} projects already`, `Delete a line of ${file}.`);
-    await recordId(gitDirectory, id);
+    if (!earlierIds.includes(id) && (await recordedIds(gitDirectory)).length === recordedMax)
+      throw new UsageError(
+        `this checkout has ${recordedMax} projects already`,
+        'Drop one with `engram projects split`.',
+      );
+    await record(here, id, true);
   }
   if (options.json === true) return print(cli.stdout, jsonText({ project: name, merged: id }));
   const effect =
     id === personal ? `what is stored in ${name} holds in every project` : `${name} has the memories of ${id}`;
-  print(cli.stdout, `From the next session on, ${effect}. To undo this, delete its line in ${file}.`);
+  print(cli.stdout, `From the next session on, ${effect}. To undo this: engram projects split ${id}`);
   print(cli.stdout, 'next: import its notes again with --sync, if it has any');
+}
+
+async function split(
+  cli: Cli,
+  client: ApiClient,
+  named: string,
+  { space, json, take = [] }: ProjectsOptions,
+): Promise<number> {
+  const before = await checkoutHere(cli);
+  const id = isProjectId(named)
+    ? named
+    : idNamed(named, (await readProjects(cli, client, space)).projects, before.ids.slice(0, 1));
+  const [{ eachMemory }, { takeFacts }, { maskedPart }] = await Promise.all([
+    import('./each-memory.js'),
+    import('./take-facts.js'),
+    import('@engram/api/secrets'),
+  ]);
+  const [taken, doubtful]: [Wire<'Memory'>[], Wire<'Memory'>[]] = [[], []];
+  const code = await eachMemory(cli, client, space, (memory) => {
+    const { metadata = {} } = memory;
+    if (metadata[originKeys.project] !== id || metadata[originKeys.remembered] !== true) return;
+    const isUnmarkedCorrection = metadataKeys.supersedes in metadata && !(originKeys.clone in metadata);
+    if (take.includes(memory.id)) taken.push(memory);
+    else if (isUnmarkedCorrection || isStoredBy(before.clone, memory)) doubtful.push(memory);
+  });
+  const unknown = take.find((wanted) => !taken.some((fact) => fact.id === wanted));
+  if (unknown !== undefined)
+    throw new UsageError(
+      `${named} has no fact ${JSON.stringify(unknown)}; nothing has changed`,
+      'Without --take, the command lists the ids.',
+    );
+  await record(before, id, false);
+  const here = await checkoutHere(cli);
+  if (here.ids.includes(id))
+    throw new UsageError(
+      `${named} is the project of this checkout's own remote or directory`,
+      'Run this in the copy, after giving that a remote of its own.',
+    );
+  await takeFacts(client, taken, here);
+  const facts = doubtful.map((fact) => ({ id: fact.id, when: fact.when, content: maskedPart(fact.content, 0, 1_000) }));
+  const rows = facts.map((fact) => [fact.id, fact.when.slice(0, 10), oneLine(fact.content, 80)]);
+  const offer = `These facts of ${named} may have been stored here. To move some, repeat this with --take and their ids.`;
+  const lines = [
+    `From the next session on, ${here.name} is apart from ${named}. Facts moved: ${taken.length}.`,
+    ...(rows.length === 0 ? [] : [offer, renderTable(['id', 'when', 'content'], rows)]),
+    'next: import the notes of both projects again with --sync, if they have any',
+  ];
+  print(
+    cli.stdout,
+    json === true
+      ? jsonText({ project: here.name, split: id, moved: taken.length, doubtful: facts })
+      : lines.join('\n'),
+  );
+  return code;
 }
 
 /** A name means a project that is not yet that of the checkout, because the two often have the same one. */

@@ -1,4 +1,4 @@
-/** Whether a memory says nearly what a prompt says. The numbers are tuned with `npm run bench -- agent-commands --cases`. */
+/** Whether a memory says nearly what a prompt says. */
 import { filePrefixIn } from '@engram/api/origins';
 import { textKey, type Hit } from '@engram/api/repeats';
 import { everyday, finderOf, holdersAmong, sum, termsIn, type Terms } from './prompt-words.js';

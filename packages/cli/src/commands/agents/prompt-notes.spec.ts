@@ -71,7 +71,7 @@ test('the words that a fact names for its tasks bring it up, and the hooks do no
   expect(await addedTo('does it matter for the sidebar?', [content, ...others])).toEqual([]);
   const note = { id: 'fact', content, tags: [], whenMs: 1, storedAtMs: 1 };
   expect(promptText([note]).split('\n')[1]).toBe(`- 1970-01-01 fact: "${statement}"`);
-  const { text } = sessionText(undefined, { pinned: [note], pinnedCount: 1, recent: [] });
+  const { text } = sessionText(undefined, { facts: [note], isComplete: true });
   expect(text.split('\n')[1]).toBe(`- 1970-01-01: ${statement}`);
 });
 
@@ -113,8 +113,8 @@ test('a session begins without the imported notes and chats that name its projec
     { id: noteId(2), content: 'Call the dentist about billing' },
     { id: `turn.${'0'.repeat(16)}.1`, content: 'What does billing mean?' },
   ]);
-  const { pinned, recent } = await notesAbout(search, { name: 'billing', ids: ['id-billing'] });
-  expect([...pinned, ...recent].map(({ id }) => id).sort()).toEqual(['fact', noteId(1)]);
+  const { facts } = await notesAbout(search, { name: 'billing', ids: ['id-billing'] });
+  expect(facts.map(({ id }) => id).sort()).toEqual(['fact', noteId(1)]);
 });
 
 test('a second fact about a subject does not silence the first', async () => {
@@ -139,7 +139,59 @@ test('a correction replaces the copy under an earlier id of its project, and not
     { id: 'right', content: 'Releases go out on Thursday', metadata: { ...of('new'), 'engram.supersedes': 'again' } },
   ]);
   for (const [id, ids] of Object.entries({ right: ['new', 'old'], first: ['old'] })) {
-    expect((await notesAbout(search, { name: 'blog', ids })).recent).toMatchObject([{ id }]);
+    expect((await notesAbout(search, { name: 'blog', ids })).facts).toMatchObject([{ id }]);
     expect(await notesFor(search, 'When do releases go out?', { name: 'blog', ids })).toMatchObject([{ id }]);
   }
+});
+
+const mill = { name: 'mill', ids: ['id-mill'] };
+const factIn = (project: string, id: string, content: string) => ({
+  id,
+  content,
+  metadata: { [originKeys.project]: project, [originKeys.remembered]: true },
+});
+
+test.each([
+  [20, 'flour ', 21],
+  [70, 'flour ', 71],
+  [400, 'flour ', 80],
+  [70, '小麦粉', 32],
+  [1_100, 'flour ', 80],
+])(
+  'of %i long facts with "%s" and an old personal one, %i are listed, and the others counted',
+  async (count, word, lines) => {
+    const own = Array.from({ length: count }, (_, at) => factIn('id-mill', `f${at}`, `Sack ${at} ${word.repeat(50)}`));
+    const search = searchOf([
+      factIn('personal', 'mine', 'Answer tersely'),
+      ...own,
+      factIn('id-kiln', 'other', 'Fire slowly'),
+    ]);
+    let recalls = 0;
+    const { text, shown } = sessionText(mill, await notesAbout((cue, limit) => (recalls++, search(cue, limit)), mill));
+    expect([shown.length, shown[0].id, shown[1].id]).toEqual([lines, `f${count - 1}`, 'mine']);
+    expect(Number(/(\d+) more not shown/.exec(text)?.[1] ?? 0)).toBe(Math.min(count, 1_000) + 1 - lines);
+    expect([text.includes('At least'), text.includes('…')]).toEqual([count > 1_000, count > 20]);
+    expect(Buffer.byteLength(text)).toBeLessThan(10_000);
+    expect(recalls).toBeLessThan(20);
+  },
+);
+
+test('a listed fact is not repeated, and does not take the place of one that was not listed', async () => {
+  const texts = ['Redis shards restart nightly', 'Redis shards hold the carts of the web shop'];
+  const search = searchOf(texts.map((text, at) => factIn('id-mill', `f${at}`, text)));
+  expect(await notesFor(search, 'restart the redis shards', mill, (text) => text === texts[0])).toMatchObject([
+    { id: 'f1' },
+  ]);
+});
+
+test.each([
+  ['id-mill', mill, 1],
+  ['id-kiln', mill, 0],
+  [undefined, mill, 0],
+  ['id-mill', undefined, 0],
+])('a chat of %s is replayed in %j %i times', async (id, project, times) => {
+  const prompt = 'why does the gradle daemon crash with metaspace exhaustion';
+  const chat = { id: `turn.${'0'.repeat(16)}.1`, content: `User: ${prompt}\n\nAssistant: I wiped its cache.` };
+  const search = searchOf([{ ...chat, ...(id && { metadata: { [originKeys.project]: id } }) }]);
+  expect(await notesFor(search, prompt, project)).toHaveLength(times);
 });

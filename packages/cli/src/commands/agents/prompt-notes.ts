@@ -27,12 +27,19 @@ const remembered = { [originKeys.remembered]: true };
  * Facts come first: what was remembered or pinned for such a moment. They have a recall of their own, so that no import buries
  * them. Other memories have to match more closely.
  */
-export async function notesFor(search: Search, prompt: string, project: Project | undefined): Promise<readonly Note[]> {
+export async function notesFor(
+  search: Search,
+  prompt: string,
+  project: Project | undefined,
+  isShown: (content: string) => boolean = () => false,
+): Promise<readonly Note[]> {
   const text = textStart(prompt, charactersMax).replace(/\p{Surrogate}/gu, '\uFFFD');
   if (!termsOf(text).some(isSubject)) return [];
   const ranked = laterFirst(preferring(project, search), termsOf, project);
-  const relation = ({ memory }: Hit) => (project === undefined ? 'unknown' : relationOf(memory, project));
-  const applies = (hit: Hit): boolean => hit.context !== true && relation(hit) !== 'other';
+  const relation = ({ memory }: Hit) => relationOf(memory, project);
+  // What was done in a chat was right for its own project only.
+  const applies = (hit: Hit): boolean =>
+    hit.context !== true && (isOfChat(hit.memory.id) ? relation(hit) === 'own' : relation(hit) !== 'other');
   const isFact = (hit: Hit): boolean => {
     const { id, tags, metadata } = hit.memory;
     if (tags.includes(pinnedTag) || metadata?.[originKeys.remembered] === true) return true;
@@ -55,10 +62,14 @@ export async function notesFor(search: Search, prompt: string, project: Project 
     (hit) => applies(hit) && isFact(hit),
   );
   const texts = groupBy(candidates, ({ memory }) => textKey(memory.content)).map(([best]) => best!.memory.content);
-  const facts = factsFor(text, texts, sample.memories.every(isFact) ? undefined : match.holders).slice(0, notesMax);
+  const facts = factsFor(text, texts, sample.memories.every(isFact) ? undefined : match.holders, isShown).slice(
+    0,
+    notesMax,
+  );
   const keys = new Set(facts.map(textKey));
   const isWanted = (hit: Hit): boolean =>
     applies(hit) &&
+    !(isFact(hit) && isShown(hit.memory.content)) &&
     ((isFact(hit) && keys.has(textKey(hit.memory.content))) ||
       (isOfChat(hit.memory.id) ? match.asksAgain(hit) : match.isClose(hit)));
   const cues = [...ofFacts.filter((_, at) => matching[at]!.memories.length > 0), { text }];
@@ -66,5 +77,7 @@ export async function notesFor(search: Search, prompt: string, project: Project 
     cues.map((cue) => recallDistinct(ranked, cue, { limit: notesMax, isWanted, project })),
   );
   const hits = recalls.flatMap((each) => each.hits).filter((hit) => hit.correctedBy === undefined && isWanted(hit));
-  return [...new Map(hits.map(({ memory }) => [memory.content, memory])).values()].slice(0, notesMax);
+  return [...new Map(hits.map(({ memory }) => [memory.content, memory])).values()]
+    .slice(0, notesMax)
+    .filter(({ content }) => !isShown(content));
 }

@@ -11,7 +11,7 @@ import { cacheDirectory } from '../home-paths.js';
 const keptMs = 30 * 86_400_000;
 
 const hashOf = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 16);
-const keyOf = ({ content }: Copy): string => hashOf(textKey(content));
+const keyOf = (content: string): string => hashOf(textKey(content));
 
 /** A file that cannot be read or written costs only a repetition. */
 export class ShownNotes {
@@ -23,9 +23,10 @@ export class ShownNotes {
     this.#file = conversation === undefined ? undefined : join(cacheDirectory(env), 'conversations', name);
   }
 
-  async unseen<Note extends Copy>(notes: readonly Note[]): Promise<Note[]> {
+  /** Tells whether a text was shown. */
+  async read(): Promise<(content: string) => boolean> {
     const shown = this.#file === undefined ? '' : await readFile(this.#file, 'utf8').catch(() => '');
-    return notes.filter((note) => !shown.includes(keyOf(note)));
+    return (content) => shown.includes(keyOf(content));
   }
 
   async add(notes: readonly Copy[]): Promise<void> {
@@ -42,7 +43,7 @@ async function append(file: string, notes: readonly Copy[]): Promise<void> {
   const directory = dirname(file);
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const isNew = (await stat(file).catch(() => undefined)) === undefined;
-  await appendFile(file, notes.map((note) => `${keyOf(note)}\n`).join(''));
+  await appendFile(file, notes.map((note) => `${keyOf(note.content)}\n`).join(''));
   const removeIfOld = async (other: string) => Date.now() - (await stat(other)).mtimeMs > keptMs && rm(other);
   if (isNew) await Promise.allSettled((await readdir(directory)).map((name) => removeIfOld(join(directory, name))));
 }

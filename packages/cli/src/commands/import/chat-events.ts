@@ -1,5 +1,6 @@
 /** What happened in a conversation, from the records of Claude Code and Cursor. */
 import { failure, isObject, isText, remark, type Entry, type Fields } from './entries.js';
+import { FactReader, type SeenFact } from './chat-facts.js';
 import { encodingEntries, joinLines } from './line-faults.js';
 import type { Text } from './text.js';
 import { readTime } from './times.js';
@@ -47,7 +48,7 @@ export function isTranscript(head: string): boolean {
 }
 
 /** @param prefix Goes in front of each place. */
-export function chatEventsOf(text: Text, prefix: string): AsyncGenerator<ChatEvent | Entry> {
+export function chatEventsOf(text: Text, prefix: string): AsyncGenerator<ChatEvent | SeenFact | Entry> {
   return isPlainTranscript(text.head) ? plainEvents(text, prefix) : jsonEvents(text, prefix);
 }
 
@@ -63,8 +64,8 @@ async function* plainEvents(text: Text, prefix: string): AsyncGenerator<ChatEven
   }
 }
 
-async function* jsonEvents(text: Text, prefix: string): AsyncGenerator<ChatEvent | Entry> {
-  const queue = new Queue();
+async function* jsonEvents(text: Text, prefix: string): AsyncGenerator<ChatEvent | SeenFact | Entry> {
+  const [queue, facts] = [new Queue(), new FactReader()];
   for await (const line of text.lines()) {
     const [place, record] = [`${prefix}line ${line.number}`, recordIn(line.text)];
     if (line.isOpen && record === undefined && (line.fault !== undefined || line.text.startsWith('{')))
@@ -73,6 +74,7 @@ async function* jsonEvents(text: Text, prefix: string): AsyncGenerator<ChatEvent
     if (line.fault !== undefined) continue;
     if (record === undefined) yield failure(place, 'is not a JSON object');
     if (record === undefined || record['isSidechain']) continue;
+    yield* facts.read(record);
     const { steps, message } = contentOf(record, queue);
     if (steps.length === 0) continue;
     const { uuid, cwd, timestamp } = record;

@@ -1,4 +1,5 @@
 /** What the reader of each form yields. */
+import type { Project } from '@engram/api/origins';
 
 export type Fields = Readonly<Record<string, unknown>>;
 
@@ -61,12 +62,21 @@ export interface Exchange {
   readonly parts: readonly Fields[];
   /** See `originKeys.steps`. */
   readonly steps: number;
+  readonly project: Project | undefined;
+  /** The facts in its transcript that it has stored, forgotten or restated. */
+  readonly facts: readonly QuotedFact[];
   /** How many were masked. */
   readonly secrets: number;
   /** The ids that release 0.3.0 gave its messages. */
   readonly earlierIds: readonly string[];
   /** Those of the messages that its text has. */
   readonly keptEarlierIds: readonly string[];
+}
+
+/** A fact as a transcript has it. The text may be cut or empty, and the list of a session has no ids. */
+export interface QuotedFact {
+  readonly id?: string | undefined;
+  readonly text: string;
 }
 
 /** A file of a folder that has no note. */

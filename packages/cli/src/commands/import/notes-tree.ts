@@ -41,7 +41,7 @@ export function originOf(path: string, repository: Repository | undefined): Tree
   const absolute = { top: nameOf(path) };
   if (repository === undefined) return { project: undefined, source: path, places: [absolute] };
   const top = nameOf(relative(repository.root, path));
-  const [first, ...others] = repository.ids.map((project) => ({ project, top }));
+  const [first, ...others] = [...repository.ids, ...repository.earlierIds].map((project) => ({ project, top }));
   return { project: repository, source: joined(repository.name, top), places: [first!, ...others, absolute] };
 }
 

@@ -4,9 +4,10 @@ import { shorten } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
 import { originKeys, projectMetadata, type Project } from '@engram/api/origins';
 import { maskSecrets } from '@engram/api/secrets';
-import { repositoryOf } from '../agents/project.js';
+import { projectOf } from '../agents/project.js';
 import { chatEventsOf, type ChatEvent } from './chat-events.js';
-import { isText, remark, type Entry, type Exchange } from './entries.js';
+import { ConversationFacts } from './chat-facts.js';
+import { isText, remark, type Entry, type Exchange, type QuotedFact } from './entries.js';
 import { exchangeIdOf, turnIdOf } from './ids.js';
 import { split } from './split-text.js';
 import type { Text } from './text.js';
@@ -25,30 +26,45 @@ interface OpenExchange {
   readonly first: ChatEvent;
   readonly turn: Turn;
   readonly earlierIds: string[];
+  readonly facts: QuotedFact[];
 }
 
 const leftOut =
   'each request was read with its outcome, without tool calls, thinking and what the agent said on the way';
 /** Each further part of a long exchange begins with this much of the request. */
 const requestCharacters = 120;
+/** A fact may be remembered some requests after it was said, so this many exchanges wait for what follows. */
+const heldMax = 200;
 
 export async function* readTranscript(text: Text, options: TranscriptOptions): AsyncGenerator<Entry> {
   const conversation = new Conversation(options);
+  const facts = new ConversationFacts();
+  const held: Exchange[] = [];
   let open: OpenExchange | undefined;
   for await (const event of chatEventsOf(text, options.shown === undefined ? '' : `${options.shown}, `)) {
+    if (event.kind === 'fact') {
+      facts.add(event);
+      if (event.isWritten) open?.facts.push(event);
+      continue;
+    }
     if (event.kind !== 'event') {
       yield event;
       continue;
     }
     if (open === undefined || event.steps[0]?.kind === 'request') {
-      if (open !== undefined) yield await conversation.close(open);
-      open = { first: event, turn: new Turn(), earlierIds: [] };
+      if (open !== undefined) held.push(await conversation.close(open));
+      if (held.length > heldMax) yield facts.linked(held.shift()!);
+      open = { first: event, turn: new Turn(), earlierIds: [], facts: [] };
     }
     const earlierIds = conversation.earlierIdsOf(event);
     open.earlierIds.push(...earlierIds);
-    for (const step of event.steps) open.turn.add(step, earlierIds);
+    for (const step of event.steps) {
+      open.turn.add(step, earlierIds);
+      if (step.kind === 'request' || step.kind === 'interjection') facts.hear(step.text);
+    }
   }
-  if (open !== undefined) yield await conversation.close(open);
+  if (open !== undefined) held.push(await conversation.close(open));
+  for (const exchange of held) yield facts.linked(exchange);
   yield remark(leftOut);
 }
 
@@ -74,7 +90,7 @@ class Conversation {
     );
   }
 
-  async close({ first, turn, earlierIds }: OpenExchange): Promise<Exchange> {
+  async close({ first, turn, earlierIds, facts }: OpenExchange): Promise<Exchange> {
     const { file, keepsSecrets } = this.#options;
     if (this.#identity === undefined) await this.#begin(first);
     const sayings = turn.sayings();
@@ -101,6 +117,8 @@ class Conversation {
       id: exchangeIdOf(this.#identity, this.#exchanges++, first.uuid ?? first.message?.raw ?? ''),
       parts,
       steps: turn.steps,
+      project: this.#project,
+      facts,
       secrets: masked.reduce((sum, { count }) => sum + count, 0),
       earlierIds,
       keptEarlierIds: sayings.flatMap((saying) => saying.earlierIds),
@@ -111,6 +129,6 @@ class Conversation {
   async #begin({ uuid, cwd, message }: ChatEvent): Promise<void> {
     const { file, home } = this.#options;
     this.#identity = uuid ?? [message?.raw, file && basename(file.path, extname(file.path))];
-    if (isText(cwd) && isAbsolute(cwd)) this.#project = await repositoryOf(cwd, home).catch(() => undefined);
+    if (isText(cwd) && isAbsolute(cwd)) this.#project = await projectOf(cwd, home).catch(() => undefined);
   }
 }

@@ -7,7 +7,8 @@ import { inBatches } from '@engram/api/in-batches';
 import { filePrefixIn, originKeys } from '@engram/api/origins';
 import type { BatchLine } from '../connection/api-client.js';
 import { Chunker, lineOf, type Line } from './chunks.js';
-import type { Entry, Exchange, Fields } from './entries.js';
+import { isText, type Entry, type Exchange, type Fields } from './entries.js';
+import { FactLinks } from './fact-links.js';
 import { exchangePartIdOf, withGeneration } from './ids.js';
 import { eachWithPrefix } from './prefix-list.js';
 import { withRetries } from './retry.js';
@@ -30,6 +31,11 @@ interface Change {
   readonly outdated: readonly string[];
 }
 
+const projectKeys: readonly string[] = [originKeys.project, originKeys.projectName, originKeys.clone];
+
+const linksOf = ({ metadata }: Stored): string[] => [metadata?.[originKeys.facts]].flat().filter(isText);
+const hasProject = ({ metadata = {} }: Stored): boolean => originKeys.project in metadata;
+
 export function storeChats(given: NotesImport, entries: AsyncIterable<Entry> | Iterable<Entry>): Promise<void> {
   return new ChatImport(given).run(entries);
 }
@@ -38,17 +44,21 @@ class ChatImport {
   readonly #import: NotesImport;
   readonly #space: string;
   readonly #tombstones: Tombstones;
+  readonly #links: FactLinks | undefined;
   readonly #chunker = new Chunker<Change>();
   /** What the node has of the present conversation, by the id of the exchange or message. */
   readonly #stored = new Map<string, Stored[]>();
   readonly #listed = new Set<string>();
   /** Whether release 0.3.0 has imported the present conversation. Undefined before its first message. */
   #hasMessages: boolean | undefined;
+  /** That under which the conversation is stored. Its directory may be gone by now, or have another project. */
+  #project: Fields | undefined;
 
   constructor(given: NotesImport) {
     this.#import = given;
     this.#space = given.options.space ?? 'default';
     this.#tombstones = new Tombstones(given.cli, given.node, this.#space, given.options.dryRun === true);
+    this.#links = given.node && new FactLinks(given.cli, given.node, this.#space, this.#tombstones);
   }
 
   async run(entries: AsyncIterable<Entry> | Iterable<Entry>): Promise<void> {
@@ -66,6 +76,7 @@ class ChatImport {
       onStep();
     }
     await this.#apply(this.#chunker.take());
+    if (this.#import.options.dryRun !== true) await this.#links?.forgetMissed();
   }
 
   /** The next file may continue the same conversation, so the node has to have this one first. */
@@ -73,7 +84,7 @@ class ChatImport {
     await this.#apply(this.#chunker.take());
     this.#stored.clear();
     this.#listed.clear();
-    this.#hasMessages = undefined;
+    this.#hasMessages = this.#project = undefined;
   }
 
   async #list(prefix: string): Promise<void> {
@@ -82,6 +93,8 @@ class ChatImport {
     this.#listed.add(prefix);
     const client = { list: (page: Parameters<typeof node.list>[0]) => withRetries(cli, () => node.list(page)) };
     await eachWithPrefix(client, { space: this.#space, prefix }, (memory) => {
+      if (hasProject(memory))
+        this.#project ??= Object.fromEntries(projectKeys.map((key) => [key, memory.metadata![key]]));
       const key = memory.id.split('-')[0]!;
       if (!this.#stored.get(key)?.push(memory)) this.#stored.set(key, [memory]);
     });
@@ -92,6 +105,11 @@ class ChatImport {
     const { id, place, steps, earlierIds, keptEarlierIds } = exchange;
     const own = this.#stored.get(id) ?? [];
     const messages = earlierIds.flatMap((earlier) => this.#stored.get(earlier) ?? []);
+    const facts = (await this.#links?.of(exchange, own.flatMap(linksOf))) ?? [];
+    if (facts === 'forgotten') {
+      report.forgotten += exchange.parts.length;
+      return { parts: [], outdated: [...own, ...messages].map((memory) => memory.id) };
+    }
     const isLagging = own.some(({ metadata }) => Number(metadata?.[originKeys.steps]) > steps);
     const isCorrected = [...own, ...messages].some(({ superseded }) => superseded === true);
     if (isLagging || isCorrected) {
@@ -102,21 +120,21 @@ class ChatImport {
       report.forgotten += exchange.parts.length;
       return { parts: [], outdated: messages.flatMap(({ id: each }) => (keptEarlierIds.includes(each) ? [] : each)) };
     }
-    // The directory of the conversation may be gone by now.
-    const before = Object.entries([...own, ...messages][0]?.metadata ?? {});
-    const project = before.filter(([key]) => key === originKeys.project || key === originKeys.projectName);
+    const origin = { ...this.#project, ...(facts.length > 0 && { [originKeys.facts]: facts }) };
+    const hasOrigin = (memory: Stored): boolean =>
+      facts.every((fact) => linksOf(memory).includes(fact)) && (hasProject(memory) || exchange.project === undefined);
     const outdated = new Set([...own, ...messages]);
     const parts = exchange.parts.flatMap((part, index) => {
       const partId = exchangePartIdOf(id, index);
       const readings = own.filter((memory) => memory.id.startsWith(partId));
-      const same = readings.findLast(({ content }) => content === part['content']);
+      const same = readings.findLast((memory) => memory.content === part['content'] && hasOrigin(memory));
       if (same !== undefined) {
         outdated.delete(same);
         report.alreadyStored += 1;
         return [];
       }
       const generation = Math.max(0, ...readings.map((memory) => Number(memory.id.slice(partId.length + 1)) + 1));
-      const metadata = { ...Object.fromEntries(project), ...(part['metadata'] as Fields) };
+      const metadata = { ...(part['metadata'] as Fields), ...origin };
       return { place, fields: { ...part, metadata }, id: partId, generation };
     });
     return { parts, outdated: [...outdated].map((memory) => memory.id) };

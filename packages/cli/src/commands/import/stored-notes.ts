@@ -5,7 +5,7 @@ import { EngramError, textStart } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
 import type { Wire } from '@engram/api/http/types';
 import { inBatches } from '@engram/api/in-batches';
-import { originKeys } from '@engram/api/origins';
+import { isStoredBy, originKeys, personal } from '@engram/api/origins';
 import type { ApiClient } from '../connection/api-client.js';
 import { noteDetailsOf, notesPrefixOf } from './ids.js';
 import { joined, nameBelow, pathIn, type NotesTree, type Place } from './notes-tree.js';
@@ -92,7 +92,9 @@ export async function storedNotesOf(
   };
   const list = (place: Place, name: string | undefined): Promise<unknown> => {
     const prefix = notesPrefixOf(place.project, name === undefined ? undefined : joined(place.top, name));
-    return eachWithPrefix(client, { space, prefix }, (memory) => add(noteOf(memory, place, place === present, isLost)));
+    return eachWithPrefix(client, { space, prefix }, (memory) => {
+      if (!isOfOtherProject(memory, place, tree)) add(noteOf(memory, place, place === present, isLost));
+    });
   };
   const [present, ...former] = tree.places;
   const single = tree.files[0]?.name === '' ? '' : undefined;
@@ -102,6 +104,12 @@ export async function storedNotesOf(
   else await inBatches([...names], requestsAtOnce, (name) => list(present, name));
   for (const name of files.keys()) if (names?.has(name) === false) files.delete(name);
   return { files, earlierIds, isReadable };
+}
+
+/** Several projects store under the personal id, and under one that this checkout has left. */
+function isOfOtherProject(memory: Wire<'ListedMemory'>, { project: id }: Place, { project }: NotesTree): boolean {
+  if (id === undefined || project === undefined || isStoredBy(project.clone, memory)) return false;
+  return id === personal ? memory.metadata?.[originKeys.projectName] !== project.name : project.earlierIds.includes(id);
 }
 
 function noteOf(

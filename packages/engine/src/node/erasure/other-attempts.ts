@@ -5,13 +5,24 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import type { CompleteStore } from '@engram/memory/internal/store';
 import { otherAttemptOf } from '../engine/request-id.js';
+import { exchangesQuoting } from './quoting-exchanges.js';
 
-/** The ids to forget along with a memory. They are derived from its text, so they cannot be found afterwards. */
+/** The ids to forget along with a memory. */
 export function otherIdsOf(
-  store: Pick<CompleteStore, 'idempotencyMarkOf' | 'lookup'>,
+  store: Pick<CompleteStore, 'held' | 'idempotencyMarkOf' | 'list' | 'lookup'>,
   space: SpaceId,
   id: MemoryId,
   isProvisional = false,
+): MemoryId[] {
+  return [...otherAttemptIds(store, space, id, isProvisional), ...exchangesQuoting(store, space, id)];
+}
+
+/** They are derived from its text, so they cannot be found afterwards. */
+function otherAttemptIds(
+  store: Pick<CompleteStore, 'idempotencyMarkOf' | 'lookup'>,
+  space: SpaceId,
+  id: MemoryId,
+  isProvisional: boolean,
 ): MemoryId[] {
   const idempotency = store.idempotencyMarkOf(space, id);
   if (idempotency === undefined) return [];

@@ -1,0 +1,145 @@
+/** What crosses between checkouts that are copied, cloned, moved, merged and split. */
+import { cpSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { projectOfAgent } from '@engram/cli/agents';
+import { EngramClient } from '@engram/client';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { startNotesLab, type NotesLab } from './notes-lab.js';
+
+let lab: NotesLab;
+let spaces = 0;
+beforeAll(async () => void (lab = await startNotesLab()));
+afterAll(() => lab.close());
+
+/** The checkout `mill`, with a fact and a note. */
+async function newMill(hasRemote = true) {
+  const space = `projects-${spaces++}`;
+  const at = (path: string) => join(lab.home, space, path);
+  const envOf = (path: string) => ({ HOME: lab.home, CLAUDE_PROJECT_DIR: at(path) });
+  const engram = (path: string, ...argv: string[]) => lab.engram([...argv, '--space', space], { env: envOf(path) });
+  const remote = (path: string, name?: string) =>
+    lab.repository(`${space}/${path}`, name && `git@git.example:acme/${name}`);
+  const remember = async (path: string, text: string, more = {}) =>
+    (await lab.agent(space, `${space}/${path}`)).remember(text, more);
+  const facts = async (path: string) => {
+    const { out, err } = await engram(path, 'remind');
+    expect(err).toBe('');
+    return (out.match(/(?<=^- .{12}).*/gm) ?? []).sort();
+  };
+  const sync = async (path: string, text: string) => {
+    lab.write(`${space}/${path}/notes.md`, `- ${text}\n`);
+    await engram(path, 'import', at(path), '--sync', '--force');
+    return (await lab.list(space)).flatMap(({ id, content }) => (id.startsWith('note.') ? content : [])).sort();
+  };
+  remote('mill', hasRemote ? 'mill' : undefined);
+  const { id } = await remember('mill', 'Grind at dawn');
+  await sync('mill', 'rye');
+  const [projectId] = (await projectOfAgent(envOf('mill'), async () => []))!.ids;
+  return { space, at, engram, remote, remember, facts, sync, id, projectId };
+}
+
+test.each([
+  ['a copy', 'kiln', true],
+  ['a copy', 'other/mill', true],
+  ['a copy', 'kiln', false],
+  ['a clone', 'kiln', true],
+  ['a clone', 'other/mill', true],
+])('%s at %s becomes a project of its own (with remotes: %s)', async (kind, path, hasRemote) => {
+  const { at, remote, remember, facts, sync, id } = await newMill(hasRemote);
+  if (kind === 'a copy') cpSync(at('mill'), at(path), { recursive: true });
+  else remote(path, 'mill');
+  expect(await facts(path)).toEqual(hasRemote ? ['Grind at dawn'] : []);
+  if (hasRemote) remote(path, 'kiln');
+  expect((await remember(path, 'Fire at dawn', { supersedes: id })).warning).toContain('another project');
+  await remember('mill', 'Sift twice', { tags: ['kiln', 'pinned'] });
+  expect([await facts('mill'), await facts(path)]).toEqual([['Grind at dawn', 'Sift twice'], ['Fire at dawn']]);
+  expect(await sync(path, 'clay')).toEqual(['clay', 'rye']);
+});
+
+test.each([true, false])(
+  'a checkout keeps its own through a move and a new remote (it had one: %s)',
+  async (hadRemote) => {
+    const { at, remote, remember, facts, sync, id } = await newMill(hadRemote);
+    renameSync(at('mill'), at('works'));
+    remote('works', 'works');
+    remote('mill', 'mill');
+    await remember('mill', 'Sift twice');
+    expect([await facts('works'), await sync('works', 'oats')]).toEqual([['Grind at dawn'], ['oats']]);
+    await remember('works', 'Grind at noon', { supersedes: id });
+    expect([await facts('works'), await facts('mill')]).toEqual([['Grind at noon'], ['Sift twice']]);
+  },
+);
+
+test('the user hears of facts that a clone has left behind, until a merge or a split, which no copy inherits', async () => {
+  const { at, engram, remote, facts, projectId } = await newMill();
+  const notice = async () =>
+    (await engram('review', 'remind', '--for', 'claude-code')).out.includes(`merge ${projectId}`);
+  remote('review', 'mill');
+  expect(await notice()).toBe(false);
+  remote('review', 'works');
+  expect(await notice()).toBe(true);
+  await engram('review', 'projects', 'merge', 'mill');
+  cpSync(at('review'), at('kiln'), { recursive: true });
+  expect([await notice(), await facts('review'), await facts('kiln')]).toEqual([false, ['Grind at dawn'], []]);
+  await engram('review', 'projects', 'split', 'mill');
+  expect([await notice(), await facts('review')]).toEqual([false, []]);
+  expect((await engram('mill', 'projects', 'split', 'mill')).code).toBe(2);
+});
+
+test('what release 0.4.0 has mixed comes apart, and a split moves its corrections', async () => {
+  const { space, at, engram, remote, facts, id, projectId } = await newMill();
+  cpSync(at('mill'), at('kiln'), { recursive: true });
+  rmSync(at('kiln/.git/engram-clones'));
+  remote('kiln', 'kiln');
+  const metadata = {
+    engram_project: projectId,
+    engram_project_name: 'mill',
+    engram_remembered: true,
+    'engram.supersedes': id,
+  };
+  await new EngramClient({ url: lab.url, space }).remember('Fire at dawn', { id: 'mixed', metadata });
+  expect(await facts('kiln')).toEqual([]);
+  const split = (...more: string[]) => engram('kiln', 'projects', 'split', 'mill', ...more);
+  expect((await split()).out).toMatch(/mixed.*Fire at dawn/);
+  expect((await split('--take', 'mixed', 'mistyped')).code).toBe(2);
+  await split('--take', 'mixed');
+  expect([await facts('mill'), await facts('kiln')]).toEqual([['Grind at dawn'], ['Fire at dawn']]);
+});
+
+test('a merge of release 0.4.0 still holds', async () => {
+  const { at, engram, remote, facts } = await newMill();
+  remote('works', 'works');
+  await engram('works', 'projects', 'merge', 'mill');
+  rmSync(at('works/.git/engram-clones'));
+  expect(await facts('works')).toEqual(['Grind at dawn']);
+});
+
+test("two repositories of personal notes do not remove each other's", async () => {
+  const { engram, remote, sync } = await newMill();
+  remote('diary');
+  for (const path of ['mill', 'diary']) await engram(path, 'projects', 'merge', 'personal');
+  await sync('mill', 'oats');
+  expect(await sync('diary', 'walk')).toEqual(['oats', 'walk']);
+});
+
+test('a chat has the project of its folder, and keeps that of a worktree that is gone', async () => {
+  const { space, at, engram } = await newMill();
+  const imported = async (folder: string, ...texts: string[]) => {
+    const records = texts.map((content) => ({
+      parentUuid: null,
+      uuid: content,
+      cwd: at(folder),
+      type: 'user',
+      message: { content },
+    }));
+    lab.write(`${space}/chat.jsonl`, records.map((record) => `${JSON.stringify(record)}\n`).join(''));
+    await engram('mill', 'import', at('chat.jsonl'));
+    return (await lab.list(space)).find(({ content }) => content === `User: ${texts.at(-1)}`)?.metadata?.[
+      'engram_project_name'
+    ];
+  };
+  lab.write(`${space}/fix/.git`, 'gitdir: ../mill/.git/worktrees/fix');
+  expect([await imported('scripts', 'one'), await imported('fix', 'two')]).toEqual(['scripts', 'mill']);
+  rmSync(at('fix'), { recursive: true });
+  expect(await imported('fix', 'two', 'three')).toBe('mill');
+});

@@ -1,0 +1,36 @@
+import type { Copy, Search } from '@engram/api/repeats';
+import type { ApiClient } from '../connection/api-client.js';
+
+/** The recall of a node in one space. */
+export function searchWith(client: ApiClient, space: string | undefined, timeoutMs?: number): Search {
+  return async ({ text, tags, metadata, superseded }, limit) => {
+    const cue = {
+      ...(text !== undefined && { text }),
+      ...(tags && { tags: [...tags] }),
+      ...(metadata && { metadata }),
+      ...(superseded && { superseded }),
+    };
+    const { memories, partial } = await client.recall({
+      cue,
+      limit,
+      ...(timeoutMs !== undefined && { timeout_ms: timeoutMs }),
+      ...(space !== undefined && { spaces: [space] }),
+    });
+    return {
+      partial,
+      memories: memories.map(({ id, content, tags, metadata, when, stored_at, score, confidence, context }) => ({
+        memory: {
+          id,
+          content,
+          tags,
+          whenMs: Date.parse(when),
+          storedAtMs: Date.parse(stored_at),
+          ...(metadata && { metadata: metadata as NonNullable<Copy['metadata']> }),
+        },
+        score,
+        confidence,
+        ...(context === true && { context }),
+      })),
+    };
+  };
+}
