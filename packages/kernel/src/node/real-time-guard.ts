@@ -30,6 +30,7 @@ export class RealTimeGuard {
   phase: 'event' | 'promises' | 'turn' = 'promises';
   isSuspended = false;
   hint = 'Take the time, timers and random numbers from the clock and the random stream that the code was given.';
+  readonly #hasOwnSetUp: boolean;
   readonly #undo: (() => void)[] = [];
 
   /** @param setUp Forbids and replaces functions, in place of the usual ones. */
@@ -38,6 +39,7 @@ export class RealTimeGuard {
       throw new EngramError('assertion_failed', 'another world runs in this process', {
         hint: 'Await one runAsync before the next.',
       });
+    this.#hasOwnSetUp = setUp !== undefined;
     if (setUp) setUp(this);
     else for (const [owner, name, what] of forbidden) this.forbid(owner, name, what);
     isForbidden = true;
@@ -102,7 +104,9 @@ export class RealTimeGuard {
     isForbidden = false;
     this.phase = 'turn';
     for (const undo of this.#undo.splice(0)) undo();
-    syncBuiltinESMExports();
+    if (this.#hasOwnSetUp) return syncBuiltinESMExports();
+    // That takes a millisecond, and the next run often follows at once. Until then, the proxies pass all calls on.
+    process.nextTick(() => isForbidden || syncBuiltinESMExports());
   }
 }
 
