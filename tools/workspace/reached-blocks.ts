@@ -1,72 +1,35 @@
 /**
- * Prints which share of the blocks some programs have reached, and the lines of the others. A block is the body of a function,
- * loop or `catch`, or a branch of `if`, `switch`, `?:`, `&&`, `||` or `??`.
+ * Prints which share of the blocks (typescript-marks.mjs) some programs have reached, and the lines of the others. A run does not
+ * count for a file that has changed since.
  *
- *     NODE_V8_COVERAGE=$PWD/.cache/reached npm run sweep -w @engram/cluster -- --store
- *     node tools/run.mjs tools/workspace/reached-blocks.ts .cache/reached [SOURCE_FOLDER…]
+ *     REACHED_BLOCKS=$PWD/.cache/reached npm run sweep -w @engram/cluster -- --store
+ *     node tools/run.mjs tools/workspace/reached-blocks.ts .cache/reached
  */
 import { readdirSync, readFileSync } from 'node:fs';
-import type { Profiler } from 'node:inspector';
-import { SourceMap, type SourceMapping } from 'node:module';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import ts from 'typescript';
 
-const [directory, ...named] = process.argv.slice(2);
-if (directory === undefined) throw new Error('Name the directory that NODE_V8_COVERAGE has filled.');
-const folders =
-  named.length > 0 ? named : ['core', 'node/store', 'node/recovery'].map((name) => `packages/cluster/src/${name}`);
-const { load } = (await import(new URL('typescript-hooks.mjs', import.meta.url).href)) as {
-  load(url: string, context: object): { source: string | Buffer };
+const [directory] = process.argv.slice(2);
+if (directory === undefined) throw new Error('Name the directory that REACHED_BLOCKS has filled.');
+const { folders, isMeasured, versionOf, blocksIn } = (await import(
+  new URL('typescript-marks.mjs', import.meta.url).href
+)) as {
+  folders: readonly string[];
+  isMeasured(path: string): boolean;
+  versionOf(text: string): string;
+  blocksIn(text: string): readonly { readonly line: number }[];
 };
-const shortCircuits = ['&&', '||', '??'];
-const scripts = readdirSync(directory).flatMap(
-  (name) => (JSON.parse(readFileSync(join(directory, name), 'utf8')) as { result: Profiler.ScriptCoverage[] }).result,
+const runs = readdirSync(directory).map(
+  (name) => JSON.parse(readFileSync(join(directory, name), 'utf8')) as Record<string, string>,
 );
-
-function blocksOf(node: ts.Node): readonly (ts.Node | undefined)[] {
-  if (ts.isFunctionLike(node)) return [(node as ts.FunctionLikeDeclaration).body];
-  if (ts.isIterationStatement(node, false)) return [node.statement];
-  if (ts.isCatchClause(node)) return [node.block];
-  if (ts.isIfStatement(node)) return [node.thenStatement, node.elseStatement];
-  if (ts.isCaseOrDefaultClause(node)) return [node.statements[0]];
-  if (ts.isConditionalExpression(node)) return [node.whenTrue, node.whenFalse];
-  return ts.isBinaryExpression(node) && shortCircuits.includes(node.operatorToken.getText()) ? [node.right] : [];
-}
-
-function blocksIn(file: string): readonly { readonly line: number; readonly isReached: boolean }[] {
-  const url = pathToFileURL(file).href;
-  const code = load(url, {}).source.toString();
-  const runs = scripts
-    .filter((script) => script.url === url)
-    .map(({ functions }) => functions.flatMap(({ ranges }) => ranges));
-  if (runs.some(([whole]) => whole!.endOffset !== code.length)) throw new Error(`${file} has changed since it ran.`);
-  for (const ranges of runs) ranges.sort((a, b) => a.endOffset - a.startOffset - (b.endOffset - b.startOffset));
-  const map = new SourceMap(JSON.parse(Buffer.from(code.slice(code.lastIndexOf(',') + 1), 'base64').toString()));
-  const source = ts.createSourceFile('compiled.js', code, ts.ScriptTarget.Latest, true);
-  const offsets: number[] = [];
-  (function visit(node: ts.Node): void {
-    for (const block of blocksOf(node)) if (block) offsets.push(block.getStart());
-    node.forEachChild(visit);
-  })(source);
-  return offsets.map((at) => {
-    const { line, character } = source.getLineAndCharacterOfPosition(at);
-    return {
-      line: (map.findEntry(line, character) as SourceMapping).originalLine + 1,
-      isReached: runs.some(
-        (ranges) => ranges.find(({ startOffset, endOffset }) => startOffset <= at && at < endOffset)?.count,
-      ),
-    };
-  });
-}
 
 const totals = new Map([...folders, 'all'].map((name) => [name, { reached: 0, blocks: 0 }]));
 for (const folder of folders)
   for (const name of readdirSync(folder, { recursive: true, encoding: 'utf8' }).sort()) {
-    if (!name.endsWith('.ts') || /\.(spec|laws)\.|deprecated/.test(name)) continue;
-    const blocks = blocksIn(join(folder, name));
+    if (!isMeasured(`${folder}/${name}`)) continue;
+    const text = readFileSync(join(folder, name), 'utf8');
+    const [blocks, version] = [blocksIn(text), versionOf(text)];
     const missed = blocks
-      .filter(({ isReached }) => !isReached)
+      .filter((_, at) => !runs.some((run) => run[version]?.[at] === '1'))
       .map(({ line }) => line)
       .sort((a, b) => a - b);
     if (missed.length > 0)

@@ -9,6 +9,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { threadId } from 'node:worker_threads';
+import { isMeasured, marked } from './typescript-marks.mjs';
 
 const require = createRequire(import.meta.url);
 const { version } = require('esbuild/package.json');
@@ -42,7 +43,8 @@ export function load(url, context, nextLoad) {
   if (context.format === 'module' && /^file:.*\.m?js$/.test(url))
     return { format: 'module', source: readFileSync(fileURLToPath(url)), shortCircuit: true };
   if (!/^file:.*\.ts(\?|$)/.test(url)) return nextLoad(url, context);
-  const text = readFileSync(fileURLToPath(url), 'utf8');
+  const written = readFileSync(fileURLToPath(url), 'utf8');
+  const text = process.env.REACHED_BLOCKS && isMeasured(url) ? marked(written) : written;
   const options = {
     loader: 'ts',
     target: 'node20',
