@@ -43,8 +43,8 @@ export function load(url, context, nextLoad) {
   if (context.format === 'module' && /^file:.*\.m?js$/.test(url))
     return { format: 'module', source: readFileSync(fileURLToPath(url)), shortCircuit: true };
   if (!/^file:.*\.ts(\?|$)/.test(url)) return nextLoad(url, context);
-  const written = readFileSync(fileURLToPath(url), 'utf8');
-  const text = process.env.REACHED_BLOCKS && isMeasured(url) ? marked(written) : written;
+  const text = readFileSync(fileURLToPath(url), 'utf8');
+  const isMarked = Boolean(process.env.REACHED_BLOCKS) && isMeasured(url);
   const options = {
     loader: 'ts',
     target: 'node20',
@@ -57,11 +57,12 @@ export function load(url, context, nextLoad) {
     cache,
     createHash('sha1')
       .update(version + JSON.stringify(options) + text)
+      .update(isMarked ? readFileSync(new URL('typescript-marks.mjs', import.meta.url)) : '')
       .digest('hex'),
   );
   if (existsSync(file)) return { format: 'module', source: readFileSync(file), shortCircuit: true };
 
-  const { code } = require('esbuild').transformSync(text, options);
+  const { code } = require('esbuild').transformSync(isMarked ? marked(text) : text, options);
   keep(file, code);
   return { format: 'module', source: code, shortCircuit: true };
 }

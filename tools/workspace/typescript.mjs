@@ -3,8 +3,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import module from 'node:module';
 
 process.setSourceMapsEnabled(true);
-// Node.js 26 deprecates `register`, and 20 has nothing else.
-if (Number.parseInt(process.versions.node, 10) < 26) module.register('./typescript-hooks.mjs', import.meta.url);
+// With `register`, each import waits for another thread, which is slow on a busy machine. Node.js 20 has nothing else.
+const [major, minor] = process.versions.node.split('.').map(Number);
+if (major < 26 && !(major === 24 && minor >= 14)) module.register('./typescript-hooks.mjs', import.meta.url);
 else module.registerHooks({ ...(await import('./typescript-hooks.mjs')) });
 
 // For reached-blocks.ts.
