@@ -21,13 +21,20 @@ test('each row of the table of remedies is in the code', () => {
   expect(remedies.filter((remedy) => !isUsed(remedy))).toEqual([]);
 });
 
-test('each command, route and flag of the server that a program can meet has a row', () => {
-  const ofServer = /`engram |\/api\/v1|--(node-id|data-dir)|bootstrap_expect/;
+test('each command, route, flag and key of the server that a program can meet has a row', () => {
+  const ofServer =
+    /`engram |\/api\/v1|--(node-id|data-dir)|bootstrap_expect|[ ']cluster\.(swim\.keys|placement\.|tls[ .])|memory\.max_/;
   const onlyInServer =
     /engram (restore|conflicts)|cluster.(partitions|rebalance|replication\/config|force-minority-mode)|recover undo|that etcd/;
   const advice = new Advice('memories');
   const advising = lines.filter((line) => ofServer.test(line) && !onlyInServer.test(line));
   expect(advising.filter((line) => ofServer.test(advice.text(line)))).toEqual([]);
+});
+
+test('users of openCluster get no method or option of startClusterNode', () => {
+  const advice = new Advice('service');
+  const worded = remedies.filter(({ server }) => !server.includes('purge')).map(({ server }) => advice.text(server));
+  expect(worded.filter((text) => /\w\(\)|`(join|waitsFor)`|policies\./.test(text))).toEqual([]);
 });
 
 test('a node of memories names its own options', async () => {

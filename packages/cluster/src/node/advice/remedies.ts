@@ -24,6 +24,7 @@ export const remedies: readonly Remedy[] = [
   {
     server: 'waiting for a cluster to join; form one with `engram cluster init` on one node, once',
     library: 'a cluster to join; to form a new one, set `expect`, or list each node in its own `join` too',
+    service: 'a cluster to join; to form a new one, set `expect`, or list each node in its own `peers` too',
   },
   {
     server: 'form a cluster around them with `engram cluster init` on this node',
@@ -61,7 +62,11 @@ export const remedies: readonly Remedy[] = [
   { server: 'its cluster; its memories can be exported and imported', library: 'its cluster' },
   { server: 'of this machine with --data-dir', library: 'of this machine' },
   { server: 'that `engram cluster health` shows on another node', library: 'from that file on another node' },
-  { server: 'to that, or cluster.placement.partitions in a server', library: 'to that' },
+  {
+    server: 'policies.partitions to that, or cluster.placement.partitions in a server',
+    library: 'policies.partitions to that',
+    service: 'partitions to that',
+  },
   {
     server: 'another cluster.placement.partitions',
     library: 'another policies.partitions',
@@ -84,7 +89,7 @@ export const remedies: readonly Remedy[] = [
 
   // Looking at the cluster
   { server: 'GET /api/v1/cluster/health says', library: '`waitsFor` says', service: '`engram-cluster status` says' },
-  { server: 'GET /api/v1/cluster/nodes lists', library: 'members() lists' },
+  { server: 'GET /api/v1/cluster/nodes lists', library: 'members() lists', service: '`engram-cluster status` lists' },
   {
     server: 'GET /api/v1/cluster/replication/status names the voters',
     library: 'members() shows which nodes are alive',
@@ -108,7 +113,11 @@ export const remedies: readonly Remedy[] = [
   { server: 'Add a node, or undrain one,', library: 'Add a node,' },
   { server: 'replicas per partition (factor …)', library: 'replicas per partition' },
   { server: 'or lower the factor to …, or send force=true to accept ….', library: 'and try again.' },
-  { server: 'decommission their nodes; `engram status` names them', library: 'remove their nodes with removeNode()' },
+  {
+    server: 'decommission their nodes; `engram status` names them',
+    library: 'remove their nodes with removeNode()',
+    service: 'replace their nodes',
+  },
   {
     server: 'run `engram cluster recover`',
     library: 'call recover() on one of the remaining nodes',
@@ -139,5 +148,6 @@ export const remedies: readonly Remedy[] = [
   { server: 'stored in it. GET /api/v1/spaces lists those that exist', library: 'stored in it' },
   { server: 'keeps it, GET /api/v1/cluster/conflicts lists the others', library: 'keeps it' },
   { server: 'Change the policy with `engram spaces set … --ack default`, or add nodes', library: 'Add nodes' },
+  { server: 'raise memory.max_spaces', library: 'raise maxSpaces' },
   { server: 'more time with `timeout_ms`', library: 'more time with `timeoutMs`' },
 ];
