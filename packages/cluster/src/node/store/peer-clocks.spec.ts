@@ -1,3 +1,4 @@
+import { ManualClock, nowMs } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { PeerClocks } from './peer-clocks.js';
 
@@ -20,4 +21,30 @@ test('readings from before a sleep do not outvote the right clock', async () => 
   expect(clocks.timeOfDay()).toBeUndefined();
   await clocks.refresh();
   expect(clocks.timeOfDay()).toEqual({ earliest: wallMs, latest: wallMs + 1 });
+});
+
+test.each([
+  ['fresh readings', '', 59_999, '', ''],
+  ['old ones', '', 60_000, '', 'bcde'],
+  ['a recent failure', 'b', 1_999, '', ''],
+  ['an older one', 'b', 2_000, '', 'bcde'],
+  ['a death', '', 0, 'c', 'bdef'],
+])('which clocks are read again after %s', async (_, silent, ms, dies, expected) => {
+  const clock = new ManualClock();
+  let [asked, dead] = ['', ''];
+  const roster = [...'abcdef'].map((id) => ({ id }));
+  const call = (id) => ((asked += id), id === silent ? { kind: 'timeout' } : { kind: 'answered', response: '5' });
+  const clocks = new PeerClocks({
+    id: 'a',
+    node: { driver: { answerCall() {}, isAlive: (id) => id !== dead, map: () => ({ roster }) } },
+    host: { clock, wallClockMs: () => 1e12 + nowMs(clock) },
+    streams: { to: (id) => ({ call: () => call(id) }) },
+  });
+  clock.advance(100);
+  await clocks.refresh();
+  clock.advance(ms);
+  expect(clocks.timeOfDay()).toEqual({ earliest: 5 + ms, latest: 6 + ms });
+  [asked, dead] = ['', dies];
+  await clocks.refresh();
+  expect(asked).toBe(expected);
 });
