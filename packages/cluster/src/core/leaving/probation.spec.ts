@@ -28,12 +28,12 @@ test.each([
   ['completes no older cluster', 'pnn', {}, undefined],
   ['and none without a founder', 'nnn', { self: 'a' }, undefined],
 ])('a node %s', (_, letters, { self = 'b', ms = 60_000, stored, format, down }, expected) => {
-  const probation = new Probation(self, ms, stored, (id) => id !== down);
+  const probation = new Probation(self, { probationMs: ms }, stored, (id) => id !== down);
   expect(lettersOf(probation.next(mapWith(letters, format), cardOf(self), 0))).toBe(expected);
 });
 
 test('a node proves only itself, after its time, and stays proven if the roster drops it', () => {
-  const probation = new Probation('b', 100, undefined, () => true);
+  const probation = new Probation('b', { probationMs: 100 }, undefined, () => true);
   const next = (letters, ms) => lettersOf(probation.next(mapWith(letters), cardOf('b'), plusMs(0, ms)));
   expect([next('pnn', 50), next('pnn', 149), next('pnn', 150)]).toEqual([undefined, undefined, 'ppn']);
   expect([next('p', 151), next('pp', 152), next('p', 153)]).toEqual(['pn', undefined, 'pp']);

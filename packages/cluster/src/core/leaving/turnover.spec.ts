@@ -22,7 +22,7 @@ function after(script, hasNewDisk = true) {
     hasScaledIn: turnover.hasScaledIn(map, now),
     doDisksLast: turnover.doDisksLast,
     gone: ['b', 'c'].filter((id) => turnover.isGoneSinceStart(id)).join(),
-    replaces: turnover.withAbsentReplaced(map, now) !== undefined,
+    replaces: turnover.withAbsentReplaced(mapOf([...'abde'], []), now) !== undefined,
   };
 }
 
