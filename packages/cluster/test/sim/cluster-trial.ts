@@ -204,7 +204,7 @@ class ClusterTrial implements CheckedCluster {
     // A planted bug needs no further checks once it shows.
     if (await cluster.until(() => this.#showsBug, untilMs - cluster.nowMs)) return;
     await this.#endFaults();
-    await this.#checkRecovery();
+    if (!this.#options.bug?.showsUnderFaults) await this.#checkRecovery();
   }
 
   get #showsBug(): boolean {

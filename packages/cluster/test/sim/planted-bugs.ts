@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { instant } from '@engram/kernel';
 import {
   clusterMapCodec,
   decodeAcceptorState,
@@ -33,6 +34,8 @@ export interface PlantedBug {
   /** Replaces the random faults, for bugs that only show in rare situations. */
   readonly faults?: readonly ClusterFault[];
   readonly forMs?: number;
+  /** If the faults have not shown the bug, the trial ends with them. A broken cluster would use up every wait for its recovery. */
+  readonly showsUnderFaults?: boolean;
   /** Whether the map is kept by an engine outside of the cluster. @default false */
   readonly isExternal?: boolean;
   /** Plants the bug in the whole process. Returns the function that removes it. */
@@ -51,6 +54,7 @@ const cutOffInTurn: readonly ClusterFault[] = ['n1', 'n2', 'n3', 'n1', 'n2', 'n3
   ],
 );
 
+const calmThree = { nodes: 3, partitions: 3, syncMs: 1, isOperated: false, hasJoiner: false, damage: 0 };
 const cutOffThree = { settings: { nodes: 3, isOperated: false }, faults: cutOffInTurn, forMs: 22_000 };
 
 export const plantedBugs: readonly PlantedBug[] = [
@@ -65,7 +69,10 @@ export const plantedBugs: readonly PlantedBug[] = [
     seed: 1,
     shows: /after n\d did in/,
     plant: hasteWithLeases,
+    showsUnderFaults: true,
     ...cutOffThree,
+    // The others must notice a cut before the lease ends.
+    settings: { ...calmThree, tuning: { replication: { heartbeatMs: 50, peerTimeoutMs: 200 } } },
   },
   {
     name: 'a replica is promoted without fencing the others',
@@ -81,10 +88,21 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'an epoch is used by two primaries',
-    seed: 70,
+    seed: 1,
     shows: /both (acknowledge|lead)|share the p/,
     // With fencing, the replicas would refuse the second primary.
     plant: () => allOf(reuseEpochs(), skipFence()),
+    showsUnderFaults: true,
+    settings: calmThree,
+    // A running replica ignores a second assignment of its epoch.
+    faults: [
+      cutOffInTurn[0]!,
+      ...['n2', 'n3'].flatMap((node): ClusterFault[] => [
+        { atMs: 4_000, kind: 'kill', node, how: 'power' },
+        { atMs: 4_100, kind: 'restart', node },
+      ]),
+      { atMs: 4_100, kind: 'heal' },
+    ],
   },
   {
     name: 'entries are deleted when a primary steps down',
@@ -176,6 +194,7 @@ function hasteWithLeases(): () => void {
   return allOf(
     patched(LeaseHolder.prototype, 'haveExpired', () => () => true),
     patched(LeaseGranter.prototype, 'runsOutInMs', () => () => 0),
+    patched(LeaseGranter.prototype, 'lastUntil', () => () => instant(0)),
   );
 }
 
