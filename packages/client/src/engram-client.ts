@@ -8,6 +8,7 @@ import {
   type Forgotten,
 } from './erasure.js';
 import { readEvents } from './events.js';
+import { mayHaveArrived } from './failures.js';
 import { checkFilter, inPath } from './filter.js';
 import { nextId } from './ids.js';
 import type {
@@ -22,6 +23,7 @@ import type {
   MemoryDetails,
   Page,
   Progress,
+  PutDetails,
   RecallAnswer,
   RecallFrom,
   Space,
@@ -33,7 +35,16 @@ import type {
 import { jsonOf, Requests, type Fetch } from './requests.js';
 import { storeAll, type Retries } from './store-all.js';
 import { Stores } from './stores.js';
-import { answerOf, cueFields, draftFields, filterFields, memoryOf, type WireAnswer, type WireMemory } from './wire.js';
+import {
+  answerOf,
+  cueFields,
+  draftFields,
+  filterFields,
+  memoryOf,
+  storedOf,
+  type WireAnswer,
+  type WireMemory,
+} from './wire.js';
 
 /** Options of an `EngramClient`. */
 export interface EngramClientOptions {
@@ -153,6 +164,39 @@ export class EngramClient {
         })
       ).body;
     return storeAll(drafts, { complete, send, onProgress });
+  }
+
+  /** Replaces the memory of a key, and forgets the earlier one. The id of the result is its version. */
+  async put(key: string, content: string, details: PutDetails & AtLevel & WithinTime = {}): Promise<StoredMemory> {
+    const { space = this.#space, ifVersion, ack, timeoutMs, signal, ...given } = details;
+    const json = jsonOf({ ...draftFields({ ...given, space, content }), key: checkedKey(key) });
+    const beganAt = performance.now();
+    let unsureSince: number | undefined;
+    const { body } = await this.#requests.send({
+      method: 'POST',
+      path: `/api/v1/memory${query({ ack, if_version: ifVersion === null ? 'none' : ifVersion })}`,
+      body: () => json,
+      idempotencyKey: nextId(),
+      isStore: true,
+      isWrite: true,
+      unsureSince: () => unsureSince,
+      onFailure: (error) => void (mayHaveArrived(error) && (unsureSince = beganAt)),
+      space,
+      timeoutMs,
+      signal,
+    });
+    return storedOf(body as WireMemory);
+  }
+
+  /** Returns the memory of a key. */
+  async getByKey(key: string, options: InSpace & WithinTime = {}): Promise<Memory | undefined> {
+    const found = await this.#byKey(key, options);
+    return found instanceof EngramError ? undefined : memoryOf(found as WireMemory);
+  }
+
+  /** Forgets the memory of a key, if it has one. The key can be put again. */
+  async forgetByKey(key: string, options: InSpace & AtLevel & WithinTime = {}): Promise<void> {
+    await this.#byKey(key, options, true);
   }
 
   /** Returns the memories that match a cue, best first, and says what could not be searched. */
@@ -330,6 +374,23 @@ export class EngramClient {
     return this.#unlessAbsent({ method: isWrite ? 'DELETE' : 'GET', path, space, isWrite, timeoutMs, signal });
   }
 
+  #byKey(key: string, options: InSpace & AtLevel & WithinTime, isWrite?: true): Promise<unknown> {
+    const { space = this.#space, ack, timeoutMs, signal, ...rest } = options;
+    const [unknown] = Object.keys(rest);
+    if (unknown !== undefined) throw optionError(unknown, 'does not exist', 'Write { space }.');
+    const path = `/api/v1/keyed-memory${query({ key: checkedKey(key), space, ack })}`;
+    const idempotencyKey = isWrite && nextId();
+    return this.#unlessAbsent({
+      method: isWrite ? 'DELETE' : 'GET',
+      path,
+      space,
+      isWrite,
+      idempotencyKey,
+      timeoutMs,
+      signal,
+    });
+  }
+
   /** Returns the body, or the error that says that there is no such memory or space. */
   async #unlessAbsent(call: Parameters<Requests['send']>[0]): Promise<unknown> {
     try {
@@ -339,6 +400,12 @@ export class EngramClient {
       throw error;
     }
   }
+}
+
+/** A URL would turn half of a surrogate pair into another character, and so name another key. */
+function checkedKey(key: string): string {
+  if (typeof key === 'string' && !/\p{Cs}/u.test(key)) return key;
+  throw fieldError('key', 'key must be a text of valid Unicode', 'Pass a string.');
 }
 
 function checkList(options: ListFrom): void {

@@ -24,6 +24,7 @@ export type {
   Condition,
   Page,
   Progress,
+  PutDetails,
   RecallAnswer,
   RecalledMemory,
   RecallFrom,

@@ -65,6 +65,15 @@ export interface MemoryDetails extends InSpace {
   readonly metadata?: Readonly<Record<string, JsonValue>>;
 }
 
+/** The optional fields of a put. */
+export interface PutDetails extends Omit<MemoryDetails, 'id'> {
+  /**
+   * The id of the memory that the key must have, or `null` if it must have none. Otherwise the put fails with `version_conflict`.
+   * @default no condition
+   */
+  readonly ifVersion?: string | null | undefined;
+}
+
 /** A memory of `rememberMany`. */
 export interface Draft extends MemoryDetails {
   readonly content: string;

@@ -28,6 +28,8 @@ export interface Call {
   readonly isBulk?: boolean;
   /** For a store: when the first attempt that may have succeeded was sent, by `performance.now()`. Undefined without one. */
   readonly unsureSince?: () => number | undefined;
+  /** For a write without an id. */
+  readonly idempotencyKey?: string | undefined;
   /** Told of each attempt of `send` that failed. */
   readonly onFailure?: (error: EngramError) => void;
   /** The space that it is about, whose primary answers fastest. */
@@ -227,6 +229,7 @@ export class Requests {
         ...(body !== undefined && { 'content-type': 'application/json' }),
         ...this.#headers(),
         ...(consistency !== undefined && { 'x-engram-consistency': consistency }),
+        ...(call.idempotencyKey && { 'idempotency-key': call.idempotencyKey }),
         // The node refuses the retry if the space was deleted meanwhile.
         ...(unsureSince !== undefined && { 'x-engram-retry-age': String(Math.ceil(performance.now() - unsureSince)) }),
         ...(session !== '' && { [sessionHeader]: session }),

@@ -38,8 +38,9 @@ import {
   type Memory,
   type MemoryDetails,
   type MemoryFilter,
+  type PutDetails,
 } from '@engram/memory';
-import { cueOf, detailsOf, listRange } from '@engram/memory/internal/node';
+import { cueOf, detailsOf, listRange, slotOfKey, withKey } from '@engram/memory/internal/node';
 import { MemoryDefinition, sessionHeader, SessionTracker } from '@engram/rpc';
 import { toCallHandler } from '@engram/rpc/internal/node';
 import type { AgedPattern } from './core/patterns/consolidation-record.js';
@@ -64,6 +65,7 @@ import {
   type RoutedEngine,
   type SpaceList,
 } from './node/internal.js';
+import { indeterminate } from './node/engine/refusals.js';
 import { machineRam, openNode, type OpenedNode } from './node/open-node.js';
 import { retryAgeHeader } from './node/requests/retry-age.js';
 import type { PurgeReport } from './node/purge/purge-report.js';
@@ -180,6 +182,15 @@ export interface PurgesCluster {
 
 /** What `openMemoryNode` returns. Later releases may add members, so do not implement it. */
 export interface MemoryNodeHandle extends MemoryNode, ErasesMemories, PurgesCluster, RunningNodeHandle {
+  /**
+   * Replaces the memory of a key, and forgets the earlier one. The id of the result is its version. It needs a majority of the
+   * replicas under every policy.
+   */
+  put(key: string, content: string, details?: PutDetails & AtLevel & WithinTime): Promise<Memory>;
+  /** Returns the memory of a key. While its primary cannot be reached, that may be an earlier one. */
+  getByKey(key: string, options?: InSpace & WithinTime): Promise<Memory | undefined>;
+  /** Forgets the memory of a key, if it has one. The key can be put again. */
+  forgetByKey(key: string, options?: InSpace & AtLevel & WithinTime): Promise<void>;
   value<Value>(name: string): ValueHandle<Value>;
   on<Name extends keyof NodeHandleEvents>(name: Name, listener: (about: NodeHandleEvents[Name]) => void): () => void;
 }
@@ -239,6 +250,16 @@ const recallLimitDefault = 10;
 const listLimitDefault = 100;
 const patternsLimitDefault = 20;
 const limitMax = 1_000;
+const writeNames = {
+  space: true,
+  tags: true,
+  confidence: true,
+  whenMs: true,
+  embedding: true,
+  metadata: true,
+  ack: true,
+  timeoutMs: true,
+} as const;
 
 class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
   readonly #host: Host;
@@ -258,17 +279,7 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
 
   remember(content: string, given: MemoryDetails & AtLevel & WithinTime = {}): Promise<Memory> {
     return this.watched('remember', given?.space, async () => {
-      checkOptions<MemoryDetails & AtLevel & WithinTime>('remember', given, {
-        space: true,
-        id: true,
-        tags: true,
-        confidence: true,
-        whenMs: true,
-        embedding: true,
-        metadata: true,
-        ack: true,
-        timeoutMs: true,
-      });
+      checkOptions<MemoryDetails & AtLevel & WithinTime>('remember', given, { id: true, ...writeNames });
       const { space, id: givenId, ack, timeoutMs, ...details } = given;
       // Every memory has an id from here on, so that an attempt with an unknown outcome can be repeated.
       const id = givenId === undefined ? this.#ids.next(this.#host.wallClockMs()) : parseMemoryId(givenId);
@@ -278,6 +289,41 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
       );
       return memory;
     });
+  }
+
+  put(key: string, content: string, given: PutDetails & AtLevel & WithinTime = {}): Promise<Memory> {
+    return this.watched('put', given?.space, async () => {
+      checkOptions<PutDetails & AtLevel & WithinTime>('put', given, { ifVersion: true, ...writeNames });
+      const { space, ifVersion, ack, timeoutMs, ...details } = given;
+      const draft = withKey({ ...detailsOf(details), space: spaceOf(space), content }, key);
+      const options = { ...this.#once(ack), ifVersion };
+      return (await this.#run({ timeoutMs, isWrite: true }, (operations) => operations.store(draft, options))).memory;
+    });
+  }
+
+  getByKey(key: string, given: InSpace & WithinTime = {}): Promise<Memory | undefined> {
+    return this.watched('getByKey', given?.space, async () => {
+      checkOptions<InSpace & WithinTime>('getByKey', given, { space: true, timeoutMs: true });
+      return unlessAbsent(() => this.#run(given, (operations) => operations.get(spaceOf(given.space), slotOfKey(key))));
+    });
+  }
+
+  forgetByKey(key: string, given: InSpace & AtLevel & WithinTime = {}): Promise<void> {
+    return this.watched('forgetByKey', given?.space, async () => {
+      checkOptions<InSpace & AtLevel & WithinTime>('forgetByKey', given, { space: true, ack: true, timeoutMs: true });
+      const { space, ack, timeoutMs } = given;
+      const options = this.#once(ack);
+      await unlessAbsent(() =>
+        this.#run({ timeoutMs, isWrite: true }, (operations) =>
+          operations.forget(spaceOf(space), slotOfKey(key), options),
+        ),
+      );
+    });
+  }
+
+  /** Lets the attempts to write a key take effect once. */
+  #once(ack: AckLevel | undefined): AtLevel & { readonly idempotencyKey: string } {
+    return { ...levelOf(ack), idempotencyKey: this.#ids.next(this.#host.wallClockMs()) };
   }
 
   recall(cue: string | GivenCue, given: RecallFrom = {}): Promise<RecallAnswer> {
@@ -428,7 +474,9 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
         this.#session.recordWrite(operations.session);
         return result;
       } catch (error) {
-        // Too few replicas had the write in time. Every write can be repeated, because it has an id.
+        if (isRetry && error instanceof EngramError && error.code === 'version_conflict')
+          throw indeterminate(error, error.hint);
+        // Too few replicas had the write in time. Every write can be repeated, because it has an id or an idempotency key.
         const isLate = error instanceof EngramError && error.code === 'deadline_exceeded';
         if (!isLate || this.isClosing || leftMs() <= retry.backoffMs) throw error;
         await sleep(this.#host.clock, retry.backoffMs);

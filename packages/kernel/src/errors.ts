@@ -92,6 +92,11 @@ export const errorCodes = {
     meaning: 'The request needs a cluster, and this node belongs to none and waits for none.',
     hint: 'Ask a node of a cluster, or start this one with --cluster-mode distributed.',
   },
+  version_conflict: {
+    retryable: false,
+    meaning: 'The key does not have the version that a conditional put names.',
+    hint: 'Get the key, and put it again with the id of that memory as the version.',
+  },
   idempotency_conflict: {
     retryable: false,
     meaning: 'This idempotency key was already used for a different request.',

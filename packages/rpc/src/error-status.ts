@@ -36,6 +36,7 @@ export const errorStatus: Readonly<Record<ErrorCode, WireStatus>> = {
 
   id_conflict: { http: 409, grpc: status.ALREADY_EXISTS },
   id_forgotten: { http: 409, grpc: status.FAILED_PRECONDITION },
+  version_conflict: { http: 409, grpc: status.FAILED_PRECONDITION },
   idempotency_conflict: { http: 409, grpc: status.FAILED_PRECONDITION },
 
   precondition_failed: { http: 409, grpc: status.FAILED_PRECONDITION },

@@ -12,6 +12,7 @@ import { conflictSchemas } from './conflicts/schemas.js';
 import type { RoutePermissions } from './context.js';
 import * as erasure from './erasure/routes.js';
 import { erasureSchemas } from './erasure/schemas.js';
+import * as keyed from './keyed/routes.js';
 import * as keys from './keys/routes.js';
 import { keySchemas } from './keys/schemas.js';
 import * as mcp from './mcp/routes.js';
@@ -36,6 +37,7 @@ import { systemSchemas } from './system/schemas.js';
 
 export const resources = [
   memories,
+  keyed,
   batches,
   recall,
   spaces,

@@ -1,5 +1,13 @@
 /** What Engram reads in the metadata of a memory: values to filter by, and the keys that have an effect. */
-import { describeValue, EngramError, isMemoryId, isWellFormed, parseRfc3339, type MemoryId } from '@engram/kernel';
+import {
+  describeValue,
+  EngramError,
+  isMemoryId,
+  isWellFormed,
+  parseRfc3339,
+  utf8Length,
+  type MemoryId,
+} from '@engram/kernel';
 import { memberField, unseenKeyField, unseenKeysField, valueField } from './match/fields.js';
 import { metadataKeys } from './reserved-names.js';
 import type { Memory } from './memory.js';
@@ -115,12 +123,24 @@ export function checkMetadataKeys(memory: Pick<Memory, 'id' | 'metadata'>): void
       if (id === undefined || id === memory.id) refuse(is, 'Name the id of another memory of the same space.');
     } else if (key === expiresAt) {
       if (expiryOf(memory) === undefined) refuse(is, 'Write a time like 2027-05-01T09:00:00Z.');
-    } else
+    } else if (key === metadataKeys.key) checkKey(value);
+    else
       refuse(
         `has the key ${describeValue(key)}, and keys that begin with engram. are reserved`,
         `Use ${supersedes} or ${expiresAt}, or rename the key.`,
       );
   }
+}
+
+const keyBytesMax = 1_024;
+
+/** Throws EngramError `invalid_argument` unless a memory can be put under it. */
+export function checkKey(key: unknown): asserts key is string {
+  if (typeof key === 'string' && key !== '' && isWellFormed(key) && utf8Length(key) <= keyBytesMax) return;
+  throw new EngramError('invalid_argument', `key is ${describeValue(key)}`, {
+    hint: `A key is a text of valid Unicode, 1 to ${keyBytesMax} bytes long.`,
+    details: { field: 'key' },
+  });
 }
 
 function refuse(complaint: string, hint: string): never {

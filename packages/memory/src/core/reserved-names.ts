@@ -13,6 +13,8 @@ export const metadataKeys = {
   earlierVersions: 'engram_earlier_versions',
   /** An RFC 3339 time at which a node forgets the memory. */
   expiresAt: 'engram.expires_at',
+  /** The key under which the memory was put. */
+  key: 'engram.key',
 } as const;
 
 /** Memories with this tag never expire. */

@@ -2,6 +2,7 @@ import type { MemoryId, SpaceId } from '@engram/kernel';
 import { passes } from '../core/filters.js';
 import type { Memory } from '../core/index.js';
 import type { PendingRecord } from './database/overlay.js';
+import { isSlot } from './keyed/version-ids.js';
 import { memoryRecord } from './records/record-codec.js';
 import type { SpaceState } from './spaces/space-state.js';
 import type { SpaceTable } from './spaces/space-table.js';
@@ -24,7 +25,7 @@ export interface HeldMemories {
   differs(space: SpaceId, id: MemoryId): boolean;
   /** True if the space is known, without reading the disk, to have neither a memory nor a tombstone under the id. */
   isUnused(space: SpaceId, id: MemoryId): boolean;
-  /** What readers see of an id. */
+  /** What readers see of an id, or of a key by its slot. */
   lookup(space: SpaceId, id: MemoryId): LookupResult;
   /** The ids that are held, and whose stored memory passes the filters of a list. In no particular order. */
   matching(space: SpaceId, filter: Omit<ListOptions, 'limit' | 'after'>): MemoryId[];
@@ -36,7 +37,7 @@ export function heldMemoriesOf(
 ): HeldMemories {
   const stored = (state: SpaceState, id: MemoryId): LookupResult => {
     // Most ids are new, and most spaces have no tombstones.
-    if (!state.has(id) && state.forgotten === 0) return { kind: 'absent' };
+    if (isUnused(state, id)) return { kind: 'absent' };
     try {
       return lookup(state.space, id);
     } catch {
@@ -56,7 +57,10 @@ export function heldMemoriesOf(
       const state = spaces.get(space);
       if (state && hold(state, id, false)) state.show(id, undefined);
     },
-    show: (memory) => spaces.get(memory.space)?.show(memory.id, memory),
+    show(memory) {
+      const state = spaces.get(memory.space);
+      if (state?.reveal(memory.id) === true) state.show(memory.id, memory);
+    },
     release: (space, id) => spaces.get(space)?.endHold(id),
     differs(space, id) {
       const held = spaces.get(space)?.held?.get(id);
@@ -64,9 +68,10 @@ export function heldMemoriesOf(
     },
     isUnused(space, id) {
       const state = spaces.get(space);
-      return state?.forgotten === 0 && !state.has(id);
+      return state !== undefined && isUnused(state, id);
     },
-    lookup(space, id) {
+    lookup(space, asked) {
+      const id = (isSlot(asked) && spaces.get(space)?.keys?.shown(asked)) || asked;
       const held = spaces.get(space)?.held?.get(id);
       if (held === undefined) return lookup(space, id);
       return held.shown ? { kind: 'memory', memory: held.shown } : { kind: 'absent' };
@@ -76,6 +81,10 @@ export function heldMemoriesOf(
         memory && (tag === undefined || memory.tags.includes(tag)) && passes(filter, memory) ? [id] : [],
       ),
   };
+}
+
+function isUnused(state: SpaceState, id: MemoryId): boolean {
+  return state.forgotten === 0 && !state.has(id) && state.keys?.isReplaced(id) !== true;
 }
 
 /** The record that readers see of an id that is held. Undefined for any other. */

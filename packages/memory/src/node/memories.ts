@@ -12,6 +12,8 @@ import {
 import { withDefaults } from '@engram/kernel/internal/defaults';
 import { systemRandom, wallClockMs } from '@engram/kernel/node';
 import type { Memory, Pattern, RecallHit, RecallOptions } from '../core/index.js';
+import { checkVersion, withKey, type IfVersion } from './keyed/puts.js';
+import { nextVersion, slotOfKey } from './keyed/version-ids.js';
 import { completeDraft, sameMemory, type MemoryDraft } from './records/draft.js';
 import { cueOf, detailsOf, type GivenCue, type GivenDetails } from './records/given.js';
 import { openMemoryStore, type MemoryStoreHandle } from './memory-store.js';
@@ -34,6 +36,9 @@ export interface MemoryDetails extends InSpace, GivenDetails {
   /** With an id, the call can be repeated safely. @default a ULID */
   readonly id?: string;
 }
+
+/** The optional fields of a put. */
+export interface PutDetails extends InSpace, GivenDetails, IfVersion {}
 
 /** The memories of one process. Each change is on disk before the call that made it resolves. */
 export interface Memories {
@@ -78,7 +83,14 @@ export interface Purges {
 }
 
 /** What `openMemories` returns. Later releases may add members, so do not implement it. */
-export interface MemoriesHandle extends Memories, Purges {}
+export interface MemoriesHandle extends Memories, Purges {
+  /** Replaces the memory of a key, and forgets the earlier one. The id of the result is its version. */
+  put(key: string, content: string, details?: PutDetails): Promise<Memory>;
+  /** Returns the memory of a key. */
+  getByKey(key: string, where?: InSpace): Memory | undefined;
+  /** Forgets the memory of a key, if it has one. The key can be put again. */
+  forgetByKey(key: string, where?: InSpace): Promise<void>;
+}
 
 /**
  * Opens the memories in `directory`, which is created if it is missing. Only one process at a time can open them.
@@ -106,9 +118,8 @@ function isOwn({ applied: { lsn, partitions } }: MemoryStore): boolean {
   return lsn === 0 || partitions.get(partition)?.epoch === epoch;
 }
 
-const detailNames: Readonly<Record<keyof MemoryDetails, true>> = {
+const detailNames: Readonly<Record<keyof (InSpace & GivenDetails), true>> = {
   space: true,
-  id: true,
   tags: true,
   confidence: true,
   whenMs: true,
@@ -116,7 +127,7 @@ const detailNames: Readonly<Record<keyof MemoryDetails, true>> = {
   metadata: true,
 };
 
-class StoredMemories implements Memories, Purges {
+class StoredMemories implements MemoriesHandle {
   readonly #store: MemoryStoreHandle;
   readonly #clock: HybridClock;
   readonly #ids = new UlidFactory(systemRandom());
@@ -127,7 +138,7 @@ class StoredMemories implements Memories, Purges {
   }
 
   async remember(content: string, given: MemoryDetails = {}): Promise<Memory> {
-    checkOptions<MemoryDetails>('remember', given, detailNames);
+    checkOptions<MemoryDetails>('remember', given, { id: true, ...detailNames });
     const { space: inSpace, id: givenId, ...details } = given;
     const space = spaceOf(inSpace);
     const draft: MemoryDraft = { ...detailsOf(details), space, content };
@@ -141,6 +152,30 @@ class StoredMemories implements Memories, Purges {
     // disk.
     await this.#store.flush();
     return known.kind === 'memory' ? known.memory : memory;
+  }
+
+  async put(key: string, content: string, given: PutDetails = {}): Promise<Memory> {
+    checkOptions<PutDetails>('put', given, { ifVersion: true, ...detailNames });
+    const { space: inSpace, ifVersion, ...details } = given;
+    const [space, slot, nowMs] = [spaceOf(inSpace), slotOfKey(key), wallClockMs()];
+    const id = nextVersion(slot, this.#store.latestVersion(space, slot), epoch, this.#clock.tick(nowMs));
+    const memory = completeDraft(withKey({ ...detailsOf(details), space, content }, key), id, nowMs);
+    checkVersion(this.#store, space, slot, ifVersion);
+    this.#apply({ kind: 'store', memory });
+    await this.#store.flush();
+    return memory;
+  }
+
+  getByKey(key: string, where: InSpace = {}): Memory | undefined {
+    checkOptions<InSpace>('getByKey', where, { space: true });
+    const id = this.#store.latestVersion(spaceOf(where.space), slotOfKey(key));
+    return id && this.get(id, where);
+  }
+
+  async forgetByKey(key: string, where: InSpace = {}): Promise<void> {
+    checkOptions<InSpace>('forgetByKey', where, { space: true });
+    const id = this.#store.latestVersion(spaceOf(where.space), slotOfKey(key));
+    if (id !== undefined) await this.forget(id, where);
   }
 
   recall(

@@ -265,6 +265,8 @@ export interface MemoryStore extends DeprecatedStoreMethods {
   readonly held?: HeldMemories;
   /** Forgets one memory and spares others under its id. Every store of this package has it. @internal */
   readonly versionTombstones?: VersionTombstones;
+  /** The id of the record that a key has, given its slot or one of its versions. Every store of this package has it. */
+  latestVersion?(space: SpaceId, keyed: MemoryId): MemoryId | undefined;
   /** Frees RAM at the cost of recall. Every store of this package has it. */
   readonly indexes?: RecallIndexes;
   /** Vectors for memories that were stored without one. */

@@ -32,12 +32,15 @@ export function idForgotten(space: SpaceId, id: MemoryId): EngramError {
 }
 
 /** The error for a store that holds as much as it may. */
-export function exhausted(what: 'memories' | 'spaces' | 'different words in a space', limit: number): EngramError {
+export function exhausted(
+  what: 'memories' | 'keys in a space' | 'spaces' | 'different words in a space',
+  limit: number,
+): EngramError {
   return new EngramError('capacity_exhausted', `the store holds ${limit} ${what}, which is its limit`, {
     ...(what === 'spaces' && {
       hint: 'Raise memory.max_spaces (maxSpaces in a program), or delete spaces. A space stays when its memories are forgotten.',
     }),
-    ...(what === 'different words in a space' && { hint: 'Store it in another space.' }),
+    ...(what.endsWith('in a space') && { hint: 'Store it in another space.' }),
     details: { limit },
   });
 }

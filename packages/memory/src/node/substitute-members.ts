@@ -48,6 +48,9 @@ export function substitutesFor(store: MemoryStore, partitionOf: (space: SpaceId)
       rebuild: async () => 0,
     },
     integrity: { damaged: () => [], wants: () => false, verify: nothing, watch: nothing },
+    latestVersion() {
+      throw lacksMember('A memory with a key', 'latestVersion');
+    },
     patternBasis: {
       digest: (space) => store.digests.of(partitionOf(space)),
       isForgotten: (space, id) => store.lookup(space, id).kind === 'forgotten',

@@ -1,6 +1,7 @@
 import { searchablePart, type Durability, type MemoryDraft, type StoreResult } from '@engram/engine/internal/node';
 import { parseMemoryId, type SpaceId } from '@engram/kernel';
 import type { Memory, MemoryFilter } from '@engram/memory';
+import { withKey } from '@engram/memory/internal/node';
 import { parseMatch, parseMetadataFilter } from '../../metadata-filter.js';
 import { formatTimestamp, parseTimestamp } from '../rfc3339.js';
 import type { Wire } from '../types.js';
@@ -16,7 +17,7 @@ export function draftOf(body: Wire<'MemoryDraft'>, space: SpaceId): MemoryDraft 
   if (embedding !== undefined) draft.embedding = Float32Array.from(embedding);
   if (when !== undefined) draft.whenMs = parseTimestamp('when', when);
   if (metadata !== undefined) draft.metadata = metadata as NonNullable<MemoryDraft['metadata']>;
-  return draft;
+  return body.key === undefined ? draft : withKey(draft, body.key);
 }
 
 export function memoryFields(memory: Memory, include: 'embedding' | undefined): Wire<'Memory'> {
@@ -69,4 +70,9 @@ export function filterOf({ after, before, metadata, match }: FilterFields): Memo
 /** Without the session token, which is in a header. */
 export function durabilityFields({ requested, reached, copies }: Durability): Wire<'Durability'> {
   return { requested, reached, copies };
+}
+
+/** For an answer without a body. */
+export function durabilityHeader({ requested, reached, copies }: Durability): string {
+  return `requested=${requested}, reached=${reached}, copies=${copies}`;
 }

@@ -1,6 +1,6 @@
 import { prepareSearchableParts } from '@engram/engine/internal/node';
 import { parseMemoryId } from '@engram/kernel';
-import { listRange } from '@engram/memory/internal/node';
+import { listRange, withCondition } from '@engram/memory/internal/node';
 import { Type } from 'typebox';
 import { historyOf, versionsMax } from '../../history.js';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
@@ -21,7 +21,7 @@ import {
   tellsSessionAndPrimary,
 } from '../schemas.js';
 import { refuseComparisons } from '../../metadata-filter.js';
-import { draftOf, filterIn, filterOf, memoryFields, storedFields } from './fields.js';
+import { draftOf, durabilityHeader, filterIn, filterOf, memoryFields, storedFields } from './fields.js';
 import * as schemas from './schemas.js';
 
 const tags = ['Memory'];
@@ -49,6 +49,8 @@ export function routes(server: HttpServer, context: RouteContext): void {
           'id_conflict',
           'id_forgotten',
           'idempotency_conflict',
+          'version_conflict',
+          'precondition_failed',
           'embedding_dimension_mismatch',
           'capacity_exhausted',
           ...writeErrors,
@@ -59,14 +61,17 @@ export function routes(server: HttpServer, context: RouteContext): void {
         tags,
         summary: 'Store a memory',
         description:
-          'Answers once the memory is durable. Storing the same id with the same content again answers the stored memory with 200; other content under a known id is refused.',
+          'Answers once the memory is durable. Storing the same id with the same content again answers the stored memory with 200; other content under a known id is refused. With `key`, it replaces the memory of that key.',
         headers: Type.Object({
           ...SpaceHeader,
           ...IdempotencyHeader,
           ...RoutingHeaders,
           ...SessionHeader,
         }),
-        querystring: Type.Object({ ...SpaceQuery, ...AckQuery, ...schemas.IncludeQuery }, closed),
+        querystring: Type.Object(
+          { ...SpaceQuery, ...AckQuery, ...schemas.IncludeQuery, ...schemas.IfVersionQuery },
+          closed,
+        ),
         body: ref(schemas.MemoryDraft),
         response: {
           201: { ...ref(schemas.StoredMemory), ...tellsSessionAndPrimary },
@@ -79,7 +84,8 @@ export function routes(server: HttpServer, context: RouteContext): void {
         const { headers, query, body } = request;
         const space = spaceOf({ header: headers['x-memory-space'], query: query.space, body: body.memory_space });
         const memory = memoryFor(request);
-        const result = await memory.store(draftOf(body, space), writeOptionsOf(query.ack, headers['idempotency-key']));
+        const options = withCondition(writeOptionsOf(query.ack, headers['idempotency-key']), query.if_version);
+        const result = await memory.store(draftOf(body, space), options);
         tellSession(reply, memory);
         tellPrimaries(reply, context, [space]);
         reply.code(result.outcome === 'stored' ? 201 : 200);
@@ -238,13 +244,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
           writeOptionsOf(query.ack, undefined),
         );
         tellSession(reply, memory);
-        // The answer has no body, so a header contains the durability.
-        reply
-          .code(204)
-          .header(
-            'x-engram-durability',
-            `requested=${durability.requested}, reached=${durability.reached}, copies=${durability.copies}`,
-          );
+        reply.code(204).header('x-engram-durability', durabilityHeader(durability));
         return null;
       }),
   );

@@ -28,6 +28,22 @@ export const Id = Type.String({
   examples: ['01JBK3T6Z0V5W8Q2M4N6P8R0S2'],
 });
 
+export const Key = Type.String({
+  minLength: 1,
+  description:
+    'Any text of up to 1024 bytes. In a space, a key has one memory: storing another forgets the earlier one. The memory has its version as its id, and the key as `engram.key` in its metadata.',
+  examples: ['ada/city'],
+});
+
+export const IfVersionQuery = {
+  if_version: Type.Optional(
+    Type.String({
+      description:
+        'With `key`: the id of the memory that the key must have, or `none`. Otherwise the request fails with `version_conflict`.',
+    }),
+  ),
+};
+
 export const Durability = Type.Object(
   {
     requested: oneOf(ackLevels, 'The level that was asked for.'),
@@ -60,10 +76,11 @@ export const MemoryDraft = Type.Object(
     when: Type.Optional(Time('When it happened; when it is stored, if not given.')),
     metadata: Type.Optional(Metadata),
     id: Type.Optional(Id),
+    key: Type.Optional(Key),
   },
   {
     $id: 'MemoryDraft',
-    description: 'A memory to store. Without an id, the server generates a ULID.',
+    description: 'A memory to store. Without an id or a key, the server generates a ULID.',
     ...closed,
   },
 );

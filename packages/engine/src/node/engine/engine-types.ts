@@ -1,6 +1,7 @@
 /** Parameters and results of the engine. */
 import type { Clock, EngramError, Log, NodeId, Random, SpaceId } from '@engram/kernel';
 import type {
+  IfVersion,
   ListOptions,
   ackLevels,
   Backlog,
@@ -27,7 +28,7 @@ export interface Durability extends Omit<LoggedDurability, 'reached'> {
 }
 
 /** How durable a write must be, and how its repetitions are recognised. */
-export interface WriteOptions {
+export interface WriteOptions extends IfVersion {
   /** @default the level of the space's policy, then that of the commit log */
   readonly ack?: AckLevel;
   /** 1 to 255 printable ASCII characters; the same key with the same draft within 24 h stores once. */

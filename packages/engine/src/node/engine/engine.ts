@@ -47,6 +47,7 @@ import { Erasure } from '../erasure/erasure.js';
 import type { ErasureOperations } from '../erasure/erasure-operations.js';
 import { RecentDeletions } from '../erasure/recent-deletions.js';
 import { UnfinishedDeletions } from '../erasure/unfinished-deletions.js';
+import { KeyPlanner } from '../keyed/key-planner.js';
 import { Consolidator, type PatternsOptions } from '../patterns/consolidator.js';
 import { isInLogTail } from '../provisional/log-tail.js';
 import { LocalPurge } from '../purge/local-purge.js';
@@ -87,7 +88,7 @@ import { Warnings } from './warnings.js';
 import { WithoutPrimary } from './without-primary.js';
 import { WritePath } from './write-path.js';
 import { WriteAdmission } from './write-admission.js';
-import { StorePlanner } from './store-planner.js';
+import { StorePlanner, type StorePlannerParts } from './store-planner.js';
 
 /** The memories of one node: checks every write, and makes it durable before it is visible. */
 export class Engine {
@@ -190,6 +191,7 @@ export class Engine {
     this.#clock = new HybridClock({ highWater: logged > stored ? logged : stored });
     this.unconfirmed = new UnconfirmedWrites({
       held: store.held,
+      latestVersion: (space, keyed) => store.latestVersion(space, keyed),
       policyOf: (space) => store.space(space)?.policy,
       generationOf: (space) => store.generationOf(space),
       partitionOf: (space) => this.#partitions.of(space),
@@ -197,7 +199,7 @@ export class Engine {
     });
     this.#time = options.clock ?? backgroundClock;
     this.#deletions = new RecentDeletions({ store, clock: this.#time, wallClockMs: options.wallClockMs });
-    this.#planner = new StorePlanner({
+    const planning: StorePlannerParts = {
       deletions: this.#deletions,
       keyTimeMs: () => this.wallClock.keyTimeMs(),
       hides: (space, id) => this.unconfirmed.hides(space, id),
@@ -208,7 +210,8 @@ export class Engine {
       clock: this.#clock,
       wallClockMs: this.#wallClockMs,
       random: options.random.fork('memory-ids'),
-    });
+    };
+    this.#planner = new StorePlanner(planning);
     this.wallClock = new GuardedClock({
       wallClockMs: options.wallClockMs,
       clock: this.#time,
@@ -262,6 +265,7 @@ export class Engine {
       locks: this.#locks,
       partitions,
       planner: this.#planner,
+      keyPlanner: new KeyPlanner({ ...planning, isConfirmed: (space, id) => this.unconfirmed.isConfirmed(space, id) }),
       state: this.#state,
       unconfirmed: this.unconfirmed,
       acknowledgements: this.#acknowledgements,

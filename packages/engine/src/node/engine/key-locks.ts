@@ -1,4 +1,5 @@
 import type { Operation } from '@engram/memory';
+import { isVersion, slotOf } from '@engram/memory/internal/node';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 
 /** The locks of writes that succeed or fail together. Others rarely wait for them, so the promise is created only then. */
@@ -83,6 +84,15 @@ export function dimensionLock(space: SpaceId): string {
   return `vector ${space}`;
 }
 
+/** The right to write the next version of a key. Many spaces may have the same key. */
+export function slotLock(space: SpaceId, slot: MemoryId): string {
+  return `${slot} ${space}`;
+}
+
+export function recordLock(space: SpaceId, id: MemoryId): string {
+  return isVersion(id) ? slotLock(space, slotOf(id)) : idLock(id);
+}
+
 export function policyLock(space: SpaceId): string {
   return `policy ${space}`;
 }
@@ -92,9 +102,9 @@ export function lockOf(operation: Operation): string {
   switch (operation.kind) {
     case 'store':
     case 'conflict':
-      return idLock(operation.memory.id);
+      return recordLock(operation.memory.space, operation.memory.id);
     case 'forget':
-      return idLock(operation.id);
+      return recordLock(operation.space, operation.id);
     case 'set-space-policy':
     case 'delete-space':
       return policyLock(operation.space);

@@ -1,5 +1,6 @@
 /** The errors with which the engine refuses a request. Each has one function, so that each text exists once. */
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
+import { isSlot } from '@engram/memory/internal/node';
 import type { CompleteStore } from '@engram/memory/internal/store';
 
 /** The result of an item of a batch that failed, while the others go on. */
@@ -37,6 +38,11 @@ export function spaceNotFound(space: SpaceId): EngramError {
 }
 
 export function memoryNotFound(space: SpaceId, id: MemoryId): EngramError {
+  if (isSlot(id))
+    return new EngramError('memory_not_found', `This key has no memory in space ${space}.`, {
+      hint: 'Check the key and the space, or put a memory under the key.',
+      details: { space },
+    });
   return new EngramError('memory_not_found', `There is no memory ${id} in space ${space}.`, {
     hint: 'Check the id and the space; a forgotten memory cannot be restored.',
     details: { space, id },
@@ -45,6 +51,7 @@ export function memoryNotFound(space: SpaceId, id: MemoryId): EngramError {
 
 /** A read of a forgotten memory. */
 export function memoryForgotten(space: SpaceId, id: MemoryId): EngramError {
+  if (isSlot(id)) return memoryNotFound(space, id);
   return new EngramError('memory_not_found', `There is no memory ${id} in space ${space}: it was forgotten.`, {
     hint: 'A forgotten memory cannot be restored. Store its text under a new id.',
     details: { space, id, forgotten: true },
@@ -104,6 +111,13 @@ export function deletedMeanwhile(space: SpaceId): EngramError {
   return new EngramError('unavailable', `Space ${space} was deleted while this write waited for an earlier one.`, {
     hint: 'Nothing was stored. Send the write again if it belongs into the new space of that name.',
     details: { space },
+  });
+}
+
+export function conditionWithoutPut(): EngramError {
+  return new EngramError('invalid_argument', 'Only a put can be conditional on a version.', {
+    hint: 'Give the memory a key, and no id.',
+    details: { field: 'ifVersion' },
   });
 }
 

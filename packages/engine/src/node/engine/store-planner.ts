@@ -23,7 +23,7 @@ import type { RecentDeletions } from '../erasure/recent-deletions.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
 import type { CommitLog } from './commit-log.js';
 import { idempotencyMs } from './idempotency-key.js';
-import { dimensionLock, idempotencyLock, idLock, type KeyLocks } from './key-locks.js';
+import { dimensionLock, idempotencyLock, idLock, recordLock, type KeyLocks } from './key-locks.js';
 import { checkDimension, deletedSince, earlierWriteUnconfirmed, idempotencyConflict } from './refusals.js';
 import { idOfDraft, idOfRequest, requestOf } from './request-id.js';
 
@@ -128,7 +128,7 @@ export class StorePlanner {
     if (this.#parts.store.versionTombstones.has(memory)) throw idForgotten(memory.space, memory.id);
     if (retryAgeMs && this.#parts.deletions.isWithin(memory.space, retryAgeMs()))
       throw deletedSince(memory.space, memory.id);
-    locks.push(idLock(memory.id));
+    locks.push(recordLock(memory.space, memory.id));
     if (memory.embedding && provisional) checkDimension(memory.space, memory.embedding.length, provisional.dimension);
     else if (memory.embedding && this.#parts.store.space(memory.space)?.dimension === undefined) {
       // The first vector fixes the dimension of the space, so a second one waits until that dimension is known.

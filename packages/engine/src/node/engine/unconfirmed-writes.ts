@@ -15,8 +15,9 @@ import type {
   Position,
   SpacePolicy,
 } from '@engram/memory';
-import { inGeneration, spaceOfOperation } from '@engram/memory/internal/node';
+import { inGeneration, isKeyed, slotOf, spaceOfOperation } from '@engram/memory/internal/node';
 import { ackLevels, type ReplicaProgress } from '@engram/replication/core';
+import { versionIn, withImpliedForgets } from '../keyed/keyed-writes.js';
 import { idOf, type PendingEntry } from './confirmed-snapshot.js';
 import type { AckLevel } from './engine-types.js';
 
@@ -67,6 +68,8 @@ interface PartitionWrites {
 export interface UnconfirmedWritesParts {
   readonly held: HeldMemories;
   readonly generationOf: (space: SpaceId) => number;
+  /** See `MemoryStore.latestVersion`. @default no key has a version */
+  readonly latestVersion?: (space: SpaceId, keyed: MemoryId) => MemoryId | undefined;
   /** The policy that a space has in the store. @default unknown */
   readonly policyOf?: (space: SpaceId) => SpacePolicy | undefined;
   readonly partitionOf: (space: SpaceId) => number;
@@ -78,6 +81,7 @@ export interface UnconfirmedWritesParts {
 }
 
 const none: readonly UnconfirmedWrite[] = [];
+const noVersion = (): undefined => undefined;
 
 export class UnconfirmedWrites {
   readonly #parts: UnconfirmedWritesParts;
@@ -103,7 +107,8 @@ export class UnconfirmedWrites {
    */
   sending(writes: readonly { readonly space: SpaceId; readonly operation: Operation }[], level: AckLevel): void {
     if (!this.isEmpty) this.#checkRoom(this.#parts.partitionOf(writes[0]!.space), level);
-    for (const { operation } of writes) this.#levels.set(operation, level);
+    // A hidden version holds up its key, so it does not wait for more than a quorum.
+    for (const { operation } of writes) this.#levels.set(operation, versionIn(operation) ? 'quorum' : level);
   }
 
   #checkRoom(partition: number, level: AckLevel): void {
@@ -123,7 +128,7 @@ export class UnconfirmedWrites {
     // The store gets the entries afterwards, so it does not have their policies yet.
     let policies: Map<SpaceId, SpacePolicy> | undefined;
     let [last, progress]: [number, ReplicaProgress | undefined] = [-1, undefined];
-    for (const entry of entries) {
+    for (const entry of withImpliedForgets(entries, this.#parts.latestVersion ?? noVersion, this.#shareLevel)) {
       const { partition, operation } = entry;
       if (operation === undefined) continue;
       if (partition !== last) {
@@ -142,6 +147,11 @@ export class UnconfirmedWrites {
     apply();
     if (this.#byId.size > 0) for (const { operation, lsn } of confirmed) this.show(operation!, lsn);
   }
+
+  readonly #shareLevel = (implied: Operation, by: Operation): void => {
+    const level = this.#levels.get(by);
+    if (level !== undefined) this.#levels.set(implied, level);
+  };
 
   /** Hides an entry that was applied before this process started. What it has replaced is unknown. */
   restore(entry: LoggedOperation): void {
@@ -205,10 +215,19 @@ export class UnconfirmedWrites {
     return this.#parts.held.differs(space, id);
   }
 
+  /** Whether what the store has under an id has reached its level. */
+  isConfirmed(space: SpaceId, id: MemoryId): boolean {
+    return !this.hides(space, id) && this.doubts(space, id).length === 0;
+  }
+
   /** The writes to a space, or to one id, that are hidden although they may have been acknowledged. */
   doubts(space: SpaceId, id?: MemoryId): readonly UnconfirmedWrite[] {
     const doubts = this.doubtsIn(this.isEmpty ? -1 : this.#parts.partitionOf(space));
     if (doubts.length === 0) return none;
+    if (id !== undefined && isKeyed(id))
+      return doubts.filter(
+        ({ space: of = space, target }) => of === space && (!target || target.id.startsWith(slotOf(id))),
+      );
     const matters = id === undefined || this.#parts.held.differs(space, id);
     return doubts.filter(
       ({ space: of = space, target }) => of === space && (!target || (matters && (id ?? target.id) === target.id)),

@@ -1,6 +1,6 @@
 import { assert, type HybridClock, type MemoryId, type SpaceId } from '@engram/kernel';
 import type { Conflict, Memory, MemoryDraft, Operation, SpacePolicy } from '@engram/memory';
-import { spaceOfOperation } from '@engram/memory/internal/node';
+import { isSlot, spaceOfOperation } from '@engram/memory/internal/node';
 import type { CompleteStore } from '@engram/memory/internal/store';
 import type { AcknowledgementGate } from '../backup/index.js';
 import { checkRestorable } from '../backup/backup-source.js';
@@ -8,6 +8,8 @@ import { isIntent, withoutEffect } from '../erasure/deletion-intent.js';
 import { deletionFormat, notFinalized } from '../erasure/erasure.js';
 import { otherIdsOf } from '../erasure/other-attempts.js';
 import type { UnfinishedDeletions } from '../erasure/unfinished-deletions.js';
+import type { KeyPlanner } from '../keyed/key-planner.js';
+import { hasKey, keyedFormat, versionIn, writesKey } from '../keyed/keyed-writes.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
 import { BatchParts, oncePerSpace } from './batch-parts.js';
 import type { CommitLog, LogWrite } from './commit-log.js';
@@ -18,7 +20,7 @@ import { itemKey } from './idempotency-key.js';
 import { idLock, type KeyLocks, lockOf, policyLock } from './key-locks.js';
 import type { MemoryState } from './memory-state.js';
 import { PendingWrites } from './pending-writes.js';
-import { deletedMeanwhile, memoryNotFound, refusal, spaceNotFound } from './refusals.js';
+import { conditionWithoutPut, deletedMeanwhile, memoryNotFound, refusal, spaceNotFound } from './refusals.js';
 import { lastingLevel, levelOfPolicy, levelOfPolicyChange } from './policy-level.js';
 import { checkNotProvisional, isProvisional } from './provisional-primary.js';
 import { lockAndReview, type ReviewedOperations } from './review.js';
@@ -32,6 +34,7 @@ export interface WritePathParts {
   readonly locks: KeyLocks;
   readonly partitions: SpacePartitions;
   readonly planner: StorePlanner;
+  readonly keyPlanner: KeyPlanner;
   readonly state: MemoryState;
   readonly unconfirmed: UnconfirmedWrites;
   readonly deletions: Pick<UnfinishedDeletions, 'check'>;
@@ -89,13 +92,13 @@ export class WritePath {
       const until = this.#parts.firstClockComparison();
       const prepared: StorePlan = until
         ? { kind: 'wait', until }
-        : this.plan(draft, options.idempotencyKey, undefined, options.retryAgeMs);
+        : this.#planStore(draft, options.idempotencyKey, options);
       switch (prepared.kind) {
         case 'settled':
           return {
             outcome: 'already-stored',
             memory: prepared.memory,
-            durability: await this.confirm(draft.space, level),
+            durability: await this.confirm(draft.space, hasKey(draft) ? lastingLevel(this.#commitLog, level) : level),
           };
         case 'wait':
           if (generation === undefined)
@@ -128,12 +131,7 @@ export class WritePath {
       try {
         if (generations && generations[index] !== this.#generationOf(draft.space)) throw deletedMeanwhile(draft.space);
         const level = levelOf(draft.space);
-        const prepared = this.plan(
-          draft,
-          itemKey(options.idempotencyKey, firstItem + index),
-          undefined,
-          options.retryAgeMs,
-        );
+        const prepared = this.#planStore(draft, itemKey(options.idempotencyKey, firstItem + index), options);
         // Items that are stored already, and items that must wait, are handled one by one below.
         if (prepared.kind === 'settled' || prepared.kind === 'wait')
           later.push([index, this.#generationOf(draft.space)]);
@@ -176,6 +174,8 @@ export class WritePath {
 
   async forget(space: SpaceId, id: MemoryId, options: WriteOptions = {}): Promise<{ readonly durability: Durability }> {
     const level = this.levelOf(space, options.ack);
+    if (isSlot(id))
+      return { durability: await this.#forgetKey(space, id, lastingLevel(this.#commitLog, level), options) };
     for (;;) {
       this.#parts.checkOpen();
       const ids = [id, ...otherIdsOf(this.#store, space, id)];
@@ -196,6 +196,16 @@ export class WritePath {
       const atMs = found.kind === 'forgotten' ? found.atMs : this.#parts.wallClockMs();
       const writes = ids.map((id) => newWrite(this.#store, { kind: 'forget', space, id, atMs }, []));
       return { durability: await this.commit(writes, level, this.#locks.acquire(locks)) };
+    }
+  }
+
+  async #forgetKey(space: SpaceId, slot: MemoryId, level: AckLevel, options: WriteOptions): Promise<Durability> {
+    for (;;) {
+      this.#parts.checkOpen();
+      const plan = this.#parts.keyPlanner.forget(space, slot, options);
+      if (plan === undefined) return this.confirm(space, level);
+      if ('operation' in plan) return this.commit([plan], level, this.#locks.acquire(plan.locks));
+      await plan.until;
     }
   }
 
@@ -291,6 +301,14 @@ export class WritePath {
     return this.commit([write], level, this.#locks.acquire(write.locks));
   }
 
+  #planStore(draft: MemoryDraft, idempotencyKey: string | undefined, options: WriteOptions): StorePlan {
+    this.#parts.checkOpen();
+    const put = hasKey(draft) && this.#parts.keyPlanner.put(draft, idempotencyKey, options);
+    if (put) return put;
+    if (options.ifVersion !== undefined) throw conditionWithoutPut();
+    return this.#parts.planner.plan(draft, idempotencyKey, undefined, options.retryAgeMs);
+  }
+
   plan(
     draft: MemoryDraft,
     idempotencyKey: string | undefined,
@@ -311,7 +329,8 @@ export class WritePath {
   }
 
   /** Appends writes of one partition. Resolves once they are visible and have reached the requested level. */
-  async commit(writes: readonly Write[], level: AckLevel, release: () => void): Promise<Durability> {
+  async commit(writes: readonly Write[], requested: AckLevel, release: () => void): Promise<Durability> {
+    const level = writes.some(writesKey) ? lastingLevel(this.#commitLog, requested) : requested;
     try {
       if (this.#commitLog.isReplicated) this.#parts.deletions.check(writes);
       if (this.#parts.hidesWrites()) this.#parts.unconfirmed.sending(writes, level);
@@ -335,6 +354,8 @@ export class WritePath {
     this.#parts.checkOpen();
     if (!this.#parts.mayWrite(deletionFormat) && operations.some(({ generation }) => generation))
       throw notFinalized('This backup');
+    if (!this.#parts.mayWrite(keyedFormat) && operations.some(versionIn))
+      throw notFinalized('This backup', keyedFormat);
     const locks = [...new Set(operations.map(lockOf))];
     for (let pending = this.#locks.firstHeld(locks); pending; pending = this.#locks.firstHeld(locks)) await pending;
     const space = spaceOfOperation(operations[0]!);

@@ -1,5 +1,5 @@
 import type { Operation } from '@engram/memory';
-import { deletionOperation, inGeneration } from '@engram/memory/internal/node';
+import { deletionOperation, inGeneration, isLater, isVersion, slotOf, versionZero } from '@engram/memory/internal/node';
 import type { CompleteStore } from '@engram/memory/internal/store';
 import { idempotencyMs } from '../engine/idempotency-key.js';
 import { hasDerivedId, otherAttemptOf } from '../engine/request-id.js';
@@ -11,7 +11,10 @@ import type { ReviewedOperation } from '../engine/review.js';
  */
 export function erasedWrite(
   operation: Operation,
-  store: Pick<CompleteStore, 'deletedSpaces' | 'findIdempotencyRecord' | 'lookup' | 'versionTombstones'>,
+  store: Pick<
+    CompleteStore,
+    'deletedSpaces' | 'findIdempotencyRecord' | 'latestVersion' | 'lookup' | 'versionTombstones'
+  >,
 ): ReviewedOperation | undefined {
   if (operation.kind !== 'store') return undefined;
   const { memory, idempotency, generation = 0 } = operation;
@@ -26,6 +29,12 @@ export function erasedWrite(
       }
     );
   if (generation !== (deletion?.generation ?? 0)) return undefined;
+  const latest = isVersion(id) ? store.latestVersion(space, id) : undefined;
+  // A tombstone for a replaced version would empty the key on a replica that does not have its successor yet.
+  if (latest !== undefined && isLater(latest, id))
+    return {
+      operation: inGeneration<Operation>({ kind: 'forget', space, id: versionZero(slotOf(id)), atMs: 0 }, generation),
+    };
   const found = store.lookup(space, id);
   if (found.kind === 'forgotten')
     return { operation: inGeneration<Operation>({ ...forget, atMs: found.atMs }, generation) };

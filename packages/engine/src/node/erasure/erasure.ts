@@ -164,13 +164,13 @@ export class Erasure implements ErasureOperations {
 }
 
 /** @param what Begins the sentence. */
-export function notFinalized(what: string): EngramError {
+export function notFinalized(what: string, format = deletionFormat): EngramError {
   return new EngramError(
     'precondition_failed',
-    `${what} needs format ${deletionFormat}, and the upgrade to it is not finalized.`,
+    `${what} needs format ${format}, and the upgrade to it is not finalized.`,
     {
       hint: 'Run `engram upgrade finalize` once every node is upgraded. No node can be rolled back afterwards.',
-      details: { neededFormat: deletionFormat },
+      details: { neededFormat: format },
     },
   );
 }

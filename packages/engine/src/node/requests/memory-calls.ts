@@ -1,5 +1,5 @@
-import { EngramError, parseMemoryId } from '@engram/kernel';
-import { cursorAt, listRange } from '@engram/memory/internal/node';
+import { EngramError, parseMemoryId, type MemoryId } from '@engram/kernel';
+import { cursorAt, listRange, slotOfKey, withCondition } from '@engram/memory/internal/node';
 import {
   Conflict as ConflictMessage,
   partialHeader,
@@ -75,7 +75,10 @@ export function memoryCalls({
     async store(request, call) {
       const operations = operationsFor(call);
       const draft = draftOf(required(request.draft, 'draft'));
-      const stored = await operations.store(draft, writeOptionsOf(request, areForwarded));
+      const stored = await operations.store(
+        draft,
+        withCondition(writeOptionsOf(request, areForwarded), request.ifVersion),
+      );
       tellSession(call, operations);
       // The node that a store is forwarded to has indexed it.
       if (!areForwarded) await prepareSearchableParts([stored]);
@@ -88,9 +91,9 @@ export function memoryCalls({
       return recallMessage(answer, request.includeEmbeddings ? 'embedding' : undefined);
     },
 
-    async get({ memorySpace, id }, call) {
+    async get(request, call) {
       const operations = operationsFor(call);
-      const memory = await operations.get(spaceOf(memorySpace), parseMemoryId(id));
+      const memory = await operations.get(spaceOf(request.memorySpace), targetOf(request));
       tellDoubt(call, operations);
       return { memory: memoryMessage(memory, 'embedding') };
     },
@@ -99,7 +102,7 @@ export function memoryCalls({
       const operations = operationsFor(call);
       const { durability } = await operations.forget(
         spaceOf(request.memorySpace),
-        parseMemoryId(request.id),
+        targetOf(request),
         writeOptionsOf(request),
       );
       tellSession(call, operations);
@@ -316,6 +319,12 @@ function fitting<Item, Message>(
     messages.push(message);
   }
   return messages;
+}
+
+function targetOf({ id, key }: { readonly id: string; readonly key?: string | undefined }): MemoryId {
+  if (key === undefined) return parseMemoryId(id);
+  if (id !== '') throw invalidField('key', 'cannot be given together with an id');
+  return slotOfKey(key);
 }
 
 function required<Message>(message: Message | undefined, field: string): Message {

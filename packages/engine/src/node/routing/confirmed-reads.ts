@@ -25,6 +25,7 @@ const findings: ReadonlySet<string> = new Set([
   'id_conflict',
   'id_forgotten',
   'idempotency_conflict',
+  'version_conflict',
 ]);
 
 export const isFinding = (error: unknown): boolean => error instanceof EngramError && findings.has(error.code);

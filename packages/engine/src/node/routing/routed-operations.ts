@@ -8,6 +8,7 @@ import {
   type SpaceSummary,
   type MemoryDraft,
 } from '@engram/memory';
+import { isKeyed, isSlot } from '@engram/memory/internal/node';
 import type { AgedPattern } from '../../core/patterns/consolidation-record.js';
 import type {
   BatchResult,
@@ -55,22 +56,24 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
 
   forget(space: SpaceId, id: MemoryId, options: WriteOptions = {}): Promise<{ readonly durability: Durability }> {
     const { engine, requests } = this.parts;
-    // Forgetting is idempotent: a forgotten memory stays forgotten.
+    const { idempotencyKey } = options;
+    // A forgotten memory stays forgotten, but a key can be put again.
+    const idempotent = !isSlot(id) || idempotencyKey !== undefined;
     const forget = (): Promise<{ readonly durability: Durability }> =>
-      write(this, { operation: 'forget', kind: 'write', space, idempotent: true }, options, {
+      write(this, { operation: 'forget', kind: 'write', space, idempotent }, options, {
         local: async () => this.wrote(await engine.forget(space, id, options)),
-        provisional: (replica) => replica.forget(space, id),
+        provisional: isKeyed(id) ? undefined : (replica) => replica.forget(space, id),
         remote: async (node, deadlineMs, isProvisional) => {
           const { durability } = await requests.forward(
             node,
             'forget',
-            { memorySpace: space, id, ack: ackMessage(options.ack) },
-            this.writing(deadlineMs, true, isProvisional),
+            { memorySpace: space, id, ack: ackMessage(options.ack), idempotencyKey },
+            this.writing(deadlineMs, idempotent, isProvisional),
           );
           return { durability: durabilityOf(durability) };
         },
       });
-    return erasing(this, space, forget);
+    return isKeyed(id) ? forget() : erasing(this, space, forget);
   }
 
   get(space: SpaceId, id: MemoryId): Promise<Memory> {

@@ -1,12 +1,13 @@
 /** Routes writes: to the primary, or to a node that accepts them provisionally while there is none. */
 import { EngramError, type MemoryId, type NodeId, type SpaceId } from '@engram/kernel';
 import type { MemoryDraft } from '@engram/memory';
-import { completeDraft } from '@engram/memory/internal/node';
+import { completeDraft, keyOf, noVersion, slotOfKey, versionZero } from '@engram/memory/internal/node';
 import { oncePerSpace } from '../engine/batch-parts.js';
 import { itemKey } from '../engine/idempotency-key.js';
 import type { BatchResult, Durability, StoreResult, WriteOptions } from '../engine/index.js';
 import { isIndeterminate, refusal } from '../engine/refusals.js';
 import type { WithoutPrimary } from '../engine/without-primary.js';
+import { hasKey, isRepeatable } from '../keyed/keyed-writes.js';
 import { ackMessage } from '../messages/ack-levels.js';
 import { storeResultOf } from '../messages/from-message.js';
 import { draftMessage } from '../messages/to-message.js';
@@ -27,7 +28,8 @@ const briefWaitMs = 300;
 /** How a write happens on this node, on another one, and on this one without its primary. */
 interface WriteWays<Result> {
   local(): Promise<Result>;
-  provisional(replica: WithoutPrimary): Promise<Result>;
+  /** Undefined for a write that needs its primary under every policy. */
+  readonly provisional: ((replica: WithoutPrimary) => Promise<Result>) | undefined;
   remote(node: NodeId, deadlineMs: number, isProvisional: boolean): Promise<Result>;
 }
 
@@ -58,7 +60,7 @@ function asRetry({ parts: { router } }: RequestContext, options: WriteOptions, b
  * next primary, or be taken provisionally, and is stored once.
  */
 function repeatableDraft(context: RequestContext, draft: MemoryDraft, { idempotencyKey }: WriteOptions): MemoryDraft {
-  if (draft.id !== undefined || idempotencyKey !== undefined) return draft;
+  if (draft.id !== undefined || idempotencyKey !== undefined || hasKey(draft)) return draft;
   // After a spread, V8 makes a new hidden class for each object, and every later read of it misses the inline cache.
   return Object.assign({}, draft, { id: context.parts.engine.newMemoryId() });
 }
@@ -72,7 +74,7 @@ function asNew<Result extends BatchResult>(result: Result): Result {
  * Nearly every write succeeds at its first attempt. So that one is made directly, and what retries need is only set up after it
  * has failed.
  *
- * @param draft Has an id, unless `options` have an idempotency key.
+ * @param draft Has an id, unless it is a put or `options` have an idempotency key.
  * @param isNew Whether it got that id here.
  */
 async function storeDraft(
@@ -138,9 +140,10 @@ function storeWithRetries(
       throw error;
     }
   };
-  return write(context, { ...terms, idempotent: true, bytes: () => bytesOf(draft) }, given, {
+  return write(context, { ...terms, idempotent: isRepeatable(draft, given), bytes: () => bytesOf(draft) }, given, {
     local: () => attempt(async () => context.wrote(await context.parts.engine.store(draft, options))),
-    provisional: (replica) => replica.store(draft, options),
+    provisional:
+      hasKey(draft) || given.ifVersion !== undefined ? undefined : (replica) => replica.store(draft, options),
     remote: (node, deadlineMs, isProvisional) =>
       attempt(() => forwardStore(context, node, draft, options, deadlineMs, isProvisional)),
   });
@@ -150,15 +153,17 @@ async function forwardStore(
   context: RequestContext,
   node: NodeId,
   draft: MemoryDraft,
-  { ack, idempotencyKey, retryAgeMs }: WriteOptions,
+  options: WriteOptions,
   deadlineMs: number,
   isProvisional: boolean,
 ): Promise<StoreResult> {
+  const { ack, idempotencyKey, retryAgeMs } = options;
+  const ifVersion = options.ifVersion === null ? noVersion : options.ifVersion;
   // Validates the draft like the engine does, with a placeholder id, so that an invalid one is refused without a request to
   // another node.
-  completeDraft(draft, draft.id ?? ('unnamed' as MemoryId), 0);
-  const request = { draft: draftMessage(draft), ack: ackMessage(ack), idempotencyKey };
-  let call = context.writing(deadlineMs, true, isProvisional);
+  completeDraft(draft, hasKey(draft) ? versionZero(slotOfKey(keyOf(draft))) : (draft.id ?? ('unnamed' as MemoryId)), 0);
+  const request = { draft: draftMessage(draft), ack: ackMessage(ack), idempotencyKey, ifVersion };
+  let call = context.writing(deadlineMs, isRepeatable(draft, options), isProvisional);
   if (retryAgeMs) {
     const { header } = call;
     call = { ...call, header: (name) => (name === retryAgeHeader ? String(Math.ceil(retryAgeMs())) : header(name)) };
@@ -195,7 +200,7 @@ export async function storeBatch(
     return theirs.get(node)!;
   });
   drafts.forEach(({ space }, index) => listOf(space).push(index));
-  const alone = async (index: number): Promise<void> => {
+  const send = async (index: number): Promise<void> => {
     const key = itemKey(options.idempotencyKey, (options.firstItem ?? 0) + index);
     const earlier = results[index];
     const mayBeStored = earlier?.outcome === 'refused' && isIndeterminate(earlier.error);
@@ -207,6 +212,16 @@ export async function storeBatch(
       key === undefined ? ofItem : { ...ofItem, idempotencyKey: key },
       endsAtMs - router.nowMs(),
     ).catch((error: unknown) => refusal(mayBeStored && error instanceof EngramError ? refusedLater(error) : error));
+  };
+  // The puts of one key keep their order, also if one of them has to be sent again.
+  const lastPuts = new Map<unknown, Promise<void>>();
+  const alone = (index: number): Promise<void> => {
+    const key = keyOf(drafts[index]!);
+    if (typeof key !== 'string') return send(index);
+    const name = `${drafts[index]!.space} ${key}`;
+    const sent = lastPuts.get(name)?.then(() => send(index)) ?? send(index);
+    lastPuts.set(name, sent);
+    return sent;
   };
   const together = async (): Promise<void> => {
     // The idempotency key of an item contains its index in the whole batch, so a part of the batch cannot be stored
@@ -236,6 +251,8 @@ export async function storeBatch(
     const again = ours.filter((index) => {
       const result = results[index]!;
       if (isLinearizable && result.outcome === 'refused' && isFinding(result.error)) return true;
+      if (result.outcome === 'refused' && isIndeterminate(result.error) && !isRepeatable(drafts[index]!, options))
+        return false;
       return context.mayForward && isMoved(result, drafts[index]!, engine);
     });
     await forEachConcurrent(batchInFlightMax, again, alone);
@@ -249,7 +266,7 @@ export async function storeBatch(
 
 /**
  * Writes through the primary. If it cannot be reached, the write is accepted provisionally, unless the client names a level or the
- * policy of the space forbids it. The write must be idempotent.
+ * policy of the space forbids it. Such a write must be idempotent.
  */
 export async function write<Result>(
   context: RequestContext,
@@ -265,7 +282,7 @@ export async function write<Result>(
     local: ways.local,
     remote: (node, deadlineMs) => ways.remote(node, deadlineMs, false),
   };
-  if (withoutPrimary === undefined) return context.run(terms, ordinary);
+  if (withoutPrimary === undefined || ways.provisional === undefined) return context.run(terms, ordinary);
   const { attempted } = terms;
   if (
     attempted === undefined &&
@@ -324,7 +341,7 @@ async function provisionally<Result>(
   }
   if (!accepts) throw error;
   // Another node may have the write all the same, and then a refusal here would say the wrong thing.
-  return ways.provisional(withoutPrimary).catch((refusal: unknown) => {
+  return ways.provisional!(withoutPrimary).catch((refusal: unknown) => {
     throw isIndeterminate(error) ? error : refusal;
   });
 }

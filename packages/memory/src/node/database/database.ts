@@ -612,6 +612,7 @@ export class Database {
     for (const [space, records] of overlay.memories) {
       const memories = keys?.writerOfIds(this.#memories, space, [...records.keys()]) ?? this.#memories;
       for (const [id, record] of records) {
+        if (record.kind === 'removed' && overlay.unwritten.has(record)) continue;
         const key: Key = [space, id];
         if (record.kind === 'memory')
           fillingPages(this.#memories, key, record.bytes, () => memories.put(key, record.bytes));

@@ -48,6 +48,9 @@ export class Overlay {
   /** The spaces in which a record was forgotten, removed or replaced. Their segments may have its words. @internal */
   readonly spacesWithRemains = new Set<SpaceId>();
 
+  /** The versions of keys that began with this overlay. If it also removes one, the file need not hear of it. @internal */
+  readonly unwritten = new Set<PendingRecord>();
+
   get(space: SpaceId, id: MemoryId): PendingRecord | undefined {
     return this.memories.get(space)?.get(id);
   }
@@ -55,7 +58,9 @@ export class Overlay {
   put(space: SpaceId, id: MemoryId, record: PendingRecord): void {
     let records = this.memories.get(space);
     if (records === undefined) this.memories.set(space, (records = new Map()));
-    this.bytes += bytesOf(record) - bytesOf(records.get(id));
+    const earlier = records.get(id);
+    if (earlier !== undefined && this.unwritten.delete(earlier)) this.unwritten.add(record);
+    this.bytes += bytesOf(record) - bytesOf(earlier);
     records.set(id, record);
     if (record.kind === 'memory') return;
     this.leavesRemains = true;

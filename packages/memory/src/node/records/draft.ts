@@ -2,6 +2,7 @@ import { createHash, hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { checkMemory, type JsonValue, type Memory } from '../../core/index.js';
+import { checkKeyedId } from '../keyed/puts.js';
 
 /** A memory as the caller gives it. `completeDraft` adds the missing fields. */
 export interface MemoryDraft {
@@ -36,6 +37,7 @@ export function completeDraft(draft: MemoryDraft, id: MemoryId, nowMs: number): 
   if (embedding !== undefined) memory.embedding = embedding;
   if (metadata !== undefined) memory.metadata = metadata;
   checkMemory(memory);
+  checkKeyedId(memory);
   return memory;
 }
 

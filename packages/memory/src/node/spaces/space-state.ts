@@ -3,6 +3,8 @@ import { isOutOfMemory } from '@engram/kernel/internal/node';
 import type { Memory, UnreadTexts } from '../../core/index.js';
 import { LazyIndex } from '../../core/lazy-index.js';
 import { MemoryTable } from '../../core/memory-table.js';
+import type { KeyVersions } from '../keyed/key-versions.js';
+import { isVersion } from '../keyed/version-ids.js';
 import type { SpacePolicy } from '../records/operation.js';
 import type { SpaceRecord } from '../records/record-codec.js';
 import type { Segment } from '../segments/segment-codec.js';
@@ -61,6 +63,8 @@ const sparsePeakMin = 64;
 export class SpaceState {
   readonly space: SpaceId;
   readonly partition: number;
+  /** Undefined until the space has a key. */
+  keys: KeyVersions | undefined;
   #index: LazyIndex;
   /** The index that is being built to replace it. */
   #next: LazyIndex | undefined;
@@ -162,7 +166,17 @@ export class SpaceState {
     if (memory !== undefined) this.#enterIndex(memory);
   }
 
+  /** Readers see one version of a key, and never go back to an earlier one. Returns whether they may see this id. */
+  reveal(id: MemoryId): boolean {
+    if (this.keys === undefined || !isVersion(id)) return true;
+    const earlier = this.keys.advance('shown', id);
+    if (earlier === undefined) return this.keys.shown(id) === id;
+    this.show(earlier, undefined);
+    return true;
+  }
+
   endHold(id: MemoryId): void {
+    this.reveal(id);
     this.show(id, this.#held?.get(id)?.stored);
     if (this.#held?.delete(id) === true && this.#held.size === 0) this.#held = undefined;
   }

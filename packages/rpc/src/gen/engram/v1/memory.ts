@@ -56,7 +56,10 @@ export enum ConflictStrategy {
   UNRECOGNIZED = -1,
 }
 
-/** StoreRequest asks to keep one memory. */
+/**
+ * StoreRequest asks to keep one memory. A draft with `engram.key` in its metadata and no id is a put: it replaces
+ * the memory of that key.
+ */
 export interface StoreRequest {
   /** The memory. Required. */
   draft:
@@ -71,6 +74,8 @@ export interface StoreRequest {
     | undefined;
   /** How durable it must be before the answer. */
   ack: AckLevel;
+  /** For a put: the id of the memory that the key must have, or `none`. Otherwise the call fails with `version_conflict`. */
+  ifVersion?: string | undefined;
 }
 
 /** StoreResponse says what was kept, and how durably. */
@@ -273,8 +278,10 @@ export interface RecalledPattern {
 export interface GetRequest {
   /** Space of the memory. Empty means `default`. */
   memorySpace: string;
-  /** Id of the memory. Required. */
+  /** Id of the memory. Required without `key`. */
   id: string;
+  /** Asks for the memory of this key, in place of an id. */
+  key?: string | undefined;
 }
 
 /** GetResponse holds the memory. */
@@ -287,10 +294,16 @@ export interface GetResponse {
 export interface ForgetRequest {
   /** Space of the memory. Empty means `default`. */
   memorySpace: string;
-  /** Id of the memory. Required. */
+  /** Id of the memory. Required without `key`. */
   id: string;
   /** How durable the forgetting must be before the answer. */
   ack: AckLevel;
+  /** Forgets the memory of this key, in place of an id. The key can be put again. */
+  key?:
+    | string
+    | undefined;
+  /** With `key`: keeps a retry from forgetting what was put since the first attempt. */
+  idempotencyKey?: string | undefined;
 }
 
 /** ForgetResponse says how durably the memory is forgotten. */
@@ -626,7 +639,7 @@ export interface DeleteSpaceResponse {
 }
 
 function createBaseStoreRequest(): StoreRequest {
-  return { draft: undefined, idempotencyKey: undefined, ack: 0 };
+  return { draft: undefined, idempotencyKey: undefined, ack: 0, ifVersion: undefined };
 }
 
 export const StoreRequest: MessageFns<StoreRequest> = {
@@ -639,6 +652,9 @@ export const StoreRequest: MessageFns<StoreRequest> = {
     }
     if ((message.ack ?? 0) !== 0) {
       writer.uint32(24).int32(message.ack);
+    }
+    if (message.ifVersion !== undefined) {
+      writer.uint32(34).string(message.ifVersion);
     }
     return writer;
   },
@@ -680,6 +696,14 @@ export const StoreRequest: MessageFns<StoreRequest> = {
             message.ack = reader.int32() as any;
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.ifVersion = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -702,6 +726,7 @@ export const StoreRequest: MessageFns<StoreRequest> = {
       : undefined;
     message.idempotencyKey = object.idempotencyKey ?? undefined;
     message.ack = object.ack ?? 0;
+    message.ifVersion = object.ifVersion ?? undefined;
     return message;
   },
 };
@@ -1913,7 +1938,7 @@ export const RecalledPattern: MessageFns<RecalledPattern> = {
 };
 
 function createBaseGetRequest(): GetRequest {
-  return { memorySpace: "", id: "" };
+  return { memorySpace: "", id: "", key: undefined };
 }
 
 export const GetRequest: MessageFns<GetRequest> = {
@@ -1923,6 +1948,9 @@ export const GetRequest: MessageFns<GetRequest> = {
     }
     if ((message.id ?? "") !== "") {
       writer.uint32(18).string(message.id);
+    }
+    if (message.key !== undefined) {
+      writer.uint32(26).string(message.key);
     }
     return writer;
   },
@@ -1956,6 +1984,14 @@ export const GetRequest: MessageFns<GetRequest> = {
             message.id = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1975,6 +2011,7 @@ export const GetRequest: MessageFns<GetRequest> = {
     const message = createBaseGetRequest();
     message.memorySpace = object.memorySpace ?? "";
     message.id = object.id ?? "";
+    message.key = object.key ?? undefined;
     return message;
   },
 };
@@ -2037,7 +2074,7 @@ export const GetResponse: MessageFns<GetResponse> = {
 };
 
 function createBaseForgetRequest(): ForgetRequest {
-  return { memorySpace: "", id: "", ack: 0 };
+  return { memorySpace: "", id: "", ack: 0, key: undefined, idempotencyKey: undefined };
 }
 
 export const ForgetRequest: MessageFns<ForgetRequest> = {
@@ -2050,6 +2087,12 @@ export const ForgetRequest: MessageFns<ForgetRequest> = {
     }
     if ((message.ack ?? 0) !== 0) {
       writer.uint32(24).int32(message.ack);
+    }
+    if (message.key !== undefined) {
+      writer.uint32(34).string(message.key);
+    }
+    if (message.idempotencyKey !== undefined) {
+      writer.uint32(42).string(message.idempotencyKey);
     }
     return writer;
   },
@@ -2091,6 +2134,22 @@ export const ForgetRequest: MessageFns<ForgetRequest> = {
             message.ack = reader.int32() as any;
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.idempotencyKey = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2111,6 +2170,8 @@ export const ForgetRequest: MessageFns<ForgetRequest> = {
     message.memorySpace = object.memorySpace ?? "";
     message.id = object.id ?? "";
     message.ack = object.ack ?? 0;
+    message.key = object.key ?? undefined;
+    message.idempotencyKey = object.idempotencyKey ?? undefined;
     return message;
   },
 };

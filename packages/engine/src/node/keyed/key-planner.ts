@@ -1,0 +1,155 @@
+import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
+import type { MemoryDraft, StoreOperation } from '@engram/memory';
+import {
+  checkVersion,
+  completeDraft,
+  epochOf,
+  fingerprintOf,
+  isLater,
+  isVersion,
+  keyOf,
+  nextVersion,
+  slotOfKey,
+} from '@engram/memory/internal/node';
+import type { WriteOptions } from '../engine/engine-types.js';
+import { idempotencyMs } from '../engine/idempotency-key.js';
+import { dimensionLock, idempotencyLock, idLock, slotLock } from '../engine/key-locks.js';
+import { checkNotProvisional } from '../engine/provisional-primary.js';
+import { deletedSince, earlierWriteUnconfirmed, idempotencyConflict, spaceNotFound } from '../engine/refusals.js';
+import { requestOf } from '../engine/request-id.js';
+import { newWrite, type StorePlan, type StorePlannerParts, type Write } from '../engine/store-planner.js';
+import { keyedFormat } from './keyed-writes.js';
+import { notFinalized } from '../erasure/erasure.js';
+
+export interface KeyPlannerParts extends Omit<StorePlannerParts, 'hides' | 'random'> {
+  /** Whether a quorum is known to have the record of a version. */
+  readonly isConfirmed: (space: SpaceId, version: MemoryId) => boolean;
+}
+
+type Wait = Extract<StorePlan, { kind: 'wait' }>;
+type Mark = Pick<StoreOperation, 'idempotency'>;
+
+/** The right to write the next version of a key. */
+interface Turn {
+  readonly kind: 'turn';
+  readonly space: SpaceId;
+  readonly latest: MemoryId | undefined;
+  readonly next: MemoryId;
+  readonly locks: string[];
+}
+
+/**
+ * What became of an earlier attempt of a request. One from an earlier epoch is `unsafe`: a version that has diverged since may still
+ * replace it, so it is written again before it is acknowledged.
+ */
+interface Attempt {
+  readonly fate: 'latest' | 'unsafe' | 'replaced' | 'deleted';
+  readonly id: MemoryId;
+}
+
+/** Decides what a put, or the forget of a key, must append. Changes nothing. */
+export class KeyPlanner {
+  readonly #parts: KeyPlannerParts;
+
+  constructor(parts: KeyPlannerParts) {
+    this.#parts = parts;
+  }
+
+  /** Undefined for a draft with the id of its version, as an export has it. That is stored like any other memory. */
+  put(
+    draft: MemoryDraft,
+    idempotencyKey: string | undefined,
+    { ifVersion, retryAgeMs }: WriteOptions,
+  ): StorePlan | undefined {
+    const { store, locks, deletions, wallClockMs } = this.#parts;
+    const { space } = draft;
+    const slot = slotOfKey(keyOf(draft));
+    const turn = this.#turn(space, slot, idempotencyKey);
+    if (turn.kind === 'wait') return turn;
+    if (draft.id !== undefined && (idempotencyKey === undefined || requestOf(draft, idempotencyKey) === draft))
+      return undefined;
+    const memory = completeDraft(draft, turn.next, wallClockMs());
+    const mark = this.#mark(space, idempotencyKey, () => fingerprintOfPut(draft, ifVersion));
+    const earlier = this.#earlierAttempt(turn, mark);
+    if (earlier?.fate === 'deleted' || (!earlier && retryAgeMs && deletions.isWithin(space, retryAgeMs())))
+      throw deletedSince(space, slot);
+    if (earlier === undefined) checkVersion(store, space, slot, ifVersion);
+    else {
+      const found = store.lookup(space, earlier.id);
+      if (earlier.fate === 'replaced' && ifVersion !== undefined) throw replacedSince(space);
+      if (found.kind === 'forgotten') return { kind: 'settled', memory: { ...memory, id: earlier.id } };
+      if (found.kind === 'memory' && earlier.fate === 'latest') return { kind: 'settled', memory: found.memory };
+    }
+    if (memory.embedding && store.space(space)?.dimension === undefined) {
+      const until = locks.whenReleased(dimensionLock(space));
+      if (until) return { kind: 'wait', until };
+      turn.locks.push(dimensionLock(space));
+    }
+    const operation = { kind: 'store', memory, ...mark } as const;
+    store.checkCapacity(operation);
+    const outcome = earlier ? 'already-stored' : 'stored';
+    return { kind: 'append', write: newWrite(store, operation, turn.locks), outcome };
+  }
+
+  /** Undefined if nothing is left to append. Even a key without a memory gets a tombstone, because a put of it may have diverged. */
+  forget(space: SpaceId, slot: MemoryId, { idempotencyKey }: WriteOptions): Wait | Write | undefined {
+    const { store, wallClockMs } = this.#parts;
+    const turn = this.#turn(space, slot, idempotencyKey);
+    if (turn.kind === 'wait') return turn;
+    if (!store.space(space)) throw spaceNotFound(space);
+    const mark = this.#mark(space, idempotencyKey, () => fingerprintOf({ space, id: slot, content: '', tags: [] }));
+    const earlier = this.#earlierAttempt(turn, mark);
+    if (earlier && earlier.fate !== 'unsafe') return undefined;
+    const operation = { kind: 'forget', space, id: turn.next, atMs: wallClockMs(), ...mark } as const;
+    store.checkCapacity(operation);
+    return newWrite(store, operation, turn.locks);
+  }
+
+  #turn(space: SpaceId, slot: MemoryId, idempotencyKey: string | undefined): Wait | Turn {
+    const { store, clock, isConfirmed, wallClockMs } = this.#parts;
+    const [log, partition] = [this.#parts.commitLog(), this.#parts.partitionOf(space)];
+    log.checkWritable(partition);
+    if (log.mayWrite?.(keyedFormat) !== true) throw notFinalized('A memory with a key', keyedFormat);
+    checkNotProvisional(log, partition, space);
+    const latest = store.latestVersion(space, slot);
+    const locks = [slotLock(space, slot)];
+    if (latest !== undefined) locks.push(idLock(latest));
+    if (idempotencyKey !== undefined) locks.push(idempotencyLock(`${space}/${idempotencyKey}`));
+    const until = this.#parts.locks.firstHeld(locks);
+    if (until) return { kind: 'wait', until };
+    if (latest !== undefined && !isConfirmed(space, latest)) throw earlierWriteUnconfirmed(space, slot);
+    const epoch = log.progress?.(partition)?.primaryIn ?? 0;
+    return { kind: 'turn', space, latest, locks, next: nextVersion(slot, latest, epoch, clock.tick(wallClockMs())) };
+  }
+
+  #mark(space: SpaceId, key: string | undefined, fingerprint: () => string): Mark {
+    if (key === undefined) return {};
+    const expiresAtMs = this.#parts.keyTimeMs() + idempotencyMs;
+    return { idempotency: { key: `${space}/${key}`, fingerprint: fingerprint(), expiresAtMs } };
+  }
+
+  #earlierAttempt({ space, latest, next }: Turn, { idempotency }: Mark): Attempt | undefined {
+    const { store, keyTimeMs } = this.#parts;
+    const record = idempotency && store.findIdempotencyRecord(idempotency.key, keyTimeMs());
+    if (!record) return undefined;
+    if (record.fingerprint !== idempotency.fingerprint) throw idempotencyConflict();
+    if ((record.generation ?? 0) < store.generationOf(space)) return { fate: 'deleted', id: next };
+    // The keys of a partition outlast its replica, so a record may name a version that this store no longer knows.
+    const [id] = record.results.flatMap(({ id }) => (isVersion(id) && !isLater(id, latest) ? [id] : [])).sort();
+    if (id === undefined) return undefined;
+    return { id, fate: id !== latest ? 'replaced' : epochOf(id) === epochOf(next) ? 'latest' : 'unsafe' };
+  }
+}
+
+/** Without the vector, which a node may compute differently for each attempt. The condition takes the place of the id. */
+function fingerprintOfPut({ embedding: _, ...draft }: MemoryDraft, ifVersion: WriteOptions['ifVersion']): string {
+  return fingerprintOf({ ...draft, id: String(ifVersion) as MemoryId });
+}
+
+/** The first attempt may have been replaced by its successor, or by a rival that never saw it. */
+function replacedSince(space: SpaceId): EngramError {
+  return new EngramError('version_conflict', 'The key has changed since the first attempt of this put.', {
+    hint: 'That attempt may have taken effect. Get the key to see what it has now.',
+    details: { space, indeterminate: true },
+  });
+}

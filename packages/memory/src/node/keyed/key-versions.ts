@@ -1,0 +1,46 @@
+/** A store keeps one record of each key: its latest version. All earlier ones count as forgotten, so versions merge in any order. */
+import type { MemoryId } from '@engram/kernel';
+import { isLater, isVersion, slotOf } from './version-ids.js';
+
+/** The keys of a space, forgotten ones included. A `Map` holds twice as many. */
+export const keysOfSpaceMax = 8_000_000;
+
+interface Versions {
+  latest: MemoryId | undefined;
+  /** The one that readers see. It is an earlier one while the latest is held. */
+  shown: MemoryId | undefined;
+}
+
+/** The versions of the keys of one space. Each method takes a slot, or any version of its key. */
+export class KeyVersions {
+  readonly #slots = new Map<MemoryId, Versions>();
+
+  get size(): number {
+    return this.#slots.size;
+  }
+
+  latest(keyed: MemoryId): MemoryId | undefined {
+    return this.#slots.get(slotOf(keyed))?.latest;
+  }
+
+  shown(keyed: MemoryId): MemoryId | undefined {
+    return this.#slots.get(slotOf(keyed))?.shown;
+  }
+
+  /** False for an id that is no version. */
+  isReplaced(id: MemoryId): boolean {
+    const latest = isVersion(id) ? this.latest(id) : undefined;
+    return latest !== undefined && isLater(latest, id);
+  }
+
+  /** Moves a mark of the key to a version, unless it is there or beyond. Returns the version that it has left. */
+  advance(mark: keyof Versions, version: MemoryId): MemoryId | undefined {
+    const slot = slotOf(version);
+    let versions = this.#slots.get(slot);
+    if (versions === undefined) this.#slots.set(slot, (versions = { latest: undefined, shown: undefined }));
+    const earlier = versions[mark];
+    if (!isLater(version, earlier)) return undefined;
+    versions[mark] = version;
+    return earlier;
+  }
+}

@@ -1,0 +1,78 @@
+/** A put is a store whose metadata names a key, and that has no id. */
+import { describeValue, EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
+import { isPlainObject } from '@engram/kernel/internal/realms';
+import type { Memory } from '../../core/index.js';
+import { checkKey } from '../../core/metadata.js';
+import { metadataKeys } from '../../core/reserved-names.js';
+import type { MemoryStore } from '../store-contract.js';
+import { isKeyed, isVersion, slotOf, slotOfKey } from './version-ids.js';
+
+/** Makes a put conditional. */
+export interface IfVersion {
+  /**
+   * The id of the memory that the key must have, or `null` if it must have none. Otherwise the put fails with `version_conflict`.
+   * @default no condition
+   */
+  readonly ifVersion?: string | null | undefined;
+}
+
+/** How the protocols spell `ifVersion: null`. */
+export const noVersion = 'none';
+
+/** Adds a condition as the protocols spell it. */
+export function withCondition<Options extends object>(
+  options: Options,
+  version: string | undefined,
+): Options & IfVersion {
+  return version === undefined ? options : { ...options, ifVersion: version === noVersion ? null : version };
+}
+
+type WithMetadata = Pick<Memory, 'metadata'>;
+
+/** Not checked yet. */
+export const keyOf = ({ metadata }: WithMetadata): unknown => metadata?.[metadataKeys.key];
+
+/** @throws EngramError `invalid_argument` for something that is no key */
+export function withKey<Draft extends WithMetadata>(draft: Draft, key: string): Draft {
+  checkKey(key);
+  const { metadata = {} } = draft;
+  if (!isPlainObject(metadata)) throw invalid('metadata', 'must be a plain object', 'Pass one, or leave it out.');
+  const keyed = { ...metadata, [metadataKeys.key]: key };
+  return Object.assign({}, draft, { metadata: keyed });
+}
+
+/** @throws EngramError `invalid_argument` unless the memory has both a key and a version of it as its id, or neither */
+export function checkKeyedId(memory: Memory): void {
+  const [key, { id }] = [keyOf(memory), memory];
+  if (key === undefined ? !isKeyed(id) : isVersion(id) && slotOf(id) === slotOfKey(key)) return;
+  throw invalid(
+    'id',
+    `${id} does not belong to the key in ${metadataKeys.key}, which is ${describeValue(key)}`,
+    `A put chooses the id itself. To store a copy without a key, remove ${metadataKeys.key} and use another id.`,
+  );
+}
+
+/** @throws EngramError `version_conflict`, or `invalid_argument` for a condition that could never hold */
+export function checkVersion(
+  store: Pick<Required<MemoryStore>, 'latestVersion' | 'lookup'>,
+  space: SpaceId,
+  slot: MemoryId,
+  wanted: IfVersion['ifVersion'],
+): void {
+  if (wanted === undefined) return;
+  if (wanted !== null && !(typeof wanted === 'string' && isVersion(wanted) && wanted.startsWith(slot)))
+    throw invalid(
+      'ifVersion',
+      `is ${describeValue(wanted)}, which is no version of this key`,
+      'Pass the id of the memory that a put or a get of the key has returned.',
+    );
+  const latest = store.latestVersion(space, slot);
+  const present = latest === undefined || store.lookup(space, latest).kind === 'forgotten' ? null : latest;
+  if (present === wanted) return;
+  const has = present === null ? 'no memory' : `the version ${present}`;
+  throw new EngramError('version_conflict', `The key has ${has} in space ${space}.`, { details: { space } });
+}
+
+function invalid(field: string, complaint: string, hint: string): EngramError {
+  return new EngramError('invalid_argument', `${field} ${complaint}`, { hint, details: { field } });
+}
