@@ -1,7 +1,7 @@
 import { allOf, answerBeforeSync, patchFiles } from '@engram/cluster/internal/simulation';
 import { ClusterDriver } from '@engram/cluster/internal/node';
 import { deliverLastMessageLate, keepFirstVoteOnly, patched } from '@engram/cluster/testing';
-import { Router } from '@engram/engine/internal/node';
+import { KeyLocks, Router } from '@engram/engine/internal/node';
 import { LeaseGranter } from '@engram/placement/core';
 import type { ClusterFlaw } from '../clusters/flaws.js';
 
@@ -83,6 +83,15 @@ const flaws: readonly (Omit<MemoryFlaw, 'scenario'> & { readonly scenario?: stri
     seed: 2,
     shows: /succeeded .*; but a (read|write) of/,
     plant: confirmEverything,
+  },
+  {
+    name: 'unlocked-keys',
+    summary: 'A put does not wait for another one of its key.',
+    caughtBy: 'key-holds',
+    seed: 1,
+    shows: /took two puts that expected/,
+    habits: ['keys'],
+    plant: () => patched(KeyLocks.prototype, 'firstHeld', () => () => undefined),
   },
 ];
 

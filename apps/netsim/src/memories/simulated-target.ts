@@ -2,7 +2,7 @@
 import { erasureOf, type BatchResult, type MemoryOperations } from '@engram/engine/internal/node';
 import { EngramError, type MemoryId, type NodeId, type SpaceId } from '@engram/kernel';
 import type { Memory, MemoryDraft } from '@engram/memory';
-import { listRange } from '@engram/memory/internal/node';
+import { listRange, slotOfKey } from '@engram/memory/internal/node';
 import {
   markPattern,
   type Consistency,
@@ -124,6 +124,8 @@ export class SimulatedTarget implements Target {
         on(async (operations) => ({
           reached: (await operations.forget(space as SpaceId, id as MemoryId, terms)).durability.reached,
         })),
+      forgetKey: (space, key, terms) => this.api(node, consistency).forget(space, slotOfKey(key), terms),
+      getKey: (space, key) => this.api(node, consistency).get(space, slotOfKey(key)),
       forgetMatching: (space, filter, cursor) =>
         on(async (operations) => {
           const request = { ...filter, confirm: true, ...(cursor !== undefined && { cursor: cursor as MemoryId }) };

@@ -38,6 +38,8 @@ export type Filter =
 export interface WriteTerms {
   readonly ack?: Level;
   readonly idempotencyKey?: string;
+  /** For a draft with `engram.key` in its metadata. */
+  readonly ifVersion?: string | null | undefined;
 }
 
 /** A request that certainly had no effect, or whose outcome is unknown. */
@@ -101,6 +103,7 @@ export interface NodeApi {
   store(space: string, draft: Draft, terms: WriteTerms): Promise<Outcome<Stored>>;
   storeBatch(space: string, drafts: readonly Draft[], terms: WriteTerms): Promise<Outcome<readonly Outcome<Stored>[]>>;
   forget(space: string, id: string, terms: WriteTerms): Promise<Outcome<Written>>;
+  forgetKey(space: string, key: string, terms: WriteTerms): Promise<Outcome<Written>>;
   forgetMatching(space: string, filter: Filter, cursor: string | undefined): Promise<Outcome<FilterStep>>;
   setPolicy(space: string, policy: Policy): Promise<Outcome<unknown>>;
   /** The dry run of a deletion. */
@@ -108,6 +111,7 @@ export interface NodeApi {
   deleteSpace(space: string, generation: number | undefined): Promise<Outcome<unknown>>;
   /** The reads succeed with nothing if the space or the memory does not exist. */
   get(space: string, id: string): Promise<Outcome<Found>>;
+  getKey(space: string, key: string): Promise<Outcome<Found>>;
   list(space: string, terms?: ListTerms): Promise<Outcome<Found>>;
   /** From one space, or everything that matches from all spaces with `*`. */
   recall(space: string, cue: { text: string } | { embedding: readonly number[] }): Promise<Outcome<Found>>;

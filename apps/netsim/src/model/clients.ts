@@ -23,6 +23,7 @@ import {
   type Store,
   type Version,
 } from './journal.js';
+import { KeyClients } from './key-clients.js';
 import { allPages } from './pages.js';
 import { isAcknowledged, mayAct } from './space-model.js';
 
@@ -51,7 +52,7 @@ type Move = readonly [
 const searchStaleMs = 2_000;
 /** A store that has no response after this time hangs. */
 const hangMs = 100;
-const destructive: readonly Habit[] = ['forgets', 'filters', 'policies', 'diary', 'expiry', 'deletes'];
+const destructive: readonly Habit[] = ['forgets', 'filters', 'policies', 'diary', 'expiry', 'deletes', 'keys'];
 /** How often a client repeats a request whose outcome is unknown, or a filter that has missed a node. */
 const triesMax = 6;
 /** The space is gone, or the request needs a finalized upgrade. */
@@ -79,6 +80,7 @@ export class Clients {
     this.#drafts = new Drafts(random.fork('drafts'), habits, () => target.epochMs + target.nowMs());
     this.#spaces = [...journal.spaces.keys()];
     const changesPolicy = (['policies', 'diary', 'expiry'] as const).find((habit) => this.#has(habit)) ?? 'policies';
+    const keyClients = new KeyClients({ target, journal, random, habits }, this.#drafts);
     const moves: readonly Move[] = [
       [undefined, 30, (space, node) => this.#storeNew(space, node, 1)],
       ['batches', 3, (space, node) => this.#storeNew(space, node, 2 + random.below(random.chance(0.1) ? 150 : 8))],
@@ -91,6 +93,7 @@ export class Clients {
       ['contests', 4, (_, node) => this.#resolveConflict(node)],
       ['reads', 14, (space, node) => this.#read(space, node)],
       ['searches', 1, (_, node) => this.#search(node)],
+      ['keys', 20, (space, node) => keyClients.move(space, node, this.#level())],
     ];
     // Each run favours other operations.
     this.#moves = moves

@@ -8,6 +8,8 @@ export const operations = [
   'correction',
   'vector',
   'forget',
+  'put',
+  'forget-key',
   'filter',
   'policy',
   'deletion',
@@ -56,6 +58,14 @@ export interface Forget extends Write {
   readonly id: string;
 }
 
+/** All attempts of a put, or without a draft, of the forget of a key. */
+export interface KeyWrite extends Write {
+  readonly key: string;
+  readonly draft?: Draft;
+  /** What a conditional put expects. */
+  readonly expected?: Shown | null | undefined;
+}
+
 /** All pages of a forget by filter. */
 export interface FilterForget extends Write {
   readonly filter: Filter;
@@ -77,6 +87,7 @@ export interface Deletion extends Call {
 /** What a read must return, as far as the space has it. */
 export type Scope =
   | { readonly kind: 'get'; readonly id: string }
+  | { readonly kind: 'key'; readonly key: string }
   /** `lastId` ends a page that is not the last. */
   | { readonly kind: 'list'; readonly lastId?: string }
   /** All pages of a list, each from any node. */
@@ -107,6 +118,7 @@ export interface Purge extends Call {
 export class SpaceJournal {
   readonly versions: Version[] = [];
   readonly forgets: Forget[] = [];
+  readonly keyWrites: KeyWrite[] = [];
   readonly filters: FilterForget[] = [];
   readonly policies: PolicyChange[] = [];
   readonly deletions: Deletion[] = [];

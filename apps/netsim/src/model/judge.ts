@@ -2,7 +2,8 @@
 import { checkHistory, checkLinearizability } from '@engram/cluster/testing';
 import { seconds } from '../checkers/checker.js';
 import { markOf, type Shown } from './api.js';
-import type { Call, Journal, Read, SpaceJournal, Store, Version } from './journal.js';
+import type { Call, Journal, Purge, Read, SpaceJournal, Store, Version } from './journal.js';
+import { isKeyed, KeyJudge } from './key-judge.js';
 import { outOfOrder } from './pages.js';
 import { recordHistoryOf } from './record-history.js';
 import { isAcknowledged, isFirm, matches, mayAct, SpaceModel, type Circumstances, type Span } from './space-model.js';
@@ -13,6 +14,8 @@ export const promises = {
   'stays-removed': 'What an acknowledged forget, filter or deletion has removed never comes back.',
   'nothing-invented': 'What is read was stored there before, once, by a request that was not refused.',
   'policy-holds': 'A space has the policy that was acknowledged last, or one that was requested since.',
+  'key-holds':
+    'A key has at most one memory, that of its latest put. Of the puts that expect one version, at most one succeeds.',
   'space-is-whole':
     'A list keeps to its order and filter, marks exactly the corrected memories, and its vectors have one dimension.',
   'quorum-has-it': 'A write that is acknowledged at quorum is on two disks at that moment.',
@@ -52,7 +55,7 @@ export function judge(journal: Journal, circumstances: Circumstances, settled?: 
     judged.stores();
     judged.policies();
     judged.replicas(last);
-    for (const purge of journal.purges) judged.purge(purge, purge.onDisks);
+    for (const purge of journal.purges) judged.purge(purge);
   }
   const records = recordHistoryOf(journal, circumstances);
   return [
@@ -76,6 +79,7 @@ class SpaceJudge {
   readonly #space: string;
   readonly #journal: SpaceJournal;
   readonly #model: SpaceModel;
+  readonly #keys: KeyJudge;
   readonly #circumstances: Circumstances;
   readonly #report: Report;
   readonly #byContent: ReadonlyMap<string, Version>;
@@ -92,6 +96,7 @@ class SpaceJudge {
     this.#model = new SpaceModel(journal, circumstances);
     this.#circumstances = circumstances;
     this.#report = report;
+    this.#keys = new KeyJudge(space, journal.keyWrites, this.#model, (atMs, text) => report('key-holds', atMs, text));
     this.#byContent = new Map(journal.versions.map((version) => [version.draft.content, version]));
   }
 
@@ -101,7 +106,9 @@ class SpaceJudge {
     this.#orderAndFilter(read, shown);
     // A backup can be of any moment.
     const isStale = read.restored ? this.#circumstances.takeovers !== undefined : this.#model.mayBeStale(read);
-    if (read.level === 'any' || (isStale && read.level !== 'settled')) return;
+    const isCurrent = read.level !== 'any' && (!isStale || read.level === 'settled');
+    this.#keys.read(read, isCurrent);
+    if (!isCurrent) return;
     const isSettled = read.level === 'settled';
     for (const version of shown) {
       const erasure = this.#model.erasureOf(version, { fromMs: read.startMs, untilMs: read.endMs }, isSettled);
@@ -120,6 +127,7 @@ class SpaceJudge {
   }
 
   stores(): void {
+    this.#keys.writes();
     for (const version of this.#journal.versions)
       for (const store of version.stores.filter(isAcknowledged)) {
         if (store.id !== version.id) this.#once('nothing-invented', version, store, `was stored as ${store.id} too`);
@@ -150,9 +158,10 @@ class SpaceJudge {
     }
   }
 
-  purge(purge: Call, onDisks: ReadonlyMap<string, string>): void {
+  purge(purge: Purge): void {
+    this.#keys.purge(purge);
     for (const version of this.#journal.versions) {
-      const file = onDisks.get(markOf(version.draft.content));
+      const file = purge.onDisks.get(markOf(version.draft.content));
       if (file === undefined || this.#journal.resolvedIds.has(version.id!)) continue;
       // A retry brings the text along, whether or not it is stored.
       if (version.stores.some(({ endMs }) => endMs >= purge.startMs)) continue;
@@ -164,7 +173,7 @@ class SpaceJudge {
 
   #versionsIn(read: Read): ReadonlySet<Version> {
     const versions = new Set<Version>();
-    for (const { id, content } of read.memories) {
+    for (const { id, content } of read.memories.filter((memory) => !isKeyed(memory))) {
       // The resolution of a conflict stores a version under the id with a number.
       if (this.#journal.resolvedIds.has(id.replace(/\.\d+$/, '')) && id.includes('.')) continue;
       const version = this.#byContent.get(content);
@@ -183,7 +192,7 @@ class SpaceJudge {
 
   #isIn(version: Version, { scope }: Read): boolean {
     const { id, draft } = version;
-    if (id === undefined) return false;
+    if (id === undefined || scope.kind === 'key') return false;
     if (scope.kind === 'get') return id === scope.id;
     if (scope.kind === 'pages') return scope.filter === undefined || matches(version, scope.filter);
     if (scope.kind === 'list') return scope.lastId === undefined || id <= scope.lastId;

@@ -36,3 +36,4 @@ export {
   type ForgetMatchingRequest,
   type ForgottenStep,
 } from './erasure/erasure-operations.js';
+export { KeyLocks } from './engine/key-locks.js';

@@ -77,7 +77,8 @@ export function httpApi(url: string, consistency?: Consistency): NodeApi {
     return read.outcome === 'refused' && read.code.endsWith('_not_found') ? { outcome: 'ok', result: nothing } : read;
   };
   const find = (asked: Promise<Outcome<Found>>) => orNothing(asked, { memories: [], partial: false });
-  const target = (space: string, { ack }: WriteTerms): string => `space=${space}${ack ? `&ack=${ack}` : ''}`;
+  const target = (space: string, { ack, ifVersion }: WriteTerms): string =>
+    `space=${space}${ack ? `&ack=${ack}` : ''}${ifVersion === undefined ? '' : `&if_version=${ifVersion ?? 'none'}`}`;
   const nothing = (): undefined => undefined;
   return {
     store: (space, draft, terms) =>
@@ -90,10 +91,9 @@ export function httpApi(url: string, consistency?: Consistency): NodeApi {
             item.error ? failureOf(item.error) : ({ outcome: 'ok', result: storedOf(item) } as const),
           ),
       ),
-    forget: (space, id, terms) =>
-      call(['DELETE', `/memory/${id}?${target(space, terms)}`], (_, headers) => ({
-        reached: /reached=(\w+)/.exec(headers.get('x-engram-durability')!)![1] as Written['reached'],
-      })),
+    forget: (space, id, terms) => call(['DELETE', `/memory/${id}?${target(space, terms)}`], writtenOf),
+    forgetKey: (space, key, terms) =>
+      call(['DELETE', `/keyed-memory?key=${key}&${target(space, terms)}`, undefined, terms.idempotencyKey], writtenOf),
     forgetMatching: (space, filter, cursor) =>
       call(
         ['POST', `/spaces/${space}/forget`, { ...filter, confirm: true, cursor }],
@@ -112,13 +112,8 @@ export function httpApi(url: string, consistency?: Consistency): NodeApi {
       call(['DELETE', `/spaces/${space}?dry_run=true`], ({ generation }: { generation: number }) => generation),
     deleteSpace: (space, generation) =>
       call(['DELETE', `/spaces/${space}${generation === undefined ? '' : `?generation=${generation}`}`], nothing),
-    get: (space, id) =>
-      find(
-        call(['GET', `/memory/${id}?space=${space}`], (memory: WireMemory, headers) => ({
-          memories: [shown(memory)],
-          partial: isPartial(headers),
-        })),
-      ),
+    get: (space, id) => find(call(['GET', `/memory/${id}?space=${space}`], oneFound)),
+    getKey: (space, key) => find(call(['GET', `/keyed-memory?key=${key}&space=${space}`], oneFound)),
     list: (space, terms) =>
       find(
         call(['GET', `/memory?space=${space}&${listQuery(terms)}`], (memories: readonly WireMemory[], headers) => ({
@@ -221,6 +216,13 @@ function listQuery(terms: ListTerms | undefined): string {
 
 const shown = ({ memory_space: space, id, content }: WireMemory) => ({ space, id, content });
 const storedOf = ({ id, durability }: WireStored): Stored => ({ id, reached: durability.reached });
+const writtenOf = (_: unknown, headers: Headers): Written => ({
+  reached: /reached=(\w+)/.exec(headers.get('x-engram-durability')!)![1] as Written['reached'],
+});
+const oneFound = (memory: WireMemory, headers: Headers): Found => ({
+  memories: [shown(memory)],
+  partial: isPartial(headers),
+});
 const isPartial = (headers: Headers): boolean => headers.has('x-engram-partial');
 const failureOf = ({ code, indeterminate }: WireError): Failure => ({
   outcome: indeterminate === true ? 'unknown' : 'refused',

@@ -1,0 +1,41 @@
+import { ClusterDriver } from '@engram/cluster/node';
+import { patched } from '@engram/cluster/testing';
+import { slotOfKey } from '@engram/memory/internal/node';
+import { expect, onTestFinished, test } from 'vitest';
+import { answer, formed } from './asking.js';
+
+const space = 'notes';
+const put =
+  (key: string, content: string, options = {}) =>
+  (memory) =>
+    memory.store({ space, content, tags: [], metadata: { 'engram.key': key } }, options);
+const texts = async (memory) =>
+  (await memory.list(space, { limit: 9, consistency: 'any' })).memories.map(({ content }) => content).sort();
+
+test('keys need format 5 and a majority, and a diverged put is hidden, and loses against later writes', async () => {
+  const { cluster, primary, follower } = await formed();
+  const ask = (machine, request) => answer(cluster, machine, request);
+  await ask(primary, (memory) => memory.setSpacePolicy(space, { partitionPolicy: 'available', ack: 'local' }));
+  for (const key of ['city', 'plan'])
+    expect((await ask(primary, put(key, `old ${key}`))).durability.requested).toBe('quorum');
+
+  cluster.world.network.partition([[primary.id], cluster.machines.flatMap(({ id }) => (id === primary.id ? [] : id))]);
+  const failing = ['city', 'city', 'plan'].map((key) =>
+    primary.process.request(3_000, put(key, 'diverged')).catch(({ details }) => details.indeterminate === true),
+  );
+  await cluster.run(100, () => false);
+  expect(await ask(primary, texts)).toEqual(['old city', 'old plan']);
+  expect((await ask(primary, (memory) => memory.get(space, slotOfKey('city')))).content).toBe('old city');
+  expect(await cluster.settle(Promise.all(failing))).toEqual([true, false, true]);
+  await expect(ask(primary, put('other', 'alone'))).rejects.toMatchObject({ code: 'unavailable' });
+
+  await ask(follower, put('city', 'new city'));
+  await ask(follower, (memory) => memory.forget(space, slotOfKey('plan')));
+  cluster.world.network.heal();
+  await cluster.run(3_000, () => false);
+  expect(await cluster.run(30_000, () => cluster.isSettled)).toBe(true);
+  for (const machine of cluster.machines) expect(await ask(machine, texts)).toEqual(['new city']);
+
+  onTestFinished(patched(ClusterDriver.prototype, 'mayWrite', () => (format) => format < 5));
+  await expect(ask(follower, put('city', 'early'))).rejects.toMatchObject({ code: 'precondition_failed' });
+});

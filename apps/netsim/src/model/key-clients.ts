@@ -1,0 +1,89 @@
+/** The moves of clients that put, get and forget a few keys. */
+import type { Consistency, Outcome, Shown, Written, WriteTerms } from './api.js';
+import type { ClientsOptions } from './clients.js';
+import type { Drafts } from './drafts.js';
+import type { KeyWrite } from './journal.js';
+
+const keys = ['city', 'plan'];
+const triesMax = 5;
+
+export class KeyClients {
+  readonly #options: ClientsOptions;
+  readonly #drafts: Drafts;
+  #requests = 0;
+
+  constructor(options: ClientsOptions, drafts: Drafts) {
+    this.#options = options;
+    this.#drafts = drafts;
+  }
+
+  async move(space: string, node: string, level: WriteTerms): Promise<unknown> {
+    const { random } = this.#options;
+    const [key, dice] = [random.pick(keys), random.float()];
+    if (dice < 0.1) return this.#write(space, node, { key }, level);
+    if (dice < 0.45) return this.#put(space, node, key, level);
+    const found = await this.#get(
+      space,
+      node,
+      key,
+      random.pick(['linearizable', 'primary', 'primary', 'any'] as const),
+    );
+    if (dice < 0.7 || found === undefined) return;
+    // Rivals update what they have both read.
+    const nodes = random.chance(0.5) ? [node] : [node, this.#anyNode()];
+    return Promise.all(nodes.map((each) => this.#put(space, each, key, level, found[0] ?? null)));
+  }
+
+  #put(space: string, node: string, key: string, level: WriteTerms, expected?: Shown | null): Promise<void> {
+    const { content, tags, metadata } = this.#drafts.next(space, undefined);
+    const draft = { content, tags, metadata: { ...metadata, 'engram.key': key } };
+    return this.#write(space, node, { key, draft, expected }, level);
+  }
+
+  /** All attempts are one call. Only a request with an idempotency key is repeated. */
+  async #write(
+    space: string,
+    node: string,
+    what: Pick<KeyWrite, 'key' | 'draft' | 'expected'>,
+    level: WriteTerms,
+  ): Promise<void> {
+    const { target, journal, random } = this.#options;
+    const { key, draft, expected } = what;
+    const terms = { ...level, ...(random.chance(0.6) && { idempotencyKey: `put-${++this.#requests}` }) };
+    const call: KeyWrite = journal.begin([draft ? 'put' : 'forget-key'], node, what);
+    journal.of(space).keyWrites.push(call);
+    const send = (to: string): Promise<Outcome<Written>> =>
+      draft
+        ? target.api(to).store(space, draft, { ...terms, ifVersion: expected && expected.id })
+        : target.api(to).forgetKey(space, key, terms);
+    let sent = await send(node);
+    for (let tries = 1; terms.idempotencyKey && sent.outcome === 'unknown' && tries < triesMax; tries++) {
+      await target.sleep(1 + random.below(500));
+      const again = await send(this.#anyNode());
+      if (again.outcome === 'ok') sent = again;
+    }
+    if (sent.outcome === 'ok') call.reached = sent.result.reached;
+    journal.end(call, sent);
+  }
+
+  async #get(
+    space: string,
+    node: string,
+    key: string,
+    consistency: Consistency,
+  ): Promise<readonly Shown[] | undefined> {
+    const { target, journal } = this.#options;
+    const call = journal.begin(['read'], node, {});
+    const read = journal.end(call, await target.api(node, consistency).getKey(space, key));
+    if (read.outcome !== 'ok') return undefined;
+    const { memories, partial } = read.result;
+    journal
+      .of(space)
+      .reads.push({ ...call, scope: { kind: 'key', key }, level: partial ? 'any' : consistency, memories });
+    return memories;
+  }
+
+  #anyNode(): string {
+    return this.#options.random.pick(this.#options.target.nodes());
+  }
+}
