@@ -22,6 +22,7 @@ import { measurePatternsRestart } from './figures/patterns-restart.js';
 import { measureIdempotency } from './figures/idempotency.js';
 import { measureLongestTurn } from './figures/longest-turn.js';
 import { measurePurge } from './figures/purge.js';
+import { measurePuts } from './figures/puts.js';
 import { measureRamLimit } from './figures/ram-limit.js';
 import { measureRamPlan } from './figures/ram-plan.js';
 import { measureScatter } from './figures/scatter.js';
@@ -42,6 +43,7 @@ import { fullSizes, quickSizes, shortSizes, withMemories, BenchContext, type Siz
 const measurements: Readonly<Record<string, (world: BenchContext, parts: readonly string[]) => Promise<Figure>>> = {
   batch: measureBatch,
   idempotency: measureIdempotency,
+  puts: measurePuts,
   mixed: measureMixed,
   start: measureStart,
   agents: measureAgents,
