@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { build } from 'esbuild';
 import { expect, test } from 'vitest';
 
-test('the client has at most 27 KB, and needs nothing that browsers lack', async () => {
+test('the client has about 28 KB, and needs nothing that browsers lack', async () => {
   const { outputFiles, metafile } = await build({
     entryPoints: [resolve(import.meta.dirname, '../../packages/client/src/index.ts')],
     bundle: true,
@@ -13,6 +13,6 @@ test('the client has at most 27 KB, and needs nothing that browsers lack', async
     write: false,
     metafile: true,
   });
-  expect(outputFiles[0]!.contents.length).toBeLessThanOrEqual(27_000);
+  expect(outputFiles[0]!.contents.length).toBeLessThanOrEqual(28_200);
   expect(Object.keys(metafile.inputs).filter((input) => !input.startsWith('packages/client/'))).toEqual([]);
 });

@@ -79,6 +79,13 @@ test.each(Object.entries(stores))(
         () => node.recall('note', { minConfidence: number }),
         () => node.recall({ embedding: [number, 1] }),
         () => node.get(text),
+        async () => {
+          const { id } = await node.put(text, 'A fact');
+          expect(await node.getByKey(text)).toMatchObject({ id, metadata: { 'engram.key': text } });
+          await node.forgetByKey(text);
+          expect(await node.getByKey(text)).toBeUndefined();
+        },
+        () => node.put('fact', 'A fact', { ifVersion: text }),
         () => node.list({ tag: text }),
         () => node.list({ after: text }),
         () => node.list({ metadata: { [text]: text } }),

@@ -2,7 +2,7 @@
 import { describeValue, EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
 import { isPlainObject } from '@engram/kernel/internal/realms';
 import type { Memory } from '../../core/index.js';
-import { checkKey } from '../../core/metadata.js';
+import { checkKey, supersededBy } from '../../core/metadata.js';
 import { metadataKeys } from '../../core/reserved-names.js';
 import type { MemoryStore } from '../store-contract.js';
 import { isKeyed, isVersion, slotOf, slotOfKey } from './version-ids.js';
@@ -41,9 +41,18 @@ export function withKey<Draft extends WithMetadata>(draft: Draft, key: string): 
   return Object.assign({}, draft, { metadata: keyed });
 }
 
-/** @throws EngramError `invalid_argument` unless the memory has both a key and a version of it as its id, or neither */
+/**
+ * @throws EngramError `invalid_argument` unless the memory has both a key and a version of it as its id, or neither.
+ * A correction of a version is refused too, because it would outlive its key.
+ */
 export function checkKeyedId(memory: Memory): void {
   const [key, { id }] = [keyOf(memory), memory];
+  if (isVersion(supersededBy(memory) ?? ''))
+    throw invalid(
+      'metadata',
+      'supersedes the memory of a key',
+      'Put that key again, or forget its memory and store a new one.',
+    );
   if (key === undefined ? !isKeyed(id) : isVersion(id) && slotOf(id) === slotOfKey(key)) return;
   throw invalid(
     'id',

@@ -1,0 +1,100 @@
+import { EngramClient } from '@engram/client';
+import { createMemoryClient } from '@engram/rpc';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { RoutedNodes } from '../../../test/routed-nodes.js';
+
+let nodes: RoutedNodes;
+beforeAll(async () => void (nodes = await RoutedNodes.start(['n1', 'n2'])));
+afterAll(() => nodes.end());
+
+const key = '../ada & ü+';
+const textsOf = async (memory: EngramClient) => (await memory.list()).memories.map(({ content }) => content);
+const codeOf = (call: Promise<unknown>) =>
+  call.then(
+    () => 'ok',
+    ({ code }) => code,
+  );
+
+describe.each(['n1', 'n2'])('through %s', (name) => {
+  let spaces = 0;
+  function begin(options = {}) {
+    const [space, { url }] = [`${name}-${++spaces}`, nodes.get(name)];
+    nodes.place(space, 'n1', []);
+    return { space, url, memory: new EngramClient({ url, space, discover: false, ...options }) };
+  }
+
+  test.each([
+    ['key', (memory) => memory.forgetByKey(key)],
+    ['id', (memory, id) => memory.forget(id)],
+    ['filter', (memory) => memory.forgetMatching({ tag: 'new' }, { confirm: true })],
+  ])('a key has one memory, and forgetting it by %s leaves none', async (_, forget) => {
+    const { memory } = begin();
+    await Promise.all(['Oslo', 'Graz'].map((city) => memory.put(key, `Lives in ${city}`)));
+    const last = await memory.put(key, 'Lives in Turin', { tags: ['new'] });
+    expect(await memory.getByKey(key)).toEqual(last);
+    expect((await memory.recall('lives')).memories.map((hit) => hit.memory)).toEqual([last]);
+    await forget(memory, last.id);
+    expect([await memory.getByKey(key), await textsOf(memory)]).toEqual([undefined, []]);
+    expect(await codeOf(memory.put(key, 'Back', { ifVersion: last.id }))).toBe('version_conflict');
+    expect(await codeOf(memory.put(key, 'Back', { ifVersion: null }))).toBe('ok');
+  });
+
+  test('one of two puts that expect the same version succeeds', async () => {
+    const { memory } = begin();
+    const { id } = await memory.put(key, 'free');
+    const codes = await Promise.all(['pro', 'team'].map((plan) => codeOf(memory.put(key, plan, { ifVersion: id }))));
+    expect(codes.sort()).toEqual(['ok', 'version_conflict']);
+  });
+
+  test('a late retry undoes no later put', async () => {
+    const sent = [];
+    const { memory } = begin({ fetch: (...request) => (sent.push(request), fetch(...request)) });
+    await memory.put(key, 'first');
+    await memory.forgetByKey(key);
+    const { id } = await memory.put(key, 'second', { ifVersion: null });
+    await memory.put(key, 'third', { ifVersion: id });
+    const again = await Promise.all(sent.map((request) => fetch(...request)));
+    expect(again.map(({ status }) => status)).toEqual([200, 204, 409, 200]);
+    expect((await again[2].json()).error.indeterminate).toBe(true);
+    expect(await textsOf(memory)).toEqual(['third']);
+  });
+
+  test('an import keeps the key, and brings no earlier version back', async () => {
+    const [{ memory }, { memory: copy }] = [begin(), begin()];
+    const { id, content, metadata } = await memory.put(key, 'exported');
+    await copy.remember(content, { id, metadata });
+    await copy.put(key, 'changed', { ifVersion: id });
+    expect(await codeOf(copy.remember(content, { id, metadata }))).toBe('id_forgotten');
+    const wrong = [
+      copy.remember(content, { id }),
+      copy.remember(content, { metadata }),
+      copy.remember(content, { metadata: { 'engram.supersedes': id } }),
+      copy.put('other', content, { ifVersion: id }),
+      ...['', 'ü'.repeat(513), '\ud800', undefined].flatMap((odd) => [copy.put(odd, content), copy.forgetByKey(odd)]),
+    ];
+    expect(await Promise.all(wrong.map(codeOf))).toEqual(wrong.map(() => 'invalid_argument'));
+  });
+
+  test('the last put of a batch stays, and pages meet a key once while it is put', async () => {
+    const { memory, space, url } = begin();
+    const body = JSON.stringify(['a', 'b', 'c'].flatMap((content) => ['x', 'y'].map((key) => ({ key, content }))));
+    const headers = { 'content-type': 'application/json' };
+    await (await fetch(`${url}/api/v1/memory/batch?space=${space}`, { method: 'POST', headers, body })).text();
+    expect(await textsOf(memory)).toEqual(['c', 'c']);
+    const { next } = await memory.list({ limit: 1 });
+    for (const each of ['x', 'y']) await memory.put(each, 'd');
+    expect((await memory.list({ after: next })).memories).toHaveLength(1);
+  });
+
+  test('gRPC puts, gets and forgets by key', async () => {
+    const [memorySpace, client] = [begin().space, createMemoryClient({ address: nodes.get(name).grpcAddress })];
+    onTestFinished(() => client.close());
+    const put = (metadata) =>
+      codeOf(client.store({ draft: { memorySpace, content: 'tea', metadata }, ifVersion: 'none' }));
+    const keyed = { 'engram.key': key };
+    expect([await put(keyed), await put(keyed), await put({})]).toEqual(['ok', 'version_conflict', 'invalid_argument']);
+    expect((await client.get({ memorySpace, key })).memory.content).toBe('tea');
+    await client.forget({ memorySpace, key });
+    expect(await codeOf(client.get({ memorySpace, key }))).toBe('memory_not_found');
+  });
+});

@@ -1,0 +1,68 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { systemClock } from '@engram/kernel/node';
+import fc from 'fast-check';
+import { expect, onTestFinished, test } from 'vitest';
+import { cases } from '../../../../../test-tier.js';
+import { sumOf } from '../../../test/fingerprints.js';
+import { simulatedDatabase, SimulatedTables } from '../../testing/index.js';
+import { openMemories } from '../memories.js';
+import { openMemoryStore } from '../memory-store.js';
+import { nextVersion, slotOfKey } from './version-ids.js';
+
+const space = 'facts';
+const slot = slotOfKey('city');
+const first = nextVersion(slot, undefined, 9, 9n);
+/** From early to late: the count decides, then the epoch, then the stamp. */
+const versions = [
+  first,
+  nextVersion(slot, first, 1, 8n),
+  nextVersion(slot, first, 2, 1n),
+  nextVersion(slot, first, 2, 2n),
+];
+
+test('in any order, and through restarts, a store keeps only the latest record of a key', async () => {
+  const step = fc.record({ at: fc.nat(3), forgets: fc.boolean(), restarts: fc.boolean() });
+  const property = fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 6 }), async (steps) => {
+    const tables = new SimulatedTables();
+    const open = () =>
+      openMemoryStore({
+        directory: 'unused',
+        database: simulatedDatabase(tables, { clock: systemClock, commitMs: () => 0 }),
+      });
+    let store = await open();
+    for (const { at, forgets, restarts } of steps) {
+      const memory = { space, id: versions[at], content: 'Porto', tags: [], confidence: 1, whenMs: 1, storedAtMs: 1 };
+      store.merge([forgets ? { kind: 'forget', space, id: memory.id, atMs: 1 } : { kind: 'store', memory }]);
+      if (restarts) store = await store.close().then(open);
+    }
+    const latest = Math.max(...steps.map(({ at }) => at));
+    const ids = steps.some(({ at, forgets }) => forgets && at === latest) ? [] : [versions[latest]];
+    const records = store.fingerprints([space], '', 10);
+    expect(records.map(({ id }) => id)).toEqual([versions[latest]]);
+    expect(store.digests.of(0)).toBe(sumOf(records));
+    expect(store.space(space)).toMatchObject({ memories: ids.length, forgotten: 1 - ids.length });
+    expect(store.recall([space], { text: 'Porto' }).hits.map(({ memory }) => memory.id)).toEqual(ids);
+    expect(store.held.lookup(space, slot).memory?.id).toBe(ids[0]);
+    await store.close();
+  });
+  await fc.assert(property, { numRuns: cases(200) });
+});
+
+test('keys outlast a restart from a segment, and a full store still replaces their memories', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'engram-keyed-'));
+  const open = () => openMemories({ directory, maxMemories: 600 });
+  let memories = await open();
+  onTestFinished(() => memories.close().then(() => rm(directory, { recursive: true })));
+  await Promise.all(Array.from({ length: 1_200 }, (_, at) => memories.put(`k${at % 600}`, `value ${at}`)));
+  await expect(memories.put('more', 'text')).rejects.toMatchObject({ code: 'capacity_exhausted' });
+  await memories.forgetByKey('k0');
+  memories = await memories.close().then(open);
+  await expect(memories.put('k1', 'text', { ifVersion: null })).rejects.toMatchObject({ code: 'version_conflict' });
+  await memories.put('k0', 'again', { ifVersion: null });
+  await memories.put('k1', 'changed', { ifVersion: memories.getByKey('k1').id });
+  memories = await memories.close().then(open);
+  expect(['k0', 'k1', 'k2'].map((key) => memories.getByKey(key).content)).toEqual(['again', 'changed', 'value 602']);
+  expect(memories.list({ limit: 1_000 }).memories).toHaveLength(600);
+});
