@@ -37,7 +37,11 @@ describe('a cluster of whole nodes under power cuts, kills, partitions and slow 
     ['a decommissioned node restarts without a map, and is switched off', 93375],
     ['a node is killed while it deletes its provisional writes, and purges later', 94026],
     ['a node is decommissioned while another is being replaced, and a disk is lost', 94054],
-  ])('%s', async (_story, seed) => expectToPass(await reportOf(seed)));
+  ])('%s', async (_story, seed) => {
+    // These seeds tell their stories without keys.
+    const habits = storm(seed).memories!.habits.filter((habit) => habit !== 'keys');
+    expectToPass((await runCluster(storm(seed, { habits }))).report);
+  });
 
   // An older disk has its own scenario: beside the lost one, it would leave no sound majority.
   test('with every operation and every fault at once', async () => {

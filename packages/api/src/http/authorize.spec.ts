@@ -74,9 +74,9 @@ test('only these routes are open, and only these need less than the role operato
   expect(needing('nothing')).toBe('livez readyz root');
   expect(needing('describe')).toBe('getSpace listSpaces');
   expect(needing('read')).toBe(
-    'clusterConflicts getMemory getMemoryHistory listMemories listPatterns mcp recall recallByQuery recallStream recallStreamByQuery runConsolidation',
+    'clusterConflicts getByKey getMemory getMemoryHistory listMemories listPatterns mcp recall recallByQuery recallStream recallStreamByQuery runConsolidation',
   );
-  expect(needing('write')).toBe('forgetMatching forgetMemory storeBatch storeMemory');
+  expect(needing('write')).toBe('forgetByKey forgetMatching forgetMemory storeBatch storeMemory');
   expect(needing('manage')).toBe('deleteSpace resolveConflicts setSpacePolicy');
   expect(needing('keys')).toBe('acceptAudit auditLog createKey listKeys revokeKey rotateKey');
   expect(needing('monitor').split(' ')).toEqual([
