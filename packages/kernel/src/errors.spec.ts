@@ -8,7 +8,7 @@ describe('codes', () => {
     expect(codes.map(([code]) => code)).toEqual(
       (
         'invalid_argument unknown_field invalid_options invalid_config space_not_found memory_not_found node_not_found key_not_found route_not_found method_not_allowed host_not_allowed ' +
-        'unauthenticated forbidden id_conflict id_forgotten precondition_failed runs_alone idempotency_conflict embedding_dimension_mismatch payload_too_large unsupported_media_type overloaded ' +
+        'unauthenticated forbidden id_conflict id_forgotten precondition_failed runs_alone version_conflict idempotency_conflict embedding_dimension_mismatch payload_too_large unsupported_media_type overloaded ' +
         'capacity_exhausted disk_full log_failed log_damaged store_damaged data_directory_locked not_ready shutting_down deadline_exceeded ' +
         'unavailable not_primary copy_behind discovery_failed address_in_use assertion_failed internal'
       ).split(' '),

@@ -117,12 +117,12 @@ export function checkMetadataKeys(memory: Pick<Memory, 'id' | 'metadata'>): void
   const { supersedes, expiresAt } = metadataKeys;
   for (const [key, value] of Object.entries(memory.metadata ?? {})) {
     if (!key.startsWith('engram.')) continue;
-    const is = `${describeValue(key)} is ${describeValue(value)}`;
+    const is = (): string => `${describeValue(key)} is ${describeValue(value)}`;
     if (key === supersedes) {
       const id = supersededBy(memory);
-      if (id === undefined || id === memory.id) refuse(is, 'Name the id of another memory of the same space.');
+      if (id === undefined || id === memory.id) refuse(is(), 'Name the id of another memory of the same space.');
     } else if (key === expiresAt) {
-      if (expiryOf(memory) === undefined) refuse(is, 'Write a time like 2027-05-01T09:00:00Z.');
+      if (expiryOf(memory) === undefined) refuse(is(), 'Write a time like 2027-05-01T09:00:00Z.');
     } else if (key === metadataKeys.key) checkKey(value);
     else
       refuse(

@@ -37,7 +37,9 @@ export function withKey<Draft extends WithMetadata>(draft: Draft, key: string): 
   checkKey(key);
   const { metadata = {} } = draft;
   if (!isPlainObject(metadata)) throw invalid('metadata', 'must be a plain object', 'Pass one, or leave it out.');
-  const keyed = { ...metadata, [metadataKeys.key]: key };
+  // A field that is added after a spread gives each object a hidden class of its own.
+  const keyed = { [metadataKeys.key]: key, ...metadata };
+  keyed[metadataKeys.key] = key;
   return Object.assign({}, draft, { metadata: keyed });
 }
 
