@@ -14,6 +14,7 @@ test.each([
   ['Ines leaves the company in spring', ['Ines', 'leaves', 'company', 'spring'].join(filler), false],
   ['Ines leaves the company', `Ines${filler}company${filler}Ines leaves the company`, true],
   ['客户每年支付四万八千元', '记住，客户每年支付四万八千元。', true],
+  ['OpenTofu replaces CloudFormation', 'opentofu replaces cloudformation', true],
   ['Tabs', 'Tabs', false],
 ])('%j in %j: %s', (fact, text, isRestated) =>
   expect(restating(text, termsOf)(wordingOf(fact, termsOf))).toBe(isRestated),

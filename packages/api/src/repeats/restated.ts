@@ -12,11 +12,11 @@ const termsMin = { fact: 2, sentence: 5 };
 /** How many of the terms have to recur. An amount or a code says more than a word. */
 const shares = { plain: 0.8, withFigure: 0.6 };
 
-/** 48 000, 48,000 and 48000 are one number. */
-const ungrouped = (text: string): string => text.replace(/(?<=\d)[ ,.'’\u00a0\u202f](?=\d{3}(?!\d))/g, '');
+/** 48 000, 48,000 and 48000 are one number. A capital would split a name such as OpenTofu. */
+const folded = (text: string): string => text.toLowerCase().replace(/(?<=\d)[ ,.'’\u00a0\u202f](?=\d{3}(?!\d))/g, '');
 
 export function wordingOf(fact: string, termsOf: TermsOf): Wording {
-  const text = ungrouped(textStart(statementOf(fact), factCharactersMax));
+  const text = folded(textStart(statementOf(fact), factCharactersMax));
   const [whole, ...sentences] = [text, ...text.split(/[.!?;]\s|[\n。]/)].map((each) => [...new Set(termsOf(each))]);
   if (whole!.length < termsMin.fact) return [];
   return [whole!, ...sentences.filter(({ length }) => length >= termsMin.sentence && length < whole!.length)];
@@ -24,7 +24,7 @@ export function wordingOf(fact: string, termsOf: TermsOf): Wording {
 
 /** Reads the text once, for any number of facts. */
 export function restating(text: string, termsOf: TermsOf): (fact: Wording) => boolean {
-  const terms = ungrouped(text)
+  const terms = folded(text)
     .split('\n')
     .flatMap((line) => termsOf(line));
   const present = new Set(terms);

@@ -82,8 +82,12 @@ export async function notesAbout(search: Search, project: Project | undefined): 
     async (copies, at): Promise<Note[]> =>
       at < listedMax && corrected.has(textKey(copies[0]!.content)) ? stillHolding(search, copies, project) : copies,
   );
+  const best = notes.flatMap((copies) => copies.toSorted(byDoubt).slice(0, 1));
   return {
-    facts: notes.flatMap((copies) => copies.toSorted(byDoubt).slice(0, 1)).sort(byDoubt),
+    facts: [
+      ...best.filter((note) => isFactOf(project, note)).sort(byDoubt),
+      ...best.filter((note) => !isFactOf(project, note) && note.correctedBy === undefined),
+    ],
     isComplete: found.every(({ length }) => length < recalledMax),
   };
 }

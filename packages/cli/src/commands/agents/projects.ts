@@ -44,7 +44,7 @@ export function projectsCommand(program: Command, cli: Cli, exit: (code: number)
   subcommand(command.command('split'))
     .description('part this checkout from a project that it was copied from or merged with')
     .argument('<project>', 'its id or name')
-    .option('--take <ids...>', 'move these facts from that project to this one')
+    .option('--take <ids...>', 'move these facts here, and forget the exchanges of chats that have them')
     .action((named: string, options: ProjectsOptions) =>
       withClient(cli, options, async (client) => exit(await split(cli, client, named, options))),
     );
