@@ -111,7 +111,7 @@ const graph = new StateGraph(Annotation.Root({ user: Annotation<string>, city: A
 await graph.invoke({ user: 'ada', city: 'Porto' });
 await graph.invoke({ user: 'bo', city: 'Graz' });
 await graph.invoke({ user: 'ada', city: 'Lisbon' });
-console.log((await store.search(['users', 'ada'], { query: 'where does she live' })).map(({ value }) => value));
+console.log((await store.search(['users', 'ada'], { query: 'where she lives' })).map(({ value }) => value));
 
 /* It prints:
 [ { fact: 'Lives in Lisbon' } ]
