@@ -19,9 +19,12 @@ export interface Stamp extends BatchId {
   readonly receivedAtMs: number;
 }
 
-/** The place of a batch in the tree. */
-export interface Link extends BatchId {
+export interface Descent extends BatchId {
   readonly parent: BatchId;
+}
+
+/** The place of a batch in the tree. */
+export interface Link extends Descent {
   /** An ancestor that a quorum has acknowledged in its own epoch. */
   readonly committed: BatchId;
 }
@@ -43,7 +46,11 @@ export interface Image {
   readonly version: number;
   readonly rows: Rows;
   readonly receipts: Receipts;
+  /** The first batch of each recent epoch that led here, so that another replica can tell a fork. From format 5 on. */
+  readonly openings?: readonly Descent[] | undefined;
 }
+
+const openingsMax = 32;
 
 /** About how many expired rows one batch removes, so that it takes little time. */
 const removalsMax = 512;
@@ -145,8 +152,16 @@ export class StoreReplica {
         command.steps ? executeSequence(command.steps, execution) : execute(command, execution),
       ),
     );
-    this.#image = { head: { epoch, number, now, zeroAt, receivedAtMs }, version: execution.version, rows, receipts };
+    const [head, openings] = [{ epoch, number, now, zeroAt, receivedAtMs }, this.#openingsWith(batch)];
+    this.#image = { head, version: execution.version, rows, receipts, openings };
     return results;
+  }
+
+  #openingsWith({ epoch, number, parent, sharesRoom: isFormat5 }: Batch): Image['openings'] {
+    const { openings } = this.#image;
+    if (epoch === parent.epoch || !isFormat5) return openings;
+    const opening = { epoch, number, parent: { epoch: parent.epoch, number: parent.number } };
+    return [...(openings ?? []), opening].slice(-openingsMax);
   }
 
   #dropPassed(): void {

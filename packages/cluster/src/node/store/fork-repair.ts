@@ -3,7 +3,7 @@ import { replicasOf } from '@engram/placement/core';
 import type { LogEntry } from '@engram/replication';
 import { readPayload } from '@engram/replication/core';
 import { missedEpochsMax } from '../../core/recovery-plan.js';
-import { isAfter, type BatchId, type Link } from '../../core/store/store-replica.js';
+import { isAfter, type BatchId, type Descent, type Link } from '../../core/store/store-replica.js';
 import { answerPeers, callPeer } from '../calls/peer-calls.js';
 import { join32 } from '../storage/snapshot-parts.js';
 import { decodeLink, kindOf } from './store-codec.js';
@@ -16,7 +16,7 @@ const keptMs = 30_000;
  * Whether a batch ranks above a committed one without descending from it, although nobody has ordered a recovery since. Only a
  * primary that has lost data writes such a batch, and only a recovery raises the epoch so far.
  */
-export function dropsCommitted(link: Link, head: BatchId, epoch: number): boolean {
+export function dropsCommitted(link: Descent, head: BatchId, epoch: number): boolean {
   const isRecovered = Math.max(epoch, link.epoch) - head.epoch > missedEpochsMax / 2;
   return isAfter(link, head) && isAfter(head, link.parent) && !isRecovered;
 }
@@ -32,6 +32,7 @@ export class ForkRepair {
   constructor(ports: StorePorts) {
     this.#ports = ports;
     answerPeers(ports.node, 'StoreImage', (request) => this.#partFor(request));
+    ports.state.checkImage = (partition, { openings = [] }) => this.#keepCommitted(partition, openings);
   }
 
   /**
@@ -98,8 +99,8 @@ export class ForkRepair {
     await this.#last;
   }
 
-  /** Stops the node before it logs a batch that would cost it committed writes. */
-  #keepCommitted(partition: number, links: readonly Link[]): void {
+  /** Stops the node before it takes a batch or an image that would cost it committed writes. */
+  #keepCommitted(partition: number, links: readonly Descent[]): void {
     const { state, node } = this.#ports;
     const [{ head }, epoch] = [state.replicaOf(partition).image, node.driver.map()?.table[partition]?.epoch ?? 0];
     if (!links.some((link) => dropsCommitted(link, head, epoch))) return;

@@ -250,7 +250,7 @@ export function decodeBatch(bytes: Uint8Array, receivedAtMs: number): Batch {
   };
 }
 
-export function encodeImage({ head, version, rows, receipts }: Image): Buffer[] {
+export function encodeImage({ head, version, rows, receipts, openings }: Image): Buffer[] {
   const { keys } = rows;
   const parts: Buffer[] = [];
   const begin = (length: number, rowsSoFar: number): Writer => {
@@ -258,7 +258,7 @@ export function encodeImage({ head, version, rows, receipts }: Image): Buffer[] 
     parts.push(writer.bytes);
     return writer.number(rowsSoFar === keys.length ? parts.length : 0);
   };
-  const rest = JSON.stringify([head.now, head.zeroAt, version, receipts.save()]);
+  const rest = JSON.stringify([head.now, head.zeroAt, version, receipts.save(), ...(openings ? [openings] : [])]);
   begin(4 + rest.length, 0).text(rest);
   for (let [from, to] = [0, 0]; from < keys.length; ) {
     let length = 0;
@@ -278,12 +278,13 @@ export class ImageDecoder {
     const reader = new Reader(part, mark.length + 1);
     const [id, index, parts] = [reader.id(), reader.number(), reader.number()];
     if (index === 0) {
-      const [now, zeroAt, version, receipts] = JSON.parse(reader.text());
+      const [now, zeroAt, version, receipts, openings] = JSON.parse(reader.text());
       this.#image = {
         head: { ...id, now, zeroAt, receivedAtMs },
         version,
         rows: new Rows(),
         receipts: new Receipts(receipts),
+        openings,
       };
       this.#parts = 0;
     }

@@ -1,5 +1,5 @@
 import { nowMs, type Clock } from '@engram/kernel';
-import { StoreReplica } from '../../core/store/store-replica.js';
+import { StoreReplica, type Image } from '../../core/store/store-replica.js';
 import { decodeBatch, encodeBatch, encodeImage, ImageDecoder, kindOf } from './store-codec.js';
 
 /** The store's replicas on this node, as the log and the snapshots fill them. */
@@ -7,6 +7,8 @@ export class StoreState {
   /** Only partitions that the store has used. */
   readonly replicas = new Map<number, StoreReplica>();
   onFirstUse: (() => void) | undefined;
+  /** Throws for an image that must not replace the present one. */
+  checkImage: ((partition: number, image: Image) => void) | undefined;
   readonly #clock: Clock;
   readonly #arriving = new Map<number, ImageDecoder>();
 
@@ -30,6 +32,7 @@ export class StoreState {
     const decoder = this.#arriving.get(partition) ?? new ImageDecoder();
     this.#arriving.delete(partition);
     const image = decoder.add(bytes, nowMs(this.#clock));
+    if (image) this.checkImage?.(partition, image);
     if (image) this.replicaOf(partition).install(image);
     else this.#arriving.set(partition, decoder);
     return true;
