@@ -129,15 +129,17 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     const { dataDirectory, random, ports } = options;
     if (parts.log.recovery.nextLsn > 1) await checkPromises(dataDirectory, ports?.files);
     const format = (await recordedFormat(dataDirectory, ports?.files)) ?? 1;
-    return new ClusterDriver(
-      parts,
-      await openStateStore(join(dataDirectory, promisesIn), random.fork('storage'), {
-        fileSystem: ports?.files,
-        clock: ports?.clock,
-      }),
-      options,
-      format,
-    );
+    const state = await openStateStore(join(dataDirectory, promisesIn), random.fork('storage'), {
+      fileSystem: ports?.files,
+      clock: ports?.clock,
+    });
+    try {
+      parts.state.checkComplete?.(state.copyRecords());
+    } catch (error) {
+      await state.close();
+      throw error;
+    }
+    return new ClusterDriver(parts, state, options, format);
   }
 
   private constructor(parts: ReplicatedParts, state: StateStore, options: ReplicatedNodeOptions, format: number) {

@@ -119,5 +119,5 @@ export { peerKeysOf } from './tls/key-tls.js';
 export { lostMajorityReason } from './watch/majority-watch.js';
 export { Advice } from './advice/advice.js';
 export { remedies } from './advice/remedies.js';
-export { checkLogExists, incompleteDirectory } from './storage/missing-files.js';
+export { checkLogExists, hasLog, incompleteDirectory } from './storage/missing-files.js';
 export { probationReason } from './watch/redundancy-watch.js';

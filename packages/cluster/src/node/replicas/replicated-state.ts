@@ -1,5 +1,5 @@
 import type { LogEntry } from '@engram/replication';
-import type { AppliedEntry, ReviewedEntry } from '@engram/replication/core';
+import type { AppliedEntry, ReplicaRecord, ReviewedEntry } from '@engram/replication/core';
 import type { ReplicaContents } from './replica-contents.js';
 
 /**
@@ -25,6 +25,8 @@ export interface ReplicatedState {
   remove(partition: number): Promise<boolean>;
   /** Throws for an operation that `apply` could not apply, so that it never enters the log. @default none is refused */
   check?(operation: Uint8Array): void;
+  /** Called at the start. Throws if the state lacks entries that the replica records count. @internal */
+  checkComplete?(records: readonly ReplicaRecord[]): void;
   /** Returns a promise if these entries must not enter the log yet. The whole log waits, and refuses them if it rejects. @internal */
   prepareFor?(entries: readonly LogEntry[]): Promise<void> | undefined;
   /**

@@ -4,12 +4,12 @@ import types from 'node:util/types';
 import { crc32 } from 'node:zlib';
 import { EngramError, type Hlc, type NodeId } from '@engram/kernel';
 import { createWhole, nodeFileSystem, type LogFileSystem, type WriteAheadLog } from '@engram/replication';
-import { readPayload, type AppliedEntry } from '@engram/replication/core';
+import { readPayload, type AppliedEntry, type ReplicaRecord } from '@engram/replication/core';
 import { copyOf } from '../calls/payloads.js';
 import type { ReplicatedState, StateSnapshot, StateStorage } from '../replicas/replicated-state.js';
 import type { Entry, KeyRange, StateMachine } from '../state-machine.js';
 import { Inventory } from './inventory.js';
-import { incompleteDirectory } from './missing-files.js';
+import { incompleteDirectory, needsCheckpoint, type LoggedRun } from './missing-files.js';
 import type { SlowSnapshots } from './slow-snapshots.js';
 import { join32, partOf, ReceivedChunks, snapshotOf, split32 } from './snapshot-parts.js';
 
@@ -47,6 +47,8 @@ export class CheckpointedState implements ReplicatedState {
   /** The one that has left `#merged`, and is being written. */
   #savingMerged: number | undefined;
   readonly #checkpoints = new Map<number, { readonly lsn: number; readonly bytes: number }>();
+  /** For each partition without a checkpoint, the last run of consecutive entries that the log had at the start. */
+  readonly #logged = new Map<number, LoggedRun>();
   /** By how much the log has grown since `durableLsn`. */
   #loggedBytes = 0;
   /** The state machine serves many calls at once, so it runs in the context of the start, and in that of no caller. */
@@ -79,6 +81,15 @@ export class CheckpointedState implements ReplicatedState {
     await restored.#inventory.check(restored.#checkpoints, log.recovery);
     await restored.#replay(log);
     return restored;
+  }
+
+  /** Needs no inventory, so it also guards the directories of earlier formats. */
+  checkComplete(records: readonly ReplicaRecord[]): void {
+    for (const record of records) {
+      const { partition } = record;
+      if (!this.#checkpoints.has(partition) && needsCheckpoint(record, this.#logged.get(partition)))
+        throw incompleteDirectory(`The checkpoint ${join(this.#directory, String(partition))} is missing.`);
+    }
   }
 
   /** All entries up to this position are in checkpoints. */
@@ -207,7 +218,11 @@ export class CheckpointedState implements ReplicatedState {
   async #replay(log: WriteAheadLog): Promise<void> {
     const { firstLsn, nextLsn } = log.recovery;
     for await (const { lsn, entry } of log.read(firstLsn)) {
-      const { partition, payload } = entry;
+      const { partition, seq, payload } = entry;
+      if (!this.#checkpoints.has(partition)) {
+        const run = this.#logged.get(partition);
+        this.#logged.set(partition, { first: run && seq <= run.last + 1 ? Math.min(run.first, seq) : seq, last: seq });
+      }
       const read = readPayload(payload);
       if (read.kind === 'epoch-open' || lsn <= (this.#checkpoints.get(partition)?.lsn ?? 0)) continue;
       this.#loggedBytes += entryOverheadBytes + read.operation.length;

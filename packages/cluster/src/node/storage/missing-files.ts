@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
 import { nodeFileSystem, type LogFileSystem } from '@engram/replication';
+import { epochStartsMax, type ReplicaRecord } from '@engram/replication/core';
 import { clusterOfDirectory } from './formation-file.js';
 
 export function incompleteDirectory(complaint: string): EngramError {
@@ -36,4 +37,18 @@ export async function checkClusterIsNamed(directory: string, files: LogFileSyste
     throw incompleteDirectory(
       `This node has data of a cluster, but ${join(directory, 'cluster.json')} is missing or names none.`,
     );
+}
+
+/** The numbers of consecutive entries of one partition. */
+export interface LoggedRun {
+  readonly first: number;
+  readonly last: number;
+}
+
+/** Whether a replica has had an operation that its log lacks. Each entry is one, except the first of an epoch. */
+export function needsCheckpoint({ seq, lineage }: Pick<ReplicaRecord, 'seq' | 'lineage'>, run?: LoggedRun): boolean {
+  const lastMissing = run && run.last >= seq ? Math.min(seq, run.first - 1) : seq;
+  // The first step of a long history may stand for many epochs.
+  const steps = lineage.slice(lineage.length > epochStartsMax / 2 ? 1 : 0);
+  return steps.some(({ firstSeq }, at) => firstSeq < lastMissing && steps[at + 1]?.firstSeq !== firstSeq + 1);
 }

@@ -11,6 +11,7 @@ import {
 import { openMemoryStore, type MemoryStore } from '@engram/memory';
 import { canAllocate } from '@engram/memory/internal/node';
 import { nodeFileSystem, openWriteAheadLog } from '@engram/replication';
+import { checkProvisionalLogExists } from '../provisional/leaving-mark.js';
 import { makeRoomToStart } from '../disk/disk-reserve.js';
 import type { CommitLogFactory } from './commit-log.js';
 import type { EngineOptions } from './engine-types.js';
@@ -79,6 +80,7 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
     try {
       makeRoomForLog(store, options);
       await checkLogExists(directory, options.wal?.fileSystem);
+      if (options.commitLog) await checkProvisionalLogExists(directory.path, options.wal?.fileSystem ?? nodeFileSystem);
       const log = await openWriteAheadLog({
         // Replicas need the old entries at once. A node that runs alone verifies them while it serves.
         skipsApplied: options.commitLog ? undefined : { hlcHighWater: store.applied.hlc as Hlc },

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { SimulatedFileSystem } from '@engram/replication/testing';
 import { expect, onTestFinished, test } from 'vitest';
-import { LeavingMark } from './leaving-mark.js';
+import { checkProvisionalLogExists, LeavingMark } from './leaving-mark.js';
 
 async function start(files, view) {
   const driver = {
@@ -44,4 +44,15 @@ test('a disk that cannot take the mark delays the removal for a while, and gets 
 
   files.isFull = false;
   await expect.poll(() => files.list('/data')).toEqual(['decommissioned']);
+});
+
+test.each([
+  [['node.json'], undefined],
+  [['member', 'provisional/1.wal'], undefined],
+  [['member'], 'store_damaged'],
+  [['decommissioned', 'provisional/.DS_Store'], 'store_damaged'],
+])('with the files %j, the check of the provisional log throws %s', async (names, code) => {
+  const files = new SimulatedFileSystem();
+  for (const name of names) files.overwrite(`/data/${name}`, new Uint8Array());
+  expect(await checkProvisionalLogExists('/data', files).catch((error) => error.code)).toBe(code);
 });

@@ -1,6 +1,11 @@
 import { join } from 'node:path';
-import { refusedAsDecommissioned, refusedWhileLeaving, type ClusterDriver } from '@engram/cluster/internal/node';
-import type { EngramError, Log } from '@engram/kernel';
+import {
+  hasLog,
+  refusedAsDecommissioned,
+  refusedWhileLeaving,
+  type ClusterDriver,
+} from '@engram/cluster/internal/node';
+import { EngramError, type Log } from '@engram/kernel';
 import type { LogFileSystem } from '@engram/replication';
 
 const names = { staying: 'member', leaving: 'decommissioned' } as const;
@@ -103,6 +108,17 @@ export class LeavingMark {
       // The log reports a failing disk.
     }
   }
+}
+
+/** The mark is made after the log of provisional writes, so it shows that one must exist. Opening the log would create it anew. */
+export async function checkProvisionalLogExists(directory: string, files: LogFileSystem): Promise<void> {
+  const present = await files.list(directory);
+  const mark = Object.values(names).find((name) => present.includes(name));
+  const log = join(directory, 'provisional');
+  if (mark !== undefined && !(await hasLog(log, files)))
+    throw new EngramError('store_damaged', `The log of provisional writes in ${log} is missing.`, {
+      hint: `No other node has the writes that waited there, so put it back if you can. To start without them, delete what is left of it, and the file ${join(directory, mark)}.`,
+    });
 }
 
 /** Creates the file if it has neither name. */
