@@ -63,11 +63,18 @@ test.each(seeds(...range(Number(process.env['MAP_SEEDS'] ?? 8))))(
       for (const machine of machines) machine.isCutOff = false;
       await world.run(30_000);
       world.lossRate = lossRate;
-      if (random.chance(0.5)) world.loseTail(index);
+      const isDamaged = seed % 3 === 2;
+      if (isDamaged) world.damage(index, random.pick(['deleted', 'cut', 'corrupted']));
+      else if (random.chance(0.5)) world.loseTail(index);
       else random.pick(snapshots[index]!)();
       rewound.add(index);
       for (const machine of machines) machine.isCutOff = random.chance(0.4);
-      watch((maps[index] = await open(world, index, options)), index);
+      maps[index] = await open(world, index, options).catch((error) => {
+        if (!isDamaged || error.code !== 'store_damaged') throw error;
+        world.damage(index, 'deleted');
+        return open(world, index, options);
+      });
+      watch(maps[index], index);
     };
     for (let step = 0; step < 80; step++) {
       const index = random.below(3);

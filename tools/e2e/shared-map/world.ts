@@ -86,6 +86,20 @@ export class World {
     }
   }
 
+  /** A crash after which the files are gone, end within their header, or have one wrong bit. */
+  damage(index: number, how: 'deleted' | 'cut' | 'corrupted'): void {
+    this.crash(index);
+    const { files } = this.machines[index]!;
+    if (how === 'deleted') files.clear();
+    for (const [path, { text: whole }] of files) {
+      if (whole === '') continue;
+      const at = this.random.below(how === 'cut' ? 16 : whole.length);
+      const wrong = String.fromCharCode(whole.charCodeAt(at) ^ (1 << this.random.below(7)));
+      const text = whole.slice(0, at) + (how === 'cut' ? '' : wrong + whole.slice(at + 1));
+      files.set(path, { text, synced: text.length });
+    }
+  }
+
   /** What `openSharedMap` needs to run on a machine, until its next crash. */
   optionsOf(index: number): SharedMapOptions {
     const machine = this.machines[index]!;

@@ -3,9 +3,13 @@
  * dropped out before, or come back from an older copy of its disk. Survivors call `recover`,
  * one may crash meanwhile, and lost nodes may return. A write may be missing only if a report said so and no survivor had it.
  */
+import assert from 'node:assert/strict';
 import type { SweptRun } from '../../src/testing/sweep.js';
+import { playOfflineRecovery } from './offline-recovery.js';
 import { RecoveryReports } from './recovery-reports.js';
 import { keys, RecoveryWorld, type Node } from './recovery-world.js';
+import { playSecondCluster } from './second-cluster.js';
+import { playTroubledFormation } from './troubled-formation.js';
 
 type Outcome = Omit<SweptRun, 'scenario' | 'seed' | 'again'>;
 
@@ -16,9 +20,9 @@ export async function runRecoveryTrial({
   seed: number;
   transcript?: number;
 }): Promise<Outcome> {
-  const world = await RecoveryWorld.formed(seed, 2 + (seed % 5), {}, [60_000, 3_000, 0][seed % 3]);
+  const [story, world] = await storyOf(seed);
   const facts: Record<string, number> = {};
-  const violations = await play(world, (fact) => (facts[fact] = 1)).then(
+  const violations = await story(world, (fact) => (facts[fact] = 1)).then(
     () => [],
     (error: Error) => [error.message],
   );
@@ -26,7 +30,24 @@ export async function runRecoveryTrial({
   return { hash: world.hash(), violations, voidBecause: [], facts, lines };
 }
 
-async function play(world: RecoveryWorld, note: (fact: string) => void): Promise<void> {
+async function storyOf(seed: number): Promise<[typeof play, RecoveryWorld]> {
+  if (seed % 16 === 10) return [playSecondCluster, await RecoveryWorld.formed(seed, 1)];
+  if (seed % 16 === 2) return [playTroubledFormation, RecoveryWorld.unformed(seed, 3 + (seed % 3))];
+  const world = await RecoveryWorld.formed(seed, 2 + (seed % 5), {}, [60_000, 3_000, 0][seed % 3]);
+  return [seed % 8 === 6 ? playOfflineRecovery : (_, note) => play(world, note, seed % 8 === 0), world];
+}
+
+/** Neither a dry run, nor one that ends early, nor a wrong option may begin a recovery. */
+async function lookFirst(world: RecoveryWorld, node: Node, hasBegun: () => boolean): Promise<void> {
+  await assert.rejects(world.recover(node, { dryRun: 'yes' as never }), { code: 'invalid_options' });
+  await world
+    .recover(node, { dryRun: true, timeoutMs: 1 })
+    .catch(({ code }) => assert.equal(code, 'deadline_exceeded'));
+  await world.recover(node, { dryRun: true });
+  assert.ok(!hasBegun(), 'a dry run has begun a recovery');
+}
+
+async function play(world: RecoveryWorld, note: (fact: string) => void, looksFirst = false): Promise<void> {
   const random = world.world.random('recovery');
   const pasts = world.world.random('past of the survivor');
   const anyOf = <Item>(items: readonly Item[]): Item => items[random.below(items.length)]!;
@@ -88,6 +109,7 @@ async function play(world: RecoveryWorld, note: (fact: string) => void): Promise
       if (node !== spared && pasts.chance(0.2)) node.hangDisk(2_000);
       reports.listenTo(node);
     }
+    if (looksFirst) await lookFirst(world, spared, hasBegun);
     const { running } = world;
     const callers = [spared, ...world.running.filter(() => random.below(3) === 0)];
     const calls = callers.map((node) => node.within((handle) => handle.recover()));

@@ -25,13 +25,19 @@ export class RecoveryWorld extends Cluster<ReadableViews> {
     options: Partial<ClusterNodeOptions> = {},
     probationMs = 0,
   ): Promise<RecoveryWorld> {
-    const node = { policies: { partitions: 8 }, ...options };
-    const world = new RecoveryWorld(
-      { seed, nodes, node, stateMachine: () => new ReadableViews() },
-      { core: { probationMs } },
-    );
+    const world = RecoveryWorld.unformed(seed, nodes, options, probationMs);
     await world.expectWorking();
     return world;
+  }
+
+  static unformed(
+    seed: number,
+    nodes: number,
+    options: Partial<ClusterNodeOptions> = {},
+    probationMs = 0,
+  ): RecoveryWorld {
+    const node = { policies: { partitions: 8 }, ...options };
+    return new RecoveryWorld({ seed, nodes, node, stateMachine: () => new ReadableViews() }, { core: { probationMs } });
   }
 
   get running(): Node[] {

@@ -71,8 +71,11 @@ for (let seed = from; seed <= to; seed++) {
     });
   else if (values['turn-cores']) sweep.add({ ...runTurnCores(seed), scenario, seed, again });
   else if (values.recovery) sweep.add({ ...(await runRecoveryTrial(options)), scenario, seed, again });
-  else if (values.store) sweep.add({ ...(await runStoreTrial(options)), scenario, seed, again });
-  else if (values.clients) sweep.add({ ...(await runClientTrial(options)), scenario, seed, again });
+  else if (values.store) {
+    const report = await runStoreTrial(options);
+    excuses.push(report.excuse);
+    sweep.add({ ...report, scenario, seed, again });
+  } else if (values.clients) sweep.add({ ...(await runClientTrial(options)), scenario, seed, again });
   else if (values.turns) sweep.add({ ...(await runTurnTrial(options)), scenario, seed, again });
   else if (values.pods) await sweepPods(seed);
   else {

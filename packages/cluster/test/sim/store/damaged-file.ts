@@ -1,8 +1,9 @@
 import type { Random } from '@engram/kernel';
+import type { Store } from '../../../src/index.js';
 import { fileDamages } from '../../../src/testing/file-damage.js';
 import type { Ledger } from '../../../src/testing/ledger.js';
 import type { Nemesis } from '../../../src/testing/nemesis.js';
-import type { Cluster } from '../../../src/testing/simulate-cluster.js';
+import type { Cluster, Machine } from '../../../src/testing/simulate-cluster.js';
 import { dropBallast, storeBallast } from './ballast.js';
 
 const latestKeys = 8;
@@ -11,7 +12,7 @@ const latestKeys = 8;
  * All nodes are killed, and the primary loses a file or a part of one. The only other node with its latest writes returns last,
  * so the primary must notice the loss by itself.
  *
- * @param rest Keeps the clients from writing. A log cannot tell the loss of its last 200 ms from a crash.
+ * @param rest Keeps the clients from writing. `loseEndOfLog` takes the writes of the last 200 ms.
  */
 export async function damageFileInOutage(
   cluster: Cluster<Ledger>,
@@ -47,13 +48,15 @@ export async function damageFileInOutage(
   if (intact < latestKeys) throw new Error(`${latestKeys - intact} of the last keys before the outage are lost`);
 }
 
-/** A node loses a checkpoint together with the inventory that would show it, so it must get its store from the others. */
+/** A node loses its inventory. It must refuse to start if checkpoints are gone too, and refill itself if they are older copies. */
 export async function loseCheckpointUnnoticed(
   cluster: Cluster<Ledger>,
   random: Random,
   rest: (isResting: boolean) => void,
 ): Promise<void> {
   const machine = random.pick(cluster.nodes);
+  await cluster.run(800);
+  const older = new Map(random.chance(0.7) ? filesOf(machine, '/data/checkpoints/') : []);
   await cluster.run(1_500);
   // Without new batches, even those that expire keys, a follower must notice by itself.
   rest(random.chance(0.7));
@@ -61,9 +64,63 @@ export async function loseCheckpointUnnoticed(
   machine.kill();
   const checkpoints = (await machine.disk.list('/data/checkpoints')).filter((name) => /^\d+$/.test(name));
   for (const path of ['inventory', ...checkpoints.slice(1).map((name) => `checkpoints/${name}`)])
-    machine.disk.overwrite(`/data/${path}`, undefined);
+    machine.disk.overwrite(`/data/${path}`, older.get(`/data/${path}`));
+  replaceIfRefused(cluster, machine);
   machine.restart();
   await cluster.run(3_000);
   rest(false);
   await cluster.run(1_000);
+}
+
+/**
+ * The primary of three nodes loses the end of its log with the marker of it, which looks like a crash. If the only other node with
+ * those writes returns at once, they must be there. If the others have gone on without them, it must stop, and have them for a recovery.
+ */
+export async function loseEndOfLog(
+  cluster: Cluster<Ledger>,
+  returns: 'at once' | 'to entries' | 'to a snapshot',
+): Promise<'refilled' | 'recovered'> {
+  const primary = cluster.primaryOf('')!;
+  const [lagging, witness] = cluster.nodes.filter((each) => each !== primary) as [Machine<Ledger>, Machine<Ledger>];
+  const on = <Result>(machine: Machine<Ledger>, name: string, work: (store: Store) => Promise<Result>) =>
+    cluster.settle(machine.within((node) => work(node.store(name))));
+  lagging.kill();
+  const older = new Map(filesOf(primary, '/data/wal/'));
+  await on(primary, 'latest', (store) => storeBallast(store, 2));
+  for (const machine of cluster.nodes) machine.kill();
+  for (const [path] of filesOf(primary, '/data/wal/')) primary.disk.overwrite(path, older.get(path));
+  replaceIfRefused(cluster, primary);
+  for (const machine of [primary, lagging]) machine.restart();
+  if (returns !== 'at once' && (await cluster.run(8_000, () => cluster.primaryOf('') !== undefined))) {
+    await on(primary, 'later', (store) => storeBallast(store, returns === 'to entries' ? 1 : 20));
+    await on(primary, 'later', dropBallast);
+    if (returns === 'to a snapshot') await cluster.run(3_000);
+  }
+  witness.restart();
+  const hasStopped = await cluster.run(7_000, () => /replicas have lost/.test(witness.node?.failure ?? ''));
+  if (hasStopped) {
+    if (returns === 'at once') throw new Error('a primary has gone on without the writes of a running replica');
+    for (const machine of [primary, lagging]) machine.kill();
+    witness.restart();
+    await cluster.run(10_000, () => witness.node !== undefined);
+    await cluster.settle(
+      witness.within((node) => node.recover()),
+      190_000,
+    );
+    for (const machine of [primary, lagging]) machine.restart('empty');
+  }
+  if ((await on(witness, 'latest', dropBallast)) < 2) throw new Error('a sound replica has given up acknowledged keys');
+  return hasStopped ? 'recovered' : 'refilled';
+}
+
+function filesOf({ disk }: Machine<Ledger>, folder: string): (readonly [string, Uint8Array])[] {
+  const files = [...disk.contents()].reverse();
+  return files.filter(([path]) => path.startsWith(folder)).map(([path, bytes]) => [path, bytes.slice()]);
+}
+
+function replaceIfRefused(cluster: Cluster<Ledger>, machine: Machine<Ledger>): void {
+  machine.onRefusedDisk = () => {
+    machine.onRefusedDisk = undefined;
+    void cluster.sleep(300).then(() => machine.restart('empty'));
+  };
 }

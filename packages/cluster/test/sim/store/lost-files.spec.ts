@@ -1,8 +1,11 @@
+import { crc32 } from 'node:zlib';
 import { partitionOf } from '@engram/placement';
 import { expect, test } from 'vitest';
 import { Cluster } from '../../../src/testing/simulate-cluster.js';
 import { dropBallast, storeBallast } from './ballast.js';
+import { loseEndOfLog } from './damaged-file.js';
 
+const formats = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0', 4: '0.4.0' };
 const keys = 12;
 const log = { segmentBytesMax: 16_384, groupBytesMax: 8_192, entryBytesMax: 4_096, retainBytes: 0 };
 
@@ -49,14 +52,36 @@ test('whichever file or folder is deleted, cut or corrupted, a node has all its 
 });
 
 test.each([2, 3])(
-  'without an inventory, a primary that has lost a checkpoint is refilled when %i nodes start',
+  'without an inventory, a primary with an older checkpoint is refilled when %i nodes start',
   async (count) => {
-    const formats = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0', 4: '0.4.0' };
     const { cluster, primary, on } = await killed(3, { formats });
-    primary.disk.overwrite(`/data/checkpoints/${partitionOf('0', 2)}`, undefined);
+    const empty = Buffer.alloc(13).fill(1, 0, 1);
+    empty.writeUInt32LE(crc32(empty.subarray(5)), 1);
+    primary.disk.overwrite(`/data/checkpoints/${partitionOf('0', 2)}`, empty);
     const started = [...new Set([primary, ...cluster.nodes])].slice(0, count);
     for (const machine of started) machine.restart();
     await cluster.run(10_000, () => started.every(({ isReady }) => isReady));
     expect(await on(primary, dropBallast)).toBe(keys);
   },
 );
+
+test('before the upgrade is finalized, a node that lacks a checkpoint does not start', async () => {
+  const { cluster, primary, refusals } = await killed(1, { formats });
+  primary.disk.overwrite('/data/checkpoints/1', undefined);
+  primary.restart();
+  await cluster.run(500);
+  expect(refusals).toEqual([expect.stringMatching(/checkpoints.1 is missing/)]);
+});
+
+test.each([
+  ['at once', 'refilled'],
+  ['to entries', 'recovered'],
+  ['to a snapshot', 'recovered'],
+])('a replica keeps the writes that its primary has lost unnoticed, if it returns %s', async (returns, end) => {
+  const replication = { appendEntries: 30, appendBytes: 4_000, ringEntries: 16 };
+  const options = { seed: 1, node: { policies: { partitions: 1 } } };
+  const cluster = new Cluster(options, { log, replication, checkpointEveryMs: 1_000 });
+  await cluster.run(10_000, () => cluster.nodes.every(({ isReady }) => isReady));
+  await cluster.settle(cluster.nodes[0].within((node) => node.store().set('first', 1)));
+  expect(await loseEndOfLog(cluster, returns)).toBe(end);
+});

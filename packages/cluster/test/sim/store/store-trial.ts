@@ -2,9 +2,11 @@
  * Clients on every node use the store under all kinds of faults. Each key must be linearizable, and once all keys are deleted or
  * have expired, no replica may hold any.
  */
-import { EngramError, type Random } from '@engram/kernel';
+import { EngramError, type NodeId, type Random } from '@engram/kernel';
 import { receiptMs } from '../../../src/core/store/receipts.js';
 import type { ClusterNodeHandle } from '../../../src/index.js';
+import type { NodeTuning } from '../../../src/node/node-tuning.js';
+import type { ReplicatingNode } from '../../../src/node/replicating-node.js';
 import { faultKinds, olderDisk, randomFaults, type ClusterFault } from '../../../src/testing/fault-schedule.js';
 import { Ledger } from '../../../src/testing/ledger.js';
 import { Nemesis } from '../../../src/testing/nemesis.js';
@@ -12,11 +14,18 @@ import { Cluster, type Machine } from '../../../src/testing/simulate-cluster.js'
 import type { SweptRun } from '../../../src/testing/sweep.js';
 import { History } from '../../porcupine/history.js';
 import { judge } from '../../porcupine/judge.js';
+import type { Excuse } from '../pods/excuses.js';
+import { SimulatedEngine } from '../simulated-engine.js';
+import { letDiskAil } from './ailing-disk.js';
 import { appendBallast, countInBurst, dropBallast, lacksEntries, storeBallast } from './ballast.js';
 import { callInOrder } from './call-order.js';
-import { damageFileInOutage, loseCheckpointUnnoticed } from './damaged-file.js';
+import { damageFileInOutage, loseCheckpointUnnoticed, loseEndOfLog } from './damaged-file.js';
 import { FullCache } from './full-cache.js';
 import { loseMajorityAndPrimary } from './lost-majority.js';
+import { commandAtRandom, formatsUpTo, undoCommands, upgrade } from './operator.js';
+import { OtherCalls } from './other-calls.js';
+import { failOverAfterSnapshot } from './snapshot-failover.js';
+import { sendUnreadable } from './unreadable-messages.js';
 
 const faultsMs = 8_000;
 /** The bound of a store that a cache keeps full. The small ballast is its largest name, and would be evicted first. */
@@ -28,25 +37,47 @@ const smallLog = {
   checkpointEveryMs: 700,
 };
 
-type Report = Pick<SweptRun, 'hash' | 'violations' | 'voidBecause' | 'facts' | 'lines'>;
+type Report = Pick<SweptRun, 'hash' | 'violations' | 'voidBecause' | 'facts' | 'lines'> & {
+  readonly excuse: Excuse | undefined;
+};
 
 export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; transcript?: number }): Promise<Report> {
   const losesMajority = seed % 8 === 7;
   const losesFile = seed % 4 === 0;
   const losesInventory = seed % 16 === 13;
-  const hasSmallLog = seed % 3 > 0 || losesMajority;
+  const losesEnd = seed % 16 === 12;
+  const cutsSnapshot = seed % 32 === 26;
+  const hasThreeReplicasOnly = losesEnd || cutsSnapshot;
+  const isExternal = [11, 21, 30].includes(seed % 32);
+  const hasAilingDisk = seed % 64 === 54;
+  const hasBrokenSenders = seed % 32 === 18;
+  const insides = new Map<string, ReplicatingNode>();
+  const isCommanded = seed % 16 === 9;
+  const isUpgraded = seed % 32 === 8 || seed % 32 === 17;
+  const hasSmallLog = seed % 3 > 0 || losesMajority || hasThreeReplicasOnly;
   // All processes have a state machine, or none, or every second one as in a deploy that adds it.
-  const stateMachineEvery = losesInventory ? Infinity : [1, 1, 1, 2, 1, 2, Infinity][seed % 7]!;
+  const stateMachineEvery = losesInventory ? Infinity : cutsSnapshot ? 1 : [1, 1, 1, 2, 1, 2, Infinity][seed % 7]!;
   let [starts, recoveries] = [0, 0];
   let appender: Machine<Ledger> | undefined;
   const ballast = losesMajority ? 0 : seed % 11 < 2 ? 120 : 20;
-  const cache = ballast === 20 && seed % 11 < 6 ? new FullCache(storeBytesMax) : undefined;
-  const node = { policies: { partitions: seed % 8 === 4 ? 3 : 1 + (seed % 2) }, ...(cache && { storeBytesMax }) };
-  const options = { seed, nodes: [3, 3, 3, 4, 5][seed % 5]!, node, transcriptLines: transcript };
-  const cluster = new Cluster(
+  const cache =
+    ballast === 20 && seed % 11 < 6 && !hasThreeReplicasOnly && !isUpgraded ? new FullCache(storeBytesMax) : undefined;
+  const node = { policies: { partitions: seed % 16 === 4 ? 3 : 1 + (seed % 2) }, ...(cache && { storeBytesMax }) };
+  const nodes = hasThreeReplicasOnly ? 3 : isCommanded ? 4 : [3, 3, 3, 4, 5][seed % 5]!;
+  const options = { seed, nodes, node, transcriptLines: transcript };
+  const tuning: NodeTuning = {
+    ...(hasSmallLog && smallLog),
+    ...(cutsSnapshot && { replication: { ...smallLog.replication, batchEntries: 1, windowEntries: 2 } }),
+    ...(isExternal && { engine: (id, clock) => engine!.of(id, clock) }),
+    ...((hasAilingDisk || isCommanded) && { core: { probationMs: 0, stabilizationMs: 1_000 } }),
+    beforeListen: ({ node }) => insides.set(node.id, node),
+    ...(isUpgraded && { formats: formatsUpTo(4) }),
+  };
+  const cluster: Cluster<Ledger> = new Cluster(
     { ...options, stateMachine: () => (++starts % stateMachineEvery === 0 ? new Ledger() : undefined!) },
-    hasSmallLog ? smallLog : {},
+    tuning,
   );
+  const engine = isExternal ? new SimulatedEngine(cluster.world) : undefined;
   const random = cluster.world.random('store');
   const history = new History(random, () => cluster.nowMs, 2);
   const nemesis = new Nemesis(
@@ -56,13 +87,24 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
   );
   const violations: string[] = [];
   const areReady = (): boolean => cluster.nodes.every(({ isReady }) => isReady);
+  const hasOtherCalls = !cache && (isExternal || isCommanded || isUpgraded || seed % 16 === 14);
+  const others = hasOtherCalls ? new OtherCalls(random, (text) => violations.push(text)) : undefined;
+  const events: Record<string, number> = {};
+  const violateUnlessRefused = (error: Error) =>
+    error instanceof EngramError || violations.push(`error: ${error.stack}`);
   let isOpen = true;
   let readers: readonly Machine<Ledger>[] = [];
   const rest = (isResting: boolean): void => void (readers = isResting ? cluster.nodes : []);
   let [runs, mayLoseWrites] = [0, losesMajority];
 
   async function callAtRandom(node: ClusterNodeHandle, timeoutMs: number): Promise<unknown> {
-    if (mayLoseWrites || random.chance(0.92)) return history.callAtRandom(node.store(), timeoutMs);
+    if (hasBrokenSenders)
+      sendUnreadable(insides.get(node.id)!, random.pick(cluster.nodes).id as NodeId, random).catch(
+        violateUnlessRefused,
+      );
+    if (others && random.chance(0.4)) return others.callAtRandom(node, !isUpgraded);
+    // Format 4 promises no order of calls.
+    if (mayLoseWrites || isUpgraded || random.chance(0.92)) return history.callAtRandom(node.store(), timeoutMs);
     const pause = (ms: number) => node.swim.host.sleep(ms).then(() => isOpen);
     const violation = await (cache && random.chance(0.5)
       ? cache.use(node)
@@ -122,16 +164,24 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
       random
         .pick(cluster.nodes)
         .within(({ driver }) => driver.execute(command))
-        .catch((error: Error) => error instanceof EngramError || violations.push(`error: ${error.stack}`));
+        .catch(violateUnlessRefused);
     }
   }
 
-  /** Plain leaves can shrink the voters to one. If that disk is lost next, the cluster must say so, and a recovery must keep all data. */
-  async function recoverOnlyVoter(): Promise<boolean> {
+  async function command(): Promise<void> {
+    for (; isOpen; await cluster.sleep(random.below(300)))
+      random
+        .pick(cluster.nodes)
+        .within(({ driver }) => commandAtRandom(driver, random))
+        .catch(violateUnlessRefused);
+  }
+
+  /** Plain leaves can shrink the voters to one or two. If such a disk is lost next, the cluster must say so, and a recovery must keep all data. */
+  async function recoverVoters(): Promise<boolean> {
     const disks = cluster.nodes.map(({ node }) => node?.driver.card.storageId);
     const witness = cluster.nodes.find(({ node }) => {
-      const voters = node?.lostMajority && node.driver.map()?.voters;
-      return voters?.length === 1 && !disks.includes(voters[0]!.storageId);
+      const voters = node?.lostMajority && (node.driver.map() ?? node.driver.recovery.storedVote()?.state)?.voters;
+      return voters && voters.length < 3 && voters.some(({ storageId }) => !disks.includes(storageId));
     });
     if (!witness || !nemesis.caused.some(({ kind }) => kind === 'stop')) return false;
     recoveries++;
@@ -150,6 +200,7 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
       31_000,
     );
     history.end();
+    if (others) await cluster.settle(reader.within((node) => others.clear(node)));
     if (cache) await cluster.settle(reader.within((node) => cache.clear(node)));
     const intact = await cluster.settle(reader.within((node) => dropBallast(node.store('ballast'))));
     if (intact !== ballast) violations.push(`lost: ${ballast - intact} of ${ballast} keys that were written once`);
@@ -176,9 +227,17 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     if (cache) await cluster.settle(cluster.nodes[0]!.within((node) => cache.fill(node)));
     for (const machine of cluster.nodes) machine.diskSyncMs = random.pick([0.3, 5, 30]);
     nemesis.supervise();
+    if (losesEnd) {
+      const returns = random.pick(['at once', 'to entries', 'to a snapshot'] as const);
+      events[`end of a log ${await loseEndOfLog(cluster, returns)}`] = 1;
+    }
+    if (cutsSnapshot) events['failovers after a snapshot'] = Number(await failOverAfterSnapshot(cluster, random));
     for (const machine of cluster.nodes) void serve(machine);
-    if (seed % 8 === 1) void operate();
-    if (seed % 4 === 2) await deposePrimaries();
+    if (seed % 8 === 1) void (isCommanded ? command() : operate());
+    engine?.disturb(cluster.nowMs, cluster.nowMs + faultsMs);
+    if (hasThreeReplicasOnly) await cluster.run(1_000);
+    else if (hasAilingDisk) await letDiskAil(cluster, random);
+    else if (seed % 4 === 2) await deposePrimaries();
     else if (losesFile) await damageFileInOutage(cluster, nemesis, random, rest);
     else if (losesInventory) await loseCheckpointUnnoticed(cluster, random, rest);
     else if (losesMajority)
@@ -193,7 +252,10 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     }
     nemesis.repair();
     await cluster.run(1_000);
+    if (isUpgraded && (await cluster.run(20_000, areReady))) await upgrade(cluster, tuning);
     isOpen = false;
+    if (hasAilingDisk) await cluster.run(45_000);
+    if (isCommanded) await undoCommands(cluster);
     if (seed % 25 === 11) {
       // Its open calls wake up after their receipts have expired.
       const sleeper = random.pick(cluster.nodes);
@@ -206,8 +268,8 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     const isIdle = ({ node }: Machine<Ledger>): boolean =>
       node !== undefined && Object.values(node.metrics().calls).every(({ open }) => open === 0);
     const heals = () => cluster.run(60_000, () => areReady() && cluster.nodes.every(isIdle), 200);
-    if (!(await heals()) && !((await recoverOnlyVoter()) && (await heals())))
-      throw new Error('the cluster did not heal');
+    if (!(await heals()) && !((await recoverVoters()) && (await heals())))
+      throw new Error(`the cluster did not heal: ${cluster.nodes.map(inWords).join('; ')}`);
     await empty();
     const haveEntries = (): boolean => !cluster.nodes.some((each) => lacksEntries(each, node.policies.partitions));
     if (appender && !(await cluster.run(10_000, haveEntries))) violations.push('lost: entries of the state machine');
@@ -220,12 +282,22 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
   const facts = {
     ...history.counts,
     ...damage,
-    'recoveries from the loss of the only voter': recoveries,
+    ...events,
+    'recoveries from the loss of a voter': recoveries,
     'runs of calls': runs,
     evictions: cache?.evictions ?? 0,
     faults: nemesis.caused.filter(({ of }) => of !== undefined).length,
   };
-  return { hash: cluster.hash(), violations, voidBecause: [], facts, lines: cluster.transcript() };
+  const excuse = recoveries > 0 ? 'crash beside a plain leave' : undefined;
+  return { hash: cluster.hash(), violations, excuse, voidBecause: [], facts, lines: cluster.transcript() };
+}
+
+function inWords({ id, node }: Machine<Ledger>): string {
+  if (!node) return `${id} is down`;
+  const { version, voters, previousVoters } = node.driver.recovery.storedVote()?.state ?? {};
+  const { failure, waitsFor } = node;
+  const open = Object.entries(node.metrics().calls).flatMap(([name, { open }]) => (open > 0 ? name : []));
+  return `${id} ${JSON.stringify({ failure, waitsFor, open, version, voters, previousVoters })}`;
 }
 
 /** One clock is wrong, by up to a year. A disk may be lost or go back in time, but not both. */

@@ -1,0 +1,30 @@
+import type { Random } from '@engram/kernel';
+import type { Ledger } from '../../../src/testing/ledger.js';
+import type { Cluster } from '../../../src/testing/simulate-cluster.js';
+
+/** The disk of a primary hangs or crawls, so another node must take over. Or that of a new node hangs while replicas move there. */
+export async function letDiskAil(cluster: Cluster<Ledger>, random: Random): Promise<void> {
+  const ailment = random.pick(['hangs', 'crawls', 'stalls moves'] as const);
+  const primary = cluster.primaryOf('')!;
+  for (const machine of cluster.nodes) machine.diskSyncMs = 1;
+  if (ailment === 'stalls moves') {
+    const { driver } = primary.node!;
+    const target = cluster.addNode();
+    await cluster.run(10_000, () => target.isReady);
+    target.hangDisk(45_000);
+    await cluster.settle(
+      primary.within(() => driver.execute({ kind: 'set-policies', policies: { followersWanted: 5 } })),
+    );
+    if (
+      !(await cluster.run(44_000, () => cluster.nodes.some(({ node }) => node!.driver.stalledTargets().size > 0), 500))
+    )
+      throw new Error('no node reports the stalled moves');
+    if (random.chance(0.5)) await cluster.settle(primary.within(() => driver.execute({ kind: 'plan-moves' })));
+  } else {
+    if (ailment === 'hangs') primary.hangDisk(15_000);
+    else primary.diskSyncMs = 500;
+    if (!(await cluster.run(40_000, () => (cluster.primaryOf('') ?? primary) !== primary, 100)))
+      throw new Error(`a primary stays although its disk ${ailment}`);
+    primary.diskSyncMs = 1;
+  }
+}

@@ -1,0 +1,79 @@
+/** What an operator does beside the faults of the store's trial. */
+import { EngramError, type NodeId, type Random } from '@engram/kernel';
+import { readableFormats, type AdminCommand, type ReadableFormats } from '../../../src/core/index.js';
+import type { ClusterDriver } from '../../../src/node/index.js';
+import type { Ledger } from '../../../src/testing/ledger.js';
+import type { Cluster, Machine } from '../../../src/testing/simulate-cluster.js';
+
+export const formatsUpTo = (newest: number): ReadableFormats =>
+  Object.fromEntries(Object.entries(readableFormats).filter(([number]) => Number(number) <= newest));
+
+/** Gives any command that keeps three replicas, also with wrong names and numbers. Only the fourth node may be removed. */
+export async function commandAtRandom(driver: ClusterDriver, random: Random): Promise<unknown> {
+  const node = `n${1 + random.below(5)}` as NodeId;
+  const command = random.pick<AdminCommand | 'minority mode'>([
+    { kind: 'drain', node },
+    { kind: 'drain', node },
+    { kind: 'undrain', node },
+    { kind: 'decommission', node: random.pick(['n4', 'n5']) as NodeId, force: false },
+    { kind: 'promote', partition: random.below(3), to: node },
+    { kind: 'promote', partition: 0, to: random.pick([node, undefined]) },
+    { kind: random.pick(['pause-moves', 'resume-moves', 'resume-moves', 'plan-moves'] as const) },
+    { kind: 'set-policies', policies: { followersWanted: random.pick([2, 2, 3, -1]) } },
+    'minority mode',
+  ]);
+  checkSplitStatus(driver, random.chance(0.5));
+  return command === 'minority mode' ? driver.setMinorityMode(random.chance(0.3)) : driver.execute(command);
+}
+
+function checkSplitStatus(driver: ClusterDriver, mayBeProvisional: boolean): void {
+  const { mode, exceptions } = driver.split({ hasLeft: () => false, mayBeProvisional: () => mayBeProvisional });
+  for (const [partition, { primary }] of driver.map()?.table.entries() ?? []) {
+    const shown = exceptions.find((each) => each.partition === partition)?.mode ?? mode;
+    const refuses = !driver.hasQuorum() || (primary === driver.card.id && !driver.leads(partition));
+    if (shown === 'read_write' ? refuses : shown === 'provisional' && !mayBeProvisional)
+      throw new Error(`${driver.card.id} wrongly shows partition ${partition} as ${shown}`);
+  }
+}
+
+/** Takes all commands back, and replaces a node that they have removed. */
+export async function undoCommands(cluster: Cluster<Ledger>): Promise<void> {
+  // A command that waits for a majority may still take effect.
+  await cluster.run(5_000);
+  const [first, fourth] = [cluster.nodes[0]!, cluster.nodes[3]];
+  const members = () =>
+    cluster.nodes.filter(({ id }) => first.node?.driver.map()?.removed?.some((each) => each.id === id) !== true);
+  for (const machine of members()) await insist(cluster, machine, (driver) => driver.setMinorityMode(false));
+  await insist(cluster, first, async (driver) => {
+    await driver.execute({ kind: 'resume-moves' });
+    for (const { id } of driver.map()!.roster) await driver.execute({ kind: 'undrain', node: id });
+  });
+  if (fourth && !members().includes(fourth)) fourth.restart('empty');
+}
+
+/** Restarts one node after the other with this release. Only after the last may the upgrade be finalized. */
+export async function upgrade(cluster: Cluster<Ledger>, installed: { formats?: ReadableFormats }): Promise<void> {
+  const finalize = (driver: ClusterDriver) => driver.execute({ kind: 'finalize-upgrade' });
+  const first = cluster.nodes[0]!;
+  installed.formats = readableFormats;
+  for (const machine of cluster.nodes) {
+    const early = await cluster.settle(first.within(({ driver }) => finalize(driver)).catch(() => undefined));
+    if (early?.changed) throw new Error(`the upgrade was finalized before that of ${machine.id}`);
+    machine.restart();
+    await cluster.run(20_000, () => machine.isReady);
+  }
+  await insist(cluster, first, finalize);
+}
+
+async function insist(
+  cluster: Cluster<Ledger>,
+  machine: Machine<Ledger>,
+  command: (driver: ClusterDriver) => Promise<unknown>,
+): Promise<unknown> {
+  for (const endMs = cluster.nowMs + 60_000; ; await cluster.run(500))
+    try {
+      return await cluster.settle(machine.within(({ driver }) => command(driver)));
+    } catch (error) {
+      if (!(error instanceof EngramError) || cluster.nowMs > endMs) throw error;
+    }
+}

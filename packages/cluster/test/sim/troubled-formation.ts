@@ -1,0 +1,44 @@
+import type { RecoveryWorld } from './recovery-world.js';
+
+/** Up to five nodes in zones expect three, and start among faults and wrong settings. They must form one cluster, and only one. */
+export async function playTroubledFormation(world: RecoveryWorld, note: (fact: string) => void): Promise<void> {
+  const random = world.world.random('formation');
+  const zones = new Map(world.nodes.map(({ id }) => [id, random.pick(['a', 'a', 'b', 'c'])]));
+  const clusterIds = new Set<string>();
+  let isTroubled = true;
+  world.program.optionsOf = (machine) => {
+    const expect = isTroubled ? random.pick([3, 3, 3, 3, 9, undefined]) : 3;
+    const join = world.nodes.filter((each) => each !== machine).map(({ swimAddress }) => swimAddress);
+    return { join, zone: zones.get(machine.id)!, ...(expect && { expect }) };
+  };
+  const hasFormed = (): boolean => {
+    for (const { node } of world.nodes) {
+      const map = node?.driver.map();
+      if (map) clusterIds.add(map.clusterId);
+      else if (node && !node.waitsFor && !node.failure) throw new Error(`${node.id} does not say what it waits for`);
+    }
+    return clusterIds.size > 0;
+  };
+  for (const machine of world.nodes) machine.diskSyncMs = random.pick([1, 30, 100]);
+  world.disturb({ loss: random.pick([0.1, 0.4]), duplicate: 0.2 });
+  for (let round = 0; round < 60 && !(await world.run(300 + random.below(500), hasFormed, 100)); round++) {
+    const machine = random.pick(world.nodes);
+    for (const each of world.nodes) if (!each.isAlive) each.restart();
+    await world.run(random.below(50));
+    machine.diskIsFull = random.chance(0.3);
+    if (random.chance(0.3)) machine.kill('power');
+    else if (random.chance(0.3)) machine.pause(random.below(8_000));
+    else if (random.chance(0.5)) machine.hangDisk(random.below(8_000));
+    note('a formation was troubled');
+  }
+  isTroubled = false;
+  world.heal();
+  for (const machine of world.nodes) {
+    machine.diskIsFull = false;
+    machine.diskSyncMs = 1;
+    if (!machine.node?.driver.map()) machine.restart();
+  }
+  await world.run(8_000);
+  await world.expectWorking(world.nodes);
+  if (hasFormed() && clusterIds.size > 1) throw new Error(`${clusterIds.size} clusters have formed`);
+}
