@@ -47,7 +47,7 @@ async function lookFirst(world: RecoveryWorld, node: Node, hasBegun: () => boole
   assert.ok(!hasBegun(), 'a dry run has begun a recovery');
 }
 
-async function play(world: RecoveryWorld, note: (fact: string) => void, looksFirst = false): Promise<void> {
+async function play(world: RecoveryWorld, note: (fact: string) => void, isThorough = false): Promise<void> {
   const random = world.world.random('recovery');
   const pasts = world.world.random('past of the survivor');
   const anyOf = <Item>(items: readonly Item[]): Item => items[random.below(items.length)]!;
@@ -109,7 +109,7 @@ async function play(world: RecoveryWorld, note: (fact: string) => void, looksFir
       if (node !== spared && pasts.chance(0.2)) node.hangDisk(2_000);
       reports.listenTo(node);
     }
-    if (looksFirst) await lookFirst(world, spared, hasBegun);
+    if (isThorough) await lookFirst(world, spared, hasBegun);
     const { running } = world;
     const callers = [spared, ...world.running.filter(() => random.below(3) === 0)];
     const calls = callers.map((node) => node.within((handle) => handle.recover()));
@@ -143,4 +143,21 @@ async function play(world: RecoveryWorld, note: (fact: string) => void, looksFir
     if (lost.some(({ node }) => node?.failure)) note('a lost node returned');
     await world.expectWorking(recovered);
   }
+  if (isThorough) await restartWithEra(world, anyOf(world.running));
+}
+
+/** A recovered node refuses a wrong digit in the file of its era, and works again once that is put right. */
+async function restartWithEra(world: RecoveryWorld, node: Node): Promise<void> {
+  const [path, { running }] = ['/data/recovery.json', world];
+  const whole = await node.disk.readWhole(path).catch(() => undefined);
+  if (!whole || !node.isReady) return;
+  const working = running.filter(({ isReady }) => isReady);
+  node.kill();
+  const text = Buffer.from(whole).toString();
+  node.disk.overwrite(path, Buffer.from(text.replace(/\d(?=\D)/, (digit) => (digit < '5' ? '9' : `${digit}e-40`))));
+  node.restart();
+  assert.ok(await world.run(2_000, () => !node.isAlive), `${node.id} runs with a damaged ${path}`);
+  node.disk.overwrite(path, whole);
+  node.restart();
+  await world.expectWorking(working);
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { ClusterNodeOptions, RecoverOptions, RecoveryReport } from '../../src/index.js';
+import type { ReplicatingNode } from '../../src/node/replicating-node.js';
 import { Cluster, type Machine } from '../../src/testing/simulate-cluster.js';
 import { pageView, PageViews } from '../page-views.js';
 import { falseClaims } from './recovery-reports.js';
@@ -11,6 +12,8 @@ class ReadableViews extends PageViews {
 }
 
 export type Node = Machine<ReadableViews>;
+/** The node behind each handle. */
+export const insides = new WeakMap<object, ReplicatingNode>();
 export const keys = Array.from({ length: 16 }, (_, at) => `key-${at}`);
 
 /** A simulated cluster that remembers its acknowledged writes and its tokens. */
@@ -37,7 +40,10 @@ export class RecoveryWorld extends Cluster<ReadableViews> {
     probationMs = 0,
   ): RecoveryWorld {
     const node = { policies: { partitions: 8 }, ...options };
-    return new RecoveryWorld({ seed, nodes, node, stateMachine: () => new ReadableViews() }, { core: { probationMs } });
+    return new RecoveryWorld(
+      { seed, nodes, node, stateMachine: () => new ReadableViews() },
+      { core: { probationMs }, beforeListen: ({ handle, node }) => insides.set(handle, node) },
+    );
   }
 
   get running(): Node[] {

@@ -1,15 +1,20 @@
-import type { RecoveryWorld } from './recovery-world.js';
+import { insides, type RecoveryWorld } from './recovery-world.js';
 
-/** Up to five nodes in zones expect three, and start among faults and wrong settings. They must form one cluster, and only one. */
+/**
+ * Up to five nodes in zones start among faults and wrong settings. They expect three, or an operator initializes the first.
+ * They must form one cluster, and only one.
+ */
 export async function playTroubledFormation(world: RecoveryWorld, note: (fact: string) => void): Promise<void> {
   const random = world.world.random('formation');
   const zones = new Map(world.nodes.map(({ id }) => [id, random.pick(['a', 'a', 'b', 'c'])]));
   const clusterIds = new Set<string>();
+  const founder = random.chance(0.3) ? world.nodes[0]! : undefined;
+  const initialize = () => founder!.within((node) => insides.get(node)!.membership.initialize());
   let isTroubled = true;
   world.program.optionsOf = (machine) => {
     const expect = isTroubled ? random.pick([3, 3, 3, 3, 9, undefined]) : 3;
     const join = world.nodes.filter((each) => each !== machine).map(({ swimAddress }) => swimAddress);
-    return { join, zone: zones.get(machine.id)!, ...(expect && { expect }) };
+    return { join, zone: zones.get(machine.id)!, ...(expect && !founder && { expect }) };
   };
   const hasFormed = (): boolean => {
     for (const { node } of world.nodes) {
@@ -29,6 +34,7 @@ export async function playTroubledFormation(world: RecoveryWorld, note: (fact: s
     if (random.chance(0.3)) machine.kill('power');
     else if (random.chance(0.3)) machine.pause(random.below(8_000));
     else if (random.chance(0.5)) machine.hangDisk(random.below(8_000));
+    if (founder && round > 5) void Promise.allSettled([initialize(), initialize()]);
     note('a formation was troubled');
   }
   isTroubled = false;
@@ -39,6 +45,7 @@ export async function playTroubledFormation(world: RecoveryWorld, note: (fact: s
     if (!machine.node?.driver.map()) machine.restart();
   }
   await world.run(8_000);
+  if (founder) await world.settle(initialize());
   await world.expectWorking(world.nodes);
   if (hasFormed() && clusterIds.size > 1) throw new Error(`${clusterIds.size} clusters have formed`);
 }

@@ -2,9 +2,9 @@ import type { Random } from '@engram/kernel';
 import type { Ledger } from '../../../src/testing/ledger.js';
 import type { Cluster } from '../../../src/testing/simulate-cluster.js';
 
-/** The disk of a primary hangs or crawls, so another node must take over. Or that of a new node hangs while replicas move there. */
+/** The disk of a primary hangs, crawls or fails, so another node must take over. Or that of a new node hangs while replicas move there. */
 export async function letDiskAil(cluster: Cluster<Ledger>, random: Random): Promise<void> {
-  const ailment = random.pick(['hangs', 'crawls', 'stalls moves'] as const);
+  const ailment = random.pick(['hangs', 'crawls', 'fails', 'stalls moves'] as const);
   const primary = cluster.primaryOf('')!;
   for (const machine of cluster.nodes) machine.diskSyncMs = 1;
   if (ailment === 'stalls moves') {
@@ -22,9 +22,14 @@ export async function letDiskAil(cluster: Cluster<Ledger>, random: Random): Prom
     if (random.chance(0.5)) await cluster.settle(primary.within(() => driver.execute({ kind: 'plan-moves' })));
   } else {
     if (ailment === 'hangs') primary.hangDisk(15_000);
+    else if (ailment === 'fails') primary.diskFails = true;
     else primary.diskSyncMs = 500;
     if (!(await cluster.run(40_000, () => (cluster.primaryOf('') ?? primary) !== primary, 100)))
       throw new Error(`a primary stays although its disk ${ailment}`);
     primary.diskSyncMs = 1;
+    if (ailment !== 'fails') return;
+    await cluster.run(2_000);
+    primary.diskFails = false;
+    primary.restart();
   }
 }

@@ -40,3 +40,11 @@ export async function countInBurst(store: Store): Promise<void> {
   if (sums.sort((a, b) => a - b).some((sum, at) => sum !== at + 1)) throw new Error('a burst is counted wrongly');
   await store.delete('sum');
 }
+
+/** The same on keys of their own, whose calls share no command. */
+export async function writeInBurst(store: Store): Promise<void> {
+  const keys = Array.from({ length: 1_100 }, (_, at) => `${at}`);
+  await Promise.all(keys.map((key) => store.set(key, 1)));
+  if ((await Promise.all(keys.map((key) => store.delete(key)))).includes(false))
+    throw new Error('a burst has lost keys');
+}

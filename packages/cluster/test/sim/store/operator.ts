@@ -8,25 +8,31 @@ import type { Cluster, Machine } from '../../../src/testing/simulate-cluster.js'
 export const formatsUpTo = (newest: number): ReadableFormats =>
   Object.fromEntries(Object.entries(readableFormats).filter(([number]) => Number(number) <= newest));
 
-/** Gives any command that keeps three replicas, also with wrong names and numbers. Only the fourth node may be removed. */
-export async function commandAtRandom(driver: ClusterDriver, random: Random): Promise<unknown> {
+/** Gives any command that keeps three replicas, also with wrong names and numbers. Of three nodes none can be removed, and of four only the last is named. */
+export async function commandAtRandom(driver: ClusterDriver, random: Random, nodes: number): Promise<unknown> {
   const node = `n${1 + random.below(5)}` as NodeId;
   const command = random.pick<AdminCommand | 'minority mode'>([
     { kind: 'drain', node },
     { kind: 'drain', node },
     { kind: 'undrain', node },
-    { kind: 'decommission', node: random.pick(['n4', 'n5']) as NodeId, force: false },
+    { kind: 'decommission', node: nodes === 3 ? node : (random.pick(['n4', 'n5']) as NodeId), force: false },
     { kind: 'promote', partition: random.below(3), to: node },
     { kind: 'promote', partition: 0, to: random.pick([node, undefined]) },
     { kind: random.pick(['pause-moves', 'resume-moves', 'resume-moves', 'plan-moves'] as const) },
-    { kind: 'set-policies', policies: { followersWanted: random.pick([2, 2, 3, -1]) } },
+    { kind: 'set-policies', policies: { followersWanted: random.pick([2, 2, 2, 3, -1]) } },
     'minority mode',
   ]);
-  checkSplitStatus(driver, random.chance(0.5));
   return command === 'minority mode' ? driver.setMinorityMode(random.chance(0.3)) : driver.execute(command);
 }
 
-function checkSplitStatus(driver: ClusterDriver, mayBeProvisional: boolean): void {
+/** What a node shows to its operator must be consistent, and what it holds bounded. */
+export function checkStatus(driver: ClusterDriver, mayBeProvisional: boolean): void {
+  const { core, card } = driver;
+  const [map, controller] = [core?.map, core?.controller];
+  if (map && (map.clusterId !== core!.clusterId || (controller && !map.roster.some(({ id }) => id === controller))))
+    throw new Error(`${card.id} names a cluster or a controller that its map does not have`);
+  if (Object.values(core?.sizes() ?? {}).some((size) => size > 70))
+    throw new Error(`${card.id} holds too much: ${JSON.stringify(core!.sizes())}`);
   const { mode, exceptions } = driver.split({ hasLeft: () => false, mayBeProvisional: () => mayBeProvisional });
   for (const [partition, { primary }] of driver.map()?.table.entries() ?? []) {
     const shown = exceptions.find((each) => each.partition === partition)?.mode ?? mode;
@@ -63,6 +69,12 @@ export async function upgrade(cluster: Cluster<Ledger>, installed: { formats?: R
     await cluster.run(20_000, () => machine.isReady);
   }
   await insist(cluster, first, finalize);
+  installed.formats = formatsUpTo(4);
+  first.restart();
+  if (!(await cluster.run(20_000, () => /finalized/.test(first.node?.failure ?? ''))))
+    throw new Error('a node has gone back after the upgrade was finalized');
+  installed.formats = readableFormats;
+  first.restart();
 }
 
 async function insist(

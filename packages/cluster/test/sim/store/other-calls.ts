@@ -60,10 +60,13 @@ export class OtherCalls {
 
   async #updateTogether(store: Store<number>): Promise<void> {
     const key = `sum${this.#keys++}`;
+    const stop = store.watch(key, () => assert.fail('a listener that throws must stop nothing'));
     const add = () => store.update(key, async (sum = 0) => (await store.get(key), sum + 1));
-    assert.deepEqual(await Promise.all([add(), add()]), [1, 2]);
+    assert.deepEqual(await Promise.all([add(), add()]).finally(stop), [1, 2]);
     for (let round = 0; round < 2; round++) await store.update(key, () => undefined);
-    assert.equal(await store.get(key), undefined);
+    const reads = (['lease', 'lease', 'quorum'] as const).map((consistency) => store.get(key, { consistency }));
+    assert.deepEqual(await Promise.all(reads), [undefined, undefined, undefined]);
+    await assert.rejects(store.update(key, async () => assert.fail()));
   }
 
   /** A crash may lose hits, but none may count twice. */
@@ -74,12 +77,15 @@ export class OtherCalls {
     ] as const);
     const [verb, options] = [this.#random.pick(['tally', 'tally', 'tally-refused'] as const), { ttlMs: 6_000 }];
     this.#hits.set(key, (this.#hits.get(key) ?? 0) + 1);
+    if (this.#random.chance(0.2)) store.increment(key, 0, options).catch(() => undefined);
+    if (this.#random.chance(0.2)) await store.tally('tally', key, -1, limit, options);
     const tally = await store.tally(verb, key, 1, limit, options);
     const count = tally === 'unmet' ? await store.increment(key, 1, options) : tally!.value;
     assert.ok(count >= 1 && count <= this.#hits.get(key)!, `${count} hits are counted, of ${this.#hits.get(key)}`);
   }
 
   async #changeValue(node: ClusterNodeHandle): Promise<void> {
+    await node.value<number>('brief').change((present) => (present ? undefined : 1));
     const changes = this.#changes;
     const { acknowledged } = changes;
     changes.begun++;
@@ -99,7 +105,7 @@ export class OtherCalls {
       await node.swim.host.sleep(random.pick([0, 100, 2_000]));
     };
     void node.swim.host.sleep(random.pick([5, 1_000, 4_000])).then(() => over.abort());
-    await node[method](name, work, { signal: over.signal, leaseMs: random.pick([0, 0, 1_500]) }).catch(
+    await node[method](name, work, { signal: over.signal, leaseMs: random.pick([0, 300, 1_500]) }).catch(
       (error: EngramError) => {
         if (!over.signal.aborted) throw error;
       },

@@ -17,15 +17,15 @@ import { judge } from '../../porcupine/judge.js';
 import type { Excuse } from '../pods/excuses.js';
 import { SimulatedEngine } from '../simulated-engine.js';
 import { letDiskAil } from './ailing-disk.js';
-import { appendBallast, countInBurst, dropBallast, lacksEntries, storeBallast } from './ballast.js';
+import { appendBallast, countInBurst, dropBallast, lacksEntries, storeBallast, writeInBurst } from './ballast.js';
 import { callInOrder } from './call-order.js';
 import { damageFileInOutage, loseCheckpointUnnoticed, loseEndOfLog } from './damaged-file.js';
 import { FullCache } from './full-cache.js';
 import { loseMajorityAndPrimary } from './lost-majority.js';
-import { commandAtRandom, formatsUpTo, undoCommands, upgrade } from './operator.js';
+import { checkStatus, commandAtRandom, formatsUpTo, undoCommands, upgrade } from './operator.js';
 import { OtherCalls } from './other-calls.js';
 import { failOverAfterSnapshot } from './snapshot-failover.js';
-import { sendUnreadable } from './unreadable-messages.js';
+import { askUnreadably, sendUnreadable } from './unreadable-messages.js';
 
 const faultsMs = 8_000;
 /** The bound of a store that a cache keeps full. The small ballast is its largest name, and would be evicted first. */
@@ -49,7 +49,7 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
   const cutsSnapshot = seed % 32 === 26;
   const hasThreeReplicasOnly = losesEnd || cutsSnapshot;
   const isExternal = [11, 21, 30].includes(seed % 32);
-  const hasAilingDisk = seed % 64 === 54;
+  const hasAilingDisk = seed % 32 === 22;
   const hasBrokenSenders = seed % 32 === 18;
   const insides = new Map<string, ReplicatingNode>();
   const isCommanded = seed % 16 === 9;
@@ -63,7 +63,7 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
   const cache =
     ballast === 20 && seed % 11 < 6 && !hasThreeReplicasOnly && !isUpgraded ? new FullCache(storeBytesMax) : undefined;
   const node = { policies: { partitions: seed % 16 === 4 ? 3 : 1 + (seed % 2) }, ...(cache && { storeBytesMax }) };
-  const nodes = hasThreeReplicasOnly ? 3 : isCommanded ? 4 : [3, 3, 3, 4, 5][seed % 5]!;
+  const nodes = hasThreeReplicasOnly ? 3 : isCommanded ? (seed % 64 === 25 ? 3 : 4) : [3, 3, 3, 4, 5][seed % 5]!;
   const options = { seed, nodes, node, transcriptLines: transcript };
   const tuning: NodeTuning = {
     ...(hasSmallLog && smallLog),
@@ -98,6 +98,7 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
   let [runs, mayLoseWrites] = [0, losesMajority];
 
   async function callAtRandom(node: ClusterNodeHandle, timeoutMs: number): Promise<unknown> {
+    checkStatus(insides.get(node.id)!.driver, runs % 2 === 0);
     if (hasBrokenSenders)
       sendUnreadable(insides.get(node.id)!, random.pick(cluster.nodes).id as NodeId, random).catch(
         violateUnlessRefused,
@@ -112,6 +113,9 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     return violation && violations.push(violation);
   }
 
+  const isBroken = ({ code, message }: EngramError): boolean =>
+    (hasAilingDisk && code === 'log_failed') || (isUpgraded && message.includes('is finalized'));
+
   async function serve(machine: Machine<Ledger>): Promise<void> {
     for (; isOpen; await cluster.sleep(random.below(random.pick([5, 300])))) {
       if (!machine.node) continue;
@@ -122,7 +126,8 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
         )
         .catch(
           (error: Error) =>
-            (error instanceof EngramError && error.retryable) || violations.push(`error: ${error.stack}`),
+            (error instanceof EngramError && (error.retryable || isBroken(error))) ||
+            violations.push(`error: ${error.stack}`),
         );
       await Promise.race([call, cluster.sleep(500)]);
     }
@@ -172,7 +177,7 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     for (; isOpen; await cluster.sleep(random.below(300)))
       random
         .pick(cluster.nodes)
-        .within(({ driver }) => commandAtRandom(driver, random))
+        .within(({ driver }) => commandAtRandom(driver, random, nodes))
         .catch(violateUnlessRefused);
   }
 
@@ -225,6 +230,14 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
       await cluster.settle(cluster.nodes[0]!.within((node) => countInBurst(node.store('burst'))));
     await cluster.settle(cluster.nodes[0]!.within((node) => storeBallast(node.store('ballast'), ballast)));
     if (cache) await cluster.settle(cluster.nodes[0]!.within((node) => cache.fill(node)));
+    const last = cluster.nodes.at(-1)!;
+    if (cache && seed % 8 === 6) await cluster.settle(last.within((node) => cache.crowdOut(node)));
+    if (!cache && !hasSmallLog && seed % 16 === 0)
+      await cluster.settle(last.within((node) => writeInBurst(node.store('burst'))));
+    if (hasBrokenSenders)
+      await cluster.settle(
+        last.within(({ id }) => askUnreadably(insides.get(id)!, last.latest!.env.clock, 'n1' as NodeId)),
+      );
     for (const machine of cluster.nodes) machine.diskSyncMs = random.pick([0.3, 5, 30]);
     nemesis.supervise();
     if (losesEnd) {

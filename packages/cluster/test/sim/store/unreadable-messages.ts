@@ -1,7 +1,12 @@
 /** What a broken node or a later release may send. It must change nothing, and stop nobody. */
-import { utf8Encode, type NodeId, type Random } from '@engram/kernel';
+import assert from 'node:assert/strict';
+import { utf8Encode, type Clock, type NodeId, type Random } from '@engram/kernel';
 import { encodeFormationMessage } from '../../../src/core/index.js';
+import { callPeer } from '../../../src/node/calls/peer-calls.js';
 import type { ReplicatingNode } from '../../../src/node/replicating-node.js';
+import { requestOf } from '../../../src/node/store/store-caller.js';
+import { encodeRequest } from '../../../src/node/store/store-codec.js';
+import { RequestStreams } from '../../../src/node/transport/request-streams.js';
 
 const granted = { kind: 'granted', attempt: 1, storageId: 'a', mapEpoch: 1, unknownForMs: 0 };
 const bodies = [
@@ -29,4 +34,19 @@ export async function sendUnreadable(
   const words = Buffer.from(sound).toString().replace('accepted', random.pick(formationKinds)).split(' ');
   words[random.below(words.length + 3)] = random.pick(['?', '3', '?'.repeat(600)]);
   await peers.swim.send(to, utf8Encode(words.filter(Boolean).join(' ')));
+}
+
+/** Each of these requests to the store must be refused for good. */
+export async function askUnreadably({ driver }: ReplicatingNode, clock: Clock, to: NodeId): Promise<void> {
+  const streams = new RequestStreams({ dialer: driver.links.dialer, connectTimeoutMs: 1_000, clock });
+  const command = { ...requestOf('get', 'key'), caller: 1, number: 0, lowestOpen: 0, beganAt: 0 };
+  const requests = [
+    ...[99, NaN].map((partition) => encodeRequest(partition, command)),
+    encodeRequest(0, command).subarray(0, 20),
+    encodeRequest(0, command).fill(200, 8),
+    ...[[], [requestOf('scan', 'key')]].map((steps) => encodeRequest(0, { ...command, verb: 'sequence', steps })),
+  ];
+  for (const request of requests)
+    await assert.rejects(callPeer(streams, to, { method: 'Store', request, timeoutMs: 5_000 }), { retryable: false });
+  await streams.close();
 }
