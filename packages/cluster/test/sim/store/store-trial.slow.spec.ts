@@ -3,7 +3,7 @@ import { nightly } from '../../../../../test-tier.js';
 import { admitForks, evictAnything, releaseAtOnce, storeBugs } from './planted-bugs.js';
 import { runStoreTrial } from './store-trial.js';
 
-test.each([1, 2, 4, ...nightly(3, 5, 13, 24), 7, 81043, 81061, 81136])(
+test.each([1, 2, 4, ...nightly(3, 5, 13, 24), 7, 70011, 81043, 81061, 81136])(
   'each key is linearizable under the faults of seed %i',
   async (seed) => {
     expect((await runStoreTrial({ seed })).violations).toEqual([]);
