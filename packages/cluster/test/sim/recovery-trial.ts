@@ -31,7 +31,7 @@ export async function runRecoveryTrial({
 }
 
 async function storyOf(seed: number): Promise<[typeof play, RecoveryWorld]> {
-  if (seed % 16 === 10) return [playSecondCluster, await RecoveryWorld.formed(seed, 1)];
+  if (seed % 16 === 10) return [playSecondCluster, await RecoveryWorld.formed(seed, 1, {}, 60_000)];
   if (seed % 16 === 2) return [playTroubledFormation, RecoveryWorld.unformed(seed, 3 + (seed % 3))];
   const world = await RecoveryWorld.formed(seed, 2 + (seed % 5), {}, [60_000, 3_000, 0][seed % 3]);
   return [seed % 8 === 6 ? playOfflineRecovery : (_, note) => play(world, note, seed % 8 === 0), world];

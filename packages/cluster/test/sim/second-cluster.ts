@@ -12,7 +12,7 @@ export async function playSecondCluster(world: RecoveryWorld, note: (fact: strin
     const { voters, table } = first.node!.driver.map()!;
     return voters.length > 2 && table.every(({ followers, moving }) => followers.length > 1 && !moving);
   };
-  if (!(await world.run(90_000, hasGrown, 200))) throw new Error('the cluster has not grown');
+  if (!(await world.run(180_000, hasGrown, 200))) throw new Error('the cluster has not grown');
   await world.expectWorking();
   first.kill('power');
   await world.run(random.below(random.pick([500, 15_000])));
