@@ -5,14 +5,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { expect, onTestFinished, test } from 'vitest';
+import { test, type TestContext } from 'vitest';
 import { installNode } from '../../../workspace/node-versions.mjs';
 import { fromSource } from '../../harness/server-process.js';
 
 const program = join(import.meta.dirname, '../../../../apps/server/bin/engram.js');
 
 /** Starts a node. The result tells how often the timer of the reducer has fired. */
-async function start(version: string, ...args: string[]): Promise<() => number> {
+async function start({ onTestFinished }: TestContext, version: string, ...args: string[]): Promise<() => number> {
   const binary = join(await installNode(version), 'node');
   const directory = mkdtempSync(join(tmpdir(), 'engram-reducer-'));
   const flags = ['--data-dir', directory, '--http-port', '0', '--grpc-port', '0', ...args];
@@ -33,16 +33,20 @@ async function start(version: string, ...args: string[]): Promise<() => number> 
   return () => trace.match(/Memory reducer: \w+ alloc/g)?.length ?? 0;
 }
 
-test.each(['20', '22', '24', '26'])(
+test.concurrent.for(['20', '22', '24', '26'])(
   'on Node.js %s, the memory reducer runs in the node of agents, but not in a server',
-  async (version) => {
-    const [ofServer, ofAgents] = [await start(version), await start(version, '--stop-when-idle', '1h')];
+  async (version, context) => {
+    const { expect } = context;
+    const [ofServer, ofAgents] = [
+      await start(context, version),
+      await start(context, version, '--stop-when-idle', '1h'),
+    ];
     await expect.poll(ofAgents, { timeout: 60_000 }).toBeGreaterThan(1);
     expect(ofServer()).toBe(0);
   },
 );
 
-test('a node survives if the memory reducer has begun during its slow start', async () => {
+test.concurrent('a node survives if the memory reducer has begun during its slow start', async ({ expect }) => {
   // The reducer's first collection is followed by another, which each full collection puts off.
   const script = `
     import { constants, PerformanceObserver } from 'node:perf_hooks';

@@ -192,7 +192,8 @@ describe('when two of three nodes were killed', () => {
     });
   });
 
-  test.each(titled)('%s', async (_title, { script, args = [], broken: [code, output] }) => {
+  // Many of them wait for a timeout.
+  test.concurrent.each(titled)('%s', async (_title, { script, args = [], broken: [code, output] }) => {
     await expectToEnd([script, ...args], code, output);
   });
 });
