@@ -3,17 +3,12 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { openLog } from '@engram/replication';
 import { freePorts } from '../../e2e/harness/free-ports.js';
-import { eventually, inGroups, inOwnProcess, linear, type Subject, type Workload } from './subject.js';
+import { eventually, inGroups, inOwnProcess, type Subject, type Workload } from './subject.js';
 
 export const log: Subject = {
   usualSize: 10_000,
   unit: 'entries',
-  excuses: {
-    'follow from anywhere': {
-      used: linear,
-      because: 'only the latest entries are in RAM, and the others are read in chunks',
-    },
-  },
+  excuses: {},
   start: inOwnProcess(import.meta.url),
 };
 
@@ -23,7 +18,7 @@ export async function workload(size: number, directory: string): Promise<Workloa
     Object.keys(replicas).map((id) => openLog({ id, replicas, directory: join(directory, id) })),
   );
   const primary = logs[0]!;
-  const entry = Buffer.alloc(200, 'entry ');
+  const entry = Buffer.alloc(512, 'entry ');
   let last = 0;
   let serial = 0;
   const append = async (): Promise<number> => (last = await primary.append(entry, { ack: 'all' }));
@@ -36,7 +31,8 @@ export async function workload(size: number, directory: string): Promise<Workloa
     operations: {
       append: [100, append],
       'follow from the end': [100, () => read(last)],
-      'follow from anywhere': [100, () => read(last - ((++serial * 7_919) % size))],
+      // At both sizes, the oldest tenth has left the 4 MiB that a log keeps in RAM.
+      'follow from the disk': [100, () => read(last - size + 1 + ((++serial * 7_919) % (size / 10)))],
       saveCursor: [50, () => primary.saveCursor('reader', last - (++serial % 2))],
       status: [50_000, () => primary.status()],
       'append and trim': [50, async () => primary.trim((await append()) - size)],
