@@ -31,7 +31,8 @@ export async function playTroubledFormation(world: RecoveryWorld, note: (fact: s
     for (const each of world.nodes) if (!each.isAlive) each.restart();
     await world.run(random.below(50));
     machine.diskIsFull = random.chance(0.3);
-    if (random.chance(0.3)) machine.kill('power');
+    const losesPower = random.chance(0.3);
+    if (losesPower) machine.kill('power');
     else if (random.chance(0.3)) machine.pause(random.below(8_000));
     else if (random.chance(0.5)) machine.hangDisk(random.below(8_000));
     if (founder && round > 5) void Promise.allSettled([initialize(), initialize()]);
