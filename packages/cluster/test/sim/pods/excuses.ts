@@ -6,8 +6,8 @@ const ceilings = {
   SIGKILL: 0.03,
   'full stop': 0.01,
   'no handler': 0.04,
-  'leave during a fault': 0.02,
-  'changed to Parallel': 0.03,
+  'leave during a fault': 0.01,
+  'changed to Parallel': 0.02,
   'scaled up again': 0.02,
 };
 
