@@ -7,6 +7,7 @@ import {
   type Random,
   type SpaceId,
 } from '@engram/kernel';
+import { inContextOfCaller } from '@engram/kernel/internal/node';
 import { sleep } from '@engram/kernel/node';
 import { partitionOf } from '@engram/placement/core';
 import { anyVersion, packNumber, sameExpiry, underLease, type Request } from '../../core/store/commands.js';
@@ -149,6 +150,8 @@ export class NamedStore<Value> implements Store<Value> {
       const { updates, host, calls, caller, partitions } = this.#ports;
       const [bytes, ttlMs, timeoutMs] = [this.#keyOf(key), ttlOf(options) ?? sameExpiry, this.#timeoutOf(options)];
       const endsAtMs = nowMs(host.clock) + timeoutMs;
+      // The work begins in the context of the first call in the key's queue.
+      const boundChange = inContextOfCaller(change);
       let turn: Promise<unknown> | undefined;
       const work = caller.hold(partitionOf(key as SpaceId, partitions), bytes, async (call, release): Promise<Next> => {
         // An asynchronous `change` may itself await a call of this key, so nothing but updates waits for it.
@@ -165,7 +168,7 @@ export class NamedStore<Value> implements Store<Value> {
           letPass();
           await earlier;
         }
-        return this.#compareAndSet(key, change, ttlMs, endsAtMs, call, letPass, known);
+        return this.#compareAndSet(key, boundChange, ttlMs, endsAtMs, call, letPass, known);
       });
       const done = calls.settle(work, {
         timeoutMs,

@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { rateLimitStore } from '../../../src/adapters/express-rate-limit.js';
 import { sessionStore } from '../../../src/adapters/express-session.js';
@@ -144,4 +145,12 @@ test('a read is confirmed unless it asks for the lease, and the primary has one'
   await world.settle(cluster.store().get('a', { consistency: 'lease' }));
   expect(confirmed).toHaveBeenCalledTimes(2);
   await expect(cluster.store().get('a', { consistency: 'weak' })).rejects.toThrow('consistency');
+});
+
+test('an update that waits for other calls of its key runs in the context of its own request', async () => {
+  const { world, cluster } = await started();
+  const [store, tenant] = [cluster.store(), new AsyncLocalStorage()];
+  onTestFinished(() => tenant.disable());
+  const updates = ['a', 'b', 'c'].map((name) => tenant.run(name, () => store.update('k', () => tenant.getStore())));
+  expect(await world.settle(Promise.all(updates))).toEqual(['a', 'b', 'c']);
 });
