@@ -26,6 +26,11 @@ test('the command reads, dumps and restores the store of a running program', { t
   expect(await at('delete', 'wägen', 'é\n')).toEqual([0, '']);
   await cluster.store().set('a', 2);
 
+  const absent = join(directory, 'absent', 'dump');
+  expect(await at('dump', absent)).toEqual([2, expect.stringContaining(`${absent}: its directory does not exist`)]);
+  expect(await at('restore', absent)).toEqual([2, expect.stringContaining(`${absent}: it does not exist`)]);
+  expect(await at('dump', join(file, 'dump'))).toEqual([2, expect.stringContaining('Cannot write')]);
+
   const dump = await readFile(file, 'utf8');
   const restore = (text: string | Buffer, ...flags: string[]) =>
     writeFile(file, text).then(() => at('restore', file, ...flags));

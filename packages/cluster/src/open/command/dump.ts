@@ -9,7 +9,8 @@
  * ```
  */
 import { open, rm, stat } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { dirname, resolve } from 'node:path';
+import { getSystemErrorMap } from 'node:util';
 import { EngramError, isWellFormed, type SpaceId } from '@engram/kernel';
 import { replaceFile, syncDirectory } from '@engram/kernel/internal/node';
 import { partitionOf } from '@engram/placement/core';
@@ -74,7 +75,7 @@ export async function* dumpLines(client: Client): AsyncIterable<readonly string[
 export async function dumpToFile(client: Client, path: string): Promise<number> {
   if ((await stat(path).catch(() => undefined))?.isFile() === false) throw noFile(path);
   const partial = `${path}.${process.pid}.partial`;
-  const file = await open(partial, 'w', 0o600);
+  const file = await open(partial, 'w', 0o600).catch(cannot('write', path));
   let count = 0;
   try {
     for await (const lines of dumpLines(client)) {
@@ -98,7 +99,7 @@ export async function restore(
   path: string,
   overwrites: boolean,
 ): Promise<Record<'restored' | 'expired' | 'present', number>> {
-  if (!(await stat(path)).isFile()) throw noFile(path);
+  if (!(await stat(path).catch(cannot('read', path))).isFile()) throw noFile(path);
   await readDump(path, () => undefined);
   const { caller, partitions } = client.storePorts;
   const timeOfDay = await clockOf(client);
@@ -126,7 +127,7 @@ export async function restore(
 }
 
 async function readDump(path: string, take: (row: DumpedRow) => unknown): Promise<void> {
-  const file = await open(path);
+  const file = await open(path).catch(cannot('read', path));
   let [number, keys, part] = [0, 0, 'header' as 'header' | 'rows' | 'end'];
   const refusal = (why: string): EngramError =>
     new EngramError('invalid_argument', `${path}, line ${number}: ${why}.`, {
@@ -180,6 +181,20 @@ function rowOf({ store, key, value: base64, expiresAt }: Record<string, unknown>
   } catch {
     return undefined;
   }
+}
+
+function cannot(verb: 'read' | 'write', path: string): (cause: NodeJS.ErrnoException) => never {
+  return (cause) => {
+    const missing = verb === 'read' ? 'it does not exist' : 'its directory does not exist';
+    const why = cause.code === 'ENOENT' ? missing : (getSystemErrorMap().get(cause.errno!)?.[1] ?? cause.message);
+    throw new EngramError('invalid_argument', `Cannot ${verb} ${resolve(path)}: ${why}.`, {
+      cause,
+      hint:
+        verb === 'read'
+          ? 'Nothing was restored. Name a readable file that `engram-cluster dump FILE` has written.'
+          : 'Name a file in a writable directory, or none for standard output.',
+    });
+  };
 }
 
 const noFile = (path: string): EngramError =>
