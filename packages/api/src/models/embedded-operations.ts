@@ -11,6 +11,7 @@ import { EngramError, type Log } from '@engram/kernel';
 import { backgroundClock, within } from '@engram/kernel/node';
 import type { MemoryDraft } from '@engram/memory';
 import { analyse } from '@engram/memory/core';
+import { keyOf as memoryKeyOf } from '@engram/memory/internal/node';
 
 type Parameters1<Name extends keyof MemoryOperations> = Parameters<
   Extract<MemoryOperations[Name], (...given: never[]) => unknown>
@@ -137,7 +138,7 @@ class EmbeddedOperations implements MemoryOperations {
     for (const [at, result] of results.entries()) {
       if (result.outcome !== 'refused' || drafts[at]!.embedding !== undefined) continue;
       const again = await this.#withoutOwnVector(drafts[at]!, result.error).catch(() => undefined);
-      if (again === undefined) continue;
+      if (again === undefined || isPutLater(drafts, results, at)) continue;
       const firstItem = (options.firstItem ?? 0) + at;
       [results[at]] = (await this.#operations.storeBatch([again], { ...options, firstItem })) as [BatchResult];
     }
@@ -231,6 +232,16 @@ class EmbeddedOperations implements MemoryOperations {
     const { embedding } = await this.#operations.get(draft.space, draft.id);
     return embedding === undefined ? draft : { ...draft, embedding };
   }
+}
+
+/** Whether a later item of the batch has put the same key, so that another attempt of this one would undo it. */
+function isPutLater(drafts: readonly MemoryDraft[], results: readonly BatchResult[], at: number): boolean {
+  const [{ space }, key] = [drafts[at]!, memoryKeyOf(drafts[at]!)];
+  const isSameKey = (draft: MemoryDraft): boolean => draft.space === space && memoryKeyOf(draft) === key;
+  return (
+    key !== undefined &&
+    results.some(({ outcome }, later) => later > at && outcome !== 'refused' && isSameKey(drafts[later]!))
+  );
 }
 
 /** A cue of stop words is matched literally, but only while it has no vector. */
