@@ -1,5 +1,6 @@
 import { operationsOfChunk } from '@engram/engine/internal/node';
 import { EngramError } from '@engram/kernel';
+import { versionOfReceipt } from '@engram/memory/internal/node';
 import { manifestOf, readPart, type BackupFiles } from './backup-files.js';
 import { framesOf } from './frames.js';
 import type { BackupManifest } from './manifest.js';
@@ -52,6 +53,8 @@ export async function verifyBackup(
 
 function count(group: Buffer, operations: { stored: number; forgotten: number; others: number }): void {
   for (const chunk of framesOf(group))
-    for (const { kind } of operationsOfChunk(chunk))
-      operations[kind === 'store' ? 'stored' : kind === 'forget' ? 'forgotten' : 'others'] += 1;
+    for (const operation of operationsOfChunk(chunk)) {
+      const forgets = operation.kind === 'forget' && versionOfReceipt(operation.id) === undefined;
+      operations[operation.kind === 'store' ? 'stored' : forgets ? 'forgotten' : 'others'] += 1;
+    }
 }

@@ -1,6 +1,7 @@
 /** Records that go to another replica outside the log must not carry writes that may still vanish. */
 import type { MemoryOperations } from '@engram/engine/node';
 import type { MemoryId, SpaceId } from '@engram/kernel';
+import { slotOfKey } from '@engram/memory/internal/node';
 import { expect, test } from 'vitest';
 import { answer, formed } from './asking.js';
 import type { Machine } from './machine.js';
@@ -28,12 +29,13 @@ async function begin() {
 }
 
 /** The follower is down, and has missed more than the logs of the others keep. */
-async function withFollowerBehind() {
+async function withFollowerBehind(alsoMissed = []) {
   const { cluster, primary: first, follower, other: second } = await begin();
   // Without a checkpoint, it would hide its memories after the restart, until a primary has committed an entry.
   await cluster.run(6_000);
   follower.kill();
-  for (const write of [storing('missed'), forgetting('secret')]) await answer<unknown>(cluster, first, write);
+  for (const write of [storing('missed'), forgetting('secret'), ...alsoMissed])
+    await answer<unknown>(cluster, first, write);
   // A purge takes what the follower needs out of the logs, and a restart out of RAM.
   await cluster.run(1_000);
   for (const machine of [first, second]) await cluster.run(20_000, engineOf(machine).purge.request());
@@ -118,6 +120,23 @@ test.each(unconfirmed)('nothing comes of %s if the sender of a snapshot is lost'
   await cluster.run(20_000);
   for (const machine of [other, follower]) expect(shown(machine)).toEqual(teas(['doomed', 'missed', 'old']));
   for (const machine of [other, follower]) expect(engineOf(machine).space(space).policy).toEqual({});
+});
+
+const putting = (content: string) => (node: MemoryOperations) =>
+  node.store({ space, content, tags: [], metadata: { 'engram.key': 'city' } }, { idempotencyKey: content });
+
+test('a retry undoes no later put on a primary that a snapshot has filled', async () => {
+  const retried = [putting('Porto'), (node) => node.forget(space, slotOfKey('city'), { idempotencyKey: 'forget' })];
+  const story = await withFollowerBehind([...retried, putting('Graz')]);
+  const { cluster, primary, follower, other } = story;
+  other.kill();
+  await untilSnapshot(story);
+  await answer(cluster, primary, storing('ahead'));
+  primary.kill();
+  other.restart();
+  expect(await cluster.run(60_000, () => leads(follower), 10)).toBe(true);
+  for (const write of retried) await answer(cluster, follower, write);
+  expect(shown(follower)).toContain('Graz');
 });
 
 test.each(['quorum', 'local'] as const)(

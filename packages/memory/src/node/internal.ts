@@ -24,3 +24,4 @@ export {
   slotOfKey,
   versionZero,
 } from './keyed/version-ids.js';
+export { versionOfReceipt } from './keyed/receipts.js';

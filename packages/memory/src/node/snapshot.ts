@@ -29,6 +29,8 @@ export interface SnapshotSource {
   deletionOf(space: SpaceId): SpaceDeletion | undefined;
   /** Finds the idempotency marks of the requests that changed the space. */
   marksOf(space: SpaceId): FindMark;
+  /** Whether a memory was ever put or forgotten by key in the space. */
+  hasKeys?(space: SpaceId): boolean;
   /** The conflicts of the space by id, after the given one. */
   conflictsOf(space: SpaceId, after: MemoryId | undefined): Iterable<ConflictOperation>;
 }
@@ -52,8 +54,10 @@ export function readSnapshot(
       space,
       last?.space === space ? last : undefined,
     )) {
-      if (operations.length > 0 && bytes + size > bytesMax) return { operations, next };
-      operations.push(hasGeneration ? operation() : inGeneration(operation(), generation));
+      if (bytes > 0 && bytes + size > bytesMax) return { operations, next };
+      const read = operation();
+      for (const each of 'kind' in read ? [read] : read)
+        operations.push(hasGeneration ? each : inGeneration(each, generation));
       bytes += size;
       next = `${space} ${part} ${id}`;
     }
@@ -82,11 +86,11 @@ export function* snapshotParts(
 }
 
 interface SnapshotItem {
-  /** 0 deletion, policy and the keys of earlier generations, 1 tombstones, 2 memories, 3 conflicts. */
+  /** 0 deletion, policy and the keys of earlier generations, 1 tombstones, 2 memories, 3 conflicts, 4 receipts. */
   readonly part: number;
   readonly id: MemoryId;
   readonly size: number;
-  readonly operation: () => Operation;
+  readonly operation: () => Operation | readonly Operation[];
   /** Whether the operation keeps its own generation. */
   readonly hasGeneration?: true;
 }
@@ -102,7 +106,7 @@ interface SnapshotCursor {
 }
 
 /**
- * The snapshot of a space: its deletion and policy, then tombstones, memories and conflicts. Tombstones precede memories, so that the
+ * The snapshot of a space: its deletion and policy, then tombstones, memories, conflicts and receipts. Tombstones precede memories, so that the
  * receiving replica never shows a forgotten memory, not even briefly.
  */
 function* itemsOf(source: SnapshotSource, space: SpaceId, last: SnapshotCursor | undefined): Iterable<SnapshotItem> {
@@ -152,9 +156,14 @@ function* itemsOf(source: SnapshotSource, space: SpaceId, last: SnapshotCursor |
           }),
       };
   }
-  for (const conflict of source.conflictsOf(space, lastPart === 3 ? lastId : undefined)) {
+  for (const conflict of lastPart > 3 ? [] : source.conflictsOf(space, lastPart === 3 ? lastId : undefined)) {
     const size = [conflict.memory, ...conflict.others].reduce((sum, memory) => sum + sizeOf(memory), 0);
     yield { part: 3, id: conflict.memory.id, size, operation: () => conflict };
+  }
+  if (source.hasKeys?.(space) !== true) return;
+  for (const [order, receipts] of findMark.receipts?.(lastPart === 4 ? Number(lastId) : -Infinity) ?? []) {
+    const size = receipts.reduce((sum, { idempotency }) => sum + 192 + idempotency!.key.length, 64);
+    yield { part: 4, id: String(order) as MemoryId, size, operation: () => receipts };
   }
 }
 
@@ -186,7 +195,7 @@ function sizeOf(memory: Memory): number {
 function parseCursor(cursor: string): SnapshotCursor | undefined {
   if (cursor === '') return undefined;
   const [space, part, id, ...rest] = cursor.split(' ');
-  if (space !== undefined && /^[0-3]$/.test(part ?? '') && isMemoryId(id) && rest.length === 0)
+  if (space !== undefined && /^[0-4]$/.test(part ?? '') && isMemoryId(id) && rest.length === 0)
     return { space, part: Number(part), id };
   throw new EngramError('invalid_argument', 'the cursor is not one that readSnapshot returned', {
     hint: 'Restart the snapshot with an empty cursor.',

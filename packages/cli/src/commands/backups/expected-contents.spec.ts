@@ -59,3 +59,11 @@ test('of a deleted space, only what was stored afterwards must be there', async 
   );
   expect([expected.memories, expected.forgotten, expected.missing(10)]).toEqual([1, 0, ['travel a']]);
 });
+
+test('only the latest version of a key is expected, and a receipt is no forgotten id', async () => {
+  const [first, second, third] = ['c', 'b', 'a'].map((digit) => `:key:${'k'.repeat(22)}:${digit.repeat(40)}`);
+  const expected = await ExpectedContents.of(
+    planOf([store(first), store(third), forget(second), forget(`${first}:receipt`)]),
+  );
+  expect([expected.memories, expected.forgotten, found(expected, store(third).memory)]).toEqual([1, 0, [true]]);
+});

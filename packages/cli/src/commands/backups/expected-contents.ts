@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib';
+import type { MemoryId } from '@engram/kernel';
 import type { Memory, Operation } from '@engram/memory';
-import { spaceOfOperation } from '@engram/memory/internal/node';
+import { isLater, isVersion, slotOf, spaceOfOperation, versionOfReceipt } from '@engram/memory/internal/node';
 import { memoryFields } from '@engram/api/http/memories/fields';
 import type { RestorePlan } from '@engram/backup/copies';
 import { operationsOf } from '../cluster/planned-operations.js';
@@ -11,6 +12,8 @@ export class ExpectedContents {
   readonly #records = new Map<string, number | undefined>();
   /** Only of spaces that were deleted. */
   readonly #generations = new Map<string, number>();
+  /** The latest version of each key. */
+  readonly #versions = new Map<string, MemoryId>();
 
   /** Reads the backup again, apart from the code that restores it. */
   static async of(plan: Pick<RestorePlan, 'sources'>): Promise<ExpectedContents> {
@@ -50,7 +53,19 @@ export class ExpectedContents {
     if (generation < (this.#generations.get(space) ?? 0)) return;
     if (generation > 0) this.#generations.set(space, generation);
     if (operation.kind === 'store' || operation.kind === 'conflict') this.#store(operation.memory);
-    if (operation.kind === 'forget') this.#records.set(this.#keyOf(space, operation.id), undefined);
+    if (operation.kind === 'forget' && this.#admit(space, operation.id))
+      this.#records.set(this.#keyOf(space, operation.id), undefined);
+  }
+
+  /** Returns whether the id leaves a record. A version of a key removes that of the earlier one. */
+  #admit(space: string, id: MemoryId): boolean {
+    if (!isVersion(id)) return versionOfReceipt(id) === undefined;
+    const slot = this.#keyOf(space, slotOf(id));
+    const latest = this.#versions.get(slot);
+    if (!isLater(id, latest)) return id === latest;
+    if (latest !== undefined) this.#records.delete(this.#keyOf(space, latest));
+    this.#versions.set(slot, id);
+    return true;
   }
 
   /** It changes when the space is deleted. */
@@ -60,6 +75,7 @@ export class ExpectedContents {
 
   /** A forgotten id stays forgotten. */
   #store(memory: Memory): void {
+    if (!this.#admit(memory.space, memory.id)) return;
     const key = this.#keyOf(memory.space, memory.id);
     if (this.#records.has(key) && this.#records.get(key) === undefined) return;
     this.#records.set(key, crc32(JSON.stringify(memoryFields(memory, 'embedding'))));

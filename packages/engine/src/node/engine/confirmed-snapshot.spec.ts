@@ -1,10 +1,11 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import { openMemoryStore, type Memory, type Operation } from '@engram/memory';
+import { nextVersion, slotOfKey } from '@engram/memory/internal/node';
 import { simulatedDatabase, SimulatedTables } from '@engram/memory/testing';
 import type { ReplicaProgress } from '@engram/replication/core';
 import { expect, onTestFinished, test } from 'vitest';
-import { ConfirmedSnapshot } from './confirmed-snapshot.js';
+import { ConfirmedSnapshot, idOf } from './confirmed-snapshot.js';
 import { UnconfirmedWrites } from './unconfirmed-writes.js';
 
 const space = 'notes' as SpaceId;
@@ -61,6 +62,7 @@ async function snapshotOf(confirmed: Operation[], unconfirmed: Operation[], opti
     held: store.held!,
     policyOf: () => store.space(space)?.policy,
     generationOf: () => store.generationOf!(space),
+    latestVersion: (_, keyed) => store.latestVersion(space, keyed),
     partitionOf: () => 0,
     progress: () => progress,
     ...(bytesMax !== undefined && { bytesMax }),
@@ -196,3 +198,29 @@ test('entries that are too many to hide stay in doubt until a quorum has the las
   };
   expect([doubtsAt(1), doubtsAt(2, true), doubtsAt(2)]).toEqual([1, 1, 0]);
 });
+
+test.each([storing, (id) => forgetting(id, 1)])(
+  'the marks of confirmed versions pass from store to store, and no others',
+  async (write) => {
+    let id;
+    const writes = [storing, write, storing, write].map((make, at) => ({
+      ...make((id = nextVersion(slotOfKey('city'), id, 1, 1n))),
+      idempotency: { key: `notes/${at}`, fingerprint: 'f', expiresAtMs: 9 },
+    }));
+    const plain = { ...storing('plain'), idempotency: { key: 'notes/plain', fingerprint: 'f', expiresAtMs: 9 } };
+    let parts = [await snapshotOf([plain, ...writes.slice(0, 3)], writes.slice(3))];
+    for (let hop = 0; hop < 2; hop++) {
+      const database = simulatedDatabase(new SimulatedTables(), { clock: systemClock });
+      const store = await openMemoryStore({ directory: 'none', database });
+      onTestFinished(() => store.close());
+      for (const part of parts) store.merge(part);
+      const known = writes.map(({ idempotency }) =>
+        store.findIdempotencyRecord(idempotency.key, 0)?.results.map(({ id }) => id),
+      );
+      expect(known).toEqual([...writes.slice(0, 3).map((each) => [idOf(each)]), undefined]);
+      expect(store.space(space)).toMatchObject({ memories: 2, forgotten: 0 });
+      expect(store.read([writes[2].memory])).toEqual([writes[2]]);
+      parts = [...store.snapshotParts([space], 1)];
+    }
+  },
+);

@@ -2,13 +2,13 @@
  * Takes the effects of unconfirmed entries out of a snapshot. Its receiver would show them, and could not take them back. It gets these
  * entries from the log instead, and hides them like any other replica.
  *
- * Where an entry has destroyed a memory, the snapshot has neither. That loses nothing, because the entry decides the
- * state by itself when it arrives.
+ * Where an entry has destroyed a memory, the snapshot has neither. The entry decides the state by itself when it arrives. If it is
+ * lost with this node, the receiver lacks the memory until the next comparison of replicas.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import type { ConflictOperation, Memory, MemoryStore, Operation, SnapshotPart, SpacePolicy } from '@engram/memory';
-import { deletionOperation, spaceOfOperation } from '@engram/memory/internal/node';
+import { deletionOperation, spaceOfOperation, versionOfReceipt } from '@engram/memory/internal/node';
 
 /** An entry that the store has applied, and that is not confirmed. */
 export interface PendingEntry {
@@ -120,8 +120,13 @@ export class ConfirmedSnapshot {
       case 'conflict':
         return this.#conflictAt(operation, entries);
       case 'store':
-      case 'forget':
         return operation;
+      case 'forget': {
+        const version = versionOfReceipt(operation.id);
+        const isItsWrite = ({ operation: write }: PendingEntry): boolean =>
+          write.kind === 'store' || (write.kind === 'forget' && write.idempotency?.key === operation.idempotency?.key);
+        return version && entries.byId.get(version)?.later.some(isItsWrite) ? undefined : operation;
+      }
     }
   }
 

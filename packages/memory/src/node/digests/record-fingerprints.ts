@@ -1,4 +1,5 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
+import { isVersion } from '../keyed/version-ids.js';
 import { idInConflict } from '../conflict-table.js';
 import { inGeneration, type ConflictOperation, type Operation } from '../records/operation.js';
 import type { PendingRecord } from '../database/overlay.js';
@@ -53,7 +54,11 @@ function settingsOf(source: Pick<SnapshotSource, 'policyOf' | 'deletionOf'>, spa
 /** See `MemoryStore.read`. */
 export function readRecords(
   records: readonly Pick<RecordFingerprint, 'space' | 'id'>[],
-  { policyOf, deletionOf }: Pick<SnapshotSource, 'policyOf' | 'deletionOf'>,
+  {
+    policyOf,
+    deletionOf,
+    marksOf,
+  }: Pick<SnapshotSource, 'policyOf' | 'deletionOf'> & Partial<Pick<SnapshotSource, 'marksOf'>>,
   lookup: (space: SpaceId, id: MemoryId) => LookupResult,
   conflictOf: (space: SpaceId, id: MemoryId) => ConflictOperation | undefined,
 ): readonly Operation[] {
@@ -71,9 +76,12 @@ export function readRecords(
     if (inConflict !== undefined) return conflictOf(space, inConflict);
     const found = lookup(space, id);
     if (found.kind === 'absent' || found.kind === 'damaged') return undefined;
+    // The retry of any other write finds its id.
+    const idempotency = isVersion(id) && marksOf?.(space)(found.kind === 'memory' ? 'store' : 'forget', id);
+    const mark = idempotency ? { idempotency } : {};
     return found.kind === 'memory'
-      ? { kind: 'store', memory: found.memory }
-      : { kind: 'forget', space, id, atMs: found.atMs };
+      ? { kind: 'store', memory: found.memory, ...mark }
+      : { kind: 'forget', space, id, atMs: found.atMs, ...mark };
   }
 }
 

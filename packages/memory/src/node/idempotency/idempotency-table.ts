@@ -1,4 +1,6 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
+import { receiptOf, versionOfReceipt } from '../keyed/receipts.js';
+import { isVersion } from '../keyed/version-ids.js';
 import { damaged } from '../records/memory-fields.js';
 import { inGeneration, type ForgetOperation, type IdempotencyMark, type Operation } from '../records/operation.js';
 import type { IdempotencyRecord, IdempotentResult } from '../records/record-codec.js';
@@ -22,6 +24,8 @@ export interface FindMark {
    * keeps only the key, and an earlier release nothing.
    */
   deleted?(after: number): Iterable<readonly [order: number, operation: ForgetOperation]>;
+  /** The receipts of each record after the given order. Records without any are listed too, so that a reader can pause among them. */
+  receipts?(after: number): Iterable<readonly [order: number, receipts: readonly ForgetOperation[]]>;
 }
 
 interface TableOptions {
@@ -134,7 +138,24 @@ export class IdempotencyTable {
       return record && markOf(record);
     };
     find.deleted = (after) => this.#deletedOf(space, after);
+    find.receipts = (after) => this.#receiptsOf(space, after);
     return find;
+  }
+
+  *#receiptsOf(space: SpaceId, after: number): Iterable<readonly [number, ForgetOperation[]]> {
+    for (const order of this.#slots.orders(this.#hashOf(space), after)) {
+      const record = this.#records.get(order);
+      if (record === undefined) continue;
+      const versions = record.results.filter((result) => result.space === space && isVersion(result.id));
+      const receipt = ({ id }: IdempotentResult): ForgetOperation => ({
+        kind: 'forget',
+        space,
+        id: receiptOf(id),
+        atMs: 0,
+        idempotency: markOf(record),
+      });
+      yield [order, this.#isPresent(record) ? versions.map(receipt) : []];
+    }
   }
 
   *#deletedOf(space: SpaceId, after: number): Iterable<readonly [number, ForgetOperation]> {
@@ -197,7 +218,7 @@ export class IdempotencyTable {
 
   #addResult({ record, slot }: Entry, keyHash: number, result: IdempotentResult): void {
     // A repeated request is logged again, but its result is already recorded.
-    if (has(record, result)) return;
+    if (has(record, result) || (isVersion(result.id) && has(record, { ...result, kind: 'store' }))) return;
     // Changed in place: a batch of thousands of operations under one key must not copy the results thousands of times.
     (record.results as IdempotentResult[]).push(result);
     const order = this.#slots.orderOf(slot);
@@ -236,7 +257,7 @@ function hasKey(operation: Operation): operation is KeyedOperation {
 
 function resultOf(operation: KeyedOperation): IdempotentResult {
   const { space, id } = operation.kind === 'store' ? operation.memory : operation;
-  return { kind: operation.kind, space, id };
+  return { kind: operation.kind, space, id: versionOfReceipt(id) ?? id };
 }
 
 function markOf({ key, fingerprint, expiresAtMs }: IdempotencyRecord): IdempotencyMark {

@@ -21,6 +21,7 @@ interface DeletedSlots {
 }
 
 const slotsMin = 16;
+const noGeneration = -1;
 
 /**
  * Finds the records of idempotency keys by hashes, and knows their order of arrival. It consists of a few arrays, which the garbage
@@ -54,7 +55,8 @@ export class KeySlots {
 
   add({ order, expiresAtMs, generation, keyHash, spaceHash, resultHash }: Slot): void {
     if (this.#end === this.#orders.length) this.#makeRoom();
-    if (this.#deleted.size > 0 && this.#deleted.get(spaceHash)?.present !== generation) this.#deleted.delete(spaceHash);
+    const listed = this.#deleted.size > 0 ? this.#deleted.get(spaceHash) : undefined;
+    if (listed && listed.present !== generation && listed.present !== noGeneration) this.#deleted.delete(spaceHash);
     const slot = this.#end++;
     this.#size++;
     this.#orders[slot] = order;
@@ -83,6 +85,12 @@ export class KeySlots {
     for (; at < orders.length; at++)
       if (orders[at] !== orders[at - 1] && !this.#isRemoved(slots[at]!)) yield orders[at]!;
     this.#deleted.delete(spaceHash);
+  }
+
+  /** The same for all generations. It may lack the records that were added since a reader last began at `-Infinity`. @internal */
+  orders(spaceHash: number, after: number): Iterable<number> {
+    if (after === -Infinity) this.#deleted.delete(spaceHash);
+    return this.deletedOrders(spaceHash, noGeneration, after);
   }
 
   /** Removes a slot, and the others of its record. */

@@ -5,6 +5,7 @@ import type { Memory } from '../../core/index.js';
 import { checkKey, supersededBy } from '../../core/metadata.js';
 import { metadataKeys } from '../../core/reserved-names.js';
 import type { MemoryStore } from '../store-contract.js';
+import { versionOfReceipt } from './receipts.js';
 import { isKeyed, isVersion, slotOf, slotOfKey } from './version-ids.js';
 
 /** Makes a put conditional. */
@@ -55,7 +56,7 @@ export function checkKeyedId(memory: Memory): void {
       'supersedes the memory of a key',
       'Put that key again, or forget its memory and store a new one.',
     );
-  if (key === undefined ? !isKeyed(id) : isVersion(id) && slotOf(id) === slotOfKey(key)) return;
+  if (key === undefined ? !isKeyed(versionOfReceipt(id) ?? id) : isVersion(id) && slotOf(id) === slotOfKey(key)) return;
   throw invalid(
     'id',
     `${id} does not belong to the key in ${metadataKeys.key}, which is ${describeValue(key)}`,
