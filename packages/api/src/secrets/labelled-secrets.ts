@@ -1,4 +1,5 @@
 /** Credentials that need not look random, because their place gives them away: `DB_PASSWORD=…`, "the password is …", `user:…@host`. */
+import { looksRandom } from './randomness.js';
 import { matchesOf, type Secret } from './secret.js';
 
 const passwordName =
@@ -18,6 +19,8 @@ type Test = (value: string, match: RegExpExecArray) => boolean;
 
 const labels: readonly (readonly [kind: string, pattern: RegExp, isSecret: Test])[] = [
   ['password', /:\/\/[^\s:/@]{0,100}:(?<value>[^\s/]{1,200})@(?=[\w[])/dg, (text) => !isPlaceholder(text)],
+  ['password', /\w:(?<value>[^\s:]{1,200})@(?:tcp|unix)\(/dg, (text) => !isPlaceholder(text)],
+  ['token', /:\/\/(?<value>[\w-]{16,200})@(?=\w)/dg, looksRandom],
   ['password', /\bcurl [^\n]{0,300}?(?:-u|--user) ?["']?[^\s:]{1,100}:(?<value>[^\s"']{1,200})/dg, isPasswordArgument],
   [
     'password',
@@ -40,13 +43,17 @@ const isReference =
 
 /** What follows the word "password" in sentences and in code, without being one. */
 const commonWord =
-  /^(?:(?:my|the|new|old|db|user)?[_-]?(?:pass(?:word)?|secret|token)|pwd?|str(?:ing)?|text|plaintext|bool(?:ean)?|true|false|null|nil|none|empty|blank|wrong|right|(?:in)?(?:correct|valid|secure)|weak|strong|short|long|set|unset|sent|kept|known|unknown|hidden|shown|fine|okay|good|gone|lost|same|different|here|there|below|above|safe|public|private|random|stale|present|absent|default|unique|temporary|necessary|enough|what|this|that|test|1password|bitwarden|keepass(?:xc)?|lastpass|sha-?\d+|base64|argon2\w*|pbkdf2|bcrypt|utf-?8)$/i;
+  /^(?:(?:my|the|new|old|db|user)?[_-]?(?:pass(?:word)?|secret|token)|pwd?|str(?:ing)?|text|plaintext|bool(?:ean)?|true|false|null|nil|none|empty|blank|wrong|right|(?:in)?(?:correct|valid|secure)|weak|strong|short|long|set|unset|sent|kept|known|unknown|hidden|shown|fine|okay|good|gone|lost|same|different|here|there|below|above|safe|public|private|random|stale|present|absent|default|unique|temporary|necessary|enough|what|this|that|test|1password|bitwarden|keepass(?:xc)?|lastpass|sha-?\d+|base64|argon2\w*|pbkdf2|bcrypt|utf-?8|base64-\w+ed|postgres)$/i;
 
 const wordEnding = /^[a-z]+(?:ed|ing|ly|able|ible|less|ive|ory|al)$/i;
 const standIn =
   /^(?:redacted|masked|omitted|removed|(?:url)?encoded|encrypted|generated|required|optional|credential|(?:some|any)thing)$/i;
 const dateOrVersion = /^v?\d+([.-])\d+\1\d+$/;
 const joinedWords = /^(?:[A-Z][a-z]+){2,}$/;
+
+/** In "the column for the password is …", the subject is the column. */
+const otherSubject =
+  /\b(?:column|field|label|name|type|length|size|format|selector|variable|policy|rule|problem) (?:for|of|with) (?:(?:the|an?|each) )?$/i;
 
 const isWord = (text: string): boolean => commonWord.test(text) || wordEnding.test(text);
 
@@ -70,7 +77,15 @@ function isPasswordArgument(text: string, { 0: matched }: RegExpExecArray): bool
   return isMarked || joinedWords.test(text) ? !isPlaceholder(text) : !isWord(text);
 }
 
+const textBefore = ({ input, index }: RegExpExecArray): string => input.slice(Math.max(0, index - 80), index);
+
+/** As in `connect(password=db_pw)`, where a literal would have quotes. */
+function isVariableInCall(match: RegExpExecArray): boolean {
+  return /^\w+=[a-z]+(?:_[a-z]+)+$/.test(match[0]) && /\w\((?:[^()\n]*, ?)?\w*$/.test(textBefore(match));
+}
+
 function isAssignedPassword(text: string, match: RegExpExecArray): boolean {
+  if (isVariableInCall(match) || isAboutOther(text, match)) return false;
   if (looksChosen(text)) return true;
   const isProse = joinedWords.test(text) ? isPlaceholder(text) : isWord(text);
   if (text.length < 4 || isProse || /^\s|password/i.test(text)) return false;
@@ -79,7 +94,11 @@ function isAssignedPassword(text: string, match: RegExpExecArray): boolean {
   return match.groups?.['sign'] === ':' ? endsClause(match) && /^[a-z-]+$/.test(text) : !/\s/.test(match[0]);
 }
 
+const isAboutOther = (text: string, match: RegExpExecArray): boolean =>
+  !/\d/.test(text) && otherSubject.test(textBefore(match));
+
 function isToldPassword(text: string, match: RegExpExecArray): boolean {
+  if (isAboutOther(text, match)) return false;
   if (looksChosen(text)) return true;
   if (text.length < 5 || isWord(text) || match.groups?.['verb'] === undefined) return false;
   return match.groups['quote'] !== undefined || (endsClause(match) && !/^[a-z]+-[a-z]+$/.test(text));

@@ -3,7 +3,7 @@ import { isHexadecimal, looksRandom } from './randomness.js';
 import type { Secret } from './secret.js';
 
 const tellingWord =
-  /secret|token|key|pass(?:word|wd|phrase|wort|code)?|pwd?|salt|pepper|cred(?:ential)?|auth(?:orization)?|bearer|cookie|sig|hmac|psk|identified by|kennwort|schlüssel|contraseña|clave|senha|mot de passe|пароль|ключ|токен|密码|密碼|密钥|令牌|パスワード|비밀번호/gi;
+  /(?:require|store|key|db)pass(?![a-z])|masterauth|(?:bind|root)pw|secret|token|key|pass(?:word|wd|phrase|wort|code)?|pwd?|salt|pepper|cred(?:ential)?|auth(?:orization)?|bearer|cookie|sig|hmac|psk|identified by|kennwort|schlüssel|contraseña|clave|senha|mot de passe|пароль|ключ|токен|密码|密碼|密钥|令牌|パスワード|비밀번호/gi;
 
 /** The other telling words have harmless meanings too: the key of a row, the token of a page. */
 const credentialName =
@@ -16,6 +16,8 @@ const harmlessKind =
 /** After a telling word, these say that the value is something else. */
 const otherThing =
   /\b(?:(?<!session |secret )ids?|[ug]uid|commit|revision|sha|md|digest|checksum|integrity|fingerprint|thumbprint|name|file|path|address|algorithm|version|ssh)\b/;
+
+const shortcut = /^(?:Ctrl|Cmd|Alt|Shift)\+/i;
 
 const placeholder = /\.\.\.|\*{4}|x{6}|your[_-]|example|placeholder|redacted|changeme|\$\{\w+[}:]|\{\{[ .]|:\/\//i;
 
@@ -87,7 +89,8 @@ function valueAfter(text: string, from: number, name: string): Secret | undefine
 function endsSubject(between: string): boolean {
   const [first, ...later] = between.split(/\n|\\n/);
   const isOtherLine =
-    later.length > 0 && (/[=:].*\w/.test(first!) || !/^\W*(?:(?:value|default|string)\W*)?$/i.test(later.join('')));
+    later.length > 0 &&
+    (/[=:].*\w/.test(first!) || !/^\W*(?:(?:value|default|type|string|sensitive|true)\W*)*$/i.test(later.join('')));
   return (
     isOtherLine || /[.?!;]\s|https?:|\]\(|\[secret\]|[=:].*\w.*[,;]/.test(between) || otherThing.test(wordsOf(between))
   );
@@ -99,7 +102,7 @@ function isOneValue(inQuotes: string): boolean {
 }
 
 function isSecret(value: string, name: string, between: string): boolean {
-  if (value.length < 12 || placeholder.test(value) || endsSubject(between)) return false;
+  if (value.length < 12 || placeholder.test(value) || shortcut.test(value) || endsSubject(between)) return false;
   const words = wordsOf(name);
   const isAssigned =
     /^(?:(?:for|of|to|on) .*)?(?:is|was|ist|lautet|to|value|default|str|string|)(?: now| still)?$/.test(

@@ -70,6 +70,16 @@ test.each([
   ['client-key-data: §', random(2_000)],
   ['The key for the staging mailer is §.', random(24)],
   ['密钥：§。', random(24)],
+  ['requirepass §', random(20)],
+  ['masterauth §', random(20)],
+  ['bindpw §', random(20)],
+  ['keytool -storepass §', random(20)],
+  ['app:§@tcp(db:3306)/shop', 'hunter2'],
+  ['https://§@errors.example/1', random(32)],
+  ['variable "mail_token" {\n  type = string\n  default = "§"\n}', random(20)],
+  ['connect(password="§")', 'sword_fish'],
+  ['DB_PASSWORD=§', 'sword_fish'],
+  ['Field for the password: §', 'hunter2'],
 ])('masks %j', (text, secret) => {
   const masked = text.replace('§', '[secret]');
   expect(maskSecrets(text.replace('§', () => secret))).toEqual({ text: masked, count: 1 });
@@ -109,6 +119,11 @@ test.each([
   `GITHUB_TOKEN=ghp_${'x'.repeat(36)}`,
   'the task-scheduler-configuration-v2 and sk-learn-compatible-estimators',
   `A key begins with ${pem('')} and goes on`,
+  'The type of the password is `SecretStr`. Selector for the password: `form#sign-in`',
+  'login(name, password=args_pw)',
+  'The password is base64-encoded. Press the key Ctrl+Shift+F12',
+  'POSTGRES_PASSWORD=postgres',
+  'ssh://deployment-service@git.example/shop',
 ])('leaves %j', (text) => {
   expect(findSecrets(text)).toEqual([]);
 });
