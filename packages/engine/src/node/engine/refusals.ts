@@ -37,12 +37,15 @@ export function spaceNotFound(space: SpaceId): EngramError {
   });
 }
 
+function keyIsEmpty(space: SpaceId, details: { readonly forgotten?: true } = {}): EngramError {
+  return new EngramError('memory_not_found', `This key has no memory in space ${space}.`, {
+    hint: 'Check the key and the space, or put a memory under the key.',
+    details: { space, ...details },
+  });
+}
+
 export function memoryNotFound(space: SpaceId, id: MemoryId): EngramError {
-  if (isSlot(id))
-    return new EngramError('memory_not_found', `This key has no memory in space ${space}.`, {
-      hint: 'Check the key and the space, or put a memory under the key.',
-      details: { space },
-    });
+  if (isSlot(id)) return keyIsEmpty(space);
   return new EngramError('memory_not_found', `There is no memory ${id} in space ${space}.`, {
     hint: 'Check the id and the space; a forgotten memory cannot be restored.',
     details: { space, id },
@@ -51,7 +54,7 @@ export function memoryNotFound(space: SpaceId, id: MemoryId): EngramError {
 
 /** A read of a forgotten memory. */
 export function memoryForgotten(space: SpaceId, id: MemoryId): EngramError {
-  if (isSlot(id)) return memoryNotFound(space, id);
+  if (isSlot(id)) return keyIsEmpty(space, { forgotten: true });
   return new EngramError('memory_not_found', `There is no memory ${id} in space ${space}: it was forgotten.`, {
     hint: 'A forgotten memory cannot be restored. Store its text under a new id.',
     details: { space, id, forgotten: true },

@@ -7,6 +7,7 @@ import { checkRestorable } from '../backup/backup-source.js';
 import { isIntent, withoutEffect } from '../erasure/deletion-intent.js';
 import { deletionFormat, notFinalized } from '../erasure/erasure.js';
 import { otherIdsOf } from '../erasure/other-attempts.js';
+import { exchangesQuoting, withMissedExchanges } from '../erasure/quoting-exchanges.js';
 import type { UnfinishedDeletions } from '../erasure/unfinished-deletions.js';
 import type { KeyPlanner } from '../keyed/key-planner.js';
 import { hasKey, keyedFormat, versionIn, writesKey } from '../keyed/keyed-writes.js';
@@ -178,7 +179,7 @@ export class WritePath {
       return { durability: await this.#forgetKey(space, id, lastingLevel(this.#commitLog, level), options) };
     for (;;) {
       this.#parts.checkOpen();
-      const ids = [id, ...otherIdsOf(this.#store, space, id)];
+      const ids = [...otherIdsOf(this.#store, space, id), id];
       const locks = ids.map(idLock);
       const pending = this.#locks.firstHeld(locks);
       if (pending) {
@@ -188,7 +189,7 @@ export class WritePath {
       this.#commitLog.checkWritable(this.#partitions.of(space));
       if (!this.#store.space(space)) throw spaceNotFound(space);
       const found = this.#store.lookup(space, id);
-      if (found.kind === 'forgotten' && !this.#commitLog.isReplicated)
+      if (found.kind === 'forgotten' && ids.length === 1 && !this.#commitLog.isReplicated)
         return { durability: await this.confirm(space, level) };
       if (found.kind === 'absent') throw memoryNotFound(space, id);
       // The log of the partition may lack a tombstone that this store has, so it is appended again, like a repeated
@@ -204,8 +205,18 @@ export class WritePath {
       this.#parts.checkOpen();
       const plan = this.#parts.keyPlanner.forget(space, slot, options);
       if (plan === undefined) return this.confirm(space, level);
-      if ('operation' in plan) return this.commit([plan], level, this.#locks.acquire(plan.locks));
-      await plan.until;
+      if (!('operation' in plan)) {
+        await plan.until;
+        continue;
+      }
+      const exchanges = exchangesQuoting(this.#store, space, slot).map((id) =>
+        newWrite(this.#store, { kind: 'forget', space, id, atMs: this.#parts.wallClockMs() }, [idLock(id)]),
+      );
+      const writes = [...exchanges, plan];
+      const locks = writes.flatMap((write) => write.locks);
+      const pending = this.#locks.firstHeld(locks);
+      if (!pending) return this.commit(writes, level, this.#locks.acquire(locks));
+      await pending;
     }
   }
 
@@ -369,8 +380,9 @@ export class WritePath {
   }
 
   /** Appends operations that other replicas have and this store lacks. */
-  async append(operations: readonly Operation[], mayBeCommitted = false): Promise<void> {
-    if (operations.length === 0) return;
+  async append(lacking: readonly Operation[], mayBeCommitted = false): Promise<void> {
+    if (lacking.length === 0) return;
+    const operations = lacking.flatMap((operation) => withMissedExchanges(this.#store, operation));
     const { operations: answers, release } = await this.review(
       operations,
       operations.map(() => mayBeCommitted),

@@ -84,7 +84,7 @@ export class Erasure implements ErasureOperations {
     const step = { matched: ids.length, ...(next !== undefined && { next }), missingNodes: [] };
     if (confirm !== true) return step;
     const [level, atMs] = [levelOf(space), wallClockMs()];
-    const forgotten = new Set(ids.flatMap((id) => [id, ...otherIdsOf(store, space, id)]));
+    const forgotten = new Set(ids.flatMap((id) => [...otherIdsOf(store, space, id), id]));
     const writes = [...forgotten].map((id) => newWrite(store, { kind: 'forget', space, id, atMs }, [idLock(id)]));
     const locks = writes.flatMap((write) => write.locks);
     const pending = this.#parts.locks.firstHeld(locks);

@@ -7,7 +7,7 @@ import type { CompleteStore } from '@engram/memory/internal/store';
 import { otherAttemptOf } from '../engine/request-id.js';
 import { exchangesQuoting } from './quoting-exchanges.js';
 
-/** The ids to forget along with a memory. */
+/** The ids to forget along with a memory. They go first: a crash may keep only the start of a write, and a retry needs the memory. */
 export function otherIdsOf(
   store: Pick<CompleteStore, 'held' | 'idempotencyMarkOf' | 'list' | 'lookup'>,
   space: SpaceId,

@@ -1,5 +1,7 @@
 /** An import of chats names the facts that each exchange contains. Whoever forgets a fact also forgets these copies of it. */
 import type { MemoryId, SpaceId } from '@engram/kernel';
+import type { Operation } from '@engram/memory';
+import { inGeneration, isVersion, slotOf } from '@engram/memory/internal/node';
 import type { CompleteStore } from '@engram/memory/internal/store';
 
 /** Both are stored data, which `origins.ts` of `@engram/api` describes. */
@@ -9,13 +11,13 @@ const pageSize = 100;
 
 const isExchange = (id: MemoryId | undefined): id is MemoryId => id?.startsWith(idPrefix) === true;
 
-export function exchangesQuoting(
-  store: Pick<CompleteStore, 'held' | 'list'>,
-  space: SpaceId,
-  fact: MemoryId,
-): MemoryId[] {
+type Store = Pick<CompleteStore, 'held' | 'list' | 'lookup'>;
+
+/** Exchanges name a keyed fact by its slot, so they outlast a put, and go with the key's present memory. */
+export function exchangesQuoting(store: Store, space: SpaceId, fact: MemoryId): MemoryId[] {
   if (fact.startsWith(idPrefix)) return [];
-  const filter = { match: { [factsKey]: { eq: fact } }, skipsDamaged: true };
+  const link = isVersion(fact) && store.lookup(space, fact).kind === 'memory' ? slotOf(fact) : fact;
+  const filter = { match: { [factsKey]: { eq: link } }, skipsDamaged: true };
   const ids = store.held.matching(space, filter);
   // A space without chats costs one seek.
   const [first] = store.list(space, { after: idPrefix, limit: 1, skipsDamaged: true }).memories;
@@ -25,4 +27,16 @@ export function exchangesQuoting(
     after = page.next;
   }
   return [...new Set(ids.filter(isExchange))];
+}
+
+/** A node that forgot a fact while it was cut off has missed the exchanges that were stored meanwhile. */
+export function withMissedExchanges(
+  store: Store & Pick<CompleteStore, 'generationOf'>,
+  operation: Operation,
+): Operation[] {
+  if (operation.kind !== 'forget') return [operation];
+  const { kind, space, id: fact, atMs, generation = 0 } = operation;
+  const isNew = generation === store.generationOf(space) && store.lookup(space, fact).kind === 'memory';
+  const missed = isNew ? exchangesQuoting(store, space, fact) : [];
+  return [...missed.map((id) => inGeneration<Operation>({ kind, space, id, atMs }, generation)), operation];
 }

@@ -1,0 +1,35 @@
+import { expect, test, vi } from 'vitest';
+import { engineWithReplicas, notes } from '../../../test/scripted-replicas.js';
+import { encodeChunk } from '../engine/snapshot-chunk.js';
+
+const quoting = (...facts: string[]) => ({ metadata: { engram_facts: facts } });
+const handOver = ({ parts }) =>
+  parts.state.contents.append(0, encodeChunk([{ kind: 'forget', space: notes, id: 'rent', atMs: 1 }]));
+
+test.each([
+  ['by id', ({ engine }) => engine.forget(notes, 'rent')],
+  ['by filter', ({ engine }) => engine.erasure.forgetMatching(notes, { tag: 'private', confirm: true })],
+  ['that a node hands over', handOver],
+])('a forget %s logs the exchanges of a fact before the fact, and nothing else', async (_, forget) => {
+  const node = await engineWithReplicas();
+  await node.store('rent', { tags: ['private'] });
+  for (const id of ['summary', 'turn.1', 'turnip']) await node.store(id, quoting('oven', 'rent'));
+  await node.store('turn.2', quoting('rental', 'Rent', 'turn.1'));
+  const write = vi.spyOn(node.replicas, 'write');
+  await forget(node);
+  expect(write.mock.calls.flatMap(([writes]) => writes.map(({ operation }) => operation.id))).toEqual([
+    'turn.1',
+    'rent',
+  ]);
+  expect(node.ids()).toEqual(['summary', 'turn.2', 'turnip']);
+});
+
+test('a forget from before the deletion of a space leaves the exchanges of a later fact', async () => {
+  const node = await engineWithReplicas();
+  await node.store('rent');
+  await node.engine.erasure.deleteSpace(notes);
+  await node.store('rent');
+  await node.store('turn.1', quoting('rent'));
+  await handOver(node);
+  expect(node.ids()).toEqual(['rent', 'turn.1']);
+});
