@@ -1,5 +1,6 @@
 /** A forgotten fact does not live on in a captured conversation. */
 import { join } from 'node:path';
+import { EngramClient } from '@engram/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startNotesLab, type NotesLab } from './notes-lab.js';
 
@@ -35,7 +36,7 @@ async function newChat() {
     expect(await engram('import', join(lab.home, 'chat.jsonl'))).toMatchObject({ code: 0 });
     return texts();
   };
-  return { engram, texts, capture, tools: await lab.agent(space, 'bakery') };
+  return { space, engram, texts, capture, tools: await lab.agent(space, 'bakery') };
 }
 
 const transcripts: Record<string, (id: string, list: string) => object[]> = {
@@ -83,9 +84,58 @@ test.each(['the tool', 'a further import'])('%s reaches an exchange that is olde
 
 test.each([
   ['Better forget that', false],
+  ['Forget the oven for now', true],
+  ['Forget that oven', true],
   ["Don't forget that", true],
 ])('without the results of tools, a dictation followed by "%s" is kept: %s', async (said, isKept) => {
   const { capture, tools } = await newChat();
   await tools.call('forget', { id: (await tools.remember(fact)).id });
   expect((await capture([user(`Remember: ${fact}`), agent('Yes.'), user(said)])).join().includes(fact)).toBe(isKept);
+});
+
+test.each(['recalled', 'read from the list'])(
+  'an exchange in which a fact is %s outlasts its move, and goes with it',
+  async (kind) => {
+    const { space, engram, texts, capture, tools } = await newChat();
+    const { id } = await tools.remember(fact, { tags: ['rent'] });
+    const records = transcripts[kind](id, (await engram('remind')).out);
+    const before = await capture(records);
+    lab.repository('cafe');
+    const env = { CLAUDE_PROJECT_DIR: join(lab.home, 'cafe') };
+    expect(await lab.engram(['projects', 'split', 'bakery', '--space', space, '--take', id], { env })).toMatchObject({
+      code: 0,
+    });
+    expect([await texts(), await capture(records)]).toEqual([before, before]);
+    await engram('forget', '--tag', 'rent', '--yes');
+    expect([await texts(), await capture(records)]).toEqual([[unrelated], [unrelated]]);
+  },
+);
+
+test.each(['key', 'id', 'key before the capture'])(
+  'the exchange of a keyed fact outlasts a put, but no forget by %s',
+  async (door) => {
+    const { space, texts, capture } = await newChat();
+    const client = new EngramClient({ url: lab.url, space });
+    const first = await client.put('rent', fact);
+    const records = transcripts['recalled'](first.id, '');
+    const { id } = await client.put('rent', 'The rent has risen');
+    if (door !== 'key before the capture') {
+      await capture(records);
+      await client.forget(first.id);
+      expect(await texts()).toHaveLength(2);
+    }
+    await (door === 'id' ? client.forget(id) : client.forgetByKey('rent'));
+    expect((await texts()).join()).not.toContain('12,500');
+    expect(await capture(records)).toEqual([unrelated]);
+  },
+);
+
+test('a repeated forget reaches an exchange that has arrived after the first', async () => {
+  const { space, texts } = await newChat();
+  const client = new EngramClient({ url: lab.url, space });
+  const { id } = await client.remember(fact);
+  await client.forget(id);
+  await client.remember(fact, { id: 'turn.late', metadata: { engram_facts: [id] } });
+  await client.forget(id);
+  expect(await texts()).toEqual([]);
 });

@@ -143,3 +143,13 @@ test('a chat has the project of its folder, and keeps that of a worktree that is
   rmSync(at('fix'), { recursive: true });
   expect(await imported('fix', 'two', 'three')).toBe('mill');
 });
+
+test('a clone at the former path of a checkout has nothing of that, until a merge', async () => {
+  const { at, engram, remote, facts, sync, projectId } = await newMill(false);
+  renameSync(at('mill'), at('works'));
+  remote('mill', 'kiln');
+  expect([await facts('mill'), await sync('mill', 'clay')]).toEqual([[], ['clay', 'rye']]);
+  await engram('mill', 'projects', 'merge', projectId);
+  expect(await facts('mill')).toEqual(['Grind at dawn']);
+  expect([(await engram('mill', 'projects', 'split', projectId)).code, await facts('mill')]).toEqual([0, []]);
+});

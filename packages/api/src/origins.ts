@@ -39,6 +39,8 @@ export interface Project {
    * stored under them counts.
    */
   readonly earlierIds?: readonly string[];
+  /** The one of `ids` that a checkout with a remote has from its path, where another repository may have been before. */
+  readonly pathId?: string;
   readonly clone?: Clone;
 }
 
@@ -62,9 +64,17 @@ export function projectMetadata(project: Project | undefined): Record<string, st
 }
 
 /** Whether the recorded origin of a memory is this project. */
-export function isStoredIn({ ids, earlierIds = [], clone }: Project, memory: Stored): boolean {
+export function isStoredIn(project: Project, memory: Stored): boolean {
+  if (isOfPredecessor(project, memory)) return false;
+  const { ids, earlierIds = [], clone } = project;
   const id = memory.metadata?.[originKeys.project] as string;
   return ids.includes(id) || (earlierIds.includes(id) && isStoredBy(clone, memory));
+}
+
+/** Whether another repository has stored the memory while it had the path of this one. */
+export function isOfPredecessor({ pathId, clone }: Project, { metadata = {} }: Stored): boolean {
+  const { [originKeys.project]: id, [originKeys.clone]: storedBy = clone?.id } = metadata;
+  return pathId !== undefined && id === pathId && storedBy !== clone?.id;
 }
 
 export function isStoredBy(clone: Clone | undefined, { metadata = {} }: Stored): boolean {

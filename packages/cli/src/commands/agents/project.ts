@@ -64,7 +64,9 @@ export async function repositoryOf(begin: string, home: string): Promise<Reposit
     // New memories get the id of the present remote, so that two projects made from one template part ways.
     const ids = [...new Set([...merged.filter((id) => id === personal), ...present, ...merged])];
     const earlierIds = recorded.filter((id) => id !== personal && !ids.includes(id));
-    return { name, root, gitDirectory, ids, earlierIds, clone };
+    const pathId = present.at(-1)!;
+    const ownsPath = pathId === present[0] || merged.includes(pathId);
+    return { name, root, gitDirectory, ids, earlierIds, clone, ...(!ownsPath && { pathId }) };
   }
   return undefined;
 }

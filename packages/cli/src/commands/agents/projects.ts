@@ -44,7 +44,7 @@ export function projectsCommand(program: Command, cli: Cli, exit: (code: number)
   subcommand(command.command('split'))
     .description('part this checkout from a project that it was copied from or merged with')
     .argument('<project>', 'its id or name')
-    .option('--take <ids...>', 'move these facts here, and forget the exchanges of chats that have them')
+    .option('--take <ids...>', 'move these facts here')
     .action((named: string, options: ProjectsOptions) =>
       withClient(cli, options, async (client) => exit(await split(cli, client, named, options))),
     );
@@ -56,8 +56,8 @@ async function list(cli: Cli, client: ApiClient, { space, json }: ProjectsOption
   const [{ projects, code }, own] = await Promise.all([readProjects(cli, client, space), projectHere(cli)]);
   const marked = projects.map((project) => ({
     ...project,
-    here: own?.ids.includes(project.id) === true,
-    earlier: own?.earlierIds?.includes(project.id) === true,
+    here: own?.ids.includes(project.id) === true && project.id !== own.pathId,
+    earlier: own?.earlierIds?.includes(project.id) === true || project.id === own?.pathId,
   }));
   const rows = marked.map(({ name, id, memories, remembered, latest, here, earlier }) =>
     [name, id, memories, remembered, latest.slice(0, 10), here ? 'yes' : earlier ? 'earlier' : ''].map((cell) =>
@@ -100,7 +100,8 @@ async function record({ gitDirectory, clone }: Repository, id: string, isMerged:
 
 async function merge(cli: Cli, named: string, options: ProjectsOptions): Promise<void> {
   const here = await checkoutHere(cli);
-  const { name, ids, earlierIds, gitDirectory } = here;
+  const { name, earlierIds, gitDirectory } = here;
+  const ids = here.ids.filter((each) => each !== here.pathId);
   const id =
     named === personal
       ? personal
@@ -153,12 +154,12 @@ async function split(
     );
   await record(before, id, false);
   const here = await checkoutHere(cli);
-  if (here.ids.includes(id))
+  if (here.ids.includes(id) && id !== here.pathId)
     throw new UsageError(
       `${named} is the project of this checkout's own remote or directory`,
       'Run this in the copy, after giving that a remote of its own.',
     );
-  await takeFacts(client, taken, here);
+  await takeFacts(cli, client, taken, here);
   const facts = doubtful.map((fact) => ({ id: fact.id, when: fact.when, content: maskedPart(fact.content, 0, 1_000) }));
   const rows = facts.map((fact) => [fact.id, fact.when.slice(0, 10), oneLine(fact.content, 80)]);
   const offer = `These facts of ${named} may have been stored here. To move some, repeat this with --take and their ids.`;

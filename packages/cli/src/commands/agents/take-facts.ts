@@ -2,14 +2,22 @@
 import { metadataKeys } from '@engram/memory/choices';
 import type { Wire } from '@engram/api/http/types';
 import { originKeys, projectMetadata, type Project } from '@engram/api/origins';
+import type { Cli } from '../cli.js';
 import type { ApiClient } from '../connection/api-client.js';
-import { digest } from '../import/ids.js';
+import { movedIdOf, withGeneration } from '../import/ids.js';
+import { eachWithPrefix } from '../import/prefix-list.js';
+import { Tombstones } from '../import/tombstones.js';
 
 const chainKeys: readonly string[] = [metadataKeys.supersedes, metadataKeys.earlierVersions, originKeys.firstVersion];
 
 /** All are stored before any is forgotten, under ids that a repetition finds. What they have corrected counts again. */
-export async function takeFacts(client: ApiClient, facts: readonly Wire<'Memory'>[], project: Project): Promise<void> {
-  const newIds = new Map<unknown, string>(facts.map(({ id }) => [id, `moved-${digest([id, project.ids[0]], 24)}`]));
+export async function takeFacts(
+  cli: Cli,
+  client: ApiClient,
+  facts: readonly Wire<'Memory'>[],
+  project: Project,
+): Promise<void> {
+  const newIds = new Map<unknown, string>(facts.map(({ id }) => [id, movedIdOf(id)]));
   for (const { id, memory_space, content, tags, when, confidence, metadata: before = {} } of facts) {
     const older = newIds.get(before[metadataKeys.supersedes]);
     const metadata = {
@@ -19,5 +27,34 @@ export async function takeFacts(client: ApiClient, facts: readonly Wire<'Memory'
     };
     await client.store({ id: newIds.get(id)!, memory_space, content, tags, when, confidence, metadata }, {});
   }
+  for (const space of new Set(facts.map((fact) => fact.memory_space)))
+    await relinkExchanges(cli, client, space, newIds);
   for (const { id, memory_space: space } of facts) await client.forget(id, space);
+}
+
+/** A node would forget them with the earlier ids. So each is replaced by its next generation, as an import does it. */
+async function relinkExchanges(
+  cli: Cli,
+  client: ApiClient,
+  space: string,
+  newIds: ReadonlyMap<unknown, string>,
+): Promise<void> {
+  const linksOf = ({ metadata }: Wire<'ListedMemory'>) => [metadata?.[originKeys.facts] ?? []].flat();
+  const exchanges: Wire<'ListedMemory'>[] = [];
+  await eachWithPrefix(client, { space, prefix: 'turn.' }, (memory) => {
+    // Under a new id, a corrected exchange would count again.
+    if (memory.superseded !== true && linksOf(memory).some((link) => newIds.has(link))) exchanges.push(memory);
+  });
+  const tombstones = new Tombstones(cli, client, space, false);
+  for (const exchange of exchanges) {
+    const { id, content, tags, when, confidence } = exchange;
+    const [, part, generation = 0] = /^(.*?)(?:\.(\d+))?$/.exec(id)!;
+    const next = withGeneration(part!, Number(generation) + 1);
+    const metadata = {
+      ...exchange.metadata,
+      [originKeys.facts]: linksOf(exchange).map((link) => newIds.get(link) ?? link),
+    };
+    await client.store({ id: next, memory_space: space, content, tags, when, confidence, metadata }, {});
+    await tombstones.remove([id]);
+  }
 }

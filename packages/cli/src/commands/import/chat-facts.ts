@@ -19,7 +19,9 @@ const hookHeading = /^(?:Notes|Memories).* from earlier sessions/;
 const hookLine = /^- \d{4}-\d\d-\d\d(?: ([^\s(]\S*))?(?: \((.*?)\))?: (.+)$/gm;
 const importedSource = /^a chat|\.(?:md[cx]?|markdown)$/i;
 const dictation = /\bremember(?: that|:) (.+)/i;
-const withdrawal = /(?<!(?:n['’]t|not|never) )\bforget\b/i;
+/** "Forget the tests for now" withdraws nothing. */
+const withdrawal =
+  /(?<!(?:n['’]t|not|never) )\bforget (?:about )?(?:(?:it|that|this)(?: again| now| please)?\s*(?:[.,;:!?]|$)|what I\b)/im;
 
 export const termsOf = (text: string): readonly string[] => analyse(text).terms;
 

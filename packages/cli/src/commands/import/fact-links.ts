@@ -9,6 +9,7 @@ import type { Cli } from '../cli.js';
 import type { ApiClient } from '../connection/api-client.js';
 import { restatedBy, termsOf } from './chat-facts.js';
 import type { Exchange } from './entries.js';
+import { movedIdOf } from './ids.js';
 import { eachWithPrefix } from './prefix-list.js';
 import { withRetries } from './retry.js';
 import { isAbsent, requestsAtOnce, type Tombstones } from './tombstones.js';
@@ -16,6 +17,9 @@ import { isAbsent, requestsAtOnce, type Tombstones } from './tombstones.js';
 /** Filters see no member of a longer array. */
 const linksMax = 64;
 const cueCharactersMax = 1_000;
+
+/** A keyed fact is named without its version, so that a put leaves its exchanges, and the forget of its key finds them all. */
+const withoutVersion = (id: string): string => /^:key:[\w-]{22}(?=:[\da-f]{40}$)/.exec(id)?.[0] ?? id;
 
 export class FactLinks {
   readonly #cli: Cli;
@@ -49,22 +53,33 @@ export class FactLinks {
     }
     const restates = restatedBy(exchange);
     for (const [id, wording] of await this.#factsOf(project)) if (restates(wording)) ids.add(id);
-    for (const id of ids) {
-      if (!this.#linked.has(id) && (await this.#tombstones.stateOf(id)) === 'forgotten') return 'forgotten';
+    const links = new Set<string>();
+    for (const named of [...ids].map(withoutVersion)) {
+      const id = this.#linked.has(named) ? named : await this.#presentIdOf(named);
+      if (id === undefined) return 'forgotten';
+      links.add(id);
       if (!this.#linked.get(id)?.push(exchange.id)) this.#linked.set(id, [exchange.id]);
     }
-    return [...ids].slice(0, linksMax);
+    return [...links].slice(0, linksMax);
   }
 
   /** A fact that was forgotten during the import has missed the exchanges that were stored after that. */
   async forgetMissed(): Promise<void> {
     await inBatches([...this.#linked], requestsAtOnce, async ([fact, exchanges]) => {
-      if ((await this.#tombstones.stateOf(fact)) !== 'forgotten') return;
+      if ((await this.#presentIdOf(fact)) !== undefined) return;
       const parts = new Set<string>();
       for (const prefix of exchanges)
         await this.#ask(() => eachWithPrefix(this.#node, { space: this.#space, prefix }, ({ id }) => parts.add(id)));
       for (const id of parts) await this.#ask(() => this.#node.forget(id, this.#space));
     });
+  }
+
+  /** Follows a fact through its moves between projects. Undefined if it was forgotten. */
+  async #presentIdOf(first: string): Promise<string | undefined> {
+    for (let id = first; ; id = movedIdOf(id)) {
+      const state = await this.#tombstones.stateOf(id);
+      if (state !== 'forgotten') return state === 'stored' || id === first ? id : undefined;
+    }
   }
 
   /** A fact that no memory says any more was forgotten, unless the space has never forgotten anything. */

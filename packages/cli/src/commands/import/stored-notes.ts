@@ -5,7 +5,7 @@ import { EngramError, textStart } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
 import type { Wire } from '@engram/api/http/types';
 import { inBatches } from '@engram/api/in-batches';
-import { isStoredBy, originKeys, personal } from '@engram/api/origins';
+import { isOfPredecessor, isStoredBy, originKeys, personal } from '@engram/api/origins';
 import type { ApiClient } from '../connection/api-client.js';
 import { noteDetailsOf, notesPrefixOf } from './ids.js';
 import { joined, nameBelow, pathIn, type NotesTree, type Place } from './notes-tree.js';
@@ -109,6 +109,7 @@ export async function storedNotesOf(
 /** Several projects store under the personal id, and under one that this checkout has left. */
 function isOfOtherProject(memory: Wire<'ListedMemory'>, { project: id }: Place, { project }: NotesTree): boolean {
   if (id === undefined || project === undefined || isStoredBy(project.clone, memory)) return false;
+  if (isOfPredecessor(project, memory)) return true;
   return id === personal ? memory.metadata?.[originKeys.projectName] !== project.name : project.earlierIds.includes(id);
 }
 
