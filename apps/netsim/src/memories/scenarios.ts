@@ -21,7 +21,7 @@ export const yearMs = 365 * 86_400_000;
 const partialFaults: readonly Habit[] = ['zones', 'broken-link', 'bad-disk', 'surge', 'haste', 'long-texts'];
 const someHabits = (random: Random): readonly Habit[] =>
   allHabits.filter(
-    (habit) => habit !== 'takeovers' && habit !== 'keys' && !partialFaults.includes(habit) && random.chance(0.5),
+    (habit) => !['takeovers', 'keys', 'chats'].includes(habit) && !partialFaults.includes(habit) && random.chance(0.5),
   );
 /** These need faults of their own, or would change the nodes that a fixed schedule names. */
 const ofSchedules: readonly Habit[] = ['upgrade', 'joiner', 'removals', 'full-disks', 'lost-disk', 'clocks'];
@@ -115,7 +115,7 @@ export const memoriesStorm: ClusterScenario = {
     const rare: readonly Habit[] = takesOver
       ? ['takeovers']
       : partialFaults.filter((habit) => random.fork(habit).chance(0.2));
-    return { nodes, partitions, clients: 16, pauseMsMax: 500, habits: [...habits, ...rare, 'keys'] };
+    return { nodes, partitions, clients: 16, pauseMsMax: 500, habits: [...habits, ...rare, 'keys', 'chats'] };
   },
   schedule(names, random, { habits = [], faults } = {}) {
     const kinds: FaultKind[] = random.shuffle(stormKinds).slice(0, 2 + random.below(3));

@@ -151,3 +151,5 @@ export const markNumbered = (number: number): string =>
 export const markOf = (content: string): string => content.slice(0, 9);
 /** A word that some contents have, for recalls from all spaces at once. */
 export const landmark = 'landmark';
+/** Begins the id of an exchange of a chat. */
+export const exchangePrefix = 'turn.m';

@@ -1,5 +1,5 @@
 import type { Random } from '@engram/kernel';
-import { landmark, markNumbered, type Draft, type Filter } from './api.js';
+import { exchangePrefix, landmark, markNumbered, type Draft, type Filter } from './api.js';
 import type { Habit } from './habits.js';
 
 /** The first leaves a small space packed. The second is indexed in many steps. */
@@ -35,7 +35,9 @@ export class Drafts {
     const user = random.pick(this.#usersOf(space));
     // A deletion frees ids, so they are used again as well.
     const isShared = earlierId !== undefined && (does('contests', 0.15) || does('deletes', 0.05));
-    const id = isShared ? earlierId : random.chance(0.6) ? `m${this.#count}` : undefined;
+    const quotes = earlierId !== undefined && !isShared && does('chats', 0.3);
+    // A memory that names a fact and is no exchange must outlast it.
+    const id = isShared ? earlierId : random.chance(0.6) ? `${quotes ? exchangePrefix : 'm'}${this.#count}` : undefined;
     const corrects = earlierId !== undefined && !isShared && does('corrections', 0.2);
     const expiresAt = does('expiry', 0.1) && new Date(this.#wallClockMs() + random.below(4_000)).toISOString();
     return {
@@ -46,6 +48,7 @@ export class Drafts {
         user,
         readers: [user, 'all'],
         ...(this.#count % 5 > 0 && { rank: this.#count % 5 }),
+        ...(quotes && { engram_facts: [earlierId] }),
         ...(corrects && { 'engram.supersedes': earlierId }),
         ...(expiresAt && { 'engram.expires_at': expiresAt }),
       },

@@ -6,7 +6,7 @@
  * was lost. A write of unknown outcome may take effect at any later time, but never in place of one that was acknowledged after it.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { Condition, Filter, Policy } from './api.js';
+import { exchangePrefix, type Condition, type Filter, type Policy } from './api.js';
 import type { Call, Deletion, PolicyChange, SpaceJournal, Version, Write } from './journal.js';
 
 /** What the model must know of a run besides the journal. */
@@ -61,6 +61,12 @@ function meets(value: unknown, { eq, in: oneOf, ne, nin = [], ...range }: Condit
     ![ne, ...nin].some(has) &&
     (isInRange || Object.keys(range).length === 0)
   );
+}
+
+/** The ids of the facts with which a version is forgotten. */
+function factsOf({ id, draft }: Version): readonly string[] {
+  const named = id?.startsWith(exchangePrefix) ? (draft.metadata['engram_facts'] as string[] | undefined) : undefined;
+  return (named ?? []).filter((fact) => !fact.startsWith(exchangePrefix));
 }
 
 export class SpaceModel {
@@ -149,7 +155,7 @@ export class SpaceModel {
     );
   }
 
-  /** The times in which a filter, a deletion or expiry may remove a version. */
+  /** The times in which a filter, a deletion, expiry or the forget of a quoted fact may remove a version. */
   bulkRemovals(version: Version): readonly Removal[] {
     const filters = this.#journal.filters.filter((call) => mayAct(call) && matches(version, call.filter));
     const byTtl = this.#policies.flatMap((inForce): Removal[] => {
@@ -161,7 +167,29 @@ export class SpaceModel {
       const onTime = { fromMs: dueMs, untilMs };
       return mayBeLate ? [onTime, { fromMs: dueMs, untilMs: Infinity, lateAfter: inForce }] : [onTime];
     });
-    return [...filters.map(this.#spanOf), ...this.#deletions, ...byTtl];
+    const ofFacts = [version, ...this.rivalsOf(version)].flatMap(factsOf).flatMap((fact) => this.#forgetsOfFact(fact));
+    return [...[...filters, ...ofFacts].map(this.#spanOf), ...this.#deletions, ...byTtl];
+  }
+
+  #forgetsOfFact(id: string): readonly Write[] {
+    const versions = this.#byId.get(id) ?? [];
+    return [
+      ...(this.#forgets.get(id) ?? []),
+      ...this.#journal.filters.filter((call) => mayAct(call) && versions.some((fact) => matches(fact, call.filter))),
+    ];
+  }
+
+  /** A filter reaches exchanges only through a fact that is still there. */
+  #findsFact(call: Write, id: string): boolean {
+    if (!('filter' in call)) return true;
+    return this.#byId
+      .get(id)!
+      .every(
+        (fact) =>
+          matches(fact, call.filter as Filter) &&
+          fact.stores.some((store) => this.isFirm(store) && store.endMs < call.startMs) &&
+          this.#removals(fact, { fromMs: -Infinity, untilMs: call.endMs }).length === 1,
+      );
   }
 
   /** The earliest time at which a version may expire. */
@@ -198,21 +226,28 @@ export class SpaceModel {
           matches(version, call.filter) &&
           (wasBefore(call.startMs, this.isFirm) || (call.isComplete && hasEndedBefore(call.startMs))),
       ),
+      ...factsOf(version).flatMap((fact) =>
+        this.#forgetsOfFact(fact).filter(
+          (call) =>
+            isDone(call) && this.isFirm(call) && wasBefore(call.startMs, this.isFirm) && this.#findsFact(call, fact),
+        ),
+      ),
       ...deletions.filter((call) => isDone(call) && stores.some((each) => mayAct(each) && each.endMs < call.askedMs)),
     ];
     return erasures.find((erasure) => !this.#mayBeStoredAgain(version, erasure, during.untilMs));
   }
 
   /** A deletion frees ids, so a retry stores its memory again. One with an idempotency key that a quorum had does not. */
-  #mayBeStoredAgain({ stores, hasKey }: Version, erasure: Call | Deletion, byMs: number): boolean {
+  #mayBeStoredAgain({ id, stores, hasKey }: Version, erasure: Call | Deletion, byMs: number): boolean {
     // A repeated deletion is answered when its generation is gone, which an earlier request may have done.
     const erasedMs = 'askedMs' in erasure ? erasure.askedMs : erasure.startMs;
-    // A filter leaves no tombstone for what an earlier deletion has removed.
-    const sinceMs = 'filter' in erasure ? stores[0]!.startMs : erasedMs;
+    // A filter, or the forget of a quoted fact, leaves no tombstone for what an earlier deletion has removed.
+    const isSearch = 'filter' in erasure || ('id' in erasure && erasure.id !== id);
+    const sinceMs = isSearch ? stores[0]!.startMs : erasedMs;
     return this.#deletions.some(({ call, untilMs }) => {
       if (untilMs < sinceMs || call.startMs > byMs) return false;
       if (hasKey && stores.some((store) => this.isFirm(store) && store.endMs < call.startMs)) return false;
-      const fromMs = 'filter' in erasure ? Math.max(call.askedMs, erasure.startMs) : call.askedMs;
+      const fromMs = isSearch ? Math.max(call.askedMs, erasure.startMs) : call.askedMs;
       return stores.some((store) => mayAct(store) && store.endMs >= fromMs && store.startMs <= byMs);
     });
   }
