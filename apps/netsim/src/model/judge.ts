@@ -175,7 +175,7 @@ class SpaceJudge {
     const versions = new Set<Version>();
     for (const { id, content } of read.memories.filter((memory) => !isKeyed(memory))) {
       // The resolution of a conflict stores a version under the id with a number.
-      if (this.#journal.resolvedIds.has(id.replace(/\.\d+$/, '')) && id.includes('.')) continue;
+      if (this.#journal.resolvedIds.has(id.replace(/\.\d+$/, '')) && /\.\d+$/.test(id)) continue;
       const version = this.#byContent.get(content);
       const wasSent = version?.stores.some((store) => mayStore(store) && store.startMs <= read.endMs) === true;
       if (wasSent && (version!.id ?? id) === id && (mayMove(version!, read.scope) || !versions.has(version!)))
