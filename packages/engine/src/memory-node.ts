@@ -478,7 +478,11 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
           throw indeterminate(error, error.hint);
         // Too few replicas had the write in time. Every write can be repeated, because it has an id or an idempotency key.
         const isLate = error instanceof EngramError && error.code === 'deadline_exceeded';
-        if (!isLate || this.isClosing || leftMs() <= retry.backoffMs) throw error;
+        // A primary records the format of its cluster before it writes in it, which may end just after `ready()`.
+        const isEarly =
+          error instanceof EngramError &&
+          Number(error.details['neededFormat']) <= (this.node.driver.map()?.format?.number ?? 1);
+        if (!(isLate || isEarly) || this.isClosing || leftMs() <= retry.backoffMs) throw error;
         await sleep(this.#host.clock, retry.backoffMs);
       }
     }

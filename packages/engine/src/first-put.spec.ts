@@ -1,0 +1,23 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { ClusterDriver } from '@engram/cluster/node';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { openMemoryNode } from './memory-node.js';
+
+test('the first put of a new node waits until its format is recorded', async () => {
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'engram-put-'));
+  const memory = await openMemoryNode({ id: 'one', dataDirectory, listen: '127.0.0.1:0' });
+  await memory.ready();
+  let refusals = 2;
+  const recording = vi
+    .spyOn(ClusterDriver.prototype, 'mayWrite')
+    .mockImplementation((format) => format < 5 || refusals-- <= 0);
+  onTestFinished(async () => {
+    recording.mockRestore();
+    await memory.close();
+    rmSync(dataDirectory, { recursive: true });
+  });
+  expect((await memory.put('city', 'Porto')).content).toBe('Porto');
+  expect(refusals).toBeLessThan(0);
+});
