@@ -9,6 +9,10 @@ import { copyHandle } from './copy-handle.js';
 
 type PortOptions = Address & { readonly backlog?: number };
 
+interface Closable {
+  close(done: (error?: unknown) => void): unknown;
+}
+
 const furtherSockets = 63;
 /** Copying takes a process, which would slow the start. During a surge, it would take too many turns. */
 const copyAfterMs = 3_000;
@@ -42,11 +46,12 @@ export async function listenOnSeveralSockets(
   }
 }
 
-function addCopies(server: Server, copies: Server[], backlog: number | undefined): void {
+function addCopies(server: Server, copies: Closable[], backlog: number | undefined): void {
   if (!server.listening) return;
-  copyHandle(server, furtherSockets, (handle) =>
+  const copying = copyHandle(server, furtherSockets, (handle) =>
     server.listening ? copies.push(listenerFor(server).listen(handle, backlog)) : handle.close(),
   );
+  copies.push({ close: (done) => copying.then(done) });
 }
 
 /** @param target Gets the connections, with the options of those of an HTTP server. Without it they are closed. */
@@ -68,7 +73,7 @@ async function tryListening(options: ListenOptions, target?: Server): Promise<Se
 }
 
 /** By itself, a server waits only for the connections of its own socket. */
-function closeTogether(server: Server, others: readonly Server[]): void {
+function closeTogether(server: Server, others: readonly Closable[]): void {
   const close = server.close.bind(server);
   server.close = (done) => {
     const closed = Promise.all(others.map((other) => new Promise((resolve) => other.close(resolve))));
