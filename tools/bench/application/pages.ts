@@ -18,10 +18,10 @@ interface System {
 type Figures = Record<'p50' | 'p99' | 'cpuMs' | 'perSecond', number>;
 
 const { values } = parseArgs({
-  options: { rounds: { type: 'string', default: '3' }, short: { type: 'boolean' }, isolated: { type: 'boolean' } },
+  options: { rounds: { type: 'string', default: '5' }, short: { type: 'boolean' }, isolated: { type: 'boolean' } },
 });
 const rounds = Number(values.rounds);
-if (!Number.isInteger(rounds) || rounds < 1) throw new Error('npm run bench -- pages [--rounds 3] [--short]');
+if (!Number.isInteger(rounds) || rounds < 1) throw new Error('npm run bench -- pages [--rounds 5] [--short]');
 const light: Visits = { forMs: 4_000, rate: 300 };
 /** Each measurement follows the same load, so that it has its full share of what a system does in the background. */
 const leadMs = 2_000;

@@ -26,6 +26,8 @@ import { isSame, type Batch, type BatchId, type Image, type Link } from '../../c
 const mark = Buffer.from('c1e67a9d53c408b1', 'hex');
 const kinds = ['escaped', 'batch', 'image', 'kept-entry', 'sharing-batch'] as const;
 const partBytes = 128 * 1024;
+/** Up to this length, a loop costs less than a call into Node.js. */
+const shortTextMax = 64;
 
 /** A result, with the time of its partition. */
 export interface Response extends Result {
@@ -54,7 +56,8 @@ class Writer {
   text(text: Binary | Uint8Array): this {
     this.#at = this.bytes.writeUInt32LE(text.length, this.#at);
     if (typeof text !== 'string') this.bytes.set(text, this.#at);
-    else if (text !== '') this.bytes.write(text, this.#at, 'latin1');
+    else if (text.length > shortTextMax) this.bytes.write(text, this.#at, 'latin1');
+    else for (let at = 0; at < text.length; at++) this.bytes[this.#at + at] = text.charCodeAt(at);
     this.#at += text.length;
     return this;
   }

@@ -1,3 +1,4 @@
+import { Socket } from 'node:net';
 import type { Clock } from '@engram/kernel';
 import type { ByteStream } from '@engram/peers';
 import { encodeFrames, frameBytes, FrameDecoder, type Frame } from './frames.js';
@@ -27,7 +28,7 @@ export class Channel {
     const decoder = new FrameDecoder();
     stream.on('error', ({ message }) => this.close(message));
     stream.on('close', () => this.close('the connection was closed'));
-    stream.on('data', (bytes) => {
+    onData(stream, (bytes) => {
       this.#isReading = true;
       try {
         this.#listener?.heard();
@@ -68,4 +69,16 @@ export class Channel {
     this.#waiting = [];
     this.#stream.write(bytes, () => (this.#unsentBytes -= bytes.length));
   }
+}
+
+/** A channel never pauses, so its bytes can skip the buffer of a socket and its tick per read. TLS on an open socket has no `onread`. */
+function onData(stream: ByteStream, listener: (bytes: Buffer) => void): void {
+  stream.on('data', listener);
+  if (!(stream instanceof Socket)) return;
+  const push = stream.push.bind(stream);
+  stream.push = (bytes: Buffer | null): boolean => {
+    if (bytes === null || stream.readableLength > 0) return push(bytes);
+    listener(bytes);
+    return true;
+  };
 }

@@ -50,9 +50,11 @@ export class FrameDecoder {
 
   /** @throws EngramError `invalid_argument`, after which the stream cannot be read on */
   read(chunk: Buffer): Frame[] {
-    this.#parts.push(chunk);
-    if ((this.#heldBytes += chunk.length) < this.#neededBytes) return [];
-    const bytes = this.#parts.length === 1 ? chunk : Buffer.concat(this.#parts);
+    if ((this.#heldBytes += chunk.length) < this.#neededBytes) {
+      this.#parts.push(chunk);
+      return [];
+    }
+    const bytes = this.#parts.length === 0 ? chunk : Buffer.concat([...this.#parts, chunk]);
     const frames: Frame[] = [];
     let at = 0;
     for (this.#neededBytes = headBytes; bytes.length - at >= headBytes; this.#neededBytes = headBytes) {
