@@ -1,6 +1,7 @@
 /** For tests of asynchronous parts whose ports are stand-ins. */
 import { setImmediate as turn } from 'node:timers/promises';
-import { EngramError, ManualClock, nowMs } from '@engram/kernel';
+import { EngramError, ManualClock, nowMs, Random } from '@engram/kernel';
+import { createHost } from '@engram/kernel/internal/node';
 
 export class SteppedClock extends ManualClock {
   get ms() {
@@ -15,6 +16,12 @@ export class SteppedClock extends ManualClock {
       await turn();
     } while ((ms -= stepMs) > 0);
   }
+}
+
+/** A machine whose time of day is that of the clock. */
+export function hostOn(clock, more = {}) {
+  const parts = { clock, backgroundClock: clock, wallClockMs: () => clock.ms, newRandom: () => Random.fromSeed(1) };
+  return createHost({ ...parts, ...more }, { random: () => 0, randomUUID: () => 'self' });
 }
 
 /** `state` is `open`, then the result, or the code of the error with a question mark if that is indeterminate. */

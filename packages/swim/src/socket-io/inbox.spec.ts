@@ -1,6 +1,6 @@
 import { ManualClock } from '@engram/kernel';
 import { expect, test } from 'vitest';
-import { decodeBatch, encodeBatch } from './batch.js';
+import { decodeBatch, encodeBatch, queueBytesMax } from './batch.js';
 import { Inbox } from './inbox.js';
 import { decodeLine, encodeLine } from './lines.js';
 
@@ -53,4 +53,12 @@ test.each([
   [{ toJSON: () => Uint8Array.of(3).buffer }, Buffer.of(3)],
 ])('a line keeps bytes apart from text (%#)', (sent, received) => {
   expect(decodeLine(encodeLine(sent))).toEqual(received);
+});
+
+test('a line beyond the bound is dropped, and the next one arrives', async () => {
+  const [lengths, bytes] = [[], Buffer.alloc(queueBytesMax / 64)];
+  const inbox = new Inbox({ clock: new ManualClock() }, ({ length }) => lengths.push(length));
+  for (const [number, piece] of [...Array(65).fill(bytes), Buffer.from('\nab\n')].entries())
+    await inbox.take({ sender: 1, number, continues: number > 0, bytes: piece });
+  expect(lengths).toEqual([2]);
 });

@@ -66,3 +66,24 @@ test('a closed outbox neither repeats nor reports', async () => {
   const { outbox, send, times } = outboxWith(() => (outbox.close(), ['not_ready']));
   expect([await send(['a']), times]).toEqual(['', [0]]);
 });
+
+test.each([
+  ['a check leaves the next batch at the start of a line', [], [Buffer.of()], ''],
+  ['so does the loss of half a line', ['payload_too_large', undefined, 'route_not_found'], ['abc'], 'ab absent'],
+  ['a line that fills a batch is followed by no empty one', ['payload_too_large'], ['a', 'b'], 'a| b|'],
+])('%s', async (_, codes, lines, expected) => {
+  const { send } = outboxWith((attempt) => [codes[attempt - 1]]);
+  expect([await send(lines), await send(['d'])]).toEqual([expected, 'd|']);
+});
+
+test('a member that is given up loses the lines that came meanwhile too', async () => {
+  const { outbox, send } = outboxWith(
+    (attempt) => (attempt === 1 && outbox.push(Buffer.from('b\n')), attempt <= 2 && ['unavailable']),
+  );
+  expect(await send(['a'], 30_000)).toBe('unavailable');
+});
+
+test('each line that could never fit is reported', async () => {
+  const line = Buffer.allocUnsafe(queueBytesMax + 1);
+  expect(await outboxWith(() => {}).send([line, line])).toBe('overloaded overloaded');
+});

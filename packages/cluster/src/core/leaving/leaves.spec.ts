@@ -38,9 +38,10 @@ function story({ nodes = 'abc', marks = {}, down = '', silent = '', events = {},
       alive: !down.includes(id),
       card: cardOf(id),
       generation: 1,
+      hasLeft: more.left?.includes(id),
       ...more.seen,
     }));
-    neighbours.updateMembers(seen, now);
+    neighbours.updateMembers([...seen, ...(more.strangers ?? [])], now);
     neighbours.updateMap(map);
     leaves.mapChanged(map, before, now);
   };
@@ -52,14 +53,19 @@ function story({ nodes = 'abc', marks = {}, down = '', silent = '', events = {},
   });
   const marked = Object.entries(marks).reduce((each, [id, mark]) => withMark(each, [id], mark), first);
   if (!more.lacksMap) learn({ ...first, ...marked });
-  if (plan) leaves.plan({ forgets: true, timeoutMs: 300_000, ...plan }, now);
   const lines = [];
   const note = (text) => lines.push(`${Math.floor(ms / 1_000)} ${text}`);
   for (; ms <= 40_000 && !leaves.outcome; now = plusMs(0, (ms += 100))) {
+    if (plan && ms === (more.planAtMs ?? 0)) leaves.plan({ forgets: true, timeoutMs: 300_000, ...plan }, now);
+    if (more.crashes?.[ms]) {
+      down += more.crashes[ms];
+      learn({});
+    }
     if (events[ms]) learn(events[ms](map));
     for (const { id } of map?.roster ?? []) if (!(down + silent).includes(id)) leaves.heardFrom(id, now);
     neighbours.watch(now);
     leaves.watch(map, now);
+    if (more.ask && (leaves.outcome || ms === (more.askAtMs ?? 0))) return more.ask(leaves, map, now);
     if (leaves.outcome) note(leaves.outcome.kind);
     const next = map && leaves.next(map, now);
     if (!next) continue;
@@ -206,4 +212,366 @@ test.each([
 ])('a wrong step fails the assertion "%s"', (message, step) => {
   const map = mapOf([...'abc'], [placed('a', [...'bc'])]);
   expect(() => assertLeaveStep(map, step(map), 'a', false)).toThrow(message);
+});
+
+const [plain, permanent, returning] = [{ permanent: false }, { permanent: true }, { returns: true }];
+const [yes, no] = [() => true, () => false];
+const leading = { nodes: 'bca' };
+const earlier = { seen: { lacksLeaveMarks: true } };
+const onlyVoter = { nodes: 'ab', map: { voters: [cardOf('a')] } };
+const emptied = () => ({ table: [placed('b', ['c', 'd'])], voters: [...'bcd'].map((id) => cardOf(id)) });
+const paused = { map: { movesPaused: true } };
+const ending = (given) =>
+  story({
+    askAtMs: 40_000,
+    ask: ({ outcome }, _map, now) => (outcome ? `${now / 1e6} ${Object.values(outcome).join(': ')}` : 'open'),
+    ...given,
+  });
+
+describe('when and why a leave ends', () => {
+  test.each([
+    ['a primary drains for ten seconds', plain, leading, '10.1 free'],
+    ['or until it leads nothing', plain, { ...leading, events: { 2000: emptied } }, '2 free'],
+    ['but not with a failed disk', plain, { ...leading, ports: { hasDiskTrouble: yes } }, '0.1 free'],
+    ['nor to full followers', plain, { ...leading, ports: { canStore: no } }, '0.1 free'],
+    ['one follower with room is enough', plain, { ...leading, ports: { canStore: (id) => id === 'b' } }, '10.1 free'],
+    [
+      'the loss of the majority ends a drain',
+      plain,
+      { nodes: 'bcad', map: { voters: [cardOf('d')] }, crashes: { 2000: 'd' } },
+      '2 free',
+    ],
+    ['a node outside the roster goes', permanent, { nodes: 'bcd' }, '0 free'],
+    ['after its registration has had a turn', plain, { nodes: 'bcd', ports: { isChangingMap: yes } }, '0.1 free'],
+    ['the mark of an earlier process frees nobody', permanent, { marks: { a: 'away' } }, 'open'],
+    [
+      'one that another node sets does',
+      permanent,
+      { events: { 2000: marks('a', 'away') }, map: { table: [] } },
+      '2 unaided: no node stays',
+    ],
+    ['a node that is replaced after its turn goes', plain, { events: { 100: marks('a', 'replaced') } }, '0.1 free'],
+    ['a hand-over ends with the last replica', plain, { nodes: 'abcd', events: { 0: joins, 2000: emptied } }, '2 free'],
+    [
+      'also for a disk with memories',
+      { forgets: false },
+      { nodes: 'abcd', events: { 0: joins, 2000: emptied } },
+      '2 free',
+    ],
+    ['so does making way', returning, { ...bIsAway, nodes: 'abcde', events: { 6000: emptied } }, '6 free'],
+    ['but not before the voters have settled', permanent, { nodes: 'bcda', ports: { areVotersSettled: no } }, 'open'],
+    ['a slow hand-over ends well if the node can be spared', { timeoutMs: 2_000 }, { events: { 0: joins } }, '2 free'],
+    ['not if another leaves too', { timeoutMs: 2_000 }, { marks: { b: 'retiring' } }, '2 gave-up: it took more'],
+    ['nor does a wait', { timeoutMs: 500 }, { silent: 'b' }, '0.5 gave-up: it took more'],
+    ['no lease', permanent, { ports: { holdsLease: no } }, '20 gave-up: the voters do not respond'],
+    [
+      'no lease in a plain leave',
+      plain,
+      { ...bIsAway, ports: { holdsLease: no } },
+      '20 gave-up: the voters do not respond',
+    ],
+    [
+      'no lease for a full disk',
+      permanent,
+      { ports: { holdsLease: no, hasDiskTrouble: yes } },
+      '20 gave-up: a disk is full',
+    ],
+    ['a full disk alone is no obstacle', permanent, { ports: { hasDiskTrouble: yes } }, 'open'],
+    ['no room', permanent, { ports: { canStore: no } }, '20 gave-up: no node that stays'],
+    [
+      'no replicas',
+      permanent,
+      { nodes: 'bcdaxy', down: 'xy', map: { table: [placed('a', ['x', 'y'])] } },
+      '20 gave-up: most replicas of 1',
+    ],
+    [
+      'a vote that can move is progress',
+      permanent,
+      { nodes: 'abcxy', down: 'xy', map: { table: [placed('a', ['x', 'y'])] } },
+      'open',
+    ],
+    ['an obstacle counts from its start', permanent, { crashes: { 5000: 'bc' } }, '24.9 gave-up: most voters'],
+    ['an earlier release takes nothing over', permanent, earlier, '0.1 unaided: a node runs an earlier release'],
+    ['it may if enough stay', plain, { ...earlier, nodes: 'abcde', silent: 'b' }, 'open'],
+    ['a stalled node is awaited', plain, { down: 'bc', ports: { hasTimedOut: yes } }, '20 gave-up: most voters'],
+    ['voters that have left are not', permanent, { nodes: 'abcd', down: 'bc', left: 'bc' }, '3 unaided: most voters'],
+    [
+      'nor those that are away',
+      permanent,
+      { nodes: 'abcd', down: 'bcd', marks: { b: 'away', c: 'away' } },
+      '3 unaided: most voters',
+    ],
+    [
+      'nor half of them',
+      permanent,
+      { down: 'b', left: 'b', map: { voters: [cardOf('a'), cardOf('b')] } },
+      '3 unaided: most voters',
+    ],
+    [
+      'voters that only wait have not left',
+      permanent,
+      { ...paused, marks: { b: 'waiting', c: 'waiting' }, nodes: 'abcd' },
+      '20 gave-up: moves are paused',
+    ],
+    [
+      'a node that all have left behind',
+      permanent,
+      { ...onlyVoter, down: 'b', left: 'b', ports: { holdsLease: no } },
+      '3 unaided: no node that stays',
+    ],
+    [
+      'it waits while it has a lease',
+      permanent,
+      { ...onlyVoter, down: 'b', left: 'b' },
+      '20 gave-up: no node that stays',
+    ],
+    [
+      'or if one has only crashed',
+      permanent,
+      { down: 'bc', left: 'b', ports: { holdsLease: no } },
+      '20 gave-up: most voters',
+    ],
+    [
+      'a crash during a scale-in is awaited',
+      plain,
+      { nodes: 'abcd', down: 'bc', marks: { b: 'away' }, ports: { holdsLease: no } },
+      '20 unaided: most voters',
+    ],
+    ['without an heir, an earlier crash is not', plain, { down: 'bc', marks: { b: 'away' } }, '3 unaided: most voters'],
+    ['but one since the leave began is', plain, { ...bIsAway, crashes: { 100: 'c' } }, '20 unaided: most voters'],
+    ['a crash outside a scale-in is not', plain, { nodes: 'abcd', down: 'bc' }, '3 unaided: most voters'],
+    ['the last node needs no majority', plain, { down: 'bc', left: 'bc' }, '0 free'],
+    [
+      'it waits for a member that is about to register',
+      permanent,
+      { nodes: 'a', strangers: [{ id: 'z', alive: true }] },
+      '20 gave-up',
+    ],
+    [
+      'and briefly for a holder that was away from the start',
+      permanent,
+      { ...onlyVoter, ...bIsAway },
+      '5.1 unaided: no node stays',
+    ],
+    [
+      'but fully for one that went later',
+      permanent,
+      { ...onlyVoter, down: 'b', events: { 0: marks('b', 'away') } },
+      '20 gave-up',
+    ],
+    ['or still runs', permanent, { ...onlyVoter, marks: { b: 'away' } }, '20 gave-up'],
+    [
+      'and not for one that holds nothing',
+      permanent,
+      { ...bIsAway, nodes: 'ab', map: { voters: [cardOf('a')], table: [] } },
+      '0.1 unaided',
+    ],
+    [
+      'a replaced holder may restart, so not all are leaving',
+      plain,
+      { marks: { b: 'replaced', c: 'waiting' }, down: 'b' },
+      '3 unaided',
+    ],
+    ['unless it has left', plain, { marks: { b: 'replaced', c: 'waiting' }, down: 'b', left: 'b' }, '0.1 free'],
+    [
+      'a node that was down before a scale-in is given up',
+      permanent,
+      { ...onlyVoter, crashes: { 100: 'b' }, planAtMs: 3_000 },
+      '8.1 unaided: no node stays',
+    ],
+    [
+      'a plain leave gives up only a newcomer',
+      plain,
+      { ...onlyVoter, crashes: { 100: 'b' }, planAtMs: 3_000, events: { 0: areNew('b') }, ports: { hasTimedOut: yes } },
+      '8.1 free',
+    ],
+    [
+      'and no proven node',
+      plain,
+      { ...onlyVoter, crashes: { 100: 'b' }, planAtMs: 3_000, ports: { hasTimedOut: yes } },
+      '23 gave-up',
+    ],
+    ['a live newcomer is never given up', permanent, { ...onlyVoter, events: { 0: areNew('b') } }, 'open'],
+    ['the last heir stays although it returns', returning, { marks: { b: 'retiring', c: 'retiring' } }, 'open'],
+    ['but not if it retires too', permanent, { marks: { b: 'retiring', c: 'retiring' } }, '0.1 unaided'],
+    ['nor for nodes that are down', plain, { marks: { b: 'retiring', c: 'retiring' }, down: 'bc' }, '0 free'],
+    [
+      'a node that returns awaits the hand-over of a live one',
+      returning,
+      { marks: { b: 'retiring' }, silent: 'c' },
+      'open',
+    ],
+    ['but not that of a dead one', returning, { marks: { b: 'replaced' }, down: 'b' }, '8 unaided: too few'],
+  ])('%s', (_title, plan, given, expected) =>
+    expect(ending({ plan, ...given }).slice(0, expected.length)).toBe(expected),
+  );
+});
+
+test.each([
+  [
+    'has company',
+    plain,
+    { ...bIsAway, nodes: 'abcd', marks: { b: 'away', d: 'waiting' } },
+    '0 a waiting, 5 a handing-over, 5 b replaced',
+  ],
+  [
+    'has company, and enough stay',
+    plain,
+    { ...bIsAway, nodes: 'abcdef', marks: { b: 'away', d: 'waiting' } },
+    '0 a waiting, 1 a handing-over, 1 b replaced',
+  ],
+  [
+    'has a lasting disk beside a crashed node',
+    plain,
+    { down: 'b', hasNewDisk: false },
+    '0 a waiting, 5 a handing-over, 5 b replaced',
+  ],
+  [
+    'has a lasting disk beside a silent node',
+    plain,
+    { silent: 'b', hasNewDisk: false },
+    '0 a waiting, 1 a handing-over',
+  ],
+  [
+    'has a successor without room',
+    plain,
+    { events: { 0: joins }, ports: { canStore: (id) => id !== 'z' } },
+    '0 a away, 0 free',
+  ],
+  [
+    'could be spared once it hands over',
+    plain,
+    { marks: { b: 'away' }, events: { 6000: marks('b') } },
+    '0 a waiting, 5 a handing-over, 5 b replaced',
+  ],
+  ['waits beside an earlier release', plain, { ...earlier, ...bIsAway, nodes: 'abcde' }, '0 a waiting, 1 b replaced'],
+  ['retires beside a crashed node', permanent, { down: 'b' }, '0 a retiring, 0 b replaced'],
+  ['does so without a lease', permanent, { down: 'b', ports: { holdsLease: no } }, '0 a retiring, 20 gave-up'],
+  [
+    'returns during a hand-over',
+    returning,
+    { nodes: 'abcde', marks: { b: 'retiring' }, events: { 1000: marks('b') } },
+    '0 a making-way',
+  ],
+  ['returns among enough others', returning, { nodes: 'abcde' }, '0 a away, 0 free'],
+  [
+    'returns as a newcomer beside two proven nodes',
+    returning,
+    { silent: 'b', events: { 0: areNew('a') } },
+    '0 a waiting, 8 unaided',
+  ],
+  [
+    'returns as the only proven node',
+    returning,
+    { ...onlyVoter, events: { 0: areNew('b') } },
+    '0 a waiting, 1 unaided',
+  ],
+  [
+    'stays, and is not in charge',
+    undefined,
+    { nodes: 'abcd', marks: { d: 'retiring' }, down: 'd', ports: { isInCharge: no } },
+    '',
+  ],
+  [
+    'stays while another hands over',
+    undefined,
+    { nodes: 'abcd', marks: { b: 'retiring', d: 'retiring' }, down: 'd' },
+    '',
+  ],
+  ['stays while an emptied node runs', undefined, { nodes: 'abcd', marks: { d: 'retiring' } }, ''],
+  ['stays beside a proven node that has crashed empty', undefined, { nodes: 'abcd', down: 'd' }, ''],
+  [
+    'is a server beside a vanished newcomer',
+    undefined,
+    { down: 'b', map: { copiesReached: 2 }, events: { 0: areNew('b') }, absentNodes: 'await' },
+    '',
+  ],
+  [
+    'is not in charge of that newcomer',
+    undefined,
+    { down: 'b', map: { copiesReached: 2 }, events: { 0: areNew('b') }, ports: { isInCharge: no } },
+    '',
+  ],
+])('the steps of a node that %s', (_title, plan, given, expected) => expect(story({ plan, ...given })).toBe(expected));
+
+const questions = {
+  awaited: (leaves, map, now) => leaves.awaited(map, now),
+  yields: (leaves, map, now) => leaves.yields && !leaves.register(map, cardOf('a'), now),
+  registers: (leaves, map, now) => leaves.register(map, { ...cardOf('a'), zone: 'new' }, now) !== undefined,
+  mayGetVote: (leaves) => leaves.mayGetVote('b'),
+  isSilent: (leaves, _map, now) => leaves.isSilent('b', now),
+  wakes: (leaves, _map, now) => leaves.heardFrom('b', now),
+  drains: ({ drainsUntil }) => drainsUntil !== undefined,
+  leavesRoster: (leaves, map, now) => leaves.leaveRoster(map, now)?.roster.length,
+  mark: (_leaves, map) => Object.values(map.roster[0].addresses).slice(1).join(),
+};
+const outside = { nodes: 'bcdef', marks: { b: 'retiring' } };
+const decommissioned = {
+  nodes: 'bcdae',
+  events: {
+    0: ({ roster }) => ({ roster: roster.map((node, at) => (at < 3 ? node : { ...node, state: 'decommissioning' })) }),
+  },
+};
+
+test.each([
+  ['awaited', { down: 'b' }, undefined],
+  ['awaited', { down: 'bc' }, 'a majority of the replicas of 1 partitions'],
+  ['awaited', { nodes: 'bac', marks: { a: 'away' } }, 'the cluster to record its return'],
+  [
+    'awaited',
+    { nodes: 'bca', map: { voters: [cardOf('b')] }, events: { 0: areNew('ca') } },
+    expect.stringMatching(/^c to end/),
+  ],
+  ['awaited', { marks: { b: 'retiring' } }, 'the vote and replicas of b to move'],
+  ['awaited', { marks: { b: 'replaced' } }, undefined],
+  ['awaited', { marks: { b: 'replaced' }, nodes: 'abcd' }, 'the vote and replicas of b to move'],
+  ['awaited', { silent: 'bz', events: { 0: joins } }, 'the vote and replicas of b to move'],
+  ['awaited', { marks: { b: 'away' }, events: { 0: joins } }, 'the vote and replicas of b to move'],
+  ['yields', { ...outside, askAtMs: 20_000 }, true],
+  ...[
+    { askAtMs: 20_100 },
+    { absentNodes: 'replace' },
+    { marks: {} },
+    { down: 'b' },
+    { nodes: 'bcde' },
+    { nodes: 'bcdefa' },
+    { lacksMap: true },
+  ].map((more) => ['yields', { ...outside, ...more }, false]),
+  ['registers', {}, true],
+  ['registers', { plan: permanent }, false],
+  ['mayGetVote', { silent: 'b' }, true],
+  ['mayGetVote', { plan: permanent }, true],
+  ['mayGetVote', { plan: permanent, silent: 'b' }, false],
+  ['isSilent', { crashes: { 100: 'b' }, askAtMs: 2_000 }, true],
+  ['wakes', { silent: 'b' }, false],
+  ['wakes', { plan: permanent }, false],
+  ['wakes', { plan: permanent, silent: 'b' }, true],
+  ['drains', { plan: plain, ...leading, askAtMs: 100 }, true],
+  ['drains', { plan: plain, ...leading, askAtMs: 20_000 }, false],
+  ['leavesRoster', {}, undefined],
+  ['leavesRoster', decommissioned, 4],
+  ['leavesRoster', { ...decommissioned, ports: { hasUnsent: yes } }, undefined],
+  ['mark', { plan: returning, askAtMs: 100 }, 'away,yes'],
+  ['mark', { plan: returning, askAtMs: 100, map: { format: { number: 4 } } }, 'away'],
+  ['mark', { plan: plain, askAtMs: 100 }, 'away'],
+  ['mark', { plan: plain, silent: 'b', askAtMs: 200 }, ''],
+  ['mark', { plan: plain, silent: 'b', askAtMs: 300 }, 'waiting'],
+  ['mark', { plan: plain, down: 'b', askAtMs: 100 }, 'waiting'],
+])('%s with %j is %j', (question, given, expected) =>
+  expect(story({ ask: questions[question], ...given })).toEqual(expected),
+);
+
+test.each([
+  ['stays', {}, ''],
+  ['stays as the only voter', onlyVoter, ''],
+  ['has a newcomer', { events: { 0: joins } }, 'bbbb'],
+  ['leaves, until it hands over', { plan: plain }, 'bbb'],
+  ['leaves beside a dead node', { plan: plain, down: 'b' }, ''],
+  ['retires', { plan: permanent }, ''],
+  ['retires as the only voter', { plan: permanent, ...onlyVoter }, 'bbbb'],
+])('the calls for a silent node by one that %s', (_title, given, expected) => {
+  let asked = '';
+  expect(
+    story({ silent: 'b', ports: { ping: (id) => (asked += id) }, ask: () => asked, askAtMs: 1_500, ...given }),
+  ).toBe(expected);
 });

@@ -3,7 +3,16 @@ import { clusterMapCodec, contentOf } from '@engram/placement/core';
 import { describe, expect, test } from 'vitest';
 import { cardOf, mapOf, placed, rosterNode, voter } from '../../../test/maps.js';
 import { nextMoves, nextVoters } from '../controller.js';
-import { withCopiesReached } from './newcomers.js';
+import {
+  canRegainMajority,
+  eligibleToVote,
+  hasOnlyGrown,
+  newcomersIn,
+  planAroundNewcomers,
+  withCopiesReached,
+  withProven,
+  wouldTakeMajority,
+} from './newcomers.js';
 import { Probation } from './probation.js';
 
 const signs = {
@@ -100,4 +109,88 @@ test('a repair does not wait for a proven node to which moves stall', () => {
   const standingOf = (id) => (id === 'z' ? 'doubtful' : undefined);
   const { content } = nextMoves(cluster('a b x? z', 'abz', 'ab'), () => true, 'random', { standingOf });
   expect(content.table.map(({ moving }) => moving.to).join('')).toBe('xxxxxx');
+});
+
+test.each([
+  ['a b x?', 'abx', 3, 'x'],
+  ['a b- c- x?', 'abc', 1, ''],
+  ['a b- x?', 'ab', 2, 'x'],
+  ['a x?', 'ax', 2, ''],
+  ['a x?', 'ax', 1, 'x'],
+  ['a- x?', 'a', 1, ''],
+])('of %s with the voters %s, after %i copies, "%s" still count as new', (nodes, voters, copiesReached, expected) => {
+  expect([...newcomersIn({ ...cluster(nodes, voters), copiesReached })].join('')).toBe(expected);
+});
+
+test.each([
+  ['a b x? y?', 'b', 3, true],
+  ['a b x? y?', '', 3, false],
+  ['a b x? y?', '', 4, true],
+  ['a b x?', 'b', 3, false],
+])('whether the newcomers of %s, in place of "%s", have most of %i places', (nodes, replaced, places, expected) => {
+  expect(wouldTakeMajority(cluster(nodes, 'abx'), [...replaced], places)).toBe(expected);
+});
+
+test.each([
+  ['a x?', 'xa', true],
+  ['a x?', 'ax', false],
+  ['a b x? y?', 'axy', true],
+  ['a b x? y?', 'xa', false],
+  ['a b x? y?', 'abxy', false],
+  ['a b c x? y?', 'abxy', true],
+  ['a b c x? y?', 'abcxy', false],
+])('whether the proven ones of %s can regain the replicas %s', (nodes, [primary, ...followers], expected) => {
+  expect(canRegainMajority({ ...cluster(nodes, 'a'), table: [placed('a', []), placed(primary, followers)] })).toBe(
+    expected,
+  );
+});
+
+test.each([
+  ['a b c x? y?', 'abc', { wanted: 4 }, 'a b c x y'],
+  ['a b c d x?', 'abc', {}, 'a b c d'],
+  ['a b c x?', 'abc', { lost: 'c' }, 'a b c x'],
+  ['a b x? y?', 'aby', {}, 'a b y'],
+  ['a b x? y?', 'abx', { lost: 'x' }, 'a b x y'],
+  ['a b x? y?', 'a', { lost: 'x' }, 'a b y'],
+  ['a b x? y?', 'axy', {}, 'a b x y-'],
+  ['a b c- x? y?', 'cxy', {}, 'a b c x y'],
+  ['a b c x? y?', 'abc', { lost: 'bc' }, 'a b c x y'],
+])('of %s with the voters %s and %j, these may vote: %s', (nodes, voters, { wanted = 2, lost = '' }, expected) => {
+  const eligible = eligibleToVote(
+    { ...cluster(nodes, voters), policies: { followersWanted: wanted } },
+    (id) => !lost.includes(id),
+    (id) => lost.includes(id),
+  );
+  expect(eligible.map(({ id, state }) => (state === 'active' ? id : `${id}-`)).join(' ')).toBe(expected);
+});
+
+test.each([
+  ['a b x? y?', 'axy', '', /^[ab]:ab[xy]$/],
+  ['a b x? y?', 'xay', '', /^[ab]:ab[xy]$/],
+  ['a b x? y?', 'axy', 'b', /^a:axy$/],
+  ['a b c x?', 'ab', '', /^[abc]:abc$/],
+  ['a x? y?', 'a', '', /^a:axy$/],
+  ['x? y?', 'x', '', /^[xy]:xy$/],
+])('on %s, the replicas %s with "%s" down become %s', (nodes, replicas, down, expected) => {
+  for (const { primary, followers } of planAroundNewcomers(
+    cluster(nodes, 'a', replicas),
+    new Set('xy'),
+    (id) => id !== down,
+    {},
+  ))
+    expect(`${primary}:${[primary, ...followers].sort().join('')}`).toMatch(expected);
+});
+
+test.each([
+  ['a x?', undefined, true],
+  ['a x?', 2, false],
+  ['a b x?', 2, true],
+  ['a b c x?', 3, false],
+])('whether %s has only grown since it had %s copies', (nodes, copiesReached, expected) => {
+  expect(hasOnlyGrown({ ...cluster(nodes, 'a'), copiesReached })).toBe(expected);
+});
+
+test('a map is not changed for what it says already', () => {
+  const map = { ...cluster('a b x?', 'abx'), copiesReached: 2 };
+  expect([withProven(map, (id) => id === 'a'), withCopiesReached(map)]).toEqual([undefined, undefined]);
 });

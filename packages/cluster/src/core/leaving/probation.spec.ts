@@ -38,3 +38,30 @@ test('a node proves only itself, after its time, and stays proven if the roster 
   expect([next('pnn', 50), next('pnn', 149), next('pnn', 150)]).toEqual([undefined, undefined, 'ppn']);
   expect([next('p', 151), next('pp', 152), next('p', 153)]).toEqual(['pn', undefined, 'pp']);
 });
+
+test.each([
+  ['pnn', 'c', 'a', 'b'],
+  ['pnn', 'b', 'a', undefined],
+  ['pnn', 'a', 'a', undefined],
+  ['pnn', 'c', 'ab', undefined],
+  ['ppnn', 'd', 'a', undefined],
+])('in %s, node %s with the voters %s waits behind %s', (letters, self, voters, expected) => {
+  expect(
+    new Probation(self, {}, undefined, () => true).ahead({
+      ...mapWith(letters),
+      voters: [...voters].map((id) => voter(id)),
+    }),
+  ).toBe(expected);
+});
+
+test.each([
+  ['stays', 'pnn', '', 100],
+  ['is proven', 'ppn', '', 100],
+  ['vanishes', 'pnn', 'b', 150],
+])('when a probation ends if the newcomer ahead %s', (_, letters, goes, expected) => {
+  let down = '';
+  const probation = new Probation('c', { probationMs: 100 }, undefined, (id) => id !== down);
+  probation.next(mapWith('pnn'), cardOf('c'), 0);
+  down = goes;
+  expect([50, 100, 150].find((ms) => probation.next(mapWith(letters), cardOf('c'), plusMs(0, ms)))).toBe(expected);
+});

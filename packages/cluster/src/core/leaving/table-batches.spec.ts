@@ -47,3 +47,67 @@ test('a primary proposes its steps itself if no node leaves, or the controller d
   ]);
   expect(sent).toEqual(['a', 'a']);
 });
+
+const other = { ...steps, table: [map.table[0], steps.table[1]] };
+
+test.each([
+  ['the same steps', steps, undefined, 1_000],
+  ['other steps', other, undefined, 150],
+  ['steps after one was taken', steps, [other, []], 1],
+  ['steps after that of another primary', steps, [{ ...map, table: [steps.table[0], map.table[1]] }, []], 1_000],
+  ...['node-changed', 'node-removed', 'policies-changed'].map((kind) => [
+    `steps after ${kind}`,
+    steps,
+    [map, [{ kind: 'node-added' }, { kind }]],
+    1,
+  ]),
+  ['steps after a join', steps, [map, [{ kind: 'node-added' }]], 1_000],
+])('when %s are sent again', (_, next, change, expected) => {
+  const sent = [];
+  const batches = batchesOf('b', sent);
+  batches.submit(map, steps, 0);
+  if (change) batches.mapChanged(change[0], map, change[1]);
+  expect([1, 149, 150, 999, 1_000].find((ms) => (batches.submit(map, next, plusMs(0, ms)), sent.length > 1))).toBe(
+    expected,
+  );
+});
+
+test.each([
+  [100, 100],
+  [900, 300],
+])('a batch that took %i ms is followed by a pause of %i', (tookMs, pauseMs) => {
+  const batches = batchesOf('a');
+  batches.received('b', map.version, steps);
+  batches.chosen(0, plusMs(0, tookMs));
+  expect([-1, 0].map((ms) => batches.next(map, plusMs(0, tookMs + pauseMs + ms))?.table)).toEqual([
+    undefined,
+    other.table,
+  ]);
+});
+
+test.each([
+  [-1, false],
+  [1, true],
+  [2, false],
+])('whether steps that are %i maps ahead are kept', (ahead, areKept) => {
+  const batches = batchesOf('a');
+  batches.received('b', map.version + ahead, steps);
+  expect([0, 2].map((by) => batches.next({ ...map, version: map.version + by }, 0) !== undefined)).toEqual([
+    false,
+    areKept,
+  ]);
+});
+
+test('dead nodes neither cause batches nor add to them', () => {
+  const batches = new TableBatches({ id: 'a', collector: () => 'a', isAlive: (id) => id === 'a' });
+  batches.received('b', map.version, steps);
+  expect([batches.submit(map, steps, 0), batches.next(map, 0)]).toEqual([steps, undefined]);
+});
+
+test('a primary waits four seconds from its latest steps', () => {
+  const batches = batchesOf('b');
+  const submit = (ms, given) => batches.submit(map, given, plusMs(0, ms));
+  expect(
+    [submit(0, steps), submit(1), submit(2, steps), submit(4_002, steps), submit(4_003, steps)].indexOf(steps),
+  ).toBe(4);
+});

@@ -1,7 +1,7 @@
 import { plusMs } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { mapOf, rosterNode } from '../../../test/maps.js';
-import { withMark } from './leave-marks.js';
+import { markOf, withMark, withReturnOf } from './leave-marks.js';
 import { Turnover } from './turnover.js';
 
 /** In a script, `+d` joins, `-d` is dropped, `b:away` gets a mark, `b:` loses it, and a number lets seconds pass. */
@@ -46,4 +46,23 @@ test.each([
 test.each([true, false])('a node is its own newcomer only with a new disk: %s', (hasNewDisk) => {
   expect(after('+a', hasNewDisk)).toMatchObject({ hasNewcomer: hasNewDisk, doDisksLast: !hasNewDisk });
   expect(after('+d', hasNewDisk)).toMatchObject({ hasNewcomer: true, doDisksLast: !hasNewDisk });
+});
+
+test.each([
+  ['xy', 'b', 'c'],
+  ['xy', 'a', 'b,c'],
+  ['x', 'b', 'b,c'],
+])('with the newcomers %s and %s returning, %s are replaced', (newcomers, returning, expected) => {
+  const map = mapOf([...'abc'], []);
+  map.roster.push(...[...newcomers].map((id) => rosterNode(id, { probation: 'newcomer' })));
+  const { roster } = new Turnover('a', true, { absent: () => ['b', 'c'] }).withAbsentReplaced(
+    withReturnOf(map, returning),
+    0,
+  );
+  expect(
+    roster
+      .filter(markOf)
+      .map(({ id }) => id)
+      .join(),
+  ).toBe(expected);
 });

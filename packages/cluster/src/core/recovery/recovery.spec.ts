@@ -1,6 +1,7 @@
 import { plusMs, type Instant } from '@engram/kernel';
 import { ballotZero } from '@engram/placement/core';
 import { expect, test } from 'vitest';
+import { placed } from '../../../test/maps.js';
 import { decodeQueue, encodeQueue, queuePrefix } from '../turns/turn-queue.js';
 import { EraReservation, meetEra } from './eras.js';
 import {
@@ -198,4 +199,48 @@ test('a reservation keeps other recoveries out until it expires', () => {
   expect(reservation.allows(100, plusMs(later, 5_000))).toBe(true);
   reservation.heardOf(300);
   expect([300, 301].map((era) => reservation.reserve('b' as never, era, later))).toEqual([false, true]);
+});
+
+test('survivors without a map found one in their format, above every token, whose empty partitions are gone', () => {
+  const founding = { partitions: 1, factor: 2, strategy: 'zone_aware', tokensAbove: 2 ** 40 };
+  const { losses, state: first } = stepWith(
+    { founding, salt: 3 },
+    survey('a', { ...unaware, newestFormat: 5 }),
+    survey('b', { ...unaware, newestFormat: 4 }),
+  );
+  expect(losses).toEqual({ survivors: ['a', 'b'], lostNodes: [], partitions: ['gone'], values: 'gone' });
+  expect([first.version, first.value.format.number, first.value.removed]).toEqual([
+    2 ** 40 + 2 ** 26 + 3,
+    4,
+    undefined,
+  ]);
+});
+
+test.each([
+  ['abc', 'a', 'whole', undefined],
+  ['cde', 'b', 'behind', ['a']],
+])(
+  'with the voters %s, a partition that has its majority is led by %s, and is %s',
+  (voters, primary, outlook, deposed) => {
+    const table = [placed('a', ['b', 'c']), placed('c', ['d', 'e'])];
+    const chosen = state({ table, removed: cards('x'), values: { own: 'kept' } }, { voters: cards(voters) });
+    const {
+      losses,
+      state: { value },
+    } = step(survey('a', { chosen, ...upTo(1, 1) }), survey('b', { chosen, ...upTo(1, 2) }));
+    expect([value.table[0].primary, losses.partitions[0], value.table[0].previousPrimaries?.nodes]).toEqual([
+      primary,
+      outlook,
+      deposed,
+    ]);
+    expect([value.removed.map(({ id }) => id).join(''), value.values]).toEqual(['xcde', { own: 'kept' }]);
+  },
+);
+
+test('one lease delays an era, and one thin partition the end of a recovery', () => {
+  const { value } = state({ policies: { followersWanted: 2 }, table: [placed('a', ['b', 'c']), placed('a', ['b'])] });
+  expect([step(survey('a'), survey('d', { holdsLease: true })).kind, hasEnoughReplicas(value, () => true)]).toEqual([
+    'wait',
+    false,
+  ]);
 });

@@ -57,3 +57,18 @@ test.each([
     tallies.count({ ...hit(by, 'tally', `${key}`), ifVersion: limit }, rowOf(stored), 0);
   expect([tallies.unsaved(0, 'due').length, tallies.unsaved(0, 'all').length]).toEqual([due, keys]);
 });
+
+test.each([
+  ['a read of nothing', 0, undefined, { outcome: 'done', version: 0 }],
+  ['a read of a row', 0, rowOf(3), { value: packNumber(3) }],
+  ['a hit on text', 1, { value: 'text' }, { outcome: 'unmet' }],
+])('%s leaves nothing to save', (_, by, row, expected) => {
+  const tallies = new Tallies();
+  expect([tallies.count(hit(by), row, 0), tallies.unsaved(0)]).toMatchObject([expected, []]);
+});
+
+test('a tally ends once', () => {
+  const tallies = new Tallies();
+  tallies.count(hit(1), undefined, 0);
+  expect([tallies.end('a').count, tallies.end('a')]).toEqual([1, undefined]);
+});

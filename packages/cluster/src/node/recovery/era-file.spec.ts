@@ -1,3 +1,4 @@
+import { EngramError } from '@engram/kernel';
 import { SimulatedFileSystem } from '@engram/replication/testing';
 import { expect, test } from 'vitest';
 import { readText, writeDurably } from '../storage/durable-file.js';
@@ -14,4 +15,19 @@ test('an era counts from its first vote on, and a changed digit is damage', asyn
   await writeEra('/data', files, 500, 100, 4);
   expect(await readText(path, files)).not.toContain('checksum');
   expect(await eraAt(500)).toBe(500);
+});
+
+test.each([
+  ['{"era":5}', 'lacks the numbers'],
+  ['{', 'is damaged'],
+  ['{"era":5,"before":0}', /^the vote$/],
+])('the file %s beside a damaged vote is refused with %s', async (text, words) => {
+  const files = new SimulatedFileSystem();
+  await files.makeDirectory('/data');
+  await writeDurably('/data/recovery.json', text, files);
+  await expect(
+    readEra('/data', files, () => {
+      throw new EngramError('store_damaged', 'the vote');
+    }),
+  ).rejects.toThrow(words);
 });

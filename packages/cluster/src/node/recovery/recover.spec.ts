@@ -1,6 +1,6 @@
 import { Random } from '@engram/kernel';
 import { contentOf } from '@engram/placement/core';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { cardOf, mapOf, placed } from '../../../test/maps.js';
 import { failure, recordedLog, SteppedClock } from '../../../test/stand-ins.js';
 import { OpenCalls } from '../calls/open-calls.js';
@@ -29,6 +29,7 @@ async function recovery({ alive = 'a', primary = 'a', followers = 'bc', options,
   const member = {
     parts: { node, log, host: { clock, random: Random.fromSeed(1), wallClockMs: () => 1e12 } },
     unreported: script.unreported,
+    startedAtMs: script.startedAtMs,
     get others() {
       return [...[...alive.slice(1)].map((name) => ({ name })), ...(script.others ?? [])];
     },
@@ -49,6 +50,7 @@ async function recovery({ alive = 'a', primary = 'a', followers = 'bc', options,
     show() {},
     reserve: (id) => id !== script.reserved,
     enter: (_from, _era, { state }) => choose('era', state),
+    ...script.member,
   };
   let outcome;
   recover(member, { timeoutMs: 9_000, ...options }).then(
@@ -108,4 +110,51 @@ test.each([
   ['that outlasts the call', { a: (ms) => ({ entriesSetAside: 1 + ms }) }, '9 s: lost'],
 ])('recover, if %s', async (_, script, expected) => {
   expect(await recovery(script)).toContain(expected);
+});
+
+const planned = { losses: unreported, epochs: [2 ** 14] };
+const mapless = () => ({ chosen: undefined });
+
+test.each([
+  ['an option is misspelt', { options: { dryrun: true } }, 'dryrun'],
+  ['it has no time', { options: { timeoutMs: 0 } }, 'timeoutMs must'],
+  ['a seed hangs', { node: { seedsContacted: new Promise(() => {}) } }, 'a seed does not answer. []'],
+  ['a member refuses', { alive: 'ab', b: () => failure('precondition_failed') }, '0 s: precondition_failed []'],
+  ['a member has no metadata', { others: [{ name: 'z' }] }, 'unavailable. []'],
+  ['two survivors are reserved', { alive: 'aed', member: { reserve: (id) => id === 'a' } }, 'd takes part'],
+  ['another era comes first', { member: { enter: () => false } }, 'yet to follow.? [warned]'],
+  [
+    'the voters ignore it',
+    { alive: 'ab', followers: 'de', recovery: { dispatch() {} } },
+    'accept the new map.? [warned]',
+  ],
+  ['new replicas stay empty', { alive: 'ad' }, '9 s: lost bce'],
+  ['a dry run meets such replicas', { alive: 'abc', followers: '', unreported, ...dry }, '0 s: lost x'],
+  ['an excluded node has entries', { alive: 'ad', d: () => ({ isExcluded: true, entriesSetAside: 1 }) }, recovered],
+  ['the attempt of another has had no effect', { alive: 'ab', b: () => ({ attempt: planned }) }, 'not needed'],
+  ['it had before the call', { alive: 'ab', b: () => ({ attempt: { ...planned, epochs: [1] } }) }, 'not needed'],
+  [
+    'it has meanwhile',
+    {
+      alive: 'ab',
+      b: () => ({
+        attempt: planned,
+        chosen: {
+          version: 8,
+          voters: [cardOf('a')],
+          value: mapOf([...'ab'], [placed('a', ['b'], { epoch: 2 ** 14 })]),
+        },
+      }),
+    },
+    '0 s: lost x, gone //0 []',
+  ],
+  ['a node without a map has just started', { a: mapless, startedAtMs: -20_000 }, 'may still find this one'],
+])('recover, if %s', async (_, script, expected) => {
+  expect(await recovery(script)).toContain(expected);
+});
+
+test('a recovery calls the lost nodes at their last addresses, and shows its attempt', async () => {
+  const [useAddresses, show] = [vi.fn(), vi.fn()];
+  await recovery({ recovery: { useAddresses }, member: { show } });
+  expect([useAddresses.mock.lastCall[0].length, show.mock.calls]).toMatchObject([5, [[{ epochs: [2 ** 14 + 1] }]]]);
 });

@@ -59,3 +59,33 @@ test.each([
 ])('an entry that expires at %d has the ttl %s', async (expiresAt, ttlMs) => {
   expect(await storeWith({ expiresAt }).store.getEntry('k')).toEqual({ value: 1, version: 1, ttlMs });
 });
+
+test.each([
+  ['get', [], { consistency: 'quorum' }],
+  ['set', [1], { ttlMs: 1, ifVersion: 1 }],
+  ['delete', [], {}],
+  ['increment', [1], { ttlMs: 1 }],
+])('%s takes its options and no others', async (method, args, options) => {
+  const { store, sent } = storeWith();
+  await store[method]('k', ...args, { ...options, timeoutMs: 5 });
+  await expect(store[method]('k', ...args, { expires: 1 })).rejects.toThrow('expires');
+  expect(sent).toMatchObject([{ timeoutMs: 5 }]);
+});
+
+test.each([
+  ['listener', (store) => store.watch('k')],
+  ['expires', (store) => store.update('k', () => 1, { expires: 1 })],
+  ['expires', (store) => store.scan('', { expires: 1 }).next()],
+])('a wrong %s is refused (%#)', async (words, call) => {
+  await expect(async () => call(storeWith().store)).rejects.toThrow(words);
+});
+
+test.each([
+  ['done', [true, true, { value: 1, version: 1 }]],
+  ['unmet', [false, false, 'unmet']],
+])('the outcome %s of a set, a delete and a hit', async (outcome, expected) => {
+  const { store } = storeWith({ outcome });
+  expect([await store.set('k', 1), await store.delete('k'), await store.tally('tally', 'k', 1, 5, {})]).toEqual(
+    expected,
+  );
+});

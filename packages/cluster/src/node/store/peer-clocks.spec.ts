@@ -1,5 +1,7 @@
 import { ManualClock, nowMs } from '@engram/kernel';
 import { expect, test } from 'vitest';
+import { mapOf } from '../../../test/maps.js';
+import { SteppedClock, tracked } from '../../../test/stand-ins.js';
 import { PeerClocks } from './peer-clocks.js';
 
 // The ports are stand-ins, because a simulated machine cannot sleep.
@@ -47,4 +49,29 @@ test.each([
   [asked, dead] = ['', dies];
   await clocks.refresh();
   expect(asked).toBe(expected);
+});
+
+test.each([
+  ['a', undefined, true],
+  ['ab', 'open', false],
+  ['abc', 'open', true],
+  ['abcd', undefined, true],
+])('among %s, whether a node waits for the silent b, and knows the time', async (names, wait, areKnown) => {
+  const [clock, answers] = [new SteppedClock(), []];
+  const driver = {
+    answerCall: (_method, answer) => answers.push(answer),
+    isAlive: () => true,
+    map: () => mapOf([...names], []),
+  };
+  const to = (id) => ({
+    call: async () => (id === 'b' ? new Promise(() => {}) : { kind: 'answered', ...(await answers[0]()) }),
+  });
+  const clocks = new PeerClocks({ id: 'a', node: { driver }, host: { clock, wallClockMs: () => 5 }, streams: { to } });
+  await clock.pass(void clocks.refresh());
+  const second = tracked(clocks.refresh());
+  await clock.pass();
+  expect([second.state, clocks.timeOfDay()]).toEqual([wait, areKnown ? { earliest: 5, latest: 6 } : undefined]);
+  driver.isAlive = () => false;
+  await clocks.refresh();
+  expect(clocks.areKnown).toBe(names === 'a');
 });

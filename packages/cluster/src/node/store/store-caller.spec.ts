@@ -2,6 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { EngramError, ManualClock, Random } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
 import { expect, test } from 'vitest';
+import { SteppedClock, tracked } from '../../../test/stand-ins.js';
 import { execute, isWrite, resultOf } from '../../core/store/commands.js';
 import { Receipts } from '../../core/store/receipts.js';
 import { sharedRoom } from '../../core/store/room.js';
@@ -10,6 +11,7 @@ import { executeSequence } from '../../core/store/sequences.js';
 import { OpenCalls } from '../calls/open-calls.js';
 import { CallWindow } from './call-window.js';
 import { NamedStore, namedStorePorts } from './named-store.js';
+import { requestOf } from './store-caller.js';
 import { decodeRequest, encodeRequest } from './store-codec.js';
 
 const failure = (code, indeterminate) => Promise.reject(new EngramError(code, code, { details: { indeterminate } }));
@@ -205,4 +207,85 @@ test.each([
   for (const _ of [1, 2]) window.leave(bytes);
   await turn();
   expect(entered).toEqual([count, count + 1]);
+});
+
+test.each([
+  ['what the caller has read', 'k', { value: 1, version: 1 }, 2, 'set'],
+  ['an outdated read', 'k', { value: 7, version: 9 }, 2, 'set get set'],
+  ['an absent key', 'x', undefined, undefined, 'get'],
+])('an update from %s', async (_, key, known, result, verbs) => {
+  const { store, sent } = storeWith();
+  await store.set('k', 1);
+  expect([
+    await store.update(key, (was) => was && was + 1, { ttlMs: 5, timeoutMs: 50 }, known),
+    sent.slice(1).join(' '),
+  ]).toEqual([result, verbs]);
+});
+
+const tooOld = () => ({ outcome: 'too-old', now: 0 });
+const invalid = () => failure('invalid_argument', false);
+test.each([
+  ['increment', [tooOld], 1],
+  ['increment', [lost, tooOld], 'deadline_exceeded?'],
+  ['increment', [lost, invalid], 'invalid_argument?'],
+  ['increment', [refused, invalid], 'invalid_argument'],
+  ['get', [() => failure('internal', true)], 'internal'],
+  ['get', [invalid], 'invalid_argument'],
+])('%s that meets %o ends with %s, and the call behind it runs', async (method, fates, expected) => {
+  const { store, results } = storeWith([...fates]);
+  expect(await results(store[method]('k'), store.set('k', 1))).toEqual([expected, true]);
+});
+
+test('pauses double up to 200 ms', async () => {
+  const pauses = [];
+  await storeWith(Array(7).fill(refused), { changed: (ms) => pauses.push(ms) }).store.get('k');
+  expect(pauses).toEqual([10, 20, 40, 80, 160, 200, 200]);
+});
+
+test.each([
+  ['get', 'set', 1],
+  ['set', 'get', 1],
+  ['set', 'tally', 1],
+  ['set', 'await-change', 2],
+  ['set', 'scan', 2],
+  ['tally', 'set', 2],
+  ['await-change', 'get', 2],
+])('while a %s hangs and a %s follows, %i calls are sent', async (first, second, count) => {
+  const { caller, sent } = storeWith([hangs]);
+  for (const verb of [first, second]) await turn(void caller.call(0, requestOf(verb, 'k'), 100));
+  expect(sent).toHaveLength(count);
+});
+
+test.each(['get', 'set'])('a scan waits for a %s under its prefix, and only while that is open', async (verb) => {
+  const { caller } = storeWith();
+  const call = tracked(caller.call(0, requestOf(verb, 'ab'), 100));
+  expect(caller.afterCallsOf('b')).toBeUndefined();
+  await caller.afterCallsOf('a');
+  expect(call.state).toMatchObject({ outcome: 'done' });
+  expect(await turn().then(() => caller.afterCallsOf('a'))).toBeUndefined();
+});
+
+test('a caller asks for the time once, stamps writes with it, keeps the stamp of one in doubt, and frees its receipts', async () => {
+  const [clock, commands] = [new SteppedClock(), []];
+  const fates = [passes, refused, lost, passes, passes, passes];
+  const send = async (_primary, _partition, { verb, number, lowestOpen, beganAt }) => {
+    commands.push(verb === 'set' ? `${number} ${lowestOpen} ${beganAt}` : verb);
+    return fates.shift()(() => ({ now: 1_000 + clock.ms }));
+  };
+  const primaries = { nodes: [], primaryOf: () => 'a', send, changed: (ms) => clock.advance(ms) };
+  const open = new Set();
+  const calls = { add: (terms) => (open.add(terms), terms), remove: (terms) => open.delete(terms) };
+  const { caller } = namedStorePorts({ host: { clock, random: Random.fromSeed(1) }, partitions: 1, primaries, calls });
+  clock.advance(5);
+  for (const verb of ['set', 'get', 'set']) await caller.call(0, requestOf(verb, 'k'), 100).then(turn);
+  expect([commands, open.size]).toEqual([['time', '0 0 1005', '0 0 1015', '0 0 1015', 'get', '1 1 1035'], 0]);
+});
+
+test('an entry of a cache stays if its successor fails for another reason', async () => {
+  const { store, results } = storeWith([passes, invalid]);
+  expect(await results(store.setEvictable('k', [1], {}), store.setEvictable('k', [2], {}))).toEqual([
+    true,
+    'invalid_argument',
+  ]);
+  expect(await store.get('k')).toEqual([1]);
 });

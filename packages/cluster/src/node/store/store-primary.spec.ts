@@ -47,7 +47,7 @@ function primaryAlone() {
   const serve = (request, countsHits) =>
     primary.serve({ ...request, caller: 1, number: number++, lowestOpen: 0, beganAt: 0 }, countsHits);
   const call = (verb, ...rest) => serve(requestOf(verb, 'k', ...rest));
-  return { clock, driver, batches, moved, primary, serve, call, log: ports.log };
+  return { clock, driver, batches, moved, primary, serve, call, ports, log: ports.log };
 }
 
 const no = () => false;
@@ -211,4 +211,111 @@ test('hits keep their window when they are saved, and when they move to the next
   await call(...hit);
   expect(await call('get')).toMatchObject({ expiresAt: 1_000 });
   expect(moved).toEqual([requestOf('tally-moved', 'k', packNumber(2), 3, 700)]);
+});
+
+const leased = ['get', underLease];
+test.each([
+  ['a read under the lease', leased, () => {}, 1],
+  ['a hit', hit, () => {}, 2],
+  ['a confirmed read', ['get'], () => {}, undefined],
+  ['a read beside a write', leased, ({ call }) => void call('set'), undefined],
+  ['a read after the lease', leased, ({ driver }) => (driver.leads = no), undefined],
+  ['a read in a new epoch', leased, ({ driver }) => driver.epoch++, undefined],
+  ['a read of an expired key', leased, ({ clock }) => clock.advance(100), undefined],
+  ['a read of an expired count', ['tally', packNumber(1), 3, 50], ({ clock }) => clock.advance(100), 1],
+])('what %s gets at once', async (_, [verb, ...rest], act, expected) => {
+  const parts = primaryAlone();
+  await parts.call('set', packNumber(1), anyVersion, 100);
+  act(parts);
+  const response = parts.primary.serveAtOnce(requestOf(verb, 'k', ...rest), true);
+  expect(response && numberIn(response.value)).toBe(expected);
+});
+
+test.each([
+  ['get', 'open', 'done'],
+  ['tally', 'open', 'open'],
+  ['tally-refused', 'open', 'unmet'],
+  ['scan', 'done', 'done'],
+])('a %s between two writes is %s during the first, and %s during the second', async (verb, ...expected) => {
+  const [{ clock, driver, call }, acks] = [primaryAlone(), []];
+  await call('time');
+  driver.acknowledge = () => new Promise((resolve) => acks.push(() => resolve({ token: { epoch: 1 } })));
+  void call('set', packNumber(1));
+  const read = tracked(call(verb, ...hit.slice(1)).then(({ outcome }) => outcome));
+  const during = await clock.pass().then(() => read.state);
+  void call('set', packNumber(2));
+  acks[0]();
+  expect([during, await clock.pass().then(() => read.state)]).toEqual(expected);
+});
+
+test('a further page leaves out the keys that were deleted since the first', async () => {
+  const { serve, call } = primaryAlone();
+  for (const key of ['k1', 'k2', 'k3'])
+    await serve(requestOf('set', key, key === 'k1' ? 'x'.repeat(256 * 1024 - 2) : ''));
+  const page = (last) =>
+    call('scan', last).then(({ outcome, value }) => `${outcome} ${decodePage(value).map(({ key }) => key)}`);
+  expect([await page(''), await serve(requestOf('delete', 'k2')).then(() => page('k1'))]).toEqual([
+    'full k1',
+    'done k3',
+  ]);
+});
+
+test.each([
+  [true, 0],
+  [false, 1],
+])('a forked primary tries a repair, and reports one that does not help (%s)', async (helps, errors) => {
+  const { driver, primary, ports, call, log } = primaryAlone();
+  const [{ replica }, head] = [primary.writer, { ...primary.writer.replica.image.head, epoch: 1, number: 5 }];
+  replica.commit(head);
+  driver.epoch = 2;
+  ports.forks.repair = () => helps && replica.install({ ...replica.image, head });
+  expect([(await call('set')).outcome, log.lines.length]).toEqual(['done', errors]);
+});
+
+test('a primary that follows itself keeps its time through a step of the clocks, and takes its versions from them', async () => {
+  const { clock, driver, call } = primaryAlone();
+  clock.advance(50);
+  await call('time');
+  clock.advance(100);
+  Object.assign(driver, { epoch: 2, wallMs: 2e12 });
+  expect(await call('increment', packNumber(1))).toMatchObject({ now: 100, version: (2e12 + 150) * 1_000 + 1 });
+});
+
+test.each([
+  [['set', 'delete'], true],
+  [['set', 'get'], false],
+])('whether followers need another batch after the sequence %j', async (verbs, isDue) => {
+  const { primary, serve, call } = primaryAlone();
+  await Promise.all([
+    call('set'),
+    serve({ ...requestOf('sequence', 'k'), steps: verbs.map((verb) => requestOf(verb, 'k')) }),
+  ]);
+  expect(primary.writer.isTickDue).toBe(isDue);
+  const tick = primary.writer.tick();
+  expect([primary.writer.isTickDue, await tick.then(() => primary.writer.isTickDue)]).toEqual([false, false]);
+});
+
+test('one tick removes any number of expired keys, in bounded batches', async () => {
+  const { clock, primary, batches, call } = primaryAlone();
+  await call('time');
+  const { rows } = primary.writer.replica.image;
+  for (let key = 0; key < 1_024; key++) rows.set(`${key}`, { value: '', version: 1, expiresAt: 5 });
+  batches.length = 0;
+  await clock
+    .pass(5)
+    .then(() => primary.writer.tick())
+    .then(() => clock.pass());
+  expect([rows.keys.length, batches.length, primary.writer.isTickDue]).toEqual([0, 2, true]);
+});
+
+test.each([
+  [true, 'writable,fullness'],
+  [false, 'clocks,writable,fullness'],
+])('what a write checks if the clocks are known: %s', async (areKnown, expected) => {
+  const [{ driver, ports, call }, checks] = [primaryAlone(), []];
+  await call('time');
+  Object.assign(ports.clocks, { areKnown, refresh: () => checks.push('clocks') });
+  [driver.checkWritable, ports.fullness.check] = ['writable', 'fullness'].map((name) => () => checks.push(name));
+  await call('set');
+  expect(checks.join()).toBe(expected);
 });

@@ -79,3 +79,30 @@ test('a sender can tell whether the member, the node or its own process has gone
   await answer(failure('shutting_down'));
   expect(sent.map(({ state }) => state)).toEqual(['route_not_found', 'unavailable', 'shutting_down']);
 });
+
+test('a sender waits for the first listing, and then posts to the members that it names', async () => {
+  const { bus, calls, answer, clock } = subscribing();
+  const joining = tracked(bus.joining);
+  await answer(listing('h 1', 'ab'));
+  expect([joining.state, bus.joining, clock.pending, bus.isSending()]).toEqual([undefined, undefined, 0, false]);
+  expect([bus.members.reachable, ['b', 'c'].map(bus.members.get)]).toEqual([
+    [{ name: 'a' }, { name: 'b' }],
+    [true, false],
+  ]);
+  void bus.request('b', Buffer.from('hi'), new AbortController());
+  expect(calls.at(-1)).toMatchObject({ method: 'post', member: 'b', from: 'a', base64: btoa('hi') });
+});
+
+test('a client that closes polls no more, and holds up no sender', async () => {
+  const { bus, router, calls, answer } = subscribing();
+  router.isClosing = true;
+  await answer(failure('shutting_down'));
+  expect([calls.length, bus.joining]).toEqual([1, undefined]);
+});
+
+test('each new hub gives the members their full time to return', async () => {
+  const { clock, events, answer } = subscribing();
+  for (const each of [listing('h 1', 'ab'), listing('i 1', 'a'), listing('j 1', 'a')])
+    await answer(each).then(() => clock.pass(2_000));
+  expect(events).toEqual([]);
+});

@@ -132,3 +132,55 @@ test.each([
   await clock.pass(600, 100);
   expect(events).toEqual(['a began 0', expected]);
 });
+
+test('an unknown name is neither held nor awaited', async () => {
+  const { leases } = processes().start('a', 500, cutOff);
+  leases.finish('other', 1);
+  expect([
+    leases.isOpen,
+    leases.holdsLease,
+    leases.has('other', 1),
+    leases.isBehind('other'),
+    leases.released('other'),
+  ]).toEqual([true, true, false, false, undefined]);
+});
+
+test('a further call looks at the key again, without a second poll or a place in the queue', async () => {
+  const { clock, start } = processes();
+  const [, b, verbs] = [start('a'), start('b'), []];
+  await clock.pass();
+  b.fate = (go, { verb }) => (verbs.push(verb), go());
+  b.leases.want('job', false);
+  b.leases.want('job', true);
+  expect(b.leases.isBehind('job')).toBe(false);
+  await clock.pass();
+  b.leases.want('other', true);
+  expect([b.leases.isBehind('job'), b.leases.hasClaims, new Set(verbs)]).toEqual([true, true, new Set(['get'])]);
+});
+
+test('a call that gives up while the key is read does not take it', async () => {
+  const { clock, rows, events, start } = processes();
+  start('a').leases.want('job', false);
+  await clock.pass();
+  expect([events, rows.keys]).toEqual([[], []]);
+});
+
+test('a holder that has lost its key does not release that of its successor', async () => {
+  const { clock, rows, start } = processes();
+  const a = start('a');
+  await clock.pass(1_100, 100);
+  rows.delete(rows.keys[0]);
+  start('b');
+  await clock.pass();
+  a.finish();
+  await clock.pass();
+  expect(rows.keys).toHaveLength(1);
+});
+
+test('a poll that fails is repeated after a pause', async () => {
+  const [{ clock, start }, times] = [processes(), []];
+  start('a');
+  start('b', 3_000, (go, { verb }) => (verb === 'await-change' && times.push(clock.ms) < 3 ? cutOff() : go()));
+  await clock.pass(300, 100);
+  expect(times).toEqual([0, 100, 200]);
+});

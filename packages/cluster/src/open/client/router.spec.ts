@@ -158,3 +158,48 @@ test('a closed client ends its calls, and leaves neither a connection nor a time
   expect(await primary()).toMatch(/^shutting_down/);
   expect(() => router.anyLink()).toThrow('has closed its cluster');
 });
+
+test('a node that is no longer listed is forgotten, and its failure with it', async () => {
+  const { clock, router, streams, dial } = await clientOf({ a: {} });
+  await dial(false);
+  expect(router.connections.failure.message).toContain('b:7946: refused');
+  streams.a.show({ nodes: nodes.slice(0, 1), primaries: [0, 0] });
+  await clock.pass().then(() => dial(false));
+  expect(router.connections.failure.message).not.toContain('b:7946');
+});
+
+test.each([
+  ['a call that another node forwards', (router) => router.linkTo('c'), 'b80 c80'],
+  ['a call that waits', (router) => router.changed(10), 'b80 c80 x80'],
+  ['a direct call', (router) => router.linkTo('a'), ''],
+])('which addresses %s dials', async (_, act, expected) => {
+  const { clock, router, dialed } = await clientOf({ a: {}, x: { node: 'a' } });
+  await clock.pass(80);
+  dialed.length = 0;
+  act(router);
+  expect(dialed.join(' ')).toBe(expected);
+});
+
+test.each([
+  [wrongKey, 'Check peers'],
+  [new EngramError('unauthenticated', 'no', { hint: 'Own hint' }), 'Own hint'],
+])('a refusal before any view is not logged, and reaches the call with a hint (%#)', async (a, hint) => {
+  const { router, log } = await clientOf({ a });
+  expect([router.connections.failure.hint, log.lines, router.nodes]).toEqual([
+    expect.stringContaining(a.hint ?? hint),
+    [],
+    [],
+  ]);
+  expect(() => router.anyLink()).toThrow('No node');
+});
+
+test('a node that never shows a view is given up, and a call keeps a connection from being idle', async () => {
+  const { clock, router, streams } = await clientOf({ a: {}, x: { isSilent: true } });
+  await clock.pass(59_000);
+  void router.anyLink().call({});
+  streams.a.send('result', 7);
+  await clock.pass(59_000);
+  expect(Object.keys(streams)).toEqual(['a']);
+  await clock.pass(1_000);
+  expect(streams).toEqual({});
+});

@@ -17,3 +17,32 @@ test.each([
   });
   expect([asked, lines.join(' ')]).toEqual([[{ method, ...args }], expect.stringMatching(words)]);
 });
+
+test.each([
+  ['get', ['k'], { a: [1] }, undefined, '{"a":[1]}'],
+  ['get', ['s', 'k'], [1n], undefined, '[ 1n ]'],
+  ['get', ['k'], undefined, false, 'The store "" has no key k.'],
+  ['delete', ['k'], true, true, ''],
+  ['delete', ['s', 'k'], false, false, 'The store s has no key k.'],
+  ['list', ['s', 'k'], [['k'], ['k\n']], undefined, 'k,"k\\n"'],
+])('%s %j that finds %o', async (name, operands, found, result, output) => {
+  const [lines, asked] = [[], []];
+  const find = (key) => (asked.push(key), found);
+  const client = { store: (store) => (store && asked.push(store), { get: find, delete: find, scan: find }) };
+  const print = (...args) => void lines.push(args.at(-1));
+  expect([await commands[name].run({ client, operands, print, log: { warn: print } }), lines.join(), asked]).toEqual([
+    result,
+    output,
+    operands,
+  ]);
+});
+
+test.each([true, false])('status waits only for a node that it has started itself: %s', async (holdsNode) => {
+  const metrics = { hasQuorum: false, partitions: {} };
+  const client = {
+    ask: () => ({ format: 5, members: [], metrics }),
+    metrics: () => ({ holdsNode }),
+    ready: async () => (metrics.hasQuorum = true),
+  };
+  expect(await commands.status.run({ client, print() {} })).toBe(holdsNode);
+});

@@ -16,3 +16,15 @@ test.each([
   const report = statusReport({ node: 'a', format: 5, clients: 2, members: [], metrics, ...changes });
   expect([report.isServing, report.lines.join('\n')]).toEqual([isServing, expect.stringMatching(words)]);
 });
+
+test.each([
+  [['alive'], false],
+  [['alive', 'dead'], true],
+])('status lists the members %j, and advises a recovery only if one is dead', (states, advises) => {
+  const { lines } = statusReport({
+    format: 5,
+    members: states.map((state) => ({ id: 'b', address: 'b:1', state })),
+    metrics: { ...metrics, hasQuorum: false },
+  });
+  expect([lines[1], /Format: 5/.test(lines), /recover/.test(lines)]).toEqual(['  b  b:1  alive', true, advises]);
+});

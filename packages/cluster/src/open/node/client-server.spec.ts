@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { SteppedClock } from '../../../test/stand-ins.js';
 import { encodeFrames } from '../protocol/frames.js';
 import { ClientServer } from './client-server.js';
@@ -43,4 +43,31 @@ test('strangers displace the oldest stranger but no client, and a closed server 
   server.close();
   await clock.pass();
   expect([[...streams, connect()].every(({ endedAtMs }) => endedAtMs === 0), clock.pending]).toEqual([true, 0]);
+});
+
+test.each([
+  ['the client', ({ stream }) => stream.emit('close'), ['receive', 'unsubscribe']],
+  ['the node', ({ server }) => server.close(), ['receive']],
+])('what becomes of a subscription when %s goes', async (_, end, expected) => {
+  const [clock, calls] = [new SteppedClock(), []];
+  const server = new ClientServer({ call: ({ method }) => new Promise(() => calls.push(method)) }, clock);
+  const stream = Object.assign(new EventEmitter(), { write: vi.fn(), destroy() {} });
+  server.accept(stream, hello, undefined);
+  await clock.pass();
+  const body = Buffer.from(
+    JSON.stringify({ method: 'receive', topic: 't', member: 'm', poll: 1, stamp: '', taken: [] }),
+  );
+  stream.emit('data', encodeFrames([{ kind: 'call', id: 0, body }]));
+  server.publish(Buffer.from('news'));
+  await clock.pass();
+  expect([server.size, String(stream.write.mock.lastCall[0]).slice(-4)]).toEqual([1, 'news']);
+  end({ stream, server });
+  expect(calls).toEqual(expected);
+});
+
+test('a client that keeps sending stays', async () => {
+  const { clock, connect } = serving();
+  const stream = connect(hello);
+  for (const ms of [0, 100_000, 100_000]) await clock.pass(ms).then(() => stream.emit('data', ping));
+  expect(stream.endedAtMs).toBeUndefined();
 });

@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
+import { failure } from '../../../test/stand-ins.js';
 import { requestOf } from '../../node/store/store-caller.js';
 import { encodeRequest } from '../../node/store/store-codec.js';
 import { encodeFrames, FrameDecoder } from '../protocol/frames.js';
@@ -71,4 +72,74 @@ test.each([
   const { send, store, destroy } = session();
   await send(frame);
   expect([destroy.mock.calls.length, store.mock.calls.length]).toEqual([1, 0]);
+});
+
+const call = (method, topic = 't') => ({
+  kind: 'call',
+  id: 1,
+  body: Buffer.from(
+    JSON.stringify({ method, topic, member: 'm', from: 'f', base64: '', stamp: '', poll: 1, taken: [] }),
+  ),
+});
+
+test('polls and posts count as watches, and other calls do not', async () => {
+  const { send } = session();
+  await send(command('await-change'), clientBounds.calls);
+  for (const method of ['receive', 'post']) expect(await send(call(method))).toEqual(['overloaded']);
+  for (const method of ['status', 'unsubscribe']) expect(await send(call(method))).toEqual([]);
+});
+
+test('calls that have failed do not count', async () => {
+  const { send } = session(() => failure('disk_full'));
+  await send(command('set', { value: 'x'.repeat(2 ** 20) }), 16);
+  expect(await send(command('get'))).toEqual(['disk_full']);
+});
+
+test('a connection has 64 subscriptions, and one that ends makes room', async () => {
+  const { send, destroy } = session();
+  for (let topic = 0; topic < 64; topic++) await send(call('receive', `${topic}`));
+  for (const frame of [call('post'), call('unsubscribe', '0'), call('receive', 'a')]) await send(frame);
+  expect(destroy).not.toHaveBeenCalled();
+  await send(call('receive', 'b'));
+  expect(destroy).toHaveBeenCalledOnce();
+});
+
+test.each([
+  ['the longest key', command('set', { key: 'x'.repeat(1_280) }), true],
+  ['the largest value', command('set', { value: 'x'.repeat(2 ** 20 + 8) }), true],
+  ['a read without a key', command('time', { key: '', number: -1 }), true],
+  ['a name that is cut short', command('set', { key: '\x02a' }), false],
+  ['a number below the lowest', command('set', { number: 4 }), false],
+  ['a negative number', command('set', { lowestOpen: -1 }), false],
+  [
+    'one large step',
+    command('sequence', { steps: [requestOf('get', ''), requestOf('set', '', 'x'.repeat(2 ** 21))] }),
+    false,
+  ],
+])('whether %s is served', async (_, frame, isServed) => {
+  const { send, store } = session();
+  await send(frame);
+  expect(store).toHaveBeenCalledTimes(Number(isServed));
+});
+
+test.each([
+  ['the only call', ['get'], [1]],
+  ['calls that end together', ['get', 'get'], []],
+  ['a watch', ['await-change'], []],
+  ['a refusal', ['delete'], []],
+  ['hits', ['tally', 'tally'], [2]],
+])('which responses to %s leave before the next turn', async (_, verbs, expected) => {
+  const writes = [];
+  const stream = Object.assign(new EventEmitter(), {
+    write: (bytes) => writes.push(new FrameDecoder().read(bytes).length),
+  });
+  const service = {
+    partitions: 1,
+    storeAtOnce: (_partition, { verb }) => verb === 'tally' && Buffer.of(),
+    store: async (_partition, { verb }) => (verb === 'delete' ? failure('disk_full') : Buffer.of()),
+  };
+  new ClientSession(stream, { soon() {} }, service).sendView(Buffer.from('not for a stranger'));
+  stream.emit('data', encodeFrames(verbs.map((verb) => command(verb))));
+  await nextTurn();
+  expect(writes).toEqual(expected);
 });

@@ -69,3 +69,20 @@ test('a message that is not taken fails, and a member that stops polling is drop
   await clock.pass();
   expect([...posts.map(({ state }) => state), clock.pending]).toEqual([...Array(3).fill('unavailable'), 0]);
 });
+
+test('the others learn that a member has gone, and its messages fail at once', async () => {
+  const { clock, hub, call } = await subscribed();
+  const joined = call('receive', { member: 'c', poll: 1 });
+  await clock.pass();
+  const calls = [
+    call('receive', { poll: 2, stamp: joined.state.stamp }),
+    call('post', { member: 'c' }),
+    ...[1, 1].map((poll) => call('unsubscribe', { member: 'c', poll })),
+  ];
+  await clock.pass();
+  hub.close();
+  expect([calls.map(({ state }) => state), clock.pending]).toEqual([
+    [{ stamp, messages: [], members: ['a'] }, 'unavailable', undefined, undefined],
+    0,
+  ]);
+});

@@ -48,3 +48,19 @@ test.each([
   expect(() => settingsOf(options)).toThrow(words);
   expect(() => settingsOf(options)).not.toThrow('secret');
 });
+
+test.each([
+  ['c', ['::1', 'fd00::2'], {}, '[::]:7946 [::]:7947 3'],
+  ['c', ['10.0.0.2', 'fd00::2'], {}, '0.0.0.0:7946 0.0.0.0:7947 3'],
+  ['c', ['127.0.0.1', 'fd00::2'], {}, '[::]:7946 [::]:7947 3'],
+  ['c', ['::1'], {}, '0.0.0.0:7946 0.0.0.0:7947 3'],
+  ['[fd00::2]', ['fd00::2'], {}, '[::]:7946 [::]:7947 [fd00::2]:7946 1'],
+  ['b:1,b:2', ['10.0.0.2'], { advertise: 'me' }, '0.0.0.0:1 0.0.0.0:0 me 2'],
+  ['localhost,a', [], {}, '0.0.0.0:7946 0.0.0.0:7947 2'],
+  ['10.0.0.2', ['10.0.0.2'], { listen: '0.0.0.0' }, '0.0.0.0:7946 0.0.0.0:7947 1'],
+  [{ lookUp() {} }, [], {}, '0.0.0.0:7946 0.0.0.0:7947 3'],
+])('the first choice with the peers %j on %j and %j is %s', (given, ownIps, options, expected) => {
+  const settings = settingsOf({ peers: given, key, ...options });
+  const peers = settings.peers!.map((peer) => ({ ...peer, ips: dns[peer.host] ?? [peer.host] }));
+  expect(Object.values(nodeAddressesOf(peers, ownIps, settings)[0]).join(' ')).toBe(expected);
+});

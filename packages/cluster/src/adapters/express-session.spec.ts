@@ -1,0 +1,48 @@
+import { EventEmitter } from 'node:events';
+import { promisify } from 'node:util';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { failure } from '../../test/stand-ins.js';
+import { sessionStore } from './express-session.js';
+
+const row = { cookie: '{}', data: '{"user":"ann"}' };
+const sessionsWith = (methods, options) =>
+  sessionStore({ store: () => ({ scan: () => [['a', row]], ...methods }) }, options);
+
+test.each([
+  ['a response of that session', {}, true],
+  ['one of another session', { sessionID: 'b' }, false],
+  ['one that has closed', { event: 'close' }, false],
+  ['one without a connection', { destroyed: true }, false],
+  ['one that only reloads', { session: {} }, false],
+])('whether a logout holds back %s', (_, { event = 'drain', destroyed = false, ...request }, isHeld) => {
+  const [sessions, write] = [sessionsWith({ delete: async () => true }), vi.fn()];
+  const socket = { destroyed, _write: write };
+  const res = Object.assign(new EventEmitter(), { socket, req: { socket }, cork() {} });
+  sessions.createSession({ sessionID: 'a', res, ...request }, { cookie: {} });
+  res.emit(event);
+  void sessions.destroy('a');
+  socket._write();
+  expect(write).toHaveBeenCalledTimes(isHeld ? 0 : 1);
+});
+
+test.each([
+  ['ids', ['a']],
+  ['length', 1],
+  ['all', { a: { cookie: {}, user: 'ann' } }],
+])('%s answers by a promise or a callback', async (method, expected) => {
+  const sessions = sessionsWith();
+  expect([await sessions[method](), await promisify(sessions[method]).call(sessions)]).toEqual([expected, expected]);
+});
+
+test('an error goes to the callback, or else to the console and the promise', async () => {
+  const printed = vi.spyOn(console, 'error').mockImplementation(() => {});
+  onTestFinished(() => printed.mockRestore());
+  const sessions = sessionsWith({ delete: () => failure('disk_full') });
+  await expect(promisify(sessions.clear).call(sessions)).rejects.toThrow('disk_full');
+  await expect(sessions.clear()).rejects.toThrow('disk_full');
+  expect(printed).toHaveBeenCalledOnce();
+});
+
+test('a ttl from the environment is refused as text', () => {
+  expect(() => sessionsWith({}, { ttlMs: '5' })).toThrow('positive number');
+});

@@ -1,0 +1,36 @@
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { keyvStore } from './keyv.js';
+
+function cacheWith(options) {
+  const calls = [];
+  const noting =
+    (method) =>
+    async (_key, row, { ttlMs } = {}) =>
+      calls.push([method, row, ttlMs]) > 0;
+  const methods = Object.fromEntries(['set', 'setEvictable', 'delete'].map((method) => [method, noting(method)]));
+  return { calls, cache: keyvStore({ store: (name) => ({ ...methods, get: (key) => [`${name}/${key}`] }) }, options) };
+}
+
+test.each([
+  [{}, 'k', 5, ['setEvictable', ['v'], 5]],
+  [{}, 'k', 0, ['setEvictable', ['v'], undefined]],
+  [{}, 'k', -1, ['delete', {}, undefined]],
+  [{ evict: false }, '\0', undefined, ['set', ['v', '\0'], undefined]],
+])('with %j, setting %j for %s ms calls %j', async (options, key, ttlMs, call) => {
+  const { cache, calls } = cacheWith(options);
+  expect([await cache.set(key, 'v', ttlMs), calls]).toEqual([true, [call]]);
+});
+
+test.each([
+  [1, [undefined, 'a', 'b']],
+  [2, ['a', 'a']],
+])('a store of %i Keyv follows the namespaces %j without a warning', async (count, namespaces) => {
+  const [{ cache }, warn] = [cacheWith(), vi.spyOn(console, 'warn')];
+  onTestFinished(() => warn.mockRestore());
+  for (let at = 0; at < count; at++) cache.on('error', () => {});
+  for (const namespace of namespaces) {
+    cache.namespace = namespace;
+    expect(await cache.getMany(['k'])).toEqual([`keyv:${namespace ?? ''}/k`]);
+  }
+  expect(warn).not.toHaveBeenCalled();
+});

@@ -1,0 +1,31 @@
+import { expect, test } from 'vitest';
+import { packValue, unpackValue, valueBytesMax } from './store-values.js';
+
+const nested = (depth, wrap) => (depth === 0 ? 1 : wrap(nested(depth - 1, wrap)));
+
+test.each([
+  [[-0, 0, '\0', 'plain']],
+  [NaN],
+  [new Date(5)],
+  [Uint8Array.of(1)],
+  [Buffer.of(1)],
+  [new Set(['\ud800'])],
+  [new Map([['\0', '\0']])],
+  [Object.assign(Object.create(null), { a: null })],
+  [nested(101, (inner) => [inner])],
+  ['x'.repeat(valueBytesMax - 5)],
+])('a value comes back (%#)', (value) => {
+  expect(unpackValue(packValue(value))).toEqual(value);
+});
+
+test.each([
+  ['must not be undefined', undefined],
+  ['has a symbol;', Symbol()],
+  ['levels deep', nested(102, (inner) => [inner])],
+  ['levels deep', nested(102, (inner) => ({ inner }))],
+  // What follows is not looked at, so a huge value is never copied.
+  ['at most', ['x'.repeat(valueBytesMax), Symbol()]],
+  ['at most', [Buffer.alloc(valueBytesMax), Symbol()]],
+])('a value is refused: %s (%#)', (words, value) => {
+  expect(() => packValue(value)).toThrow(words);
+});

@@ -1,0 +1,39 @@
+import { EventEmitter } from 'node:events';
+import { expect, test } from 'vitest';
+import { SteppedClock } from '../../../test/stand-ins.js';
+import { Channel } from './channel.js';
+import { encodeFrames } from './frames.js';
+
+const ping = { kind: 'ping', id: 0, body: Buffer.of(1) };
+
+test.each([
+  ['alone', '10', 10],
+  ['alone sent', '10', 0],
+  ['send send', '', 20],
+  ['send alone turn', '20', 20],
+  ['read', '20', 20],
+  ['read alone', '20 10', 30],
+  ['send read turn', '30', 30],
+  ['send close turn', 'destroyed closed', 10],
+  ['close close alone read', 'destroyed closed', 0],
+])('"%s" leads to the writes "%s", with %i bytes unsent', (script, expected, unsentBytes) => {
+  const [clock, events] = [new SteppedClock(), []];
+  const stream = Object.assign(new EventEmitter(), {
+    write: ({ length }, done) => (events.push(length), (steps.sent = done)),
+    destroy: () => events.push('destroyed'),
+  });
+  const steps = {
+    send: () => channel.send(ping),
+    alone: () => channel.send(ping, true),
+    turn: () => clock.advance(0),
+    read: () => stream.emit('data', encodeFrames([ping, ping])),
+    close: () => stream.emit('close'),
+  };
+  const channel = new Channel(stream, clock, {
+    heard() {},
+    received: steps.alone,
+    closed: () => events.push('closed'),
+  });
+  for (const step of script.split(' ')) steps[step]();
+  expect([events.join(' '), channel.unsentBytes]).toEqual([expected, unsentBytes]);
+});
