@@ -190,7 +190,7 @@ test.each<[what: string, body: string | Buffer, code: string, message: string]>(
 test('the error for an unknown field suggests the most similar one, or lists all fields', async () => {
   expect((await sendBody('{"content":"x","metdata":{}}')).error.hint).toBe('Did you mean metadata?');
   expect((await sendBody('{"content":"x","zzzzzz":{}}')).error.hint).toBe(
-    'Remove it. Known here: content, memory_space, tags, confidence, embedding, when, metadata, id.',
+    'Remove it. Known here: content, memory_space, tags, confidence, embedding, when, metadata, id, key.',
   );
 });
 

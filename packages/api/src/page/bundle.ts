@@ -20,8 +20,10 @@ export async function bundlePage(): Promise<PageFiles> {
     minify: true,
     format: 'esm',
     target: 'es2022',
-    jsx: 'automatic',
-    jsxImportSource: 'preact',
+    // Calls of `createElement` are shorter than those of the automatic runtime.
+    tsconfigRaw: { compilerOptions: { jsx: 'react', jsxFactory: 'createElement', jsxFragmentFactory: 'Fragment' } },
+    inject: ['preact'],
+    absWorkingDir: fileURLToPath(folder),
     conditions: ['@engram/source'],
     charset: 'utf8',
     legalComments: 'none',
