@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { failure, hostOn, SteppedClock } from '../../test/stand-ins.js';
 import { schedule } from './schedule.js';
 
@@ -55,4 +55,13 @@ test.each([
   ['0 0 30 2 *', 'no day'],
 ])('the pattern %j is refused', async (pattern, words) => {
   await expect(following({ pattern })).rejects.toThrow(words);
+});
+
+test('without onError, an error goes to the console', async () => {
+  const [clock, printed] = [new SteppedClock(), vi.spyOn(console, 'error').mockImplementation(() => {})];
+  onTestFinished(() => printed.mockRestore());
+  const node = { busOf() {}, store() {}, host: hostOn(clock), lead: () => failure('overloaded') };
+  // A schedule that has failed frees its name.
+  for (const _ of [1, 2]) await clock.pass(void schedule(node, 'job', '@daily', () => {}));
+  expect(printed).toHaveBeenCalledTimes(2);
 });

@@ -140,3 +140,9 @@ test('a survivor is on probation no more', () => {
   const { state } = planRecovery([{ ...survivor('n1'), accepted: { ...accepted, value } }], next);
   expect(state.value.roster).toEqual([roster[0]]);
 });
+
+test('a survivor of another cluster is refused, and one that never voted is not', () => {
+  const beside = (vote) => () => planRecovery([survivor('n1'), { ...survivor('n2'), accepted: vote }], next);
+  expect(beside({ ...accepted, value: { ...content, clusterId: next } })).toThrow('another cluster');
+  expect(beside(undefined)).not.toThrow();
+});

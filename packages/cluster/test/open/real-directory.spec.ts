@@ -91,3 +91,20 @@ test('a long path is reached through a link where there is no /proc', async (con
   stopFirst();
   expect(String(await (await connectLocal(directory, 'darwin'))!.toArray())).toBe('second');
 });
+
+test('the thread of a node reaches the source and the log of its application', async () => {
+  const [listen, log] = [await freeAddress(), { info: vi.fn(), warn: vi.fn(), error: vi.fn() }];
+  const lookUp = vi.fn(async () => ({ endpoints: [listen] }));
+  const peers = { name: 'own', refreshMs: 100, timeoutMs: 60_000, lookUp, register: vi.fn(), deregister: vi.fn() };
+  const cluster = opened({ peers, listen, key, log, expect: 1, partitions: 1, directory: await scratch() });
+  await cluster.ask({ method: 'status' }).catch(() => undefined);
+  await expect.poll(() => JSON.stringify(peers.register.mock.calls)).toContain(listen);
+  await cluster.close();
+  expect([lookUp, peers.deregister, log.info, log.error].map(({ mock }) => mock.calls.length > 0)).toEqual([
+    true,
+    true,
+    true,
+    false,
+  ]);
+  expect(cluster.metrics().holdsNode).toBe(false);
+});

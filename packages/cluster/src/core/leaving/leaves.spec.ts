@@ -575,3 +575,38 @@ test.each([
     story({ silent: 'b', ports: { ping: (id) => (asked += id) }, ask: () => asked, askAtMs: 1_500, ...given }),
   ).toBe(expected);
 });
+
+test.each([
+  [
+    'a node that makes way has no time limit of its own',
+    returning,
+    { ...bIsAway, nodes: 'abcde', events: { 8000: marks('e', 'away') } },
+    'open',
+  ],
+  [
+    'a holder that is away is no victim of a scale-in',
+    permanent,
+    { ...onlyVoter, crashes: { 100: 'b' }, events: { 100: marks('b', 'away') }, planAtMs: 3_000 },
+    '23 gave-up',
+  ],
+  [
+    'a single node was not left behind',
+    permanent,
+    { nodes: 'a', strangers: [{ id: 'z', alive: true }], ports: { holdsLease: no } },
+    '20 gave-up',
+  ],
+  [
+    'a node is not its own heir',
+    { permanent: true, timeoutMs: 0 },
+    { ports: { canStore: (id) => id === 'a' } },
+    '0 gave-up: no node that stays',
+  ],
+])('%s', (_title, plan, given, expected) => expect(ending({ plan, ...given })).toContain(expected));
+
+test('an outcome is final', () => {
+  const ask = (leaves, map, now) => (
+    leaves.watch({ ...map, ...emptied() }, now),
+    [leaves.outcome.kind, leaves.next({ ...map, ...withMark(map, ['a']) }, now)]
+  );
+  expect(story({ plan: { permanent: true, timeoutMs: 200 }, ask, askAtMs: 1_000 })).toEqual(['gave-up', undefined]);
+});

@@ -66,3 +66,10 @@ test.each([
       .join(),
   ).toBe(expected);
 });
+
+test.each([
+  [29, false],
+  [30, true],
+])('a scale-in counts from the leave, %i s ago', (seconds, hasScaledIn) => {
+  expect(after(`+d 40 b:away ${seconds}`)).toMatchObject({ hasScaledIn });
+});

@@ -1,5 +1,5 @@
 import { plusMs, type Instant } from '@engram/kernel';
-import { ballotZero } from '@engram/placement/core';
+import { ballotZero, removedMax } from '@engram/placement/core';
 import { expect, test } from 'vitest';
 import { placed } from '../../../test/maps.js';
 import { decodeQueue, encodeQueue, queuePrefix } from '../turns/turn-queue.js';
@@ -243,4 +243,9 @@ test('one lease delays an era, and one thin partition the end of a recovery', ()
     'wait',
     false,
   ]);
+});
+
+test('the oldest removed disks make room for the lost ones', () => {
+  const { removed } = step(survey('a', { chosen: state({ removed: cards('x'.repeat(removedMax)) }) })).state.value;
+  expect([removed.length, removed.at(-1).id]).toEqual([removedMax, 'e']);
 });

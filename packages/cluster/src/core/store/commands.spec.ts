@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { anyVersion, execute, numberIn, packNumber, sameExpiry } from './commands.js';
+import { anyVersion, execute, isStep, isTally, isWrite, numberIn, packNumber, sameExpiry, verbs } from './commands.js';
 import { firstComeRoom } from './room.js';
 import { never, rowOverheadBytes, Rows } from './rows.js';
 
@@ -50,4 +50,12 @@ test('expired rows go block by block, and the first expiry follows', () => {
     0,
     never,
   ]);
+});
+
+test.each([
+  [isWrite, 'set delete increment sequence'],
+  [isTally, 'tally tally-refused tally-moved'],
+  [isStep, 'set delete increment get'],
+])('%o holds for %s', (holds, expected) => {
+  expect(verbs.filter((verb) => holds({ verb })).join(' ')).toBe(expected);
 });

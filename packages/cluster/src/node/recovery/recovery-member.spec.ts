@@ -117,3 +117,9 @@ test('a survey counts entries that were offered away or set aside, and shows an 
   driver.core = undefined;
   await expect(member.survey('a')).rejects.toThrow('is joining');
 });
+
+test('a node that has failed at its start says so, and is not awaited', async () => {
+  const { node, driver, member } = await opened();
+  [node.failure, driver.core] = ['disk', undefined];
+  expect(await member.survey('a')).toMatchObject({ failure: 'disk' });
+});

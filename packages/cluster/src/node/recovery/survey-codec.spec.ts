@@ -1,7 +1,7 @@
 import { ballotZero, contentOf } from '@engram/placement/core';
 import { expect, test } from 'vitest';
 import { mapOf, placed } from '../../../test/maps.js';
-import { encodeSurvey } from './survey-codec.js';
+import { decodeSurvey, encodeSurvey } from './survey-codec.js';
 
 test.each([
   [4, null],
@@ -13,4 +13,8 @@ test.each([
     const bytes = encodeSurvey({ ...known, withholdsVote: true, replicas: new Map([[0, { seq: 1, isStale: true }]]) });
     expect(String(bytes).match(/withholdsVote|isStale/g)).toEqual(fields);
   }
+});
+
+test('a damaged map is not taken for an absent one', () => {
+  expect(() => decodeSurvey(Buffer.from('{"chosen":"AAAA","vote":"AAAA"}'))).toThrow('cannot be read');
 });

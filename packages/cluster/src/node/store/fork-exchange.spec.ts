@@ -39,7 +39,7 @@ function replicas(heads) {
       streams: { to },
       log: recordedLog(),
     });
-    return { clock, forks, replica, saved };
+    return { clock, forks, replica, state, saved };
   })[0];
 }
 
@@ -73,4 +73,11 @@ test.each([
   const call = tracked(repair);
   await clock.pass();
   expect([call.state, saved, clock.pending]).toEqual([outcome, states, 0]);
+});
+
+test('a partition that has left the node during a repair does not come back', async () => {
+  const { forks, replica, state, saved } = replicas('35');
+  replica.commit({ epoch: 1, number: 5 });
+  await Promise.all([forks.repair(0), Promise.resolve().then(() => state.remove(0))]);
+  expect([saved, state.replicas.size]).toEqual([[], 0]);
 });

@@ -289,3 +289,11 @@ test('an entry of a cache stays if its successor fails for another reason', asyn
   ]);
   expect(await store.get('k')).toEqual([1]);
 });
+
+test('an update whose change outlasts its timeout writes nothing', async () => {
+  const { store, results, sent } = storeWith([hangs]);
+  const change = () => store.get('other', { timeoutMs: 50 }).catch(() => 1);
+  const update = store.update('k', change, { timeoutMs: 20 }, { version: 0 });
+  await results(update, store.get('other', { timeoutMs: 100 }));
+  expect(sent).toEqual(['get']);
+});

@@ -319,3 +319,21 @@ test.each([
   await call('set');
   expect(checks.join()).toBe(expected);
 });
+
+test('saves that overlap write each hit once', async () => {
+  const { primary, batches, call } = primaryAlone();
+  await call(...hit);
+  await Promise.all([primary.saveHits('all'), primary.saveHits('all')]);
+  expect(batches.filter((commands) => commands > 0)).toEqual([1]);
+});
+
+test.each([
+  [[], false],
+  [[requestOf('set', 'k')], true],
+])('a new primary settles unasked only if an open batch has writes (%#)', (commands, isDue) => {
+  const { writer } = primaryAlone().primary;
+  const { head } = writer.replica.image;
+  for (const [at, each] of [[], commands].entries())
+    writer.replica.accept({ epoch: 1, number: at + 1, parent: head, committed: head, commands: each });
+  expect(writer.isTickDue).toBe(isDue);
+});

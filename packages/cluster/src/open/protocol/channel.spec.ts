@@ -1,5 +1,6 @@
-import { EventEmitter } from 'node:events';
-import { expect, test } from 'vitest';
+import { EventEmitter, once } from 'node:events';
+import { connect, createServer } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
 import { SteppedClock } from '../../../test/stand-ins.js';
 import { Channel } from './channel.js';
 import { encodeFrames } from './frames.js';
@@ -36,4 +37,17 @@ test.each([
   });
   for (const step of script.split(' ')) steps[step]();
   expect([events.join(' '), channel.unsentBytes]).toEqual([expected, unsentBytes]);
+});
+
+test('a socket delivers what it has buffered before later bytes, and then its end', async () => {
+  const server = createServer((socket) => socket.end()).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const [socket, ids] = [connect(server.address().port, '127.0.0.1'), []];
+  socket.push(encodeFrames([{ ...ping, id: 1 }]));
+  const closed = new Promise(
+    (resolve) => new Channel(socket, undefined, { heard() {}, received: ({ id }) => ids.push(id), closed: resolve }),
+  );
+  socket.push(encodeFrames([{ ...ping, id: 2 }]));
+  expect([await closed, ids]).toEqual(['the connection was closed', [1, 2]]);
 });

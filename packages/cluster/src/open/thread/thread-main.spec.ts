@@ -1,5 +1,6 @@
 import { EventEmitter, once } from 'node:events';
 import { mkdir, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freeAddress, key, opened, scratch } from '../../../test/open/support.js';
@@ -63,4 +64,13 @@ test('a node that cannot make its socket ends, and frees its port', async () => 
     error: { code: 'invalid_config' },
   });
   expect((await started({ peers })).posted).toContainEqual({ kind: 'started' });
+});
+
+test('a node takes the first entry of its peers that is free', async () => {
+  const taken = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+  onTestFinished(() => void taken.close());
+  await once(taken, 'listening');
+  const address = await freeAddress();
+  const { directory } = await started({ peers: [`127.0.0.1:${taken.address().port}`, address] });
+  expect(await opened({ directory }).ask({ method: 'status' })).toMatchObject({ members: [{ address }] });
 });
