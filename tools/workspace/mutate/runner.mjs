@@ -44,7 +44,9 @@ class ShortTests {
 
   /** Leaves out the tests that fail here, such as those with snapshots. The id of a test carries its time. */
   async dryRun() {
-    const files = globSync(this.#options.specs, { exclude: (path) => /node_modules|\.slow\./.test(path) });
+    // `exclude` is not asked about the files of every pattern.
+    const found = globSync(this.#options.specs, { exclude: (path) => path.includes('node_modules') });
+    const files = found.filter((file) => !file.includes('.slow.'));
     const coverage = (stryker.mutantCoverage ??= { static: {}, perTest: {} });
     const [tests, perTest] = [[], {}];
     for (const file of files) {
