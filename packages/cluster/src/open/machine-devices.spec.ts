@@ -1,7 +1,8 @@
 import { after, nowMs } from '@engram/kernel';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { machineDevices } from './machine-devices.js';
 
+// A copy of its own, because other test files in this process may have holds.
+const { machineDevices } = await import('./machine-devices.ts?alone');
 const { clock, keepAlive, log, lookUp } = machineDevices();
 const timers = () => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;
 

@@ -297,3 +297,8 @@ test('an update whose change outlasts its timeout writes nothing', async () => {
   await results(update, store.get('other', { timeoutMs: 100 }));
   expect(sent).toEqual(['get']);
 });
+
+test('an update that hangs ends in doubt', async () => {
+  const { store, results } = storeWith([passes, hangs]);
+  expect(await results(store.update('k', () => 1, { timeoutMs: 20 }))).toEqual(['deadline_exceeded?']);
+});
