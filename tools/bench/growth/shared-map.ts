@@ -16,9 +16,12 @@ export const sharedMap: Subject = {
   start: inOwnProcess(import.meta.url),
 };
 
+/** With the back-off, the comparisons in a minute would depend on the time since the last write, which differs between the sizes. */
+const steady = { intervalMs: 5_000, quietMaxMs: 5_000 };
+
 export async function workload(size: number, directory: string): Promise<Workload> {
   const maps = await Promise.all(
-    ['a', 'b', 'c'].map((name) => openSharedMap<number>(Math.max, { directory: join(directory, name) })),
+    ['a', 'b', 'c'].map((name) => openSharedMap<number>(Math.max, { ...steady, directory: join(directory, name) })),
   );
   for (const each of maps) each.setPeers(maps.map(({ address }) => address));
   const map = maps[0]!;
@@ -33,9 +36,9 @@ export async function workload(size: number, directory: string): Promise<Workloa
     while (maps.some((each) => each.get(key) !== map.get(key))) await pause(2);
   };
   // A larger burst would be left to the comparisons, which take far longer.
-  const inBursts = async (count: number, write: () => unknown): Promise<void> => {
+  const inBursts = async (count: number, write: (done: number) => unknown): Promise<void> => {
     for (let done = 1; done <= count; done++) {
-      write();
+      write(done);
       if (done % 1_000 === 0) await agreed();
     }
     await agreed();
@@ -51,6 +54,7 @@ export async function workload(size: number, directory: string): Promise<Workloa
       'set and save': [20, () => (map.set(someKey(), serial), map.saved())],
       'list the keys': [20, () => assert([...map.keys()].length >= size)],
     },
-    churn: () => inBursts(size / 16, replace),
+    // A file is rewritten when it has doubled. A day with fewer writes than that takes would pay for the rewrite of several days.
+    churn: () => inBursts(size / 2, (done) => (done % 8 === 0 ? replace() : map.set(someKey(), serial))),
   };
 }
