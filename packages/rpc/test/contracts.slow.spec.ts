@@ -98,7 +98,11 @@ test('a changed field type is reported as breaking', () => {
 });
 
 test('a field without a comment is reported by the lint', () => {
-  const folder = contractsWith({ file: 'memory.proto', from: '  // Id of the memory. Required.\n', to: '' });
+  const folder = contractsWith({
+    file: 'memory.proto',
+    from: '  // Id of the memory. Required without `key`.\n',
+    to: '',
+  });
 
   const { status, output } = run(process.execPath, [buf, 'lint'], folder);
 

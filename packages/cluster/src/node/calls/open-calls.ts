@@ -45,7 +45,7 @@ export class OpenCalls {
     });
   }
 
-  /** `settle` for a caller that has a promise of its own. It must `remove` the result. */
+  /** `settle` for a caller that has a promise of its own. It must `remove` the result. @internal */
   add(terms: CallTerms, endsAtMs: number, reject: OpenCall['reject']): Deadline {
     const call: OpenCall = { terms, endsAtMs, reject, cancelTimer: undefined };
     if (terms.timeoutMs <= graceMs || this.#hasEnded) this.#startTimer(call);
@@ -53,6 +53,7 @@ export class OpenCalls {
     return this.#open.add(call);
   }
 
+  /** @internal */
   remove(deadline: Deadline): void {
     deadline.item?.cancelTimer?.();
     this.#open.remove(deadline);
