@@ -282,7 +282,7 @@ export class ReplicatingNode {
       });
     after(this.#host.clock, waitingReportedMs, () => {
       const { waitsFor } = this;
-      if (waitsFor !== undefined && !this.isClosing)
+      if (waitsFor !== undefined && this.failure === undefined && !this.isClosing)
         log.warn(
           { waitsFor, ...(this.#readiness.needsOthers && { hint: startOthersHint }) },
           `node ${this.id} is not ready yet; it waits for: ${waitsFor}`,

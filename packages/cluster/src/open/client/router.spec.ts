@@ -56,6 +56,14 @@ test.each([
 });
 
 test.each([
+  [undefined, 'Start the other nodes'],
+  [true, 'Remove the cause'],
+])('the hint for a node without a map, if hasFailed is %s', async (hasFailed, hint) => {
+  const { router } = await clientOf({ a: { version: 0, problem: 'alone', hasFailed } });
+  expect(() => router.primaryOf(0)).toThrow(expect.objectContaining({ hint: expect.stringContaining(hint) }));
+});
+
+test.each([
   ['of another cluster', { clusterId: 'two' }, ['a'], 1],
   ['of no cluster yet', { clusterId: undefined }, ['a', 'x'], 0],
   ['that it has under another address', { node: 'a' }, ['a'], 0],

@@ -114,7 +114,9 @@ export class Router implements Primaries {
     const view = this.#view ? undefined : this.connections.links.values().next().value?.view;
     const error = view
       ? new EngramError('not_ready', `Node ${view.node} is not ready: ${view.problem}.`, {
-          hint: 'Start the other nodes. A process with a directory starts its node at its first call, such as ready().',
+          hint: view.hasFailed
+            ? 'Remove the cause, and start that node again.'
+            : 'Start the other nodes. A process with a directory starts its node at its first call, such as ready().',
         })
       : this.connections.failure;
     if (nowMs(devices.clock) >= (this.#warnAtMs ??= nowMs(devices.clock) + warnAfterMs)) {

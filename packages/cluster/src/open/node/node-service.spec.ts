@@ -90,7 +90,7 @@ test.each([
       nodes: [{ id: 'a', address: 'host0' }, { id: 'b', address: 'host1' }, { id: 'c' }],
     },
   ],
-  [{ failure: 'disk' }, { problem: 'disk' }],
+  [{ failure: 'disk' }, { problem: 'disk', hasFailed: true }],
   [{ driver: { map() {} } }, { problem: 'it waits for: peers' }],
 ])('the view of a node with %o', (changes, expected) => {
   const { node, service } = leading();

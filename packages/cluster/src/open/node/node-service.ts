@@ -160,6 +160,7 @@ export class NodeService implements ClientService {
       clusterId: membership.formation().clusterId,
       version: map?.version ?? 0,
       problem: map ? undefined : (failure ?? `it waits for: ${this.#parts.node.waitsFor}`),
+      ...(failure !== undefined && { hasFailed: true }),
       format: map?.format?.number ?? 1,
       nodes: ids.map((each) => ({ id: each, address: serving.find(({ name }) => name === each)?.address })),
       primaries: map?.table.map(({ primary }) => ids.indexOf(primary)) ?? [],

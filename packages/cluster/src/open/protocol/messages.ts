@@ -22,6 +22,8 @@ export interface View {
   readonly version: number;
   /** Why it cannot. */
   readonly problem: string | undefined;
+  /** Set if waiting does not end that problem. */
+  readonly hasFailed?: true;
   readonly format: number;
   /** The roster. Only a node that runs and serves clients has an address. */
   readonly nodes: readonly { readonly id: NodeId; readonly address: string | undefined }[];
