@@ -56,6 +56,21 @@ test('it also fails if it has restarted before the others call', async () => {
   expect(first.node.failure).toContain('founded a second cluster');
 });
 
+test('it fails in time although the others also call many scripts that have vanished', async () => {
+  const { cluster, hasSaid } = await grown(1, 1);
+  const [first, second] = cluster.nodes;
+  const scripts = Array.from({ length: 8 }, () => cluster.addNode());
+  await cluster.run(3_000, () => second.node.members().length === 10);
+  for (const node of [...scripts, first]) node.kill();
+  await cluster.run(40_000);
+  first.restart('empty');
+  await cluster.run(11_000);
+  expect([first.node.failure, hasSaid('n1', 'Start the other')]).toEqual([
+    expect.stringContaining('second cluster'),
+    false,
+  ]);
+});
+
 test.for([
   ['is older than a minute', 1, 61_000],
   ['has a second node', 2, 0],

@@ -64,6 +64,12 @@ describe('the next target', () => {
     ]);
   });
 
+  test('is a missing seed at least every second time, however many members are dead', () => {
+    const targets = chosen(contactsOf('s'), tableOf({ b: 'dead', c: 'dead', d: 'dead', e: 'dead' }));
+    expect(targets.map((address) => (address === addressOf('s') ? 's' : '-')).join('')).not.toContain('--');
+    expect(distinct(targets)).toHaveLength(5);
+  });
+
   test('is rare for one lost machine in a large cluster', () => {
     const living = Object.fromEntries(Array.from({ length: 400 }, (_, i) => [`n${i}`, 'alive' as const]));
     const tries = chosen(contactsOf(), tableOf({ ...living, b: 'dead' }), 10_000).filter(

@@ -18,6 +18,7 @@ export class ReconnectTargets {
   readonly #owners = new Map<Address, NodeId>();
   /** Oldest first. */
   readonly #remembered = new Set<Address>();
+  #wasSeedSkipped = false;
 
   constructor(self: Address, addressesMax: number) {
     this.#self = self;
@@ -64,10 +65,11 @@ export class ReconnectTargets {
   /**
    * Returns a missing address, or undefined if this node makes no attempt this time. In a large cluster each node
    * tries rarely, so that a thousand nodes do not flood the address of one lost machine. The more addresses are
-   * missing, the more often each node tries.
+   * missing, the more often each node tries. Where dead members outnumber the missing seeds, those still get every second attempt.
    */
   choose(table: MemberTable, random: Random): Address | undefined {
-    const addresses = [...this.unreachableSeeds(table), ...this.#remembered];
+    const seeds = this.unreachableSeeds(table);
+    const addresses = [...seeds, ...this.#remembered];
     const missing = addresses.length + table.dead.size;
     if (
       missing === 0 ||
@@ -76,7 +78,10 @@ export class ReconnectTargets {
       return undefined;
     const at = random.below(missing);
     const [dead] = table.dead.pick(1, random);
-    const chosen = addresses[at] ?? (dead === undefined ? undefined : table.get(dead)?.member.address);
+    const drawn = addresses[at] ?? (dead === undefined ? undefined : table.get(dead)?.member.address);
+    const skipsSeeds = seeds.length > 0 && missing > 2 * seeds.length && !seeds.some((seed) => seed === drawn);
+    const chosen = skipsSeeds && this.#wasSeedSkipped ? seeds[at % seeds.length] : drawn;
+    this.#wasSeedSkipped = skipsSeeds && !this.#wasSeedSkipped;
     return chosen === this.#self ? undefined : chosen;
   }
 }
