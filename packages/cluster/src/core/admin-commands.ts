@@ -11,7 +11,8 @@ import {
   type NodeState,
   type RosterNode,
 } from '@engram/placement/core';
-import { isVacating } from './leaving/leave-marks.js';
+import { holdersIn, isVacating } from './leaving/leave-marks.js';
+import { hasOnlyGrown, newcomersIn } from './leaving/newcomers.js';
 
 /** Admin commands that change the map. Any node accepts them. Repeating a command changes nothing more. */
 export type MapCommand =
@@ -217,7 +218,8 @@ function decommission(map: ClusterMap, node: NodeId, force: boolean): CommandPla
       `node ${describeValue(node)} is the last active node, so no replica would be left`,
       'Add a node, or undrain one, and try again.',
     );
-  if (left < wanted && !force) {
+  const costsNoCopy = newcomersIn(map).has(node) && !holdersIn(map).has(node) && hasOnlyGrown(map);
+  if (left < wanted && !force && !costsNoCopy) {
     return refused(
       'precondition_failed',
       `without node ${describeValue(node)} there would be ${left} ${left === 1 ? 'node' : 'nodes'} for ${wanted} replicas per partition (factor ${factor})`,

@@ -68,6 +68,7 @@ export class TestCluster {
         ...tuning,
         ...(isExternal && { engine: (id, clock) => this.engine!.of(id, clock) }),
         core: {
+          ...tuning?.core,
           ...(stabilizationMs !== undefined && { stabilizationMs }),
           ...(probationMs !== undefined && { probationMs }),
           ...(lostMs !== undefined && { lostMs }),

@@ -119,6 +119,11 @@ export const remedies: readonly Remedy[] = [
     service: 'replace their nodes',
   },
   {
+    server: 'that disk and run `engram cluster decommission`',
+    library: 'that disk and call removeNode()',
+    service: 'that disk',
+  },
+  {
     server: 'run `engram cluster recover`',
     library: 'call recover() on one of the remaining nodes',
     service: 'run `engram-cluster recover`',

@@ -1,7 +1,8 @@
 import type { Log, NodeId } from '@engram/kernel';
 import { replicasOf, type ClusterMap } from '@engram/placement';
 import { isKeptOutside } from '../../core/coordinator.js';
-import { newcomersIn, provenCopies } from '../../core/leaving/newcomers.js';
+import { holdersIn } from '../../core/leaving/leave-marks.js';
+import { hasOnlyGrown, newcomersIn, provenCopies } from '../../core/leaving/newcomers.js';
 import { copiesWantedOf, fewestCopies } from '../replicas/replica-count.js';
 
 /** How much a cluster can lose, as one node sees it. */
@@ -21,7 +22,7 @@ type IsAlive = (node: NodeId) => boolean;
 /** About a minute, which a restart should not take. */
 const checksUntilMissed = 66;
 
-/** Warns while a cluster has fewer copies than it once had, or has grown and cannot lose a node yet. */
+/** Warns while a cluster has fewer copies than it once had, has grown and cannot lose a node yet, or keeps a vanished newcomer. */
 export class RedundancyWatch {
   readonly #log: Pick<Log, 'warn'>;
   /** Maps record it only from format 5 on. */
@@ -29,6 +30,8 @@ export class RedundancyWatch {
   #shortChecks = 0;
   #warnedOfCopies: number | undefined;
   #hasWarnedOfGrowth = false;
+  /** For each absent newcomer, the checks that have missed it. */
+  #vanished = new Map<NodeId, number>();
 
   constructor(log: Pick<Log, 'warn'>) {
     this.#log = log;
@@ -48,6 +51,7 @@ export class RedundancyWatch {
   /** Must be called about once a second. */
   check(map: ClusterMap, isAlive: IsAlive): void {
     this.#checkCopies(map, isAlive);
+    this.#checkVanished(map, isAlive);
     const reason = this.#hasWarnedOfGrowth ? undefined : probationReason(map, isAlive);
     if (reason !== undefined) {
       this.#hasWarnedOfGrowth = true;
@@ -78,6 +82,18 @@ export class RedundancyWatch {
         `some partitions are down to ${copies} of their ${reached} copies: ${remedy}`,
       );
     }
+  }
+
+  /** Only an operator can give up a disk that may have memories. If the cluster needs its copies, `#checkCopies` has the advice. */
+  #checkVanished(map: ClusterMap, isAlive: IsAlive): void {
+    const gone = [...newcomersIn(map)].filter((id) => !isAlive(id) && (hasOnlyGrown(map) || !holdersIn(map).has(id)));
+    this.#vanished = new Map(gone.map((id) => [id, (this.#vanished.get(id) ?? 0) + 1]));
+    for (const [node, checks] of this.#vanished)
+      if (checks === checksUntilMissed)
+        this.#log.warn(
+          { newcomer: node },
+          `${node} has vanished during its probation, and its disk may have data: start it, or delete that disk and run \`engram cluster decommission\``,
+        );
   }
 
   #reachedIn(map: ClusterMap): number {
