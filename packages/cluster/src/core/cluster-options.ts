@@ -43,6 +43,8 @@ export interface ClusterCoreOptions {
   readonly probationMs?: number;
   /** Whether this node is set up to run alone. If it joins a founder all the same, it serves its whole probation. @default false */
   readonly expectsNoOthers?: boolean;
+  /** Whether it is set up as one of three or more. It then has no probation as the third node of a cluster that was one. @default false */
+  readonly expectsCluster?: boolean;
   /** What becomes of an absent node when another one joins. @default 'await' */
   readonly absentNodes?: 'await' | 'replace' | 'forget';
   /** How long the bootstrapping node waits for the expected nodes. @default 5_000 */
@@ -65,6 +67,7 @@ export function resolveCoreOptions(options: ClusterCoreOptions): Required<Cluste
     lostMs: lostAfterMs,
     probationMs: 60_000,
     expectsNoOthers: false,
+    expectsCluster: false,
     absentNodes: 'await' as const,
     bootstrapWaitMs: 5_000,
     formats: readableFormats,

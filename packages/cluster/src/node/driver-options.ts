@@ -21,7 +21,7 @@ export interface ReplicatedNodeOptions {
   /** @default those of the core */
   readonly timing?: Pick<
     ClusterCoreOptions,
-    'stabilizationMs' | 'lostMs' | 'probationMs' | 'expectsNoOthers' | 'absentNodes'
+    'stabilizationMs' | 'lostMs' | 'probationMs' | 'expectsNoOthers' | 'expectsCluster' | 'absentNodes'
   >;
   /** How often this node compares the replicas of its partitions. @default 5000 */
   readonly compareEveryMs?: number;

@@ -71,6 +71,8 @@ export function settingsOfOptions(
 ): NodeSettings {
   const { id, cluster, expect, join, discovery = [], keyring, policies, log } = options;
   const knowsOthers = join.some((seed) => seed !== options.listen && seed !== options.advertise);
+  // With discovery, `openCluster` expects three by default, and a changed `expect` comes with a release that may fail.
+  const expectsCluster = (expect ?? 1) >= 3 && discovery.length === 0;
   const [key, ...otherKeys] = options.keys.map((each) => each.toString('base64'));
   return {
     version: tuning.version,
@@ -104,7 +106,7 @@ export function settingsOfOptions(
         tokensAbove: options.tokensAbove,
       },
       replication: tuning.replication ?? {},
-      timing: { absentNodes: 'replace', expectsNoOthers: expect === 1, ...tuning.core },
+      timing: { absentNodes: 'replace', expectsNoOthers: expect === 1, expectsCluster, ...tuning.core },
       formats: tuning.formats,
       engine: tuning.engine?.(id, host.clock),
       ack: policies.ack,

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { holdersIn } from '../../src/core/leaving/leave-marks.js';
 import { TestCluster, type Node } from './test-cluster.js';
 
 const probationMs = 8_000;
@@ -105,6 +106,21 @@ test('two nodes are as before once a script has gone', async () => {
   expect([await count(first), cluster.agreed.voters.length]).toEqual([2, 1]);
 });
 
+test.each(['await', 'replace'])(
+  'one node that keeps absent ones (%s) can remove a vanished script',
+  async (absentNodes) => {
+    const cluster = await TestCluster.formed({ seed: 1, nodes: 1, partitions: 1, tuning: { core: { absentNodes } } });
+    const [first, script, warnings] = [cluster.nodes[0], cluster.join(), []];
+    first.onWarning = (text) => text.includes('probation') && warnings.push(text);
+    await cluster.until(() => script.isReady, 7_000);
+    script.kill();
+    await cluster.run(80_000);
+    expect(warnings).toEqual([expect.stringMatching(/^n2 .*removeNode/)]);
+    await cluster.sim.settle(first.within((node) => node.removeNode('n2')));
+    expect(cluster.agreed.roster).toHaveLength(1);
+  },
+);
+
 test('three nodes survive a crash right after two scripts', async () => {
   const { cluster, first, count, add } = await service(3);
   const scripts = await add(2);
@@ -124,12 +140,20 @@ test('leaving nodes give no vote to scripts that have only just vanished', async
   expect(driver.core.vote.state.voters.map(({ id }) => id)).toEqual(['n1', 'n2', 'n3']);
 });
 
-test.each([0, probationMs])('a node of age %i ms can be lost once two more are ready', async (ageMs) => {
-  const { first, count, add } = await service(1, ageMs);
-  const [[second]] = [await add(1), await add(1, 4_000 + ageMs)];
-  first.kill();
-  expect(await count(second)).toBe(2);
-});
+test.each([
+  [0, {}, 4_000],
+  [probationMs, {}, 4_000 + probationMs],
+  [probationMs, { expect: 3 }, 4_000],
+])(
+  'a node of age %i ms can be lost once two more with %j are ready, within %i ms',
+  async (ageMs, options, withinMs) => {
+    const { cluster, first, count, add } = await service(1, ageMs);
+    cluster.sim.program.optionsOf = () => options;
+    const [[second]] = [await add(1), await add(1, withinMs)];
+    first.kill();
+    expect(await count(second)).toBe(2);
+  },
+);
 
 test.each(['its time', 'a rebalance'])('a node that grows says when it can be lost, after %s', async (after) => {
   const { cluster, first, warnings, count, add } = await service(1, probationMs);
@@ -143,4 +167,26 @@ test.each(['its time', 'a rebalance'])('a node that grows says when it can be lo
   expect(first.node.metrics().redundancy).toEqual({ copies: 3, copiesReached: 3, canLoseNode: true, newcomers: [] });
   first.kill();
   expect(await count(second)).toBe(2);
+});
+
+// Each of these is also how a cluster forms or a rollout begins, in which the newcomers must get the majority.
+test.each([
+  ['have completed a new cluster', 1, 2, undefined],
+  ['hold what a plain leave has handed over', 1, 1, 'leaves'],
+  ['have replaced a node that left', 2, 2, 'leaves'],
+  ['have replaced nodes that crashed', 3, 2, 'crashes'],
+])('scripts that %s are named when they vanish, and a recovery keeps the data', async (_, nodes, length, end) => {
+  const { cluster, first, count, add } = await service(nodes);
+  const [going, scripts] = [end ? cluster.nodes.slice(nodes > 1 ? 1 : 0) : [], await add(length)];
+  for (const node of going) {
+    if (end === 'leaves') await cluster.sim.settle(node.within((handle) => handle.leave()));
+    node.kill();
+    expect(await cluster.until(() => !holdersIn(cluster.agreed).has(node.id), 7_000)).toBe(true);
+  }
+  for (const script of scripts) script.kill();
+  for (const node of going) node.restart();
+  await cluster.until(() => first.node?.lostMajority?.voters, 90_000);
+  expect(first.node.lostMajority.absent).toEqual(scripts.map(({ id }) => id));
+  await cluster.sim.settle(first.within((node) => node.recover()));
+  expect(await count(first)).toBe(2);
 });

@@ -78,6 +78,14 @@ describe('the probation of x', () => {
     ['nor if that has gone', 'a! x? y?', { down: 'y' }, 'axy'],
     ['nor for a node that was to run alone', 'a! x? y?', { terms: { expectsNoOthers: true } }, 'axy'],
     ['nor in an older cluster', 'a x? y?', {}, 'xy'],
+    ['ends if it is the third of three that it expects', 'a y? x?', { terms: { expectsCluster: true } }, 'y'],
+    ['not if it is the second', 'a y? x?', { terms: { expectsCluster: true }, down: 'y' }, 'yx'],
+    [
+      'nor in a cluster that has shrunk',
+      'a y? x?',
+      { terms: { expectsCluster: true }, map: { copiesReached: 3 } },
+      'yx',
+    ],
     ['leaves that of others alone', 'a y?', {}, 'yx'],
     ['ends that of the nodes that have taken over', 'a- y? z?', { down: 'z' }, 'zx'],
   ])('%s', (_title, nodes, { ms = 0, down = '', stored, ...more }, onProbation) => {

@@ -38,7 +38,7 @@ export function newcomersIn(map: ClusterMap): ReadonlySet<NodeId> {
 }
 
 /** Whether the cluster has never been more than its one proven node, even if that has passed its vote on for a restart. */
-function isSingleNode(map: ClusterMap): boolean {
+export function isSingleNode(map: ClusterMap): boolean {
   return map.voters.length < 3 && provenIn(map).length === 1 && (map.copiesReached ?? 1) === 1;
 }
 

@@ -4,12 +4,14 @@ import type { NodeInfo } from '../cluster-messages.js';
 import { withNodeRegistered } from '../controller.js';
 import { isKeptOutside } from '../coordinator.js';
 import { markOf } from './leave-marks.js';
-import { isNewcomer, knowsProbation, newcomersIn, provenIn, withProven } from './newcomers.js';
+import { isNewcomer, isSingleNode, knowsProbation, newcomersIn, provenIn, withProven } from './newcomers.js';
 
 export interface ProbationTerms {
   readonly probationMs: number;
   /** Whether this node has the settings of a single node, as a script has that imports those of its service. */
   readonly expectsNoOthers?: boolean;
+  /** Whether it is set up as one of three or more nodes, which no script of a single node is. */
+  readonly expectsCluster?: boolean;
 }
 
 /** Begins and ends the probation of this node. A node ends its own, so the change of the map shows that it still runs. */
@@ -44,7 +46,8 @@ export class Probation {
     this.#wasProven ||= !probation;
     const registered = withNodeRegistered(map, probation ? { ...card, probation } : card);
     if (registered || !probation) return registered;
-    if (this.#servedMs(map, now) >= this.#terms.probationMs) return withProven(map, (id) => id === this.#self);
+    if (this.#servedMs(map, now) >= this.#terms.probationMs || this.#completesCluster(map))
+      return withProven(map, (id) => id === this.#self);
     // Each of the others has registered while the first one ran, so they are not one script after another.
     const cofounders = this.#terms.expectsNoOthers ? [] : this.#cofounders(map);
     return cofounders[0] === this.#self ? withProven(map, (id) => cofounders.includes(id)) : undefined;
@@ -58,6 +61,11 @@ export class Probation {
     if (map.voters.length > 1 || isKeptOutside(map) || provenIn(map).length !== 1) return undefined;
     const line = map.roster.filter((node) => isNewcomer(node) && !markOf(node)).map(({ id }) => id);
     return line.slice(0, Math.max(0, line.indexOf(this.#self))).find(isAlive);
+  }
+
+  /** Whether this is the third node of the cluster that it expects. Had the first one been empty, the three would be its founders. */
+  #completesCluster(map: ClusterMap): boolean {
+    return this.#terms.expectsCluster === true && isSingleNode(map) && this.ahead(map) !== undefined;
   }
 
   /** The wait behind a script does not count, because this process may be one that has yet to begin its work. */
