@@ -44,10 +44,8 @@ export const hlcZero: Hlc = 0n as Hlc;
  */
 export function hlcOf(physicalMs: number, counter: number): Hlc {
   assertPhysicalMs(physicalMs);
-  assert(
-    Number.isInteger(counter) && counter >= 0 && counter < counterEnd,
-    `an HLC counter lies in [0, 2^16), not ${counter}`,
-  );
+  if (!(Number.isInteger(counter) && counter >= 0 && counter < counterEnd))
+    assert(false, `an HLC counter lies in [0, 2^16), not ${counter}`);
   return ((BigInt(physicalMs) << counterBits) | BigInt(counter)) as Hlc;
 }
 
@@ -114,8 +112,6 @@ export class HybridClock {
 }
 
 function assertPhysicalMs(ms: number): void {
-  assert(
-    Number.isInteger(ms) && ms >= 0 && ms < physicalMsEnd,
-    `an HLC wants whole milliseconds in [0, 2^48), not ${ms}`,
-  );
+  if (!(Number.isInteger(ms) && ms >= 0 && ms < physicalMsEnd))
+    assert(false, `an HLC wants whole milliseconds in [0, 2^48), not ${ms}`);
 }

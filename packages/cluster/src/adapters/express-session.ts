@@ -72,6 +72,7 @@ export function sessionStore(node: Cluster | ClusterNodeHandle, options: Session
   );
 }
 
+type InRequest = { req?: { res?: ServerResponse } } | undefined;
 type Callback<Result = void> = (error: unknown, result?: Result) => void;
 
 class ClusterSessionStore extends BaseStore {
@@ -103,7 +104,7 @@ class ClusterSessionStore extends BaseStore {
 
   set(id: string, session: SessionData, callback?: Callback): Promise<void> {
     const saving = this.#rows.save(id, session);
-    holdResponse((session as { req?: { res?: ServerResponse } } | undefined)?.req?.res, saving);
+    holdResponse((session as InRequest)?.req?.res, saving);
     return report(saving, callback);
   }
 
@@ -112,6 +113,9 @@ class ClusterSessionStore extends BaseStore {
   }
 
   override touch(id: string, session: SessionData, callback?: Callback): Promise<void> {
+    // If it need not wait, express-session sends the response in one piece.
+    if (callback && (session as InRequest)?.req?.res && this.#rows.touchAtOnce(id, session))
+      return callback(null) as never;
     return report(this.#rows.touch(id, session), callback);
   }
 

@@ -108,8 +108,7 @@ export class LocalReplicas {
   isCurrentPrimary(partition: number, now: Instant): boolean {
     const placement = this.#ports.map()?.table[partition];
     if (placement === undefined || !this.#ports.lease.mayAcknowledge(placement, now)) return false;
-    const copy = this.#core?.partition(partition);
-    return copy?.role === 'primary' && copy.epoch === placement.epoch;
+    return this.#core?.primaryIn(partition) === placement.epoch;
   }
 
   hasEntriesSetAside(now: Instant): boolean {

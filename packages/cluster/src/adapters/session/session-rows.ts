@@ -11,12 +11,16 @@ export interface Row {
   readonly data: string;
 }
 
+type Attributes = Readonly<Record<string, unknown>>;
+
 /** What the store had for a session object, when that was loaded or last saved. */
 interface Known {
   readonly id: string;
   /** Such a session is only ever updated, so that a destroyed one does not come back. */
   wasStored: boolean;
   readonly cookie?: string;
+  /** The parsed cookie. It is as stored only if the framework has given the session a copy. */
+  readonly attributes?: Attributes;
   /** Undefined until a save has succeeded. */
   data?: string | undefined;
   /** Spares a second read. It serves one save or renewal, which may outdate it. */
@@ -59,7 +63,7 @@ export class SessionRows {
 
   sessionOf(id: string, { cookie, data }: Row, read?: Known['read']): SessionData {
     const session = { cookie: JSON.parse(cookie), ...JSON.parse(data) };
-    this.#known.set(session, { id, wasStored: true, cookie, data, read });
+    this.#known.set(session, { id, wasStored: true, cookie, attributes: session.cookie, data, read });
     return session;
   }
 
@@ -93,6 +97,18 @@ export class SessionRows {
       if (!present || !isExpected(JSON.parse(present.data)))
         throw Object.assign(new Error('This session has been destroyed or regenerated.'), { code: 'ENOENT' });
     });
+  }
+
+  /** Does what `touch` would, if that is nothing: most requests leave their cookie alone, and find its expiry recent. */
+  touchAtOnce(id: string, session: SessionData): boolean {
+    const known = this.#knownOf(id, session);
+    const present = (session.cookie as { toJSON?(): Attributes } | undefined)?.toJSON?.();
+    if (!known?.read || !known.attributes || !present) return false;
+    const { entry, atMs } = known.read;
+    const leftMs = (entry.ttlMs ?? 0) - (this.#host.now() - atMs);
+    if (!isNear(this.#ttlOf(session), leftMs) || !haveSameAttributes(present, known.attributes)) return false;
+    known.read = undefined;
+    return true;
   }
 
   async touch(id: string, session: SessionData): Promise<void> {
@@ -159,18 +175,15 @@ const rowOf = (session: SessionData): Row => ({
 });
 const isNear = (ms: number, otherMs: number): boolean => Math.abs(ms - otherMs) < ms * renewalShare;
 
-/** A cookie as express-session writes it, which is compared without parsing. */
-const cookieStart = /^\{"originalMaxAge":(\d+),"expires":"[\w:.-]*"(.*)$/s;
+const areAlike = (cookie: string, other: string): boolean =>
+  cookie === other || haveSameAttributes(JSON.parse(cookie), JSON.parse(other));
 
 /** Whether two cookies differ only in when they were renewed. Each renewal can take a millisecond off `originalMaxAge`. */
-function areAlike(cookie: string, other: string): boolean {
-  if (cookie === other) return true;
-  const start = cookieStart.exec(cookie);
-  const otherStart = start && cookieStart.exec(other);
-  if (otherStart && start[2] === otherStart[2] && isNear(Number(start[1]), Number(otherStart[1]))) return true;
-  const [a, b] = [JSON.parse(cookie), JSON.parse(other)];
-  const moving = isNear(a.originalMaxAge, b.originalMaxAge) ? ['originalMaxAge', 'expires'] : [];
-  return Object.keys({ ...a, ...b }).every(
-    (name) => a[name] === b[name] || name === 'originalExpires' || moving.includes(name),
-  );
+function haveSameAttributes(a: Attributes, b: Attributes): boolean {
+  const areRenewed = isNear(a['originalMaxAge'] as number, b['originalMaxAge'] as number);
+  const matters = (name: string): boolean =>
+    name !== 'originalExpires' && !(areRenewed && (name === 'originalMaxAge' || name === 'expires'));
+  for (const name in a) if (a[name] !== b[name] && matters(name)) return false;
+  for (const name in b) if (a[name] !== b[name] && matters(name)) return false;
+  return true;
 }

@@ -192,7 +192,9 @@ export function encodeRequest(partition: number, command: Command): Buffer {
 
 export function decodeRequest(bytes: Uint8Array): { readonly partition: number; readonly command: Command } {
   const reader = new Reader(bytes);
-  return { partition: reader.number(), command: reader.command() };
+  const partition = reader.number();
+  // V8 looks up a small integer faster than the same number as a double.
+  return { partition: (partition | 0) === partition ? partition | 0 : partition, command: reader.command() };
 }
 
 export function encodeResponse(response: Response): Buffer {

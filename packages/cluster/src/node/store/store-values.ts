@@ -5,6 +5,7 @@ import { Packr } from '@engram/kernel/internal/packr';
 import { numberIn, packNumber } from '../../core/store/commands.js';
 import { evictableMark } from '../../core/store/name-usage.js';
 import type { Binary } from '../../core/store/rows.js';
+import { unpackTextRecord } from './text-record.js';
 
 export const valueBytesMax = 1024 * 1024;
 /** The same, with the marks of an escaped value and of a cache's entry. */
@@ -43,6 +44,8 @@ export function packEvictable(items: readonly unknown[]): Binary {
 export function unpackValue(packed: Binary): unknown {
   const number = numberIn(packed);
   if (!Number.isNaN(number)) return number;
+  const record = unpackTextRecord(packed);
+  if (record) return record;
   const bytes = Buffer.from(packed, 'latin1');
   if (packed[0] !== escapedValue) return codec().unpack(bytes);
   return copied(codec().unpack(bytes.subarray(1)), (text) =>

@@ -20,6 +20,8 @@ export class Channel {
   #waiting: Frame[] = [];
   #unsentBytes = 0;
   #isReading = false;
+  /** Whether several frames have left together last time, so that more are likely to follow the next one. */
+  #isBusy = false;
 
   constructor(stream: ByteStream, clock: Clock, listener: ChannelListener) {
     this.#stream = stream;
@@ -51,7 +53,7 @@ export class Channel {
     if (!this.#listener) return;
     this.#unsentBytes += frameBytes(frame);
     if (this.#waiting.push(frame) > 1 || this.#isReading) return;
-    if (isAlone) this.#flush();
+    if (isAlone && !this.#isBusy) this.#flush();
     else this.#clock.soon(() => this.#flush());
   }
 
@@ -66,6 +68,7 @@ export class Channel {
   #flush(): void {
     if (!this.#listener || this.#waiting.length === 0) return;
     const bytes = encodeFrames(this.#waiting);
+    this.#isBusy = this.#waiting.length > 1;
     this.#waiting = [];
     this.#stream.write(bytes, () => (this.#unsentBytes -= bytes.length));
   }
