@@ -125,6 +125,23 @@ test.each(unconfirmed)('nothing comes of %s if the sender of a snapshot is lost'
 const putting = (content: string) => (node: MemoryOperations) =>
   node.store({ space, content, tags: [], metadata: { 'engram.key': 'city' } }, { idempotencyKey: content });
 
+test('a replica has the value of a key when it counts, although the snapshot of a lost sender had none', async () => {
+  const story = await withFollowerBehind([putting('Porto')]);
+  const { cluster, primary, follower, other } = story;
+  await thenRestart(async () => {
+    other.kill();
+    send(primary, putting('Graz'));
+    await cluster.run(6_000);
+  })(story);
+  await untilSnapshot(story);
+  primary.kill();
+  expect(shown(follower)).not.toContain('Porto');
+  other.restart();
+  expect(await cluster.run(60_000, () => leads(other), 10)).toBe(true);
+  await answer(cluster, other, storing('counted'));
+  expect(shown(follower)).toContain('Porto');
+});
+
 test('a retry undoes no later put on a primary that a snapshot has filled', async () => {
   const retried = [putting('Porto'), (node) => node.forget(space, slotOfKey('city'), { idempotencyKey: 'forget' })];
   const story = await withFollowerBehind([...retried, putting('Graz')]);

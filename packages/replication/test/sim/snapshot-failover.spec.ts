@@ -76,3 +76,46 @@ test.each([
   restart('c');
   expect(reported('c', 3)).toBe(end);
 });
+
+test.each([
+  [4, 4, false],
+  [4, 6, false],
+  [6, 5, false],
+  [6, 5, true],
+])(
+  'with %i entries at the next primary and %i at the replica, it counts only after another snapshot (restart: %s)',
+  (b, c, restarts) => {
+    const { cluster, core, reported, restart } = afterSnapshot({ b, c });
+    restart('b');
+    cluster.lead(entryOf(1, 'a', three));
+    cluster.advance(1_000);
+    expect(core('b').partition(7).position.seq).toBe(b);
+    let lost = 'snapshot-end';
+    cluster.onWire = (from, to, bytes) =>
+      from === 'a' || to === 'a' || messageIn(bytes).kind === lost ? undefined : bytes;
+    cluster.lead(entryOf(2, 'b', three));
+    cluster.append('b', 8, 'w8', 'quorum');
+    cluster.advance(1_000);
+    expect(cluster.takeEffects('b', 'acknowledged')).toEqual([]);
+    if (restarts) restart('c');
+    expect(reported('c', 3)).toBe(3);
+
+    lost = 'nothing';
+    cluster.lead(entryOf(3, 'b', three));
+    cluster.advance(2_000);
+    const { committed, position } = core('b').partition(7);
+    expect([committed, reported('c', 4)]).toEqual([position.seq, position.seq]);
+  },
+);
+
+test('a next primary that has the awaited entries sends no snapshot', () => {
+  const { cluster, reported, restart } = afterSnapshot({ b: 7, c: 5 });
+  restart('b');
+  cluster.lead(entryOf(1, 'a', three));
+  cluster.advance(1_000);
+  restart('c');
+  cluster.onWire = (from, to, bytes) => (from === 'a' || to === 'a' ? undefined : bytes);
+  cluster.lead(entryOf(2, 'b', three));
+  cluster.advance(1_000);
+  expect([cluster.takeEffects('b', 'open-snapshot'), reported('c', 3)]).toEqual([[], 8]);
+});

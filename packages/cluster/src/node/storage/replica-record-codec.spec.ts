@@ -10,7 +10,7 @@ const plain = {
   setAside: [],
   takenUp: [],
 };
-const awaited = { after: 4, to: 7 };
+const awaited = { after: 4, to: 7, epoch: 2 };
 
 test.each([{}, { refillTo: 8 }, { awaited }, { awaited, awaitsEntries: true, refillTo: 8 }])(
   'a record keeps %j',

@@ -9,7 +9,7 @@ import type { ReplicaRecord } from '@engram/replication/core';
  * ```text
  * [1, partition, promised, seq, lsn, [[epoch, firstSeq] …],
  *  [[epoch, from, to, originalEpoch, originalSeq, lsn] …], [[epoch, from, to, at] …], [[since, replicas]?]?, [offered away, like set aside]?,
- *  awaitsEntries as 0 or 1?, refillTo?, [[after, to] of the awaited entries]?]
+ *  awaitsEntries as 0 or 1?, refillTo?, [[after, to, epoch] of the awaited entries]?]
  * ```
  *
  * A release ignores the trailing fields that it does not know.
@@ -36,7 +36,7 @@ export function encodeReplicaRecord({
     offeredAway?.map(rangeToRow) ?? [],
     awaitsEntries ? 1 : 0,
     refillTo ?? 0,
-    awaited && [[awaited.after, awaited.to]],
+    awaited && [[awaited.after, awaited.to, awaited.epoch]],
   ];
   const needed = [provisional, offeredAway, awaitsEntries, refillTo, awaited].findLastIndex(Boolean) + 1;
   return Buffer.from(
@@ -74,7 +74,7 @@ export function decodeReplicaRecord(bytes: Uint8Array, name: string): ReplicaRec
     });
   };
   const [mark] = rows(provisional, 2);
-  const [awaited] = rows(awaitedRows, 2);
+  const [awaited] = rows(awaitedRows, 3);
   const offeredAway = rows(away, 6).map(rangeOfRow);
   return {
     partition: number(partition),
@@ -87,7 +87,7 @@ export function decodeReplicaRecord(bytes: Uint8Array, name: string): ReplicaRec
     ...(mark && { provisional: { since: mark[0]!, replicas: mark[1]! } }),
     ...(offeredAway.length > 0 && { offeredAway }),
     ...(awaits === 1 && { awaitsEntries: true }),
-    ...(awaited && { awaited: { after: awaited[0]!, to: awaited[1]! } }),
+    ...(awaited && { awaited: { after: awaited[0]!, to: awaited[1]!, epoch: awaited[2]! } }),
     ...(refillTo !== 0 && { refillTo: number(refillTo) }),
   };
 }

@@ -224,3 +224,13 @@ test.each([storing, (id) => forgetting(id, 1)])(
     }
   },
 );
+
+test.each([
+  [false, 0],
+  [true, 1],
+])('a diverged put, which nobody can await, leaves its key a value (after a restart: %s)', async (isRestarted, at) => {
+  const first = nextVersion(slotOfKey('city'), undefined, 1, 1n);
+  const ids = [first, nextVersion(slotOfKey('city'), first, 1, 2n)];
+  const operations = await snapshotOf([storing(ids[0])], [storing(ids[1])], { isRestarted, divergedTo: Infinity });
+  expect(operations.flatMap((operation) => idOf(operation) ?? [])).toEqual([ids[at]]);
+});

@@ -3,7 +3,7 @@
  * entries from the log instead, and hides them like any other replica.
  *
  * Where an entry has destroyed a memory, the snapshot has neither. The entry decides the state by itself when it arrives. If it is
- * lost with this node, the receiver lacks the memory until the next comparison of replicas.
+ * lost with this node, the receiver asks the next primary for another snapshot.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { MemoryId, SpaceId } from '@engram/kernel';

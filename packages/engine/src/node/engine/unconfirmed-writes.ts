@@ -246,10 +246,10 @@ export class UnconfirmedWrites {
     for (const write of writes) {
       if (write.space === undefined) continue;
       const isTraced = write.isTraced && progress?.has(write.origin) === true;
-      yield { ...write, seq: progress?.seqOf?.(write.origin), isTraced, isHeld: write.target !== undefined };
+      yield { ...write, seq: placeOf(write, write.isTraced, progress), isTraced, isHeld: write.target !== undefined };
     }
     for (const write of overflow?.values() ?? [])
-      yield { ...write, seq: progress?.seqOf?.(write.origin), isTraced: false, isHeld: false };
+      yield { ...write, seq: placeOf(write, false, progress), isTraced: false, isHeld: false };
   }
 
   /**
@@ -380,6 +380,19 @@ export class UnconfirmedWrites {
 
 const isOver = (write: UnconfirmedWrite): boolean => write.isOver;
 const isInDoubt = (write: UnconfirmedWrite): boolean => write.level === undefined && !write.isUnseen;
+
+/**
+ * See `PendingEntry.seq`. The receiver of a snapshot cannot await an entry that is not in the log. If such a put has replaced
+ * an unknown version, it must stay in the snapshot, or its key would have no value.
+ */
+function placeOf(
+  { origin, operation }: AppliedWrite,
+  isTraced: boolean,
+  progress: ReplicaProgress | undefined,
+): number | undefined {
+  const seq = progress?.seqOf?.(origin);
+  return seq === Infinity && !isTraced && operation.kind === 'store' && versionIn(operation) ? undefined : seq;
+}
 
 /** Whether no write can have reached its level between the two. */
 function isSameProgress(a: ReplicaProgress, b: ReplicaProgress): boolean {

@@ -125,6 +125,7 @@ function fieldsOf(message: WireMessage): readonly unknown[] {
           i.epoch,
           i.seq,
           i.resume ? [i.resume.at.epoch, i.resume.at.seq, i.resume.cursor, i.resume.chunks, i.resume.checksum] : null,
+          ...(i.needsSnapshot ? [1] : []),
         ]),
       ];
     case 'entries':
@@ -305,6 +306,10 @@ function lineageItemOf(value: unknown): EpochHistoryItem | undefined {
 }
 
 function positionItemOf(value: unknown): PositionItem | undefined {
+  if (isTuple(value, 5)) {
+    const item = positionItemOf(value.slice(0, 4));
+    return item && value[4] === 1 ? { ...item, needsSnapshot: true } : undefined;
+  }
   if (!isTuple(value, 4)) return undefined;
   const [partition, epoch, seq, resumeFields] = value;
   const resume = resumeFields === null ? undefined : resumeOf(resumeFields);

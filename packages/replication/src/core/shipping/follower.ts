@@ -193,7 +193,7 @@ export class Follower {
       copy.install!.epoch = message.epoch;
       return;
     }
-    if (message.cursor !== '' || message.seq <= copy.durable) return this.#ack(stream, message, '', 'unexpected');
+    if (message.cursor !== '' || message.seq < copy.snapshotSeqMin) return this.#ack(stream, message, '', 'unexpected');
     copy.install = {
       from: copy.entry!.primary,
       at,
@@ -270,7 +270,7 @@ export class Follower {
       return undefined;
     }
     copy.install = undefined;
-    if (copy.following?.epoch !== install.epoch || install.at.seq <= copy.durable) return undefined;
+    if (copy.following?.epoch !== install.epoch || install.at.seq < copy.snapshotSeqMin) return undefined;
     copy.installed(install, this.awaitsAllEntries());
     this.#shared.counters.snapshotsReceived++;
     copy.waiting.push({
@@ -294,7 +294,7 @@ export class Follower {
   #take(copy: PartitionReplica, peer: Peer, stream: number, group: EntryGroup, now: Instant): boolean {
     const { following, lineage } = copy;
     if (group.epoch < copy.promisedEpoch) return this.#refused(stream, copy, group.epoch, 'stale-epoch');
-    if (following?.stream !== stream || following.epoch !== group.epoch)
+    if (following?.stream !== stream || following.epoch !== group.epoch || copy.needsSnapshot)
       return this.#refused(stream, copy, group.epoch, 'not-attached');
     if (group.firstSeq > lineage.seq + 1) return this.#requestAgain(copy, following, 'gap', now);
     if (lineage.epochAt(group.firstSeq - 1) !== group.previousEpoch)
@@ -361,7 +361,15 @@ export class Follower {
         confirmAsFollower(copy, this.#shared.self);
         this.#peers.reply(step.stream, {
           kind: 'positions',
-          items: [{ partition: copy.partition, epoch: step.epoch, seq: copy.durable, resume: this.#resume(copy) }],
+          items: [
+            {
+              partition: copy.partition,
+              epoch: step.epoch,
+              seq: copy.durable,
+              resume: this.#resume(copy),
+              ...(copy.needsSnapshot && { needsSnapshot: true }),
+            },
+          ],
         });
         return undefined;
       case 'promise':
@@ -406,7 +414,6 @@ export class Follower {
       this.#refuse(stream, copy, item.epoch, 'not-attached');
       return undefined;
     }
-    const awaitsLess = copy.awaitAtMost(item.seq);
     const wasStale = copy.isStale;
     copy.refillTo = wasStale ? item.seq : 0;
     if (aside) {
@@ -422,16 +429,17 @@ export class Follower {
         to,
       });
     }
+    copy.needsSnapshot = copy.awaitsEntries && copy.awaitsEntriesTo !== undefined && !theirs.has(copy.awaitsEntriesTo);
     if (copy.install !== undefined) {
       const isSameSender = copy.install.from === this.#peers.byStream(stream)?.node;
-      const resumable = isSameSender && theirs.has(copy.install.at) && copy.install.at.seq > copy.durable;
+      const resumable = isSameSender && theirs.has(copy.install.at) && copy.install.at.seq >= copy.snapshotSeqMin;
       if (resumable) copy.install.busy = undefined;
       else copy.install = undefined;
     }
     copy.primarySeq = item.seq;
     copy.committed = Math.max(copy.committed, item.committed);
     copy.confirmed = Math.max(Math.min(copy.confirmed, copy.durable), item.committed);
-    const hasChanged = aside || awaitsLess || wasStale || copy.promisedEpoch > copy.promiseRecorded;
+    const hasChanged = aside || wasStale || copy.promisedEpoch > copy.promiseRecorded;
     const record = hasChanged ? persist(this.#shared, copy) : copy.recordAsked;
     return { kind: 'answer-position', stream, epoch: item.epoch, record };
   }

@@ -402,8 +402,8 @@ export interface ReplicaRecord {
   readonly offeredAway?: readonly DivergedRange[];
   /** The store has a snapshot up to `seq`, which may lack what later entries have destroyed at its sender. */
   readonly awaitsEntries?: true;
-  /** The same for a snapshot up to `after`, whose sender had the entries up to `to`. */
-  readonly awaited?: { readonly after: number; readonly to: number };
+  /** The same for a snapshot up to `after`, whose sender had the entries up to `to`, which is of `epoch`. */
+  readonly awaited?: { readonly after: number; readonly to: number; readonly epoch: number };
   /** The disk has lost entries, so the replica grants no fence until it has this many. */
   readonly refillTo?: number;
 }

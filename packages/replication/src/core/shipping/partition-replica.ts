@@ -89,7 +89,9 @@ export class PartitionReplica {
    */
   awaitsEntriesAt: number | undefined;
   /** The last of those entries. Undefined if only the first is awaited, because a primary may count each one toward a quorum. */
-  awaitsEntriesTo: number | undefined;
+  awaitsEntriesTo: Position | undefined;
+  /** Whether the latest primary lacks that entry, so that only its snapshot can complete the store. @internal */
+  needsSnapshot = false;
   /** Since when this replica is not needed any more. */
   spareSince: Instant | undefined;
   /** Whether chunks of a snapshot were merged. The store then has data to remove, even if the snapshot never ended. */
@@ -125,7 +127,10 @@ export class PartitionReplica {
     this.offeredAway = record.offeredAway ?? [];
     this.hadDiverged = this.offeredAway.length > 0;
     if (record.awaitsEntries) this.awaitsEntriesAt = record.seq;
-    if (record.awaited) [this.awaitsEntriesAt, this.awaitsEntriesTo] = [record.awaited.after, record.awaited.to];
+    if (record.awaited) {
+      this.awaitsEntriesAt = record.awaited.after;
+      this.awaitsEntriesTo = { epoch: record.awaited.epoch, seq: record.awaited.to };
+    }
     this.refillTo = record.refillTo ?? 0;
   }
 
@@ -137,7 +142,7 @@ export class PartitionReplica {
   /** True while the store may lack something that the log up to `durable` has written. @internal */
   get awaitsEntries(): boolean {
     const { awaitsEntriesAt: after, awaitsEntriesTo: to, durable } = this;
-    return after !== undefined && durable >= after && durable < (to ?? after + 1);
+    return after !== undefined && durable >= after && durable < (to?.seq ?? after + 1);
   }
 
   /** The log that counts in a failover. Every majority has a complete replica with all committed entries, which must win. @internal */
@@ -147,13 +152,17 @@ export class PartitionReplica {
     return lineage;
   }
 
-  /** A primary whose log ends at `seq` counts this replica from there on. Returns whether the record has changed. @internal */
-  awaitAtMost(seq: number): boolean {
-    const before = this.awaitsEntriesTo;
-    if (before === undefined) return false;
-    if (!this.awaitsEntries) this.awaitsEntriesAt = this.awaitsEntriesTo = undefined;
-    else this.awaitsEntriesTo = Math.min(before, seq);
-    return this.awaitsEntriesTo !== before;
+  /** The earliest position of a snapshot that adds something. @internal */
+  get snapshotSeqMin(): number {
+    return this.durable + (this.needsSnapshot ? 0 : 1);
+  }
+
+  /** The store counts as complete from now on. Returns whether the record has changed. @internal */
+  stopAwaiting(): boolean {
+    this.needsSnapshot = false;
+    if (this.awaitsEntriesTo === undefined) return false;
+    this.awaitsEntriesAt = this.awaitsEntriesTo = undefined;
+    return true;
   }
 
   /** True if no entry is in flight to the log. */
@@ -194,6 +203,7 @@ export class PartitionReplica {
     const reappended = new ReappendedEntries(this.reappended.runs);
     lineage.cut(this.durable);
     reappended.cut(this.durable);
+    const last = this.awaitsEntries ? this.awaitsEntriesTo : undefined;
     return {
       partition: this.partition,
       promised: Math.max(this.promisedEpoch, this.crashFence?.epoch ?? 0),
@@ -205,8 +215,7 @@ export class PartitionReplica {
       ...(this.provisional && { provisional: this.provisional }),
       ...(this.offeredAway.length > 0 && { offeredAway: this.offeredAway }),
       ...(this.hasStore && this.awaitsEntriesAt === this.durable && { awaitsEntries: true }),
-      ...(this.awaitsEntries &&
-        this.awaitsEntriesTo !== undefined && { awaited: { after: this.awaitsEntriesAt!, to: this.awaitsEntriesTo } }),
+      ...(last && { awaited: { after: this.awaitsEntriesAt!, to: last.seq, epoch: last.epoch } }),
       ...(this.isStale && { refillTo: this.refillTo }),
     };
   }
@@ -296,21 +305,28 @@ export class PartitionReplica {
     this.logIndex.clear();
     this.durable = this.committed = this.confirmed = this.primarySeq = 0;
     this.following = this.install = this.awaitsEntriesAt = this.awaitsEntriesTo = this.spareSince = undefined;
-    this.hasChunks = this.hadDiverged = false;
+    this.hasChunks = this.hadDiverged = this.needsSnapshot = false;
   }
 
   /** The store has a snapshot of the primary's log up to `install.at`. The log continues after it. */
-  installed({ at, isCommitted, lineage, takenUp: reappended }: SnapshotInstall, awaitsAll = false): void {
+  installed(
+    { at, epoch: senderEpoch, isCommitted, lineage, takenUp: reappended }: SnapshotInstall,
+    awaitsAll = false,
+  ): void {
     assert(this.isIdle, 'a snapshot is installed when nothing is in flight to the log', {
       partition: this.partition,
     });
+    this.primarySeq = Math.max(this.primarySeq, at.seq);
+    const sendersEnd = { epoch: senderEpoch, seq: this.primarySeq };
+    this.needsSnapshot = false;
+    // A repeated snapshot may end where the log does. The log then stays, because its last entries may still diverge.
+    if (at.seq === this.durable) return void (this.awaitsEntriesTo = sendersEnd);
     this.lineage.replace(lineage, at.seq);
     this.reappended.replace(reappended);
     this.stamps.clear();
     this.durable = at.seq;
-    this.primarySeq = Math.max(this.primarySeq, at.seq);
     this.awaitsEntriesAt = isCommitted && this.primarySeq > at.seq ? at.seq : undefined;
-    this.awaitsEntriesTo = awaitsAll && this.awaitsEntriesAt !== undefined ? this.primarySeq : undefined;
+    this.awaitsEntriesTo = awaitsAll && this.awaitsEntriesAt !== undefined ? sendersEnd : undefined;
     this.logIndex.clear();
     for (const { epoch, firstSeq } of lineage)
       this.diverged.removeAll(epoch, firstSeq, this.lineage.lastLike(firstSeq));
@@ -342,6 +358,9 @@ export class PartitionReplica {
    */
   divergeAfter(seq: number): readonly DivergedRange[] {
     assert(this.isIdle, 'entries diverge only when nothing is in flight to the log', { partition: this.partition });
+    // Awaited entries that have arrived are offered like any others. An empty log gets everything again.
+    if (!this.awaitsEntries || seq === 0) this.stopAwaiting();
+    else if (this.awaitsEntriesTo !== undefined) this.awaitsEntriesAt = Math.min(this.awaitsEntriesAt!, seq);
     const from = this.logIndex.floor(seq + 1) ?? lsn(0);
     const tail: DivergedRange[] = [];
     // Iterate over ranges, not entries: a faulty peer may have claimed an enormous number of entries.

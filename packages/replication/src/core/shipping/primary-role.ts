@@ -167,7 +167,8 @@ export class PrimaryRole {
       if (item.seq > Math.max(copy.durable, copy.shippedEarly)) this.#endEpochAfterLoss(copy, item.epoch, peer.node);
       if (item.seq > copy.durable || !beginComparison(this.#shared, copy, cursor, item)) continue;
       cursor.countsTowardQuorum = peer.storage === cursor.storage;
-      if (copy.hasStore) cursor.countsFrom = copy.durable;
+      cursor.needsSnapshot = item.needsSnapshot === true;
+      if (copy.hasStore) cursor.countsFrom = cursor.needsSnapshot ? Infinity : copy.durable;
       this.#shipper.attached(peer, copy, cursor, item.seq, item.resume);
       this.#checkReady(peer, copy, cursor);
       this.#count(copy, now);
@@ -479,7 +480,7 @@ export class PrimaryRole {
     copy.reign = reign;
     const wasStale = copy.isStale;
     copy.refillTo = 0;
-    if (copy.awaitAtMost(0) || wasStale) persist(this.#shared, copy);
+    if (copy.stopAwaiting() || wasStale) persist(this.#shared, copy);
     if (copy.durable >= openSeq) {
       this.#opened(copy, reign);
       this.#count(copy, now);

@@ -30,6 +30,8 @@ export interface ReplicaCursor {
   target: number;
   /** The end of that log when the replica last reported its position, which it also does after a snapshot. */
   countsFrom?: number;
+  /** Whether the replica has asked for a snapshot in that report. It gets no entries until the next one. */
+  needsSnapshot?: boolean;
   readyReported: boolean;
   /** What the replica has told a provisional primary about its diverged entries. */
   diverged?: 'none' | 'trimmed';

@@ -69,7 +69,11 @@ export class Shipper {
     if (peer.snapshot?.partition === copy.partition) this.#endSnapshot(peer);
     const isPreferred = this.#prefersSnapshot.delete(cursor) && seq < copy.committed;
     const canResume =
-      resume !== undefined && copy.lineage.has(resume.at) && resume.at.seq <= copy.durable && resume.at.seq > seq;
+      resume !== undefined &&
+      resume.cursor !== '' &&
+      copy.lineage.has(resume.at) &&
+      resume.at.seq <= copy.durable &&
+      resume.at.seq >= (cursor.needsSnapshot ? seq : seq + 1);
     // A search of the log that finds nothing would begin the snapshot anew.
     this.#route(peer, copy, cursor, isPreferred || (canResume && copy.logIndex.floor(seq + 1) === undefined));
     if (cursor.mode === 'snapshot' && canResume) this.#beginSnapshot(peer, copy, resume);
@@ -246,10 +250,14 @@ export class Shipper {
     const next = cursor.sent + 1;
     peer.logging.delete(copy.partition);
     peer.snapshots.delete(copy.partition);
-    if (next > copy.durable || (!skipsLog && this.#shared.recent.get(copy.partition, next) !== undefined)) {
+    const usesLog = !skipsLog && !cursor.needsSnapshot;
+    if (
+      (next > copy.durable && !cursor.needsSnapshot) ||
+      (usesLog && this.#shared.recent.get(copy.partition, next) !== undefined)
+    ) {
       cursor.mode = 'live';
       peer.ready.add(copy.partition);
-    } else if (!skipsLog && copy.logIndex.searchFrom(next) !== undefined) {
+    } else if (usesLog && copy.logIndex.searchFrom(next) !== undefined) {
       sometimes('a copy is served from the log');
       cursor.mode = 'log';
       peer.logging.add(copy.partition);
@@ -412,7 +420,7 @@ export class Shipper {
   #beginSnapshot(peer: Peer, copy: PartitionReplica, resume: SnapshotResume | undefined): void {
     if (peer.snapshot !== undefined) return;
     peer.snapshots.delete(copy.partition);
-    const at = resume?.at ?? snapshotPosition(copy, copy.reign!.cursors.get(peer.node)!.sent);
+    const at = resume?.at ?? snapshotPosition(copy, copy.reign!.cursors.get(peer.node)!);
     const { epoch } = copy.reign!;
     const lineage = new EpochHistory(copy.lineage.steps, copy.lineage.seq);
     lineage.cut(at.seq);
@@ -518,10 +526,11 @@ function areSame(a: readonly BatchGroup[], b: readonly BatchGroup[]): boolean {
  * Returns the position of a snapshot: normally the last committed entry. The receiver has no log of the entries in a
  * snapshot, so they must never diverge. Entries that the log no longer holds were committed, because `retainFrom`
  * protects all others. If the replica is already at that position and still cannot be served from the log, the
- * snapshot covers everything that is durable on this node.
+ * snapshot covers everything that is durable on this node. A replica that has asked for the snapshot can stay at its position.
  */
-function snapshotPosition(copy: PartitionReplica, sent: number): Position {
+function snapshotPosition(copy: PartitionReplica, { sent, needsSnapshot }: ReplicaCursor): Position {
   const released = (copy.logIndex.firstSeq ?? copy.durable + 1) - 1;
   const seq = Math.min(copy.durable, copy.hasStore ? Math.max(copy.committed, released) : released);
-  return seq > sent ? { epoch: copy.lineage.epochAt(seq), seq } : copy.position;
+  const end = seq > sent ? seq : needsSnapshot ? sent : copy.durable;
+  return { epoch: copy.lineage.epochAt(end), seq: end };
 }

@@ -112,6 +112,8 @@ export interface PositionItem {
    * Releases before 0.4.0 ignore that, since they resume only a snapshot beyond `seq`.
    */
   readonly resume: SnapshotResume | undefined;
+  /** The store lacks something up to `seq` that the primary's log will not bring. Only in format 5. */
+  readonly needsSnapshot?: true;
 }
 
 /** Where an interrupted snapshot continues. */
