@@ -3,6 +3,7 @@ import { EngramError, every, type Log, type NodeId } from '@engram/kernel';
 import type { ByteStream } from '@engram/peers';
 import type { Devices, HeldNode } from '../devices.js';
 import type { Settings } from '../options.js';
+import { FrameBatcher } from '../protocol/frame-batcher.js';
 import type { View } from '../protocol/messages.js';
 import type { Link } from './link.js';
 import { Seeds } from './seeds.js';
@@ -28,6 +29,7 @@ export class Connections {
   readonly #ports: ConnectionsPorts;
   readonly #onChanged: () => void;
   readonly #remote = new Map<string, Target>();
+  readonly #batcher: FrameBatcher;
   readonly #seeds: Seeds | undefined;
   #held: HeldNode | undefined;
   #stopStandingBy: (() => void) | undefined;
@@ -38,6 +40,7 @@ export class Connections {
     const { directory, peers = [] } = ports.settings;
     this.#ports = ports;
     this.#onChanged = onChanged;
+    this.#batcher = new FrameBatcher(ports.devices.clock);
     if (directory === undefined) this.#seeds = new Seeds(peers, ports.source, ports.devices);
     else this.local = this.#targetOf(() => this.#attach(directory), false);
   }
@@ -123,7 +126,13 @@ export class Connections {
   #targetOf(open: () => ByteStream | Promise<ByteStream>, isRemote: boolean): Target {
     const { settings, devices } = this.#ports;
     const secrets = isRemote ? { keys: settings.keys, encrypt: devices.encrypt } : undefined;
-    const target: Target = new Target({ clock: devices.clock, secrets, open, changed: () => this.#changed(target) });
+    const target: Target = new Target({
+      clock: devices.clock,
+      secrets,
+      batcher: this.#batcher,
+      open,
+      changed: () => this.#changed(target),
+    });
     return target;
   }
 

@@ -1,6 +1,7 @@
 import { EngramError, every, type Clock } from '@engram/kernel';
 import type { ByteStream } from '@engram/peers';
 import { Channel } from '../protocol/channel.js';
+import type { FrameBatcher } from '../protocol/frame-batcher.js';
 import { malformed, type Frame } from '../protocol/frames.js';
 import { greetNode, type Secrets } from '../protocol/handshake.js';
 import {
@@ -19,6 +20,12 @@ const silentTicksMax = 4;
 /** Before a NAT forgets the connection. */
 const idleTicksMax = 60;
 const ping: Frame = { kind: 'ping', id: 0, body: Buffer.alloc(0) };
+
+export interface LinkPorts {
+  readonly clock: Clock;
+  readonly secrets: Secrets | undefined;
+  readonly batcher: FrameBatcher;
+}
 
 export interface LinkListener {
   viewChanged(): void;
@@ -47,13 +54,13 @@ export class Link {
   #silentTicks = 0;
   #idleTicks = 0;
 
-  constructor(stream: ByteStream, secrets: Secrets | undefined, clock: Clock, listener: LinkListener) {
+  constructor(stream: ByteStream, { clock, secrets, batcher }: LinkPorts, listener: LinkListener) {
     this.#stream = stream;
     this.#listener = listener;
     this.#stopTicking = every(clock, tickMs, () => this.#tick());
     greetNode(stream, secrets).then(
       (greeted) => {
-        this.#channel = new Channel(greeted, clock, {
+        this.#channel = new Channel(greeted, batcher, {
           heard: () => (this.#silentTicks = 0),
           received: (frame) => this.#receive(frame),
           closed: (reason) => this.close(new Error(reason)),
@@ -72,11 +79,10 @@ export class Link {
     decode: (body: Buffer) => Result,
   ): Promise<Result> {
     return new Promise((resolve, reject) => {
-      const isAlone = this.#isIdle;
       const id = this.#freeIds.pop() ?? this.#requests.length;
       this.#idleTicks = 0;
       this.#requests[id] = { isWrite, decode, resolve, reject };
-      this.#channel!.send({ kind, id, body }, isAlone);
+      this.#channel!.send({ kind, id, body });
     });
   }
 

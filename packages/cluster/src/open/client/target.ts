@@ -1,13 +1,10 @@
-import { EngramError, nowMs, type Clock, type NodeId } from '@engram/kernel';
+import { EngramError, nowMs, type NodeId } from '@engram/kernel';
 import type { ByteStream } from '@engram/peers';
-import type { Secrets } from '../protocol/handshake.js';
-import { Link } from './link.js';
+import { Link, type LinkPorts } from './link.js';
 
 const firstPauseMs = 20;
 
-export interface TargetPorts {
-  readonly clock: Clock;
-  readonly secrets: Secrets | undefined;
+export interface TargetPorts extends LinkPorts {
   open(): ByteStream | Promise<ByteStream>;
   /** The link has a new view or is closed, or an attempt has failed. */
   changed(): void;
@@ -60,9 +57,9 @@ export class Target {
   }
 
   #opened(stream: ByteStream): void {
-    const { clock, secrets, changed } = this.#ports;
+    const { changed } = this.#ports;
     this.#opening = undefined;
-    this.link = new Link(stream, secrets, clock, {
+    this.link = new Link(stream, this.#ports, {
       viewChanged: () => {
         this.node = this.link!.view!.node;
         this.failure = undefined;

@@ -21,7 +21,7 @@ function session(respond = () => new Promise<Buffer>(() => undefined)) {
     store,
     call: store,
   };
-  const served = new ClientSession(stream, { soon: queueMicrotask }, service, () => undefined);
+  const served = new ClientSession(stream, { now: () => 0, soon: queueMicrotask }, service, () => undefined);
   async function send(frame, times = 1) {
     stream.emit('data', encodeFrames(Array.from({ length: times }, () => frame)));
     await nextTurn();
@@ -138,7 +138,7 @@ test.each([
     storeAtOnce: (_partition, { verb }) => verb === 'tally' && Buffer.of(),
     store: async (_partition, { verb }) => (verb === 'delete' ? failure('disk_full') : Buffer.of()),
   };
-  new ClientSession(stream, { soon() {} }, service).sendView(Buffer.from('not for a stranger'));
+  new ClientSession(stream, { now: () => 0, soon() {} }, service).sendView(Buffer.from('not for a stranger'));
   stream.emit('data', encodeFrames(verbs.map((verb) => command(verb))));
   await nextTurn();
   expect(writes).toEqual(expected);

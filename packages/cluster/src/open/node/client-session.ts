@@ -4,6 +4,7 @@ import { isWrite, type Command } from '../../core/store/commands.js';
 import { decodeRequest } from '../../node/store/store-codec.js';
 import { packedBytesMax } from '../../node/store/store-values.js';
 import { Channel } from '../protocol/channel.js';
+import { FrameBatcher } from '../protocol/frame-batcher.js';
 import { malformed, type Frame } from '../protocol/frames.js';
 import { decodeCall, encodeJson, sentError, type Call } from '../protocol/messages.js';
 
@@ -41,7 +42,7 @@ export class ClientSession {
 
   constructor(stream: ByteStream, clock: Clock, service: ClientService, onClosed: () => void) {
     this.#service = service;
-    this.#channel = new Channel(stream, clock, {
+    this.#channel = new Channel(stream, new FrameBatcher(clock), {
       heard: () => (this.silentRounds = 0),
       received: (frame) => this.#receive(frame),
       closed: onClosed,

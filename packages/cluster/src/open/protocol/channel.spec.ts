@@ -3,6 +3,7 @@ import { connect, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { SteppedClock } from '../../../test/stand-ins.js';
 import { Channel } from './channel.js';
+import { FrameBatcher } from './frame-batcher.js';
 import { encodeFrames } from './frames.js';
 
 const ping = { kind: 'ping', id: 0, body: Buffer.of(1) };
@@ -13,9 +14,9 @@ test.each([
   ['send send', '', 20],
   ['send alone turn', '20', 20],
   ['read', '20', 20],
-  ['read alone', '20', 30],
-  ['read alone turn alone', '20 10 10', 40],
+  ['read alone', '20 10', 30],
   ['send read turn', '30', 30],
+  ['send part', '', 10],
   ['send close turn', 'destroyed closed', 10],
   ['close close alone read', 'destroyed closed', 0],
 ])('"%s" leads to the writes "%s", with %i bytes unsent', (script, expected, unsentBytes) => {
@@ -29,9 +30,10 @@ test.each([
     alone: () => channel.send(ping, true),
     turn: () => clock.advance(0),
     read: () => stream.emit('data', encodeFrames([ping, ping])),
+    part: () => stream.emit('data', Buffer.of(1)),
     close: () => stream.emit('close'),
   };
-  const channel = new Channel(stream, clock, {
+  const channel = new Channel(stream, new FrameBatcher(clock), {
     heard() {},
     received: steps.alone,
     closed: () => events.push('closed'),

@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
-import type { Clock } from '@engram/kernel';
 import type { ByteStream } from '@engram/peers';
+import type { FrameBatcher } from './frame-batcher.js';
 import { encodeFrames, frameBytes, FrameDecoder, type Frame } from './frames.js';
 
 export interface ChannelListener {
@@ -12,25 +12,24 @@ export interface ChannelListener {
   closed(reason: string): void;
 }
 
-/** One end of a connection between a client and a node. Frames leave together, after a read or after a turn of the event loop. */
+/** One end of a connection between a client and a node. The responses to a read leave with its end. */
 export class Channel {
   readonly #stream: ByteStream;
-  readonly #clock: Clock;
+  readonly #batcher: FrameBatcher;
   #listener: ChannelListener | undefined;
   #waiting: Frame[] = [];
   #unsentBytes = 0;
   #isReading = false;
-  /** Whether several frames have left together last time, so that more are likely to follow the next one. */
-  #isBusy = false;
 
-  constructor(stream: ByteStream, clock: Clock, listener: ChannelListener) {
+  constructor(stream: ByteStream, batcher: FrameBatcher, listener: ChannelListener) {
     this.#stream = stream;
-    this.#clock = clock;
+    this.#batcher = batcher;
     this.#listener = listener;
     const decoder = new FrameDecoder();
     stream.on('error', ({ message }) => this.close(message));
     stream.on('close', () => this.close('the connection was closed'));
     onData(stream, (bytes) => {
+      const waited = this.#waiting.length;
       this.#isReading = true;
       try {
         this.#listener?.heard();
@@ -39,7 +38,7 @@ export class Channel {
         this.close((error as Error).message);
       }
       this.#isReading = false;
-      this.#flush();
+      if (this.#waiting.length > waited) this.#flush();
     });
   }
 
@@ -52,9 +51,10 @@ export class Channel {
   send(frame: Frame, isAlone = false): void {
     if (!this.#listener) return;
     this.#unsentBytes += frameBytes(frame);
-    if (this.#waiting.push(frame) > 1 || this.#isReading) return;
-    if (isAlone && !this.#isBusy) this.#flush();
-    else this.#clock.soon(() => this.#flush());
+    this.#waiting.push(frame);
+    if (this.#isReading) return;
+    if (isAlone && this.#waiting.length === 1) this.#flush();
+    else this.#batcher.add(this.#flush);
   }
 
   close(reason: string): void {
@@ -65,13 +65,12 @@ export class Channel {
     listener.closed(reason);
   }
 
-  #flush(): void {
+  readonly #flush = (): void => {
     if (!this.#listener || this.#waiting.length === 0) return;
     const bytes = encodeFrames(this.#waiting);
-    this.#isBusy = this.#waiting.length > 1;
     this.#waiting = [];
     this.#stream.write(bytes, () => (this.#unsentBytes -= bytes.length));
-  }
+  };
 }
 
 /** A channel never pauses, so its bytes can skip the buffer of a socket and its tick per read. TLS on an open socket has no `onread`. */

@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest';
+import { FrameBatcher } from './frame-batcher.js';
+
+// A letter is a frame of that channel, a digit takes milliseconds, and a dot ends a turn.
+test.each([
+  ['a.b.', 'a.b.'],
+  ['aba..', '.ab.'],
+  ['aa.b..a.', '..ab.a.'],
+  ['aa.a.a.a.a.', '....a.'],
+  ['a4a..', '.a.'],
+  ['a4a.1a.', '.a.'],
+  ['a5a.', 'a.'],
+])('%s is written as %s', (script, expected) => {
+  let [ms, written] = [7, ''];
+  const due = [];
+  const batcher = new FrameBatcher({ now: () => 1_000 * ms, soon: (run) => due.push(run) });
+  const flushes = { a: () => (written += 'a'), b: () => (written += 'b') };
+  for (const step of script)
+    if (step === '.') {
+      for (const run of due.splice(0)) run();
+      written += '.';
+    } else if (step in flushes) batcher.add(flushes[step]);
+    else ms += +step;
+  expect([written, due]).toEqual([expected, []]);
+});
