@@ -1,7 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseMemoryId, parseNodeId, parseSpaceId } from '@engram/kernel';
+import { parseMemoryId, parseNodeId, parseSpaceId, Random } from '@engram/kernel';
+import { SimulatedFileSystem } from '@engram/replication/testing';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { ProvisionalWrites, type ProvisionalOperation } from './provisional-writes.js';
 
@@ -44,4 +45,45 @@ test('a purge spares a write that still waits for the disk', async () => {
   const again = await open();
   expect(all(again)).toEqual([store('a')]);
   await again.close();
+});
+
+const small = { directory: '/data/provisional', segmentBytesMax: 4_096, groupBytesMax: 2_048, entryBytesMax: 1_500 };
+const openOn = (fileSystem) => ProvisionalWrites.open({ ...small, fileSystem }, parseNodeId('a'));
+
+/** Fills several segments, has them discarded, and fills several more. */
+async function fillSegments(files, format) {
+  files.overwrite('/data/node.json', Buffer.from(JSON.stringify({ format, node_id: 'a' })));
+  const writes = await openOn(files);
+  for (const id of 'abcdefghijk') {
+    await writes.add(store(id, id.repeat(1_000)));
+    if (id === 'd') for (const operation of all(writes)) await writes.replicated([operation]);
+  }
+  await writes.close();
+}
+
+test.each([0, 1, 2])('the loss of segment %i of three is noticed', async (at) => {
+  const files = new SimulatedFileSystem();
+  await fillSegments(files, 5);
+  const segments = (await files.list(small.directory)).filter((name) => name.endsWith('.wal')).sort();
+  await files.remove(join(small.directory, segments[at]));
+  await expect(openOn(files)).rejects.toThrow(/lacks its segments|is missing/);
+});
+
+test('the start of the log is not recorded while an earlier release may come back', async () => {
+  const files = new SimulatedFileSystem();
+  await fillSegments(files, 4);
+  expect((await files.list(small.directory)).filter((name) => !name.endsWith('.wal'))).toEqual(['clean-shutdown']);
+});
+
+test('no power cut makes a discarded segment look lost', async () => {
+  for (let step = 1, isDone = false; !isDone; step++) {
+    let files;
+    isDone = await new Promise((resolve, reject) => {
+      files = new SimulatedFileSystem(step, () => resolve(false));
+      fillSegments(files, 5).then(() => resolve(true), reject);
+    });
+    const writes = await openOn(files.afterPowerCut(Random.fromSeed(step)));
+    if (isDone) expect(writes.count).toBe(7);
+    await writes.close();
+  }
 });

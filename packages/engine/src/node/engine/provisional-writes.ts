@@ -1,6 +1,7 @@
 import { EngramError, type Hlc, type MemoryId, type NodeId, type SpaceId } from '@engram/kernel';
 import { decodeOperation, encodeOperation, type ForgetOperation, type StoreOperation } from '@engram/memory';
-import { openWriteAheadLog, type Lsn, type WalOptions, type WriteAheadLog } from '@engram/replication';
+import { nodeFileSystem, openWriteAheadLog, type Lsn, type WalOptions, type WriteAheadLog } from '@engram/replication';
+import { LogStart } from '../provisional/log-start.js';
 
 /** A write that a replica may accept while no primary can be reached. */
 export type ProvisionalOperation = StoreOperation | ForgetOperation;
@@ -8,6 +9,7 @@ export type ProvisionalOperation = StoreOperation | ForgetOperation;
 /** The operations are kept in memory as well, so their size is limited. */
 const bytesMax = 64 * 2 ** 20;
 const segmentBytesMax = 16 * 2 ** 20;
+const layOutBytes = 16 * 2 ** 10;
 
 /** What an entry of the file says. It is in the field that has the partition in other logs. */
 const kinds = { accepted: 0, replicated: 1 } as const;
@@ -18,6 +20,7 @@ const kinds = { accepted: 0, replicated: 1 } as const;
  */
 export class ProvisionalWrites {
   readonly #log: WriteAheadLog;
+  readonly #start: LogStart;
   readonly #origin: NodeId;
   readonly #encoded = new Map<string, Uint8Array>();
   readonly #spaces = new Map<SpaceId, number>();
@@ -25,9 +28,11 @@ export class ProvisionalWrites {
   #written = 0;
 
   static async open(options: WalOptions, origin: NodeId): Promise<ProvisionalWrites> {
-    const log = await openWriteAheadLog({ ...options, segmentBytesMax, layOutBytes: 0 });
-    const writes = new ProvisionalWrites(log, origin);
+    const log = await openWriteAheadLog({ segmentBytesMax, layOutBytes, ...options });
+    const start = new LogStart(options.fileSystem ?? nodeFileSystem, options.directory, log.recovery.firstLsn);
+    const writes = new ProvisionalWrites(log, start, origin);
     try {
+      await start.check();
       for await (const { entry } of log.read(log.recovery.firstLsn)) {
         writes.#written = entry.seq;
         if (entry.partition === kinds.accepted) writes.#add(entry.payload);
@@ -41,7 +46,8 @@ export class ProvisionalWrites {
     return writes;
   }
 
-  private constructor(log: WriteAheadLog, origin: NodeId) {
+  private constructor(log: WriteAheadLog, start: LogStart, origin: NodeId) {
+    this.#start = start;
     this.#log = log;
     this.#origin = origin;
   }
@@ -90,6 +96,8 @@ export class ProvisionalWrites {
         },
       );
     const bytes = encodeOperation(operation);
+    // The upgrade may have been finalized since the log was opened.
+    this.#start.record().catch(() => undefined);
     await this.#append(kinds.accepted, [bytes]);
     this.#add(bytes);
   }
@@ -127,12 +135,13 @@ export class ProvisionalWrites {
     const end = await this.#log.roll!();
     const { nextLsn, queuedBytes } = this.#log.status();
     if (this.count > 0 || this.#written !== written || nextLsn !== end || queuedBytes > 0) return false;
+    await this.#start.record(end);
     await this.#log.discard!((end - 1) as Lsn);
     return this.#log.status().firstLsn === end;
   }
 
-  close(): Promise<void> {
-    return this.#log.close();
+  async close(): Promise<void> {
+    await Promise.all([this.#log.close(), this.#start.settled()]);
   }
 
   async #append(kind: number, payloads: readonly Uint8Array[]): Promise<void> {
