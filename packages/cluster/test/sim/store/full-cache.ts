@@ -1,5 +1,6 @@
 /** A cache that keeps the store full, so that the writes of all names evict. Each key is written once, and must stay evicted. */
 import assert from 'node:assert/strict';
+import { schedule } from '../../../src/adapters/schedule.js';
 import { rowOverheadBytes } from '../../../src/core/store/rows.js';
 import type { ClusterNodeHandle } from '../../../src/index.js';
 import type { NamedStore } from '../../../src/node/store/named-store.js';
@@ -67,4 +68,23 @@ export class FullCache {
         .then(() => this.#stored.add(key));
     await Promise.all(Array.from({ length: count }, () => add(`${this.#keys++}`)));
   }
+}
+
+/** One name takes all the room that it gets, down to its last small key. A new schedule must still run. */
+export async function scheduleInFullStore(node: ClusterNodeHandle): Promise<void> {
+  const store = node.store('greedy');
+  let [keys, ticks] = [0, 0];
+  // A refusal is that of one partition.
+  for (const length of [2_000, 1])
+    for (let refusals = 0; refusals < 8; )
+      await store.set(`${keys++}`, 'x'.repeat(length)).catch(({ code }) => {
+        assert.equal(code, 'capacity_exhausted');
+        refusals++;
+      });
+  const job = schedule(node, 'clean-up', '* * * * * *', () => ticks++, { onError: () => undefined });
+  await node.swim.host.sleep(5_000);
+  await job.stop();
+  assert.ok(ticks > 0, 'a full store keeps a schedule from running');
+  await node.store('engram:schedules').delete('clean-up');
+  while (keys > 0) await store.delete(`${--keys}`);
 }

@@ -1,5 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { nightly } from '../../../../../test-tier.js';
+import { Cluster } from '../../../src/testing/simulate-cluster.js';
+import { scheduleInFullStore } from './full-cache.js';
+import { formatsUpTo } from './operator.js';
 import { admitForks, evictAnything, releaseAtOnce, storeBugs } from './planted-bugs.js';
 import { runStoreTrial } from './store-trial.js';
 
@@ -33,6 +36,13 @@ test.each([
 ])('the trial notices if %s', async (_, plant, violation) => {
   onTestFinished(plant());
   expect((await runStoreTrial({ seed: 3 })).violations.join('\n')).toMatch(violation);
+});
+
+test('a small bound shows that the rule of format 4 leaves no room for a schedule', async () => {
+  const node = { storeBytesMax: 100_000, policies: { partitions: 1 } };
+  const cluster = new Cluster({ seed: 1, node }, { formats: formatsUpTo(4) });
+  await cluster.run(10_000, () => cluster.nodes.every(({ isReady }) => isReady));
+  await expect(cluster.settle(cluster.nodes[0].within(scheduleInFullStore))).rejects.toThrow('keeps a schedule');
 });
 
 async function isIllegal(seed: number): Promise<boolean> {
