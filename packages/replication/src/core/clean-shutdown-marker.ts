@@ -6,12 +6,14 @@ import { lsn, type Lsn } from './lsn.js';
  * shutdown, and may lag while the log is open. A log that ends earlier is damaged: a crash cannot explain it.
  *
  * ```text
- * 0  "ENGRAMCL"   8  log id u64   16  next lsn u64   24  zero u32   28  CRC-32 of bytes 0–27
+ * 0  "ENGRAMCL"   8  log id u64   16  next lsn u64   24  reserved bytes u32   28  CRC-32 of bytes 0–27
  * ```
  */
 export interface CleanShutdownMarker {
   readonly logId: bigint;
   readonly nextLsn: Lsn;
+  /** The durable length of the segment with the entry before `nextLsn`, while it is the newest. @internal */
+  readonly reservedBytes?: number;
 }
 
 /** File name of the marker in the log directory. */
@@ -28,6 +30,7 @@ export function encodeCleanMark(mark: CleanShutdownMarker, checksum: Checksum): 
   bytes.set(magic);
   view.setBigUint64(8, mark.logId, true);
   view.setBigUint64(16, BigInt(mark.nextLsn), true);
+  view.setUint32(24, mark.reservedBytes ?? 0, true);
   view.setUint32(28, checksum(bytes.subarray(0, 28), 0), true);
   return bytes;
 }
@@ -41,5 +44,7 @@ export function decodeCleanMark(bytes: Uint8Array, checksum: Checksum): CleanShu
   const view = new DataView(bytes.buffer, bytes.byteOffset, CLEAN_MARK_BYTES);
   if (view.getUint32(28, true) !== checksum(bytes.subarray(0, 28), 0)) return undefined;
   const nextLsn = Number(view.getBigUint64(16, true));
-  return Number.isSafeInteger(nextLsn) ? { logId: view.getBigUint64(8, true), nextLsn: lsn(nextLsn) } : undefined;
+  if (!Number.isSafeInteger(nextLsn)) return undefined;
+  const reservedBytes = view.getUint32(24, true);
+  return { logId: view.getBigUint64(8, true), nextLsn: lsn(nextLsn), ...(reservedBytes > 0 && { reservedBytes }) };
 }

@@ -2,6 +2,7 @@ import { hlcZero, type Hlc } from '@engram/kernel';
 import type { Checksum } from './checksum.js';
 import { CLEAN_SHUTDOWN_FILE, type CleanShutdownMarker } from './clean-shutdown-marker.js';
 import { lsn, plus, segmentFileName, type Lsn } from './lsn.js';
+import { damageInReservedSpace } from './reserved-space.js';
 import type { SegmentSummary } from './retention.js';
 import { decodeSegmentHeader, type SegmentHeader } from './segment-header.js';
 import { scanFrom, scanSegment, type SegmentScan } from './segment-scan.js';
@@ -75,11 +76,8 @@ export interface KnownLogEnd {
  *
  * Limits of detection:
  *
- * - After a crash, nothing may prove yet that the last group was durable. If it is also damaged before the next start,
- *   it is cut off as a torn tail. The sync marker limits this to the last 200 ms.
- * - The same happens if the newest segment loses its end together with the proofs. If it is truncated between two
- *   frames, or its end is zeroed, the log seems to end there. The marker and `knownDurableLsn` exclude both cases, as far
- *   as they reach.
+ * - A disk that puts zeros back in place of the last groups leaves just what a crash before them leaves. The marker and
+ *   `knownDurableLsn` show that loss as far as they reach. Other damage to those groups is found by `damageInReservedSpace`.
  * - Missing segments at the beginning are not detected, because retention removes the oldest ones.
  * - CRC-32 detects any burst of up to 32 bits and accepts random bytes once in 2^32 frames. It does not protect against
  *   an attacker who can write the files.
@@ -92,6 +90,8 @@ export class LogRecovery {
   #damage: LogDamage | undefined;
   #logId: bigint | undefined;
   #newest: { readonly file: string; readonly scan: SegmentScan } | undefined;
+  /** Why no crash explains the end of the newest segment. */
+  #damagedEnd: string | undefined;
   #entries = 0;
   #hlcHighWater: Hlc = hlcZero;
 
@@ -166,7 +166,15 @@ export class LogRecovery {
     if (header.firstLsn > header.precedingLsn + 1) {
       this.#gaps.push({ firstLsn: plus(header.precedingLsn, 1), lastLsn: lsn(header.firstLsn - 1) });
     }
-    this.#take(file, header, scan(header));
+    const found = scan(header);
+    this.#take(file, header, found);
+    this.#damagedEnd = damageInReservedSpace(
+      bytes,
+      header,
+      found.soundBytes,
+      this.#witnesses.cleanMark,
+      this.#checksum,
+    );
     return true;
   }
 
@@ -273,7 +281,7 @@ export class LogRecovery {
         lastLsn: lsn(knownDurableLsn),
       };
     }
-    return undefined;
+    return this.#damagedEnd === undefined ? undefined : { file, offset, reason: this.#damagedEnd, firstLsn: nextLsn };
   }
 
   #earlierOf(position: Lsn): Lsn {

@@ -3,6 +3,7 @@ import type { Checksum } from './checksum.js';
 import { lsn, plus, segmentFileName, type Lsn } from './lsn.js';
 import { FrameReader, FrameWriter, SYNC_MARKER_BYTES, type Frame } from './record.js';
 import type { KnownLogEnd } from './recovery.js';
+import { damageInReservedSpace } from './reserved-space.js';
 import {
   decodeSegmentHeader,
   encodeSegmentHeader,
@@ -61,6 +62,7 @@ export class LogSalvage {
   #end = lsn(0);
   /** The highest position that the log is known to have reached. */
   #proven: number;
+  readonly #mark: KnownLogEnd['cleanMark'];
   #endUnknown = false;
   #segmentsKept = 0;
   #entriesKept = 0;
@@ -74,6 +76,7 @@ export class LogSalvage {
   constructor(checksum: Checksum, logId: bigint | undefined, freshLogId: bigint, witnesses: KnownLogEnd = {}) {
     this.#checksum = checksum;
     this.#logId = logId;
+    this.#mark = witnesses.cleanMark;
     this.#freshLogId = freshLogId;
     this.#writer = new FrameWriter(checksum);
     this.#proven = Math.max(witnesses.knownDurableLsn ?? 0, (witnesses.cleanMark?.nextLsn ?? 1) - 1);
@@ -96,8 +99,10 @@ export class LogSalvage {
     if (header) this.#takeHeader(header);
 
     const reader = new FrameReader(bytes, this.#seedFor(bytes, nameLsn), this.#checksum);
-    const { runs, continued } = this.#runsIn(reader, file, bytes.length);
+    const { runs, continued, end } = this.#runsIn(reader, file, bytes.length);
     this.#endUnknown = continued || (!header && runs.length === 0 && bytes.length > SEGMENT_HEADER_BYTES);
+    if (header && this.#proven <= this.#last())
+      this.#endUnknown ||= damageInReservedSpace(bytes, header, end, this.#mark, this.#checksum) !== undefined;
     if (header && follows && this.#losses.length === lossesBefore) {
       this.#segmentsKept++;
       if (runs.length === 0) this.#end = lsn(header.firstLsn - 1);
@@ -141,9 +146,10 @@ export class LogSalvage {
     reader: FrameReader,
     file: string,
     fileBytes: number,
-  ): { readonly runs: readonly Run[]; readonly continued: boolean } {
+  ): { readonly runs: readonly Run[]; readonly continued: boolean; readonly end: number } {
     const runs: Run[] = [];
     let continued = false;
+    let end = SEGMENT_HEADER_BYTES;
     for (let at = SEGMENT_HEADER_BYTES; at < fileBytes; ) {
       const frame = reader.at(at);
       if (frame.kind === 'invalid') {
@@ -163,8 +169,9 @@ export class LogSalvage {
         this.#losses.push({ file, offset: at, bytes: frame.bytes, reason: 'a second copy of an entry that is kept' });
       }
       at += frame.bytes;
+      end = at;
     }
-    return { runs, continued };
+    return { runs, continued, end };
   }
 
   #keep(frame: Extract<Frame, { kind: 'entry' }>, at: number, runs: Run[]): void {

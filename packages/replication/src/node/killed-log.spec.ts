@@ -3,6 +3,7 @@ import { ManualClock, Random } from '@engram/kernel';
 import { expect, test, vi } from 'vitest';
 import { entryOf } from '../../test/log-fixtures.js';
 import { SimulatedFileSystem } from '../testing/simulated-file-system.js';
+import { salvageLog } from './salvage.js';
 import { openWriteAheadLog } from './write-ahead-log.js';
 
 const open = (fileSystem) =>
@@ -67,3 +68,66 @@ test.each([
     await expect(open(files)).rejects.toMatchObject({ code: 'log_damaged', details: { lastLsn: 3 } });
   }
 });
+
+const segment = '/data/wal/00000000000000000001.wal';
+const flipped = (bytes, at) => bytes.with(at, bytes[at] ^ 4);
+
+/** The power fails right after the last of some entries is acknowledged, and that entry is then changed. */
+async function withLastEntry(entries, change) {
+  const options = { directory: '/data/wal', layOutBytes: 2_048, clock: new ManualClock() };
+  const files = new SimulatedFileSystem();
+  const log = await openWriteAheadLog({ ...options, fileSystem: files });
+  let at = 0;
+  for (let seq = 1; seq <= entries; seq++) {
+    at = log.status().bytes;
+    await log.append([{ ...entryOf(seq), payload: new Uint8Array(800).fill(seq) }], { now: true });
+  }
+  const fileSystem = files.afterPowerCut(Random.fromSeed(entries));
+  fileSystem.overwrite(segment, change(await fileSystem.readWhole(segment), at, log.status().bytes));
+  return { ...options, fileSystem };
+}
+
+test.each([
+  ['cut off whole', (bytes, at) => bytes.slice(0, at)],
+  ['cut in its header', (bytes, at) => bytes.slice(0, at + 20)],
+  ['cut at a sector', (bytes, _, end) => bytes.slice(0, end - (end % 512))],
+  ['changed in its header', (bytes, at) => flipped(bytes, at + 4)],
+  ['changed in its payload', (bytes, at) => flipped(bytes, at + 700)],
+])('the last entry before a power cut is no torn tail if it is %s, and a salvage reports it', async (_, change) => {
+  // The first and the fourth make the file grow.
+  for (const entries of [1, 2, 3, 4, 5]) {
+    const options = await withLastEntry(entries, change);
+    await expect(openWriteAheadLog(options)).rejects.toMatchObject({
+      code: 'log_damaged',
+      details: { firstLsn: entries },
+    });
+    const { losses } = await salvageLog(options.directory, { fileSystem: options.fileSystem });
+    expect(losses).toMatchObject([{ firstLsn: entries }]);
+    expect((await openWriteAheadLog(options)).recovery.entries).toBe(entries - 1);
+  }
+});
+
+test.each([
+  ['its first sector is unwritten', 2, (bytes, at) => bytes.fill(0, at, at - (at % 512) + 512)],
+  ['its last sector is unwritten', 2, (bytes, _, end) => bytes.fill(0, end - (end % 512))],
+  ['only zeros after it are cut off', 3, (bytes, _, end) => bytes.slice(0, end + 8)],
+  ['the bytes after it are too few for an entry', 3, (bytes, _, end) => bytes.fill(7, end, end + 56)],
+])('a log opens, and opens again, if the third entry is its last and %s', async (_, entries, change) => {
+  const options = await withLastEntry(3, change);
+  expect((await openWriteAheadLog(options)).recovery.entries).toBe(entries);
+  expect((await openWriteAheadLog(options)).recovery.entries).toBe(entries);
+});
+
+test.each([false, true])(
+  'what a full disk makes the log cut off is no damage (copy on write: %s)',
+  async (copiesOnWrite) => {
+    const fileSystem = new SimulatedFileSystem();
+    const options = { directory: '/data/wal', layOutBytes: 512, clock: new ManualClock(), fileSystem };
+    const log = await openWriteAheadLog(options);
+    await log.append([entryOf(1)], { now: true });
+    Object.assign(fileSystem, { isFull: true, copiesOnWrite });
+    await expect(log.append([{ ...entryOf(2), payload: new Uint8Array(800) }], { now: true })).rejects.toThrow('full');
+    fileSystem.isFull = false;
+    expect((await openWriteAheadLog(options)).recovery.entries).toBe(1);
+  },
+);

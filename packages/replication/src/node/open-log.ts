@@ -6,10 +6,12 @@ import {
   lsn,
   SEGMENT_HEADER_BYTES,
   segmentFileName,
+  type CleanShutdownMarker,
   type LogStart,
   type Lsn,
   type RecoveredLog,
 } from '../core/index.js';
+import { releaseSpace } from './end-marker.js';
 import { createWhole, ignoreMissing, withFile, writeFully, type LogFileSystem } from './file-system.js';
 import { attempt, checksum, damagedError, listLogDirectory, removeLeftovers } from './log-directory.js';
 import { KnownPlaces } from './log-reader.js';
@@ -52,7 +54,7 @@ export async function prepareDirectory(
     `preparing ${directory}`,
     (async () => {
       await removeLeftovers(fileSystem, directory, listed);
-      await makeTailDurable(fileSystem, directory, recovered, newestBytes);
+      await makeTailDurable(fileSystem, directory, recovered, newestBytes, listed.cleanMark);
       if (listed.cleanMarkPresent && !listed.cleanMark)
         await fileSystem.remove(join(directory, CLEAN_SHUTDOWN_FILE)).catch(ignoreMissing);
       // A killed process may have created or deleted a segment, or created the directory, without making that durable.
@@ -78,17 +80,23 @@ async function makeTailDurable(
   directory: string,
   recovered: RecoveredLog,
   newestBytes: Uint8Array,
+  mark: CleanShutdownMarker | undefined,
 ): Promise<void> {
   const newest = recovered.segments.at(-1);
-  if (!newest || (!recovered.tornTail && !recovered.unproven)) return;
+  if (!newest || (!recovered.tornTail && !recovered.unproven && !mark?.reservedBytes)) return;
   const path = join(directory, segmentFileName(newest.firstLsn));
   await withFile(await fileSystem.openForWriting(path), async (file) => {
-    if (recovered.tornTail) await file.truncate(newest.bytes);
     if (recovered.unproven) {
       const { offset } = recovered.unproven;
       await writeFully(file, newestBytes.subarray(offset, newest.bytes), offset);
+      await file.dataSync();
     }
-    await file.dataSync();
+    if (mark?.reservedBytes)
+      await releaseSpace(fileSystem, directory, { logId: mark.logId, nextLsn: recovered.nextLsn });
+    if (recovered.tornTail) {
+      await file.truncate(newest.bytes);
+      await file.dataSync();
+    }
   });
 }
 

@@ -15,6 +15,7 @@ export class SegmentFile {
   /** The same file, whose writes are durable at once. Undefined if the file system has no such writes. */
   readonly #durable: Pick<LogFile, 'write'> | undefined;
   #isSynced = false;
+  #hasGrown = false;
 
   constructor(file: LogFile, bytes: number, preallocateBytes: number) {
     this.#file = file;
@@ -27,6 +28,13 @@ export class SegmentFile {
   /** Whether all that was written is durable, so that no `dataSync` is needed. */
   get isSynced(): boolean {
     return this.#isSynced;
+  }
+
+  /** The length of a file with preallocation, if it has grown since the last call. */
+  takeGrowth(): number | undefined {
+    if (!this.#hasGrown) return undefined;
+    this.#hasGrown = false;
+    return this.#preallocated;
   }
 
   async write(bytes: Uint8Array, offset: number): Promise<void> {
@@ -59,13 +67,15 @@ export class SegmentFile {
    * Removes the unused preallocated space and closes the file. All entries were synced before, so an error here loses
    * nothing: at worst some zeros remain at the end.
    */
-  async finish(): Promise<void> {
-    if (this.#written < this.#preallocated) await this.#file.truncate(this.#written).catch(() => undefined);
+  async finish(keepsSpace = false): Promise<void> {
+    if (!keepsSpace && this.#written < this.#preallocated)
+      await this.#file.truncate(this.#written).catch(() => undefined);
     await this.#file.close().catch(() => undefined);
   }
 
   /** Preallocates space. A lack of space is no error here: the disk counts as full only when a group does not fit. */
   async #preallocate(): Promise<void> {
+    this.#hasGrown = true;
     try {
       await writeAll(this.#file, new Uint8Array(this.#preallocateBytes), this.#preallocated);
       this.#preallocated += this.#preallocateBytes;

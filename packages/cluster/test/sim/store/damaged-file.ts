@@ -12,7 +12,7 @@ const latestKeys = 8;
  * All nodes are killed, and the primary loses a file or a part of one. The only other node with its latest writes returns last,
  * so the primary must notice the loss by itself.
  *
- * @param rest Keeps the clients from writing. `loseEndOfLog` takes the writes of the last 200 ms.
+ * @param rest Keeps the clients from writing.
  */
 export async function damageFileInOutage(
   cluster: Cluster<Ledger>,
@@ -28,12 +28,12 @@ export async function damageFileInOutage(
   rest(true);
   await cluster.run(500);
   await cluster.settle(primary.within((node) => storeBallast(node.store('latest'), latestKeys)));
-  await cluster.run(400);
+  await cluster.run(random.pick([0, 0, 400]));
   const atMs = Math.ceil(cluster.nowMs) + 1;
   const damage = { storage: 'lost', damage: random.pick(fileDamages) } as const;
   for (const machine of cluster.nodes)
     nemesis.schedule([
-      { atMs, kind: 'kill', node: machine.id },
+      { atMs, kind: 'kill', node: machine.id, how: machine === primary && random.chance(0.5) ? 'power' : 'process' },
       {
         atMs: atMs + (machine === witness ? 6_000 : 100),
         kind: 'restart',
@@ -46,6 +46,41 @@ export async function damageFileInOutage(
   await cluster.run(8_000);
   const intact = await cluster.settle(lagging!.within((node) => dropBallast(node.store('latest'))));
   if (intact < latestKeys) throw new Error(`${latestKeys - intact} of the last keys before the outage are lost`);
+}
+
+/**
+ * All three nodes die as a write is acknowledged, and that write is then cut or corrupted in the log of one of its two holders. The
+ * other returns last, so the first must tell the damage from a torn write.
+ */
+export async function damageLastBatch(cluster: Cluster<Ledger>, random: Random): Promise<void> {
+  const primary = cluster.primaryOf('last')!;
+  const [lagging, follower] = cluster.nodes.filter((each) => each !== primary) as [Machine<Ledger>, Machine<Ledger>];
+  const [damaged, witness] = random.chance(0.5) ? [primary, follower] : [follower, primary];
+  const value = 'the last write'.padEnd(random.below(2_000), '!');
+  lagging.kill();
+  let isAcknowledged = false;
+  const writes = primary.within(async (node) => {
+    for (const each of ['an earlier write', value]) await node.store('latest').set('last', each);
+    isAcknowledged = true;
+  });
+  writes.catch(() => undefined);
+  await cluster.run(30_000, () => isAcknowledged, 0);
+  if (!isAcknowledged) await cluster.settle(writes);
+  const how = random.pick(['process', 'power'] as const);
+  for (const machine of cluster.nodes) machine.kill(how);
+  for (const [path, bytes] of filesOf(damaged, '/data/wal/')) {
+    const from = Buffer.from(bytes).indexOf(value);
+    const at = from + random.below(value.length);
+    if (from >= 0) damaged.disk.overwrite(path, random.chance(0.5) ? bytes.slice(0, at) : bytes.with(at, 1));
+  }
+  replaceIfRefused(cluster, damaged);
+  for (const machine of [damaged, lagging]) machine.restart();
+  await cluster.run(20_000, () => lagging.node !== undefined);
+  await cluster.run(4_000);
+  const read = lagging.within((node) => node.store('latest').get('last', { timeoutMs: 30_000 }));
+  void cluster.sleep(500).then(() => witness.restart());
+  if ((await cluster.settle(read, 31_000)) !== value) throw new Error('the last write before the outage is lost');
+  await cluster.settle(lagging.within((node) => node.store('latest').delete('last')));
 }
 
 /** A node loses its inventory. It must refuse to start if checkpoints are gone too, and refill itself if they are older copies. */
@@ -73,7 +108,7 @@ export async function loseCheckpointUnnoticed(
 }
 
 /**
- * The primary of three nodes loses the end of its log with the marker of it, which looks like a crash. If the only other node with
+ * The primary of three nodes gets an older copy of its log and its marker, which nothing on its disk can show. If the only other node with
  * those writes returns at once, they must be there. If the others have gone on without them, it must stop, and have them for a recovery.
  */
 export async function loseEndOfLog(

@@ -3,7 +3,7 @@ import { partitionOf } from '@engram/placement';
 import { expect, test } from 'vitest';
 import { Cluster } from '../../../src/testing/simulate-cluster.js';
 import { dropBallast, storeBallast } from './ballast.js';
-import { loseEndOfLog } from './damaged-file.js';
+import { damageLastBatch, loseEndOfLog } from './damaged-file.js';
 
 const formats = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0', 4: '0.4.0' };
 const keys = 12;
@@ -84,4 +84,10 @@ test.each([
   await cluster.run(10_000, () => cluster.nodes.every(({ isReady }) => isReady));
   await cluster.settle(cluster.nodes[0].within((node) => node.store().set('first', 1)));
   expect(await loseEndOfLog(cluster, returns)).toBe(end);
+});
+
+test.each([1, 2])('damage to the last acknowledged batch does not pass for a torn write (seed %i)', async (seed) => {
+  const cluster = new Cluster({ seed, node: { policies: { partitions: 1 } } }, { log });
+  await cluster.run(10_000, () => cluster.nodes.every(({ isReady }) => isReady));
+  await expect(damageLastBatch(cluster, cluster.world.random('damage'))).resolves.toBeUndefined();
 });

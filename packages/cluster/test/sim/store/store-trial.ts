@@ -19,8 +19,8 @@ import { SimulatedEngine } from '../simulated-engine.js';
 import { letDiskAil } from './ailing-disk.js';
 import { appendBallast, countInBurst, dropBallast, lacksEntries, storeBallast, writeInBurst } from './ballast.js';
 import { callInOrder } from './call-order.js';
-import { damageFileInOutage, loseCheckpointUnnoticed, loseEndOfLog } from './damaged-file.js';
-import { FullCache } from './full-cache.js';
+import { damageFileInOutage, damageLastBatch, loseCheckpointUnnoticed, loseEndOfLog } from './damaged-file.js';
+import { FullCache, scheduleInFullStore } from './full-cache.js';
 import { loseMajorityAndPrimary } from './lost-majority.js';
 import { checkStatus, commandAtRandom, formatsUpTo, undoCommands, upgrade } from './operator.js';
 import { OtherCalls } from './other-calls.js';
@@ -47,7 +47,8 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
   const losesInventory = seed % 16 === 13;
   const losesEnd = seed % 16 === 12;
   const cutsSnapshot = seed % 32 === 26;
-  const hasThreeReplicasOnly = losesEnd || cutsSnapshot;
+  const losesLastBatch = seed % 32 === 24;
+  const hasThreeReplicasOnly = losesEnd || losesLastBatch || cutsSnapshot;
   const isExternal = [11, 21, 30].includes(seed % 32);
   const hasAilingDisk = seed % 32 === 22;
   const hasBrokenSenders = seed % 32 === 18;
@@ -232,6 +233,7 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     if (cache) await cluster.settle(cluster.nodes[0]!.within((node) => cache.fill(node)));
     const last = cluster.nodes.at(-1)!;
     if (cache && seed % 8 === 6) await cluster.settle(last.within((node) => cache.crowdOut(node)));
+    if (cache && seed % 8 === 2) await cluster.settle(last.within(scheduleInFullStore));
     if (!cache && !hasSmallLog && seed % 16 === 0)
       await cluster.settle(last.within((node) => writeInBurst(node.store('burst'))));
     if (hasBrokenSenders)
@@ -244,6 +246,7 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
       const returns = random.pick(['at once', 'to entries', 'to a snapshot'] as const);
       events[`end of a log ${await loseEndOfLog(cluster, returns)}`] = 1;
     }
+    if (losesLastBatch) await damageLastBatch(cluster, random);
     if (cutsSnapshot) events['failovers after a snapshot'] = Number(await failOverAfterSnapshot(cluster, random));
     for (const machine of cluster.nodes) void serve(machine);
     if (seed % 8 === 1) void (isCommanded ? command() : operate());
