@@ -5,13 +5,14 @@ import { Advice, remedies } from '@engram/cluster/internal/node';
 import { expect, onTestFinished, test } from 'vitest';
 import { openMemoryNode } from './memory-node.js';
 
-const lines = ['cluster/src/core', 'cluster/src/node', 'engine/src/node'].flatMap((folder) => {
+function linesOf(folder) {
   const root = join(import.meta.dirname, '../..', folder);
   return readdirSync(root, { recursive: true })
     .filter((file) => /^[^.]+\.ts$/.test(file) && !file.startsWith('advice'))
     .flatMap((file) => readFileSync(join(root, file), 'utf8').replaceAll('\\`', '`').split('\n'))
     .filter((line) => !/^\s*(\/?\*|\/\/)/.test(line));
-});
+}
+const lines = ['cluster/src/core', 'cluster/src/node', 'engine/src/node'].flatMap(linesOf);
 
 test('each row of the table of remedies is in the code', () => {
   const isUsed = ({ server }) => {
@@ -29,6 +30,12 @@ test('each command, route, flag and key of the server that a program can meet ha
   const advice = new Advice('memories');
   const advising = lines.filter((line) => ofServer.test(line) && !onlyInServer.test(line));
   expect(advising.filter((line) => ofServer.test(advice.text(line)))).toEqual([]);
+});
+
+test('users of keys hear nothing of spaces, purges or headers when a write fails', () => {
+  const advice = new Advice('library');
+  const ofMemories = /this space|a purge|Idempotency-Key/;
+  expect(linesOf('cluster/src/node/replicas').filter((line) => ofMemories.test(advice.text(line)))).toEqual([]);
 });
 
 test('users of openCluster get no method or option of startClusterNode', () => {

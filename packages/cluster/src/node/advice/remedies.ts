@@ -102,6 +102,25 @@ export const remedies: readonly Remedy[] = [
     service: '`engram-cluster status` shows whether replicas are missing',
   },
 
+  // Refused and unconfirmed writes
+  { server: 'of this space', library: 'of this partition', memories: 'of this space' },
+  {
+    server: 'the health of this node shows what it cannot reach. Reads are still served',
+    library: 'members() shows which nodes are alive',
+    service: '`engram-cluster status` shows which nodes are alive',
+  },
+  {
+    server: 'these nodes, by a purge or by freeing space',
+    library: 'these nodes',
+    memories: 'these nodes, with purge() or by freeing space',
+  },
+  {
+    server:
+      'Repeat the request with the same Idempotency-Key, or the same id: it is stored once, and the response reports its durability',
+    library: 'Repeat the call if a second write does no harm, or read the key first',
+    memories: 'Repeat the call with the same id: it is stored once',
+  },
+
   // Too few replicas
   {
     server: 'copies, and this space has',
