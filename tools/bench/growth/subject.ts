@@ -74,9 +74,9 @@ export async function inGroups(count: number, each: (at: number) => unknown): Pr
     await Promise.all(Array.from({ length: Math.min(250, count - from) }, (_, at) => each(from + at)));
 }
 
-/** Tries for up to a minute: a server has to start, and a jump of the clocks ends leases and connections. */
+/** Tries for up to ten minutes: a backup is slow on a busy machine, and a jump of the clocks ends leases and connections. */
 export async function eventually(attempt: () => unknown): Promise<void> {
-  for (const endMs = performance.now() + 60_000; ; await new Promise((resolve) => setTimeout(resolve, 50))) {
+  for (const endMs = performance.now() + 600_000; ; await new Promise((resolve) => setTimeout(resolve, 50))) {
     try {
       return void (await attempt());
     } catch (error) {
