@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join, sep } from 'node:path';
 import { defineConfig } from 'vitest/config';
+import { LongestFirst } from './tools/workspace/longest-first.js';
 import { SkippedReporter } from './tools/workspace/skipped-reporter.js';
 import { packageFolders } from './tools/workspace/checkout.mjs';
 
@@ -69,6 +70,7 @@ export default defineConfig({
   root: import.meta.dirname,
   test: {
     reporters: ['default', new SkippedReporter()],
+    ...(isSimulations && { sequence: { sequencer: LongestFirst } }),
     // A package may have no test in one of the tiers.
     passWithNoTests: tier !== undefined,
     // On Node.js 20, Vitest reports each import for its watch mode without waiting, and a short file can end first.
@@ -100,9 +102,11 @@ export default defineConfig({
           `--import=${new URL('tools/workspace/typescript.mjs', import.meta.url).href}`,
         ],
         include,
-        setupFiles: ['test-tier.ts', ...(isInBackground ? ['tools/workspace/lowest-priority.ts'] : [])].map((file) =>
-          join(import.meta.dirname, file),
-        ),
+        setupFiles: [
+          ...(tier === undefined ? [] : ['tools/workspace/typescript-first.mjs']),
+          'test-tier.ts',
+          ...(isInBackground ? ['tools/workspace/lowest-priority.ts'] : []),
+        ].map((file) => join(import.meta.dirname, file)),
         testTimeout: timeoutMs,
         hookTimeout: timeoutMs,
         expect: { poll: { timeout: 30_000 } },

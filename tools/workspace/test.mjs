@@ -20,10 +20,11 @@ import { TestReport } from './test-report.mjs';
 /** The steps of each tier, and their Nx targets. tools/project.json and nx.json say what a target checks. */
 const tiers = {
   quick: {
-    lint: 'oxlint',
+    // In a fresh clone Nx starts them in this order. The longest come first, or one core is idle at the end.
+    unit: ['unit-nodes', 'unit-libraries', 'unit-server', 'unit-memory', 'unit-tools'],
     types: 'types',
+    lint: 'oxlint',
     build: 'build',
-    unit: ['unit-libraries', 'unit-memory', 'unit-nodes', 'unit-server', 'unit-tools'],
     kill: 'kill',
     failover: 'failover',
   },
@@ -139,7 +140,15 @@ async function runTargets(names, env) {
     {
       cwd: root,
       stdio: ['ignore', log, log],
-      env: { ...process.env, CI: '1', NX_DAEMON: 'false', NX_TUI: 'false', GATE_RECORDS: records, ...env },
+      env: {
+        ...process.env,
+        CI: '1',
+        NX_DAEMON: 'false',
+        NX_ISOLATE_PLUGINS: 'false',
+        NX_TUI: 'false',
+        GATE_RECORDS: records,
+        ...env,
+      },
     },
   );
   const [code] = await once(nx, 'exit');

@@ -16,6 +16,9 @@ const { version } = require('esbuild/package.json');
 const cache = join(import.meta.dirname, '../../node_modules/.cache/typescript-hooks');
 mkdirSync(cache, { recursive: true });
 
+/** The packages that most files import, by directory. */
+const resolved = new Map();
+
 /** Sources import `./name.js` and mean `./name.ts`. Our packages resolve to their sources. */
 export function resolve(specifier, context, nextResolve) {
   const { parentURL = '' } = context;
@@ -25,7 +28,13 @@ export function resolve(specifier, context, nextResolve) {
   }
   if (specifier === 'typebox' && parentURL.endsWith('.ts'))
     return { url: pathToFileURL(bundledTypebox()).href, format: 'module', shortCircuit: true };
-  return nextResolve(specifier, { ...context, conditions: [...context.conditions, '@engram/source'] });
+  const next = () => nextResolve(specifier, { ...context, conditions: [...context.conditions, '@engram/source'] });
+  if (!parentURL.endsWith('.ts') || !/^(@engram\/|vitest$|fast-check$)/.test(specifier)) return next();
+  const key = `${specifier} ${context.conditions} ${parentURL.slice(0, parentURL.lastIndexOf('/'))}`;
+  if (resolved.has(key)) return resolved.get(key);
+  const remember = (result) => (resolved.set(key, { ...result, shortCircuit: true }), result);
+  const result = next();
+  return 'then' in result ? result.then(remember) : remember(result);
 }
 
 /** It has hundreds of modules, and each import of each one is a call to the thread of these hooks. */
