@@ -13,7 +13,7 @@ import {
   type ClusterId,
   type NodeId,
 } from '@engram/kernel';
-import { SimWorld, type SimEnv, type SimWorldOptions } from '@engram/kernel/sim';
+import { applyFaults, randomFaultSchedule, SimWorld, type SimEnv, type SimWorldOptions } from '@engram/kernel/sim';
 import {
   decodeFormationMessage,
   encodeFormationMessage,
@@ -31,6 +31,8 @@ export interface FormationTrial {
   readonly nodes: number;
   readonly expect?: number;
   readonly options?: Partial<SimWorldOptions>;
+  /** Why the first node takes no part, although its greetings still say that it does. */
+  readonly outsider?: 'has data' | 'expects nothing';
   /** A bug to plant. */
   readonly forgets?: 'promises';
 }
@@ -49,14 +51,24 @@ export class FormationProcess {
   ) {
     const stored = readRecord(env.storage.get('cluster'));
     this.#clusterId = stored.clusterId;
+    const outsider = env.id === 'n0' ? trial.outsider : undefined;
     this.core = new FormationCore(env.random.fork('formation'), {
       self: parseNodeId(env.id),
       record: trial.forgets === 'promises' && stored.clusterId === undefined ? {} : stored,
-      ...(trial.expect === undefined ? {} : { expect: trial.expect }),
+      hasData: outsider === 'has data',
+      ...(trial.expect === undefined || outsider === 'expects nothing' ? {} : { expect: trial.expect }),
     });
     this.driver = new Driver(this.core, env.clock, (effect) => this.#perform(effect));
     env.datagrams.onReceive((from, bytes) => this.#received(from.replace(':7946', '') as NodeId, bytes));
     this.#greet(trial.expect);
+  }
+
+  /** An operator who initializes a node that has met a cluster must not get a second one. */
+  initializeIfLate(): void {
+    this.env.clock.soon(() => {
+      this.env.trace('status', JSON.stringify(this.core.status()));
+      if (this.#clusterId !== undefined) this.driver.dispatch({ kind: 'initialize', request: this.answers.length });
+    });
   }
 
   #perform(effect: FormationEffect): void {
@@ -123,7 +135,7 @@ function readRecord(bytes: Uint8Array | undefined): FormationRecord {
   return bytes === undefined ? {} : (JSON.parse(String.fromCharCode(...bytes)) as FormationRecord);
 }
 
-export function formationWorld(trial: FormationTrial): SimWorld {
+function formationWorld(trial: FormationTrial): SimWorld {
   const world = new SimWorld({ ...trial.options, seed: trial.seed });
   const ids = Array.from({ length: trial.nodes }, (_, i) => parseNodeId(`n${i}`));
   for (const id of ids)
@@ -141,6 +153,36 @@ export function formationWorld(trial: FormationTrial): SimWorld {
 }
 
 /** The cluster that each running node durably belongs to. */
-export function belongings(world: SimWorld, nodes: number): (ClusterId | undefined)[] {
+function belongings(world: SimWorld, nodes: number): (ClusterId | undefined)[] {
   return Array.from({ length: nodes }, (_, i) => world.node<FormationProcess>(`n${i}`).process?.core.clusterId);
+}
+
+/**
+ * Faults from the start for twenty seconds, then none. Every disk keeps what was synced: acceptors that lose their
+ * disks forget their promises, and nodes that have all lost their disks correctly form another cluster (seed 512404
+ * with 2 nodes).
+ */
+export function formAmongFaults(trial: FormationTrial): { readonly ids: Set<string>; readonly undecided: number } {
+  const world = formationWorld({ ...trial, options: { link: { loss: 0.1, duplicate: 0.05 } } });
+  const nodes = Array.from({ length: trial.nodes }, (_, i) => `n${i}`);
+  const ids = new Set<string>();
+  world.onTrace(({ what, details }) => void (what === 'joined' && ids.add(String(details[0]))));
+  const faults = randomFaultSchedule(world.random('nemesis'), {
+    nodes,
+    fromMs: 0,
+    untilMs: 20_000,
+    everyMs: 150,
+    lastsMsMax: 3_000,
+    downMax: trial.nodes,
+    kinds: ['kill', 'pause', 'partition', 'block', 'disturb'],
+  });
+  applyFaults(
+    world,
+    faults.map((fault) => (fault.kind === 'restart' ? { ...fault, storage: 'kept' as const } : fault)),
+  );
+  if (trial.outsider)
+    for (let atMs = 0; atMs < 60_000; atMs += 1_000)
+      world.at(atMs, () => void world.node<FormationProcess>('n0').process?.initializeIfLate());
+  world.run({ untilMs: 60_000 });
+  return { ids, undecided: belongings(world, trial.nodes).filter((id) => id === undefined).length };
 }

@@ -1,37 +1,9 @@
-import { applyFaults, randomFaultSchedule } from '@engram/kernel/sim';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { cases } from '../../../../test-tier.js';
-import { belongings, formationWorld, type FormationTrial } from '../../test/formation-world.js';
+import { formAmongFaults as run } from '../../test/formation-world.js';
 import { decodeFormationMessage, encodeFormationMessage, formationBytesMax } from './formation-codec.js';
 import type { FormationMessage } from './formation-messages.js';
-
-/**
- * Faults from the start for twenty seconds, then none. Every disk keeps what was synced: acceptors that lose their
- * disks forget their promises, and nodes that have all lost their disks correctly form another cluster (seed 512404
- * with 2 nodes).
- */
-function run(trial: FormationTrial): { readonly ids: Set<string>; readonly undecided: number } {
-  const world = formationWorld({ ...trial, options: { link: { loss: 0.1, duplicate: 0.05 } } });
-  const nodes = Array.from({ length: trial.nodes }, (_, i) => `n${i}`);
-  const ids = new Set<string>();
-  world.onTrace(({ what, details }) => void (what === 'joined' && ids.add(String(details[0]))));
-  const faults = randomFaultSchedule(world.random('nemesis'), {
-    nodes,
-    fromMs: 0,
-    untilMs: 20_000,
-    everyMs: 150,
-    lastsMsMax: 3_000,
-    downMax: trial.nodes,
-    kinds: ['kill', 'pause', 'partition', 'block', 'disturb'],
-  });
-  applyFaults(
-    world,
-    faults.map((fault) => (fault.kind === 'restart' ? { ...fault, storage: 'kept' as const } : fault)),
-  );
-  world.run({ untilMs: 60_000 });
-  return { ids, undecided: belongings(world, trial.nodes).filter((id) => id === undefined).length };
-}
 
 describe('forming a cluster under faults', () => {
   it('ends with every node in one cluster if all nodes are expected', () => {

@@ -10,6 +10,8 @@ import { RecoveryReports } from './recovery-reports.js';
 import { keys, RecoveryWorld, type Node } from './recovery-world.js';
 import { playSecondCluster } from './second-cluster.js';
 import { playTroubledFormation } from './troubled-formation.js';
+import { playTroubledLeaves } from './troubled-leaves.js';
+import { playTroubledTurns } from './troubled-turns.js';
 
 type Outcome = Omit<SweptRun, 'scenario' | 'seed' | 'again'>;
 
@@ -34,6 +36,8 @@ async function storyOf(seed: number): Promise<[typeof play, RecoveryWorld]> {
   if (seed % 16 === 10) return [playSecondCluster, await RecoveryWorld.formed(seed, 1, {}, 60_000)];
   if (seed % 16 === 2) return [playTroubledFormation, RecoveryWorld.unformed(seed, 3 + (seed % 3))];
   const world = await RecoveryWorld.formed(seed, 2 + (seed % 5), {}, [60_000, 3_000, 0][seed % 3]);
+  if (seed % 16 === 4) return [playTroubledLeaves, world];
+  if (seed % 32 === 9) return [playTroubledTurns, world];
   return [seed % 8 === 6 ? playOfflineRecovery : (_, note) => play(world, note, seed % 8 === 0), world];
 }
 

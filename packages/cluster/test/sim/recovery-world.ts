@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { ClusterNodeOptions, RecoverOptions, RecoveryReport } from '../../src/index.js';
+import type { NodeTuning } from '../../src/node/node-tuning.js';
 import type { ReplicatingNode } from '../../src/node/replicating-node.js';
 import { Cluster, type Machine } from '../../src/testing/simulate-cluster.js';
 import { pageView, PageViews } from '../page-views.js';
@@ -21,6 +22,7 @@ export class RecoveryWorld extends Cluster<ReadableViews> {
   readonly tokens: number[] = [];
   readonly #acknowledged = new Map(keys.map((key) => [key, [] as string[]]));
   #writes = 0;
+  #installed: { version?: string } = {};
 
   static async formed(
     seed: number,
@@ -40,10 +42,10 @@ export class RecoveryWorld extends Cluster<ReadableViews> {
     probationMs = 0,
   ): RecoveryWorld {
     const node = { policies: { partitions: 8 }, ...options };
-    return new RecoveryWorld(
-      { seed, nodes, node, stateMachine: () => new ReadableViews() },
-      { core: { probationMs }, beforeListen: ({ handle, node }) => insides.set(handle, node) },
-    );
+    const tuning: NodeTuning = { core: { probationMs }, beforeListen: ({ handle, node }) => insides.set(handle, node) };
+    const world = new RecoveryWorld({ seed, nodes, node, stateMachine: () => new ReadableViews() }, tuning);
+    world.#installed = tuning;
+    return world;
   }
 
   get running(): Node[] {
@@ -53,6 +55,15 @@ export class RecoveryWorld extends Cluster<ReadableViews> {
   get voters(): Node[] {
     const { voters } = this.running[0]!.node!.driver.map()!;
     return this.nodes.filter((node) => voters.some(({ id }) => id === node.id));
+  }
+
+  /** Restarts a node, which announces the `version` of an earlier release until its next start. */
+  async restartAs(machine: Node, version: string | undefined): Promise<void> {
+    if (version) this.#installed.version = version;
+    machine.restart();
+    await this.run(1);
+    await this.run(10_000, () => machine.node !== undefined, 0);
+    delete this.#installed.version;
   }
 
   async write(node: Node, key: string): Promise<void> {

@@ -1,3 +1,4 @@
+import { formAmongFaults } from '../formation-world.js';
 import { insides, type RecoveryWorld } from './recovery-world.js';
 
 /**
@@ -49,4 +50,9 @@ export async function playTroubledFormation(world: RecoveryWorld, note: (fact: s
   if (founder) await world.settle(initialize());
   await world.expectWorking(world.nodes);
   if (hasFormed() && clusterIds.size > 1) throw new Error(`${clusterIds.size} clusters have formed`);
+  // Bare cores meet far more faults in the same time, so that proposals compete.
+  for (const variant of [{}, { outsider: 'has data' }, { outsider: 'expects nothing' }] as const) {
+    const { ids } = formAmongFaults({ seed: random.uint32(), nodes: 5, expect: 3, ...variant });
+    if (ids.size > 1) throw new Error(`bare cores have formed ${ids.size} clusters`);
+  }
 }

@@ -7,6 +7,8 @@ import type { NamedStore } from '../../../src/node/store/named-store.js';
 const wrong = (value: unknown): never => value as never;
 const circle: unknown[] = [];
 circle.push(circle);
+const texts = ['a', 'é', 'b'.repeat(40), 'c'.repeat(300)];
+const values = [['\0', -0], Number.MAX_SAFE_INTEGER, ...texts.map((text) => ({ user: 'ann', text }))];
 const mistakes: readonly ((store: Store, key: string) => unknown)[] = [
   ...[() => 1, { url: new URL('a:b') }, circle, new Uint8Array(2 ** 20), '€'.repeat(2 ** 19)].map(
     (value) => (store: Store, key: string) => store.set(key, value),
@@ -51,7 +53,7 @@ export class OtherCalls {
   }
 
   async #makeMistakes(store: Store): Promise<void> {
-    const [key, value] = [`clé${this.#keys++}`, this.#random.pick([['\0', -0], Number.MAX_SAFE_INTEGER])];
+    const [key, value] = [`clé${this.#keys++}`, this.#random.pick(values)];
     await store.set(key, value);
     for (const mistake of mistakes)
       if (this.#random.chance(0.3)) await assert.rejects(async () => mistake(store, key), `${mistake} is accepted`);
