@@ -195,9 +195,13 @@ export class MemoryIds implements ImagePart {
 
 /** The id that is looked up: four characters in each word, the first one in the upper bits. */
 const written = new Uint32Array(idWordsMax);
+/** A write looks up its id several times in a row. */
+let writtenId: MemoryId | undefined;
 
 /** Returns the number of words. The last one ends in a zero. */
 function write(id: MemoryId): number {
+  if (id === writtenId) return (id.length >> 2) + 1;
+  writtenId = id;
   let words = 0;
   let word = 0;
   for (let i = 0; i < id.length; i++) {

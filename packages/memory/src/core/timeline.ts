@@ -46,7 +46,7 @@ export class Timeline implements ImagePart {
   insert(ordinal: number): void {
     const last = this.last();
     const isLast = last === undefined || this.#order(last, ordinal) < 0;
-    let { chunk, slot } = isLast ? this.#placeBehindLast() : this.placeOf(ordinal);
+    let { chunk, slot } = isLast ? this.#placeBehindLast() : this.#placeBeforeLast(ordinal);
     if (this.#length(chunk) === chunkMax) {
       this.#split(chunk);
       if (slot > chunkMax / 2) [chunk, slot] = [chunk + 1, slot - chunkMax / 2];
@@ -65,6 +65,15 @@ export class Timeline implements ImagePart {
   #placeBehindLast(): Place {
     if (this.#chunks === 0 || this.#length(this.#chunks - 1) === chunkMax) this.#addChunk(this.#chunks);
     return { chunk: this.#chunks - 1, slot: this.#length(this.#chunks - 1) };
+  }
+
+  /** Memories of one millisecond arrive in any order of their ids, so most that are not the last are close to it. */
+  #placeBeforeLast(ordinal: number): Place {
+    const chunk = this.#chunks - 1;
+    const last = this.#length(chunk) - 1;
+    for (let slot = last; slot > Math.max(0, last - 8); slot--)
+      if (this.#order(this.#at(chunk, slot - 1), ordinal) < 0) return { chunk, slot };
+    return this.placeOf(ordinal);
   }
 
   #split(chunk: number): void {

@@ -12,7 +12,7 @@ export { matchedWordsInSteps } from '../core/text/matched-words.js';
 export { knowsSearchableLength, learnSearchableLengths, searchableLength } from '../core/text/searchable-lengths.js';
 export { canAllocate, limitAllocations } from '../core/growable.js';
 export { cursorAt, listRange } from '../core/list-order.js';
-export { checkVersion, keyOf, noVersion, withCondition, withKey } from './keyed/puts.js';
+export { checkVersion, keyOf, noVersion, withCondition, metadataWithKey, withKey } from './keyed/puts.js';
 export {
   epochOf,
   isKeyed,

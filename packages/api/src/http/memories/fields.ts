@@ -1,7 +1,7 @@
 import { searchablePart, type Durability, type MemoryDraft, type StoreResult } from '@engram/engine/internal/node';
 import { parseMemoryId, type SpaceId } from '@engram/kernel';
 import type { Memory, MemoryFilter } from '@engram/memory';
-import { withKey } from '@engram/memory/internal/node';
+import { metadataWithKey } from '@engram/memory/internal/node';
 import { parseMatch, parseMetadataFilter } from '../../metadata-filter.js';
 import { formatTimestamp, parseTimestamp } from '../rfc3339.js';
 import type { Wire } from '../types.js';
@@ -17,7 +17,8 @@ export function draftOf(body: Wire<'MemoryDraft'>, space: SpaceId): MemoryDraft 
   if (embedding !== undefined) draft.embedding = Float32Array.from(embedding);
   if (when !== undefined) draft.whenMs = parseTimestamp('when', when);
   if (metadata !== undefined) draft.metadata = metadata as NonNullable<MemoryDraft['metadata']>;
-  return body.key === undefined ? draft : withKey(draft, body.key);
+  if (body.key !== undefined) draft.metadata = metadataWithKey(draft, body.key);
+  return draft;
 }
 
 export function memoryFields(memory: Memory, include: 'embedding' | undefined): Wire<'Memory'> {

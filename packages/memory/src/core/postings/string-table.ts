@@ -44,10 +44,20 @@ export class StringTable implements ImagePart {
   #charactersInUse = 0;
   /** By number, where the characters begin. 0 for a number that is not in use. */
   #starts = new Uint32Array(0);
+  /** The numbers of removed strings that `add` may not use yet. */
+  #retired: number[] = [];
   readonly #letters = new StoredLetters();
 
   get size(): number {
-    return this.#numbers.taken;
+    return this.#numbers.taken - this.#retired.length;
+  }
+
+  get retired(): number {
+    return this.#retired.length;
+  }
+
+  isInUse(number: number): boolean {
+    return this.#starts[number] !== 0;
   }
 
   /** One more than the largest number ever used. */
@@ -99,14 +109,21 @@ export class StringTable implements ImagePart {
     return number;
   }
 
-  remove(number: number): void {
+  /** @param retires Whether the number stays unused until `reuseRetired`. */
+  remove(number: number, retires = false): void {
     const start = this.#starts[number]!;
     const length = this.#characters[start - 1]!;
     this.#byHash.remove(this.#hashOf(this.kind(number)!, this.text(number)), number);
     this.#characters.fill(0, start - headerLength, start + length);
     this.#charactersInUse -= headerLength + length;
     this.#starts[number] = 0;
-    this.#numbers.giveBack(number);
+    if (retires) this.#retired.push(number);
+    else this.#numbers.giveBack(number);
+  }
+
+  reuseRetired(): void {
+    for (const number of this.#retired) this.#numbers.giveBack(number);
+    this.#retired = [];
   }
 
   /** Undefined for a number that is not in use. */
@@ -149,6 +166,7 @@ export class StringTable implements ImagePart {
     return this.#characters.byteLength + this.#starts.byteLength + this.#byHash.bytes;
   }
 
+  /** No number may be retired. */
   writeTo(image: ImageWriter): void {
     this.#numbers.writeTo(image);
     this.#byHash.writeTo(image);
@@ -157,6 +175,7 @@ export class StringTable implements ImagePart {
   }
 
   readFrom(image: ImageReader): void {
+    this.#retired = [];
     this.#numbers.readFrom(image);
     this.#byHash.readFrom(image);
     [this.#seed, this.#charactersEnd, this.#charactersInUse] = [image.number(), image.number(), image.number()];

@@ -14,23 +14,28 @@ const codes: Record<TermKind, number> = { word: 0, tag: 1, field: 2 };
 let editions = 0;
 
 export const vocabularyMax = 2 ** 24 - 1;
+/** A small vocabulary retires at most half as many numbers as it has terms. */
+const retiredMax = 16_384;
 
 /**
  * Numbers the distinct terms of a space. A number is reused after the last memory with its term is removed, so the
- * vocabulary does not grow beyond the terms in use.
+ * vocabulary does not grow far beyond the terms in use.
+ *
+ * Words and tags remember their numbers, and all of them must be looked up again when one is reused. So their numbers are first
+ * *retired*, and then reused many at once.
  */
 export class Vocabulary implements ImagePart {
   readonly #terms = new StringTable();
   readonly lookAlikes = new LookAlikes(this.#terms, codes.word);
   readonly magnitudes = new FieldMagnitudes(this.#terms);
-  /** Unique among all vocabularies. A new one for each number that is released, because words may remember it. */
+  /** Unique among all vocabularies. */
   #edition = ++editions;
 
   get size(): number {
     return this.#terms.size;
   }
 
-  /** Changes whenever a number may come to mean another term. No other vocabulary ever has the same. */
+  /** Changes whenever the number of a word or tag may come to mean another term. No other vocabulary ever has the same. */
   get edition(): number {
     return this.#edition;
   }
@@ -38,6 +43,13 @@ export class Vocabulary implements ImagePart {
   /** One more than the largest number ever used. */
   get end(): number {
     return this.#terms.end;
+  }
+
+  /** Whether the first `count` numbers that were remembered in this edition still have their terms. */
+  hasAll(numbers: ArrayLike<number | undefined>, count: number): boolean {
+    if (this.#terms.retired > 0)
+      for (let at = 0; at < count; at++) if (!this.#terms.isInUse(numbers[at]!)) return false;
+    return true;
   }
 
   find(kind: TermKind, text: string): number | undefined {
@@ -53,6 +65,7 @@ export class Vocabulary implements ImagePart {
   number(kind: TermKind, text: string): number | undefined {
     const known = this.find(kind, text);
     if (known !== undefined || this.size >= vocabularyMax || text.length > stringLengthMax) return known;
+    if (this.end >= vocabularyMax && this.#terms.retired > 0) this.#beginEdition();
     const number = this.#terms.add(codes[kind], text);
     if (kind === 'word') this.lookAlikes.added(number, text);
     else if (kind === 'field') this.magnitudes.added(number, text);
@@ -68,16 +81,23 @@ export class Vocabulary implements ImagePart {
   /** The number of a word's term. Words remember it, because consecutive look-ups usually use the same vocabulary. */
   numberOfWord(word: Word): number | undefined {
     const known = word.numberIn(this.#edition);
-    if (known !== undefined) return known;
+    if (known !== undefined && this.#terms.isInUse(known)) return known;
     const number = this.number('word', word.term);
     if (number !== undefined) word.noteNumber(this.#edition, number);
     return number;
   }
 
   release(number: number): void {
-    if (this.#terms.kind(number) === codes.word) this.lookAlikes.removed(number);
+    const kind = this.#terms.kind(number);
+    if (kind === codes.word) this.lookAlikes.removed(number);
     else this.magnitudes.removed(number);
-    this.#terms.remove(number);
+    this.#terms.remove(number, kind !== codes.field);
+    // A tag also remembers that a full vocabulary had no room for it.
+    if (this.#terms.retired > Math.min(retiredMax, this.size / 2) || this.end >= vocabularyMax) this.#beginEdition();
+  }
+
+  #beginEdition(): void {
+    this.#terms.reuseRetired();
     this.#edition = ++editions;
   }
 
@@ -98,6 +118,7 @@ export class Vocabulary implements ImagePart {
   }
 
   writeTo(image: ImageWriter): void {
+    if (this.#terms.retired > 0) this.#beginEdition();
     this.#terms.writeTo(image);
     this.lookAlikes.writeTo(image);
     this.magnitudes.writeTo(image);

@@ -91,6 +91,8 @@ export interface WordCounter {
 /** Reads the same words as `readText`, several times as fast if most were read before. */
 export function countWords(text: string, vocabulary: Vocabulary, counter: WordCounter): boolean {
   if (!known.find(text, vocabulary.edition)) return readText(text, counter.add);
+  // No vocabulary has this edition, so each word is looked up.
+  if (!vocabulary.hasAll(known.terms, known.termsEnd)) known.find(text, -1);
   counter.addKnown(known);
   const { unnumbered, unnumberedEnd, unknown, unknownEnd } = known;
   // Before the unknown words, which may take their slots.

@@ -86,7 +86,7 @@ export class MemoryTerms implements WordCounter {
     const vocabulary = this.#vocabulary;
     const kept = keptTags.get(tag) ?? this.#readTag(tag);
     const { texts, terms } = kept;
-    const isNumbered = kept.edition === vocabulary.edition;
+    const isNumbered = kept.edition === vocabulary.edition && vocabulary.hasAll(terms, terms.length);
     let at = 0;
     for (; at < texts.length && counts.size < termsOfMemoryMax; at++) {
       if (!isNumbered) terms[at] = vocabulary.number(at === 0 ? 'tag' : 'word', texts[at]!);

@@ -66,6 +66,7 @@ import {
   type UnfinishedDeletions,
 } from '../erasure/stored-deletions.js';
 import type { StoreUsage } from '../erasure/store-purge.js';
+import { isVersion } from '../keyed/version-ids.js';
 import { UnmappedTable } from './unmapped-table.js';
 
 /** Not readonly, because the key type of lmdb is not. */
@@ -614,6 +615,12 @@ export class Database {
       for (const [id, record] of records) {
         if (record.kind === 'removed' && overlay.unwritten.has(record)) continue;
         const key: Key = [space, id];
+        // Most puts replace a memory, which has no tombstone beside it.
+        if (record.kind === 'removed' && isVersion(id) && this.#memories.doesExist(key)) {
+          keys?.removed(key);
+          void this.#memories.remove(key);
+          continue;
+        }
         if (record.kind === 'memory')
           fillingPages(this.#memories, key, record.bytes, () => memories.put(key, record.bytes));
         else void memories.remove(key);

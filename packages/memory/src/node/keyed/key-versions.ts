@@ -14,17 +14,20 @@ interface Versions {
 /** The versions of the keys of one space. Each method takes a slot, or any version of its key. */
 export class KeyVersions {
   readonly #slots = new Map<MemoryId, Versions>();
+  /** A write asks several times in a row, and the map would hash each new slice of its id. */
+  #lastAsked: MemoryId | undefined;
+  #lastFound: Versions | undefined;
 
   get size(): number {
     return this.#slots.size;
   }
 
   latest(keyed: MemoryId): MemoryId | undefined {
-    return this.#slots.get(slotOf(keyed))?.latest;
+    return this.#find(keyed)?.latest;
   }
 
   shown(keyed: MemoryId): MemoryId | undefined {
-    return this.#slots.get(slotOf(keyed))?.shown;
+    return this.#find(keyed)?.shown;
   }
 
   /** False for an id that is no version. */
@@ -35,12 +38,20 @@ export class KeyVersions {
 
   /** Moves a mark of the key to a version, unless it is there or beyond. Returns the version that it has left. */
   advance(mark: keyof Versions, version: MemoryId): MemoryId | undefined {
-    const slot = slotOf(version);
-    let versions = this.#slots.get(slot);
-    if (versions === undefined) this.#slots.set(slot, (versions = { latest: undefined, shown: undefined }));
+    let versions = this.#find(version);
+    if (versions === undefined) {
+      versions = this.#lastFound = { latest: undefined, shown: undefined };
+      this.#slots.set(slotOf(version), versions);
+    }
     const earlier = versions[mark];
     if (!isLater(version, earlier)) return undefined;
     versions[mark] = version;
     return earlier;
+  }
+
+  #find(keyed: MemoryId): Versions | undefined {
+    if (keyed !== this.#lastAsked) this.#lastFound = this.#slots.get(slotOf(keyed));
+    this.#lastAsked = keyed;
+    return this.#lastFound;
   }
 }

@@ -33,9 +33,17 @@ export function slotOfKey(key: unknown): MemoryId {
 }
 
 export const isSlot = (id: string): boolean => id.length === slotLength && pattern.test(id);
-export const isVersion = (id: string): boolean => id.length === versionLength && pattern.test(id);
 export const isKeyed = (id: string): boolean => isVersion(id) || isSlot(id);
 export const slotOf = (keyed: MemoryId): MemoryId => keyed.slice(0, slotLength) as MemoryId;
+
+/** Each step of a write asks about the same version. */
+let lastVersion = '';
+
+export function isVersion(id: string): boolean {
+  if (id.length !== versionLength || (id !== lastVersion && !pattern.test(id))) return false;
+  lastVersion = id;
+  return true;
+}
 
 /** Compares two versions of one key. Every version is later than none. */
 export const isLater = (version: MemoryId, than: MemoryId | undefined): boolean => than === undefined || version < than;
@@ -59,7 +67,7 @@ function versionOf(slot: MemoryId, count: number, epoch: number, stamp: bigint):
   fields.writeUIntBE(numberMax - count, 0, 6);
   fields.writeUIntBE(numberMax - epoch, 6, 6);
   fields.writeBigUInt64BE(stampMax - stamp, 12);
-  return [slot, fields.toString('hex')].join(':') as MemoryId;
+  return (lastVersion = [slot, fields.toString('hex')].join(':')) as MemoryId;
 }
 
 function numberAt(version: MemoryId, field: number): number {

@@ -95,6 +95,12 @@ export class KeyLedger {
     };
   }
 
+  /** Counts the removal of a memory that the caller has found in the file. */
+  removed(key: IdKey): void {
+    const raw = rawOf(key);
+    if (this.#removed.size === 0 || !this.#removed.has(`memories ${raw}`)) this.sums.add('memories', raw, -1);
+  }
+
   /** @param what A raw key, or the name of a deleted space. */
   doubt(kind: Doubt, what: string): void {
     if (!this.has(kind, what)) this.#doubts = [...this.#doubts.slice(1 - doubtsMax), `${kind} ${what}`];
