@@ -2,10 +2,9 @@
 import { slotOfKey } from '@engram/memory/internal/node';
 import { Type } from 'typebox';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
-import { spaceOf, writeOptionsOf } from '../fields.js';
-import { durabilityHeader, memoryFields } from '../memories/fields.js';
+import { forgetOne, getOne } from '../memories/one-memory.js';
 import { IncludeQuery, Key, Memory } from '../memories/schemas.js';
-import { measured, tellDoubt, tellPrimaries, tellSession, writeErrors } from '../route-helpers.js';
+import { writeErrors } from '../route-helpers.js';
 import {
   AckQuery,
   closed,
@@ -42,16 +41,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
         response: { 200: { ...ref(Memory), ...tellsPartial } },
       },
     },
-    (request, reply) =>
-      measured(context, 'get', async () => {
-        const { headers, query } = request;
-        const space = spaceOf({ header: headers['x-memory-space'], query: query.space });
-        const memory = context.memoryFor(request);
-        const found = await memory.get(space, slotOfKey(query.key));
-        tellDoubt(reply, memory);
-        tellPrimaries(reply, context, [space]);
-        return memoryFields(found, query.include);
-      }),
+    (request, reply) => getOne(context, request, reply, () => slotOfKey(request.query.key)),
   );
 
   server.delete(
@@ -84,15 +74,6 @@ export function routes(server: HttpServer, context: RouteContext): void {
       },
     },
     (request, reply) =>
-      measured(context, 'forget', async () => {
-        const { headers, query } = request;
-        const space = spaceOf({ header: headers['x-memory-space'], query: query.space });
-        const memory = context.memoryFor(request);
-        const options = writeOptionsOf(query.ack, headers['idempotency-key']);
-        const { durability } = await memory.forget(space, slotOfKey(query.key), options);
-        tellSession(reply, memory);
-        reply.code(204).header('x-engram-durability', durabilityHeader(durability));
-        return null;
-      }),
+      forgetOne(context, request, reply, () => slotOfKey(request.query.key), request.headers['idempotency-key']),
   );
 }

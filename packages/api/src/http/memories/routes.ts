@@ -21,7 +21,8 @@ import {
   tellsSessionAndPrimary,
 } from '../schemas.js';
 import { refuseComparisons } from '../../metadata-filter.js';
-import { draftOf, durabilityHeader, filterIn, filterOf, memoryFields, storedFields } from './fields.js';
+import { draftOf, filterIn, filterOf, memoryFields, storedFields } from './fields.js';
+import { forgetOne, getOne } from './one-memory.js';
 import * as schemas from './schemas.js';
 
 const tags = ['Memory'];
@@ -172,16 +173,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
         response: { 200: { ...ref(schemas.Memory), ...tellsPartial } },
       },
     },
-    (request, reply) =>
-      measured(context, 'get', async () => {
-        const { headers, query, params } = request;
-        const space = spaceOf({ header: headers['x-memory-space'], query: query.space });
-        const memory = memoryFor(request);
-        const found = await memory.get(space, parseMemoryId(params.id));
-        tellDoubt(reply, memory);
-        tellPrimaries(reply, context, [space]);
-        return memoryFields(found, query.include);
-      }),
+    (request, reply) => getOne(context, request, reply, () => parseMemoryId(request.params.id)),
   );
 
   server.get(
@@ -233,20 +225,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
         response: { 204: Type.Null({ description: 'It is forgotten.', ...tellsSession }) },
       },
     },
-    (request, reply) =>
-      measured(context, 'forget', async () => {
-        const { headers, query, params } = request;
-        const space = spaceOf({ header: headers['x-memory-space'], query: query.space });
-        const memory = memoryFor(request);
-        const { durability } = await memory.forget(
-          space,
-          parseMemoryId(params.id),
-          writeOptionsOf(query.ack, undefined),
-        );
-        tellSession(reply, memory);
-        reply.code(204).header('x-engram-durability', durabilityHeader(durability));
-        return null;
-      }),
+    (request, reply) => forgetOne(context, request, reply, () => parseMemoryId(request.params.id)),
   );
 }
 
