@@ -65,6 +65,8 @@ export interface CommitLog {
   readonly primaries?: Primaries | undefined;
   /** Whether something that came with a format may be written. @default only format 1 */
   mayWrite?(format: number): boolean;
+  /** The map of the cluster. Its format may be written once this node has recorded it. */
+  map?(): { readonly format?: { readonly number: number } | undefined } | undefined;
   /** Lets a node that runs alone write the newest format. Undefined in a cluster, whose map holds the format. */
   finalizeUpgrade?(): Promise<{ readonly changed: boolean; readonly format: number }>;
   /** No write may follow. */

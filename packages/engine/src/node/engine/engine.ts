@@ -245,7 +245,7 @@ export class Engine {
       store: this.#store,
       partitionOf: (space) => this.#partitions.of(space),
       apply: (entries) => this.#apply(entries),
-      review: (...asked) => this.#writes.review(...asked),
+      review: (...asked) => this.#writes.reviewDiverged(...asked),
       append: (...asked) => this.#writes.append(...asked),
       observe: (hlc) => void this.#clock.observe(hlc, this.#wallClockMs()),
     });
@@ -275,7 +275,6 @@ export class Engine {
       backdated: (space) => this.#upkeep.backdated(space),
       firstClockComparison: () => this.wallClock.firstComparison(),
       hidesWrites: () => this.#unconfirmedFile !== undefined,
-      mayWrite: (format) => this.mayWrite(format),
       wallClockMs: this.#wallClockMs,
       logger: options.log,
     });

@@ -5,9 +5,9 @@ import type { CompleteStore } from '@engram/memory/internal/store';
 import type { AcknowledgementGate } from '../backup/index.js';
 import { checkRestorable } from '../backup/backup-source.js';
 import { isIntent, withoutEffect } from '../erasure/deletion-intent.js';
-import { deletionFormat, notFinalized } from '../erasure/erasure.js';
+import { deletionFormat, checkFormat } from '../erasure/erasure.js';
 import { otherIdsOf } from '../erasure/other-attempts.js';
-import { exchangesQuoting, withMissedExchanges } from '../erasure/quoting-exchanges.js';
+import { exchangesQuoting, missedExchanges } from '../erasure/quoting-exchanges.js';
 import type { UnfinishedDeletions } from '../erasure/unfinished-deletions.js';
 import type { KeyPlanner } from '../keyed/key-planner.js';
 import { hasKey, keyedFormat, versionIn, writesKey } from '../keyed/keyed-writes.js';
@@ -49,7 +49,6 @@ export interface WritePathParts {
   backdated(space: SpaceId): void;
   /** Whether readers are kept from writes that have not reached their level. */
   hidesWrites(): boolean;
-  mayWrite(format: number): boolean;
   wallClockMs(): number;
   /** See `GuardedClock.firstComparison`. */
   firstClockComparison(): Promise<void> | undefined;
@@ -363,10 +362,8 @@ export class WritePath {
   async restore(operations: readonly Operation[]): Promise<void> {
     if (operations.length === 0) return;
     this.#parts.checkOpen();
-    if (!this.#parts.mayWrite(deletionFormat) && operations.some(({ generation }) => generation))
-      throw notFinalized('This backup');
-    if (!this.#parts.mayWrite(keyedFormat) && operations.some(versionIn))
-      throw notFinalized('This backup', keyedFormat);
+    if (operations.some(({ generation }) => generation)) checkFormat(this.#commitLog, 'This backup', deletionFormat);
+    if (operations.some(versionIn)) checkFormat(this.#commitLog, 'This backup', keyedFormat);
     const locks = [...new Set(operations.map(lockOf))];
     for (let pending = this.#locks.firstHeld(locks); pending; pending = this.#locks.firstHeld(locks)) await pending;
     const space = spaceOfOperation(operations[0]!);
@@ -380,9 +377,9 @@ export class WritePath {
   }
 
   /** Appends operations that other replicas have and this store lacks. */
-  async append(lacking: readonly Operation[], mayBeCommitted = false): Promise<void> {
+  async append(lacking: readonly Operation[], mayBeCommitted = false, level?: AckLevel): Promise<void> {
     if (lacking.length === 0) return;
-    const operations = lacking.flatMap((operation) => withMissedExchanges(this.#store, operation));
+    const operations = lacking.flatMap((operation) => [...missedExchanges(this.#store, operation), operation]);
     const { operations: answers, release } = await this.review(
       operations,
       operations.map(() => mayBeCommitted),
@@ -390,7 +387,25 @@ export class WritePath {
     const writes = answers
       .flatMap(({ operation, also }) => (also ? [operation, also] : [operation]))
       .map((operation): Write => ({ ...writeOf(spaceOfOperation(operation), operation, []), isAccepted: true }));
-    await this.commit(writes, this.#commitLog.defaultLevel, release);
+    await this.commit(writes, level ?? this.#commitLog.defaultLevel, release);
+  }
+
+  /** Reviews diverged entries, which replication then appends. */
+  async reviewDiverged(
+    operations: readonly Operation[],
+    mayBeCommitted?: readonly boolean[],
+  ): Promise<ReviewedOperations> {
+    try {
+      const missed = operations.flatMap((operation) => missedExchanges(this.#store, operation));
+      if (missed.length > 0) await this.append(missed, false, 'local');
+    } catch (error) {
+      // A review cannot be refused. If this node was deposed, the next primary repeats it.
+      this.#parts.logger?.warn(
+        { err: error },
+        'exchanges that quote a forgotten fact may be left; importing the chats again removes them',
+      );
+    }
+    return this.review(operations, mayBeCommitted);
   }
 
   async review(operations: readonly Operation[], mayBeCommitted?: readonly boolean[]): Promise<ReviewedOperations> {

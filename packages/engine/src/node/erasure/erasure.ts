@@ -98,7 +98,7 @@ export class Erasure implements ErasureOperations {
     const { store, commitLog, unfinished } = this.#parts;
     return this.#locked([policyLock(space)], async () => {
       this.#checkWritable(space);
-      if (commitLog().mayWrite?.(deletionFormat) !== true) throw notFinalized('Deleting a space');
+      checkFormat(commitLog(), 'Deleting a space', deletionFormat);
       checkNotProvisional(commitLog(), this.#parts.partitionOf(space), space);
       const [summary, earlier] = [store.space(space), store.deletedSpaces.get(space)];
       if (summary === undefined && earlier === undefined) throw spaceNotFound(space);
@@ -171,6 +171,20 @@ export function notFinalized(what: string, format = deletionFormat): EngramError
     {
       hint: 'Run `engram upgrade finalize` once every node is upgraded. No node can be rolled back afterwards.',
       details: { neededFormat: format },
+    },
+  );
+}
+
+/** @throws EngramError `precondition_failed`, or `unavailable`, which is retried, just after a founding or an upgrade */
+export function checkFormat(log: Pick<CommitLog, 'map' | 'mayWrite'>, what: string, format: number): void {
+  if (log.mayWrite?.(format) === true) return;
+  if ((log.map?.()?.format?.number ?? 1) < format) throw notFinalized(what, format);
+  throw new EngramError(
+    'unavailable',
+    `${what} needs format ${format}, which this node has yet to record on its disk.`,
+    {
+      hint: 'Nothing was changed. Try again in a moment. If the error persists, the log of the node has the reason.',
+      details: { retryAfterMs: 50 },
     },
   );
 }

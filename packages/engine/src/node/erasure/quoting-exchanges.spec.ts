@@ -1,3 +1,5 @@
+import { encodeOperation } from '@engram/memory';
+import { nextVersion, slotOfKey } from '@engram/memory/internal/node';
 import { expect, test, vi } from 'vitest';
 import { engineWithReplicas, notes } from '../../../test/scripted-replicas.js';
 import { encodeChunk } from '../engine/snapshot-chunk.js';
@@ -22,6 +24,29 @@ test.each([
     'rent',
   ]);
   expect(node.ids()).toEqual(['summary', 'turn.2', 'turnip']);
+});
+
+const slot = slotOfKey('city');
+
+test.each([
+  ['a fact', () => 'rent', ['turn.2']],
+  ['a key', (version) => nextVersion(slot, version, 1, 1n), ['turn.1']],
+  ['a key that was put since', () => nextVersion(slot, undefined, 0, 1n), ['turn.1', 'turn.2']],
+])('a diverged forget of %s takes only the exchanges of what it removes', async (_, idOf, left) => {
+  const node = await engineWithReplicas();
+  node.replicas.format = 5;
+  await node.store('rent');
+  const { memory } = await node.engine.store({
+    space: notes,
+    content: 'Graz',
+    tags: [],
+    metadata: { 'engram.key': 'city' },
+  });
+  await node.store('turn.1', quoting('rent'));
+  await node.store('turn.2', quoting(slot));
+  const forget = encodeOperation({ kind: 'forget', space: notes, id: idOf(memory.id), atMs: 1 });
+  (await node.parts.state.review([forget])).release();
+  expect(node.ids().filter((id) => id.startsWith('turn.'))).toEqual(left);
 });
 
 test('a forget from before the deletion of a space leaves the exchanges of a later fact', async () => {

@@ -1,7 +1,7 @@
 /** An import of chats names the facts that each exchange contains. Whoever forgets a fact also forgets these copies of it. */
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import type { Operation } from '@engram/memory';
-import { inGeneration, isVersion, slotOf } from '@engram/memory/internal/node';
+import { inGeneration, isLater, isVersion, slotOf } from '@engram/memory/internal/node';
 import type { CompleteStore } from '@engram/memory/internal/store';
 
 /** Both are stored data, which `origins.ts` of `@engram/api` describes. */
@@ -29,14 +29,19 @@ export function exchangesQuoting(store: Store, space: SpaceId, fact: MemoryId): 
   return [...new Set(ids.filter(isExchange))];
 }
 
-/** A node that forgot a fact while it was cut off has missed the exchanges that were stored meanwhile. */
-export function withMissedExchanges(
-  store: Store & Pick<CompleteStore, 'generationOf'>,
+/** A node that forgot a fact while it was cut off has missed the exchanges that were stored meanwhile. Returns their forgets. */
+export function missedExchanges(
+  store: Store & Pick<CompleteStore, 'generationOf' | 'latestVersion'>,
   operation: Operation,
 ): Operation[] {
-  if (operation.kind !== 'forget') return [operation];
+  if (operation.kind !== 'forget') return [];
   const { kind, space, id: fact, atMs, generation = 0 } = operation;
-  const isNew = generation === store.generationOf(space) && store.lookup(space, fact).kind === 'memory';
-  const missed = isNew ? exchangesQuoting(store, space, fact) : [];
-  return [...missed.map((id) => inGeneration<Operation>({ kind, space, id, atMs }, generation)), operation];
+  if (generation !== store.generationOf(space)) return [];
+  // The forget of a key is a version of its own.
+  const latest = isVersion(fact) ? store.latestVersion(space, fact) : undefined;
+  const removed = latest !== undefined && isLater(fact, latest) ? latest : fact;
+  if (store.lookup(space, removed).kind !== 'memory') return [];
+  return exchangesQuoting(store, space, removed).map((id) =>
+    inGeneration<Operation>({ kind, space, id, atMs }, generation),
+  );
 }

@@ -19,7 +19,7 @@ import { deletedSince, earlierWriteUnconfirmed, idempotencyConflict, spaceNotFou
 import { requestOf } from '../engine/request-id.js';
 import { newWrite, type StorePlan, type StorePlannerParts, type Write } from '../engine/store-planner.js';
 import { keyedFormat } from './keyed-writes.js';
-import { notFinalized } from '../erasure/erasure.js';
+import { checkFormat } from '../erasure/erasure.js';
 
 export interface KeyPlannerParts extends Omit<StorePlannerParts, 'hides' | 'random'> {
   /** Whether a quorum is known to have the record of a version. */
@@ -109,7 +109,7 @@ export class KeyPlanner {
     const { store, clock, isConfirmed, wallClockMs } = this.#parts;
     const [log, partition] = [this.#parts.commitLog(), this.#parts.partitionOf(space)];
     log.checkWritable(partition);
-    if (log.mayWrite?.(keyedFormat) !== true) throw notFinalized('A memory with a key', keyedFormat);
+    checkFormat(log, 'A memory with a key', keyedFormat);
     checkNotProvisional(log, partition, space);
     const latest = store.latestVersion(space, slot);
     const locks = [slotLock(space, slot)];
