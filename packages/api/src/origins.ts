@@ -39,7 +39,7 @@ export interface Project {
    * stored under them counts.
    */
   readonly earlierIds?: readonly string[];
-  /** The one of `ids` that a checkout with a remote has from its path, where another repository may have been before. */
+  /** The one of `ids` that a checkout has from its path, where another repository may have been before. */
   readonly pathId?: string;
   readonly clone?: Clone;
 }

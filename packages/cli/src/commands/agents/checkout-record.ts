@@ -32,11 +32,25 @@ const entriesFile = 'engram-clones';
 
 export const isProjectId = (text: string): boolean => text === personal || /^[\da-f]{16}$/.test(text);
 
-/** Records the present id, unless the checkout is read-only or another user's. Processes that do so at once write the same. */
+interface CheckoutRecord {
+  /** The id that new memories get. */
+  readonly present: string;
+  readonly clone: Clone;
+  readonly recorded: readonly string[];
+  readonly merged: readonly string[];
+}
+
+/**
+ * Records the present id, unless the checkout is read-only or another user's. Processes that do so at once write the same.
+ *
+ * Without a remote, that is the id of the clone, because another repository may get its path. The id of the path serves a
+ * checkout that cannot be recorded, and one that release 0.4.0 has recorded under it.
+ */
 export async function openRecord(
   { name, main, gitDirectory }: CheckoutPlace,
-  present: string,
-): Promise<{ readonly clone: Clone; readonly recorded: readonly string[]; readonly merged: readonly string[] }> {
+  remoteId: string | undefined,
+  pathId: string,
+): Promise<CheckoutRecord> {
   const [recorded, entries, stats] = await Promise.all([
     recordedIds(gitDirectory),
     entriesIn(gitDirectory),
@@ -49,17 +63,28 @@ export async function openRecord(
   // Release 0.4.0 did not mark a merge, but wrote it after the present id.
   const original = {
     unmarked: { name, checkout: digest(main, 8) },
-    merged: recorded.filter((id, at) => id === personal || at < recorded.indexOf(present)),
+    merged: recorded.filter((id, at) => id === personal || at < recorded.indexOf(remoteId ?? pathId)),
   };
   const fresh = { id: digest([path, inode], 16), ...(entries.length === 0 ? original : { merged: [] }) };
   const entry: Entry = { ...(known ?? fresh), path, inode };
+  const present =
+    remoteId ?? (entry.unmarked && recorded.includes(pathId) && !recorded.includes(entry.id) ? pathId : entry.id);
   const save = async (): Promise<void> => {
     if (known?.path !== path || known.inode !== inode)
       await writeEntries(gitDirectory, [entry, ...entries.filter((each) => each !== known)]);
-    if (!recorded.includes(present)) await writeIds(gitDirectory, [present, ...recorded]);
+    // With the id of its first path, a checkout that moves keeps what was stored there before it was recorded.
+    const earlier = recorded.length === 0 && remoteId === undefined ? [pathId] : recorded;
+    if (!recorded.includes(present)) await writeIds(gitDirectory, [present, ...earlier]);
   };
-  if (process.getuid === undefined || Number(stats?.uid) === process.getuid()) await save().catch(() => undefined);
-  return { clone: entry, recorded, merged: recorded.filter((id) => entry.merged.includes(id)) };
+  const isOwn = process.getuid === undefined || Number(stats?.uid) === process.getuid();
+  const isSaved = isOwn && (await save().catch(() => 'failed')) !== 'failed';
+  const merged = recorded.filter((id) => entry.merged.includes(id));
+  return {
+    present: isSaved || recorded.includes(present) ? present : (remoteId ?? pathId),
+    clone: entry,
+    recorded,
+    merged,
+  };
 }
 
 /** Gives the clone all memories of the project `id`, or none of them. Returns false if it has no record that can be changed. */

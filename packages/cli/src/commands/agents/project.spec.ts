@@ -1,7 +1,8 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { isStoredIn, projectMetadata } from '@engram/api/origins';
 import { mentions } from '@engram/api/repeats';
 import { addressOf, remoteIn } from './git-remote.js';
 import { directoryOfClient, projectOf } from './project.js';
@@ -64,12 +65,39 @@ test('clones and worktrees are one project, and repositories of one name are two
   expect((await cloned('early', '../work/api'))[0]).toBe(unpublished);
   expect(await idsAt('hobby/api', '.git/config', '')).not.toContain(unpublished);
   const ids = await cloned('work/api', 'git@git.example:acme/api.git');
-  expect(ids).toEqual([expect.stringMatching(/^[\da-f]{16}$/), unpublished]);
+  expect(ids[0]).toMatch(/^[\da-f]{16}$/);
+  expect((await projectOf(join(home, 'work/api'), home)).earlierIds).toEqual([unpublished]);
   expect(await idsAt('branch', '.git', 'gitdir: ../work/api/.git/worktrees/branch')).toEqual(ids);
   expect((await cloned('review', 'https://ada:s3cret@git.example/acme/api'))[0]).toBe(ids[0]);
   expect((await cloned('early', '../work/api/.git'))[0]).toBe(ids[0]);
   expect(await cloned('hobby/api', 'git@git.example:ada/api.git')).not.toContain(ids[0]);
 });
+
+test.each([false, true])(
+  'repositories without a remote that have one path in turn are two (the first known to 0.4.0: %s)',
+  async (isOld) => {
+    const home = mkdtempSync(join(tmpdir(), 'engram-project-'));
+    onTestFinished(() => rmSync(home, { recursive: true }));
+    const at = (path: string) => projectOf(join(home, path), home);
+    const factIn = async (path: string) => ({ metadata: projectMetadata(await at(path)) });
+    mkdirSync(join(home, 'app'));
+    const beforeGit = await factIn('app');
+    mkdirSync(join(home, 'app/.git'));
+    if (isOld) writeFileSync(join(home, 'app/.git/engram-projects'), beforeGit.metadata.engram_project);
+    const first = await factIn('app');
+    expect(first.metadata.engram_project === beforeGit.metadata.engram_project).toBe(isOld);
+    expect(isStoredIn(await at('app'), beforeGit)).toBe(true);
+
+    renameSync(join(home, 'app'), join(home, 'attic'));
+    mkdirSync(join(home, 'app/.git'), { recursive: true });
+    const facts = [first, await factIn('app')];
+    const owned = [await at('attic'), await at('app')].flatMap((project) =>
+      facts.map((fact) => isStoredIn(project, fact)),
+    );
+    expect(owned).toEqual([true, false, false, true]);
+    expect(isStoredIn(await at('attic'), beforeGit)).toBe(true);
+  },
+);
 
 test('of the folders of a window of Cursor, the first is the project', () => {
   expect(directoryOfClient({ WORKSPACE_FOLDER_PATHS: '/code/a, b,/code/c' })).toBe(resolve('/code/a, b'));

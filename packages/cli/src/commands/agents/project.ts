@@ -57,18 +57,23 @@ export async function repositoryOf(begin: string, home: string): Promise<Reposit
     const found = await checkoutAt(root, home);
     if (found === undefined) continue;
     const { name, main, gitDirectory } = found;
-    // What was stored before the repository had a remote has the id of its directory.
-    const present = [...(await idsOfRemote(gitDirectory, main, home, clonesMax)), await idOfDirectory(main)];
-    const place = { name, main: await withoutLinks(main), gitDirectory: await withoutLinks(gitDirectory) };
-    const { clone, recorded, merged } = await openRecord(place, present[0]!);
+    const remoteIds = await idsOfRemote(gitDirectory, main, home, clonesMax);
+    const { present: first, clone, recorded, merged } = await recordOf(found, remoteIds[0]);
+    // What was stored before the directory was a repository has the id of its path.
+    const pathId = await idOfDirectory(main);
+    const present = [first, ...remoteIds, pathId];
     // New memories get the id of the present remote, so that two projects made from one template part ways.
     const ids = [...new Set([...merged.filter((id) => id === personal), ...present, ...merged])];
     const earlierIds = recorded.filter((id) => id !== personal && !ids.includes(id));
-    const pathId = present.at(-1)!;
-    const ownsPath = pathId === present[0] || merged.includes(pathId);
+    const ownsPath = pathId === first || merged.includes(pathId);
     return { name, root, gitDirectory, ids, earlierIds, clone, ...(!ownsPath && { pathId }) };
   }
   return undefined;
+}
+
+async function recordOf({ name, main, gitDirectory }: CheckoutPlace, remoteId?: string): ReturnType<typeof openRecord> {
+  const place = { name, main: await withoutLinks(main), gitDirectory: await withoutLinks(gitDirectory) };
+  return openRecord(place, remoteId, idOf(place.main));
 }
 
 /** Some keep their whole home directory in a repository. */
@@ -105,9 +110,10 @@ async function idsOfRemote(gitDirectory: string, main: string, home: string, lef
     return [meant, address].flatMap((each) => ('hosted' in each ? idOf(each.hosted) : []));
   }
   const path = resolve(main, address.path).replace(/[\\/]\.git$/, '');
-  const other = (await checkoutAt(path, home)) ?? { main: path, gitDirectory: path };
+  const checkout = await checkoutAt(path, home);
+  const other = checkout ?? { main: path, gitDirectory: path };
   const ids = await idsOfRemote(other.gitDirectory, other.main, home, left - 1);
-  return ids.length > 0 ? ids : [await idOfDirectory(other.main)];
+  return ids.length > 0 ? ids : [checkout ? (await recordOf(checkout)).present : await idOfDirectory(path)];
 }
 
 async function idOfDirectory(directory: string): Promise<string> {
