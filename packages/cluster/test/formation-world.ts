@@ -31,6 +31,7 @@ export interface FormationTrial {
   readonly nodes: number;
   readonly expect?: number;
   readonly options?: Partial<SimWorldOptions>;
+  readonly loss?: number;
   /** Why the first node takes no part, although its greetings still say that it does. */
   readonly outsider?: 'has data' | 'expects nothing';
   /** A bug to plant. */
@@ -163,7 +164,7 @@ function belongings(world: SimWorld, nodes: number): (ClusterId | undefined)[] {
  * with 2 nodes).
  */
 export function formAmongFaults(trial: FormationTrial): { readonly ids: Set<string>; readonly undecided: number } {
-  const world = formationWorld({ ...trial, options: { link: { loss: 0.1, duplicate: 0.05 } } });
+  const world = formationWorld({ ...trial, options: { link: { loss: trial.loss ?? 0.1, duplicate: 0.05 } } });
   const nodes = Array.from({ length: trial.nodes }, (_, i) => `n${i}`);
   const ids = new Set<string>();
   world.onTrace(({ what, details }) => void (what === 'joined' && ids.add(String(details[0]))));

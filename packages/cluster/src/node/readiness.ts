@@ -66,7 +66,10 @@ export class Readiness {
     const holders = map.roster.filter(({ id, state }) => state === 'active' && isAlive(id)).length;
     // Replicas of a failed node count: without a newcomer, they are replaced only after some minutes.
     const replicas = Math.min(...map.table.map((placement) => replicasOf(placement).length));
-    if (replicas < Math.min(copiesWantedOf(map), holders)) return 'replicas that are being filled';
+    if (replicas < Math.min(copiesWantedOf(map), holders))
+      return map.movesPaused
+        ? 'an operator to resume moves, because replicas are missing'
+        : 'replicas that are being filled';
     return this.#hasCaughtUp(map) ? undefined : 'entries that the replicas of this node lack';
   }
 

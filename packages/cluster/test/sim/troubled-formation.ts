@@ -51,7 +51,12 @@ export async function playTroubledFormation(world: RecoveryWorld, note: (fact: s
   await world.expectWorking(world.nodes);
   if (hasFormed() && clusterIds.size > 1) throw new Error(`${clusterIds.size} clusters have formed`);
   // Bare cores meet far more faults in the same time, so that proposals compete.
-  for (const variant of [{}, { outsider: 'has data' }, { outsider: 'expects nothing' }] as const) {
+  for (const variant of [
+    { loss: 0.6 },
+    { loss: 0.75 },
+    { outsider: 'has data' },
+    { outsider: 'expects nothing' },
+  ] as const) {
     const { ids } = formAmongFaults({ seed: random.uint32(), nodes: 5, expect: 3, ...variant });
     if (ids.size > 1) throw new Error(`bare cores have formed ${ids.size} clusters`);
   }

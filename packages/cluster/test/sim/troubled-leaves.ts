@@ -15,7 +15,7 @@ export async function playTroubledLeaves(world: RecoveryWorld, note: (fact: stri
   const members = (): Node[] => world.nodes.filter((node) => !gone.has(node));
   const command = (kind: 'pause-moves' | 'resume-moves') =>
     world.settle(members()[0]!.within(({ driver }) => driver.execute({ kind })));
-  const isServer = random.chance(0.3);
+  const isServer = random.chance(0.5);
 
   async function leave(machine: Node, options: LeaveOptions): Promise<void> {
     let isNeeded = !options.permanent;
@@ -47,7 +47,7 @@ export async function playTroubledLeaves(world: RecoveryWorld, note: (fact: stri
     );
     const leaves = leavers.map((node) =>
       leave(node, {
-        ...random.pick([{}, { permanent: false }, { permanent: false }, { permanent: true }]),
+        ...random.pick([{}, { permanent: false }, { permanent: true }, { permanent: true }]),
         timeoutMs: random.pick([300, 1_500, 30_000, 30_000]),
       }),
     );
@@ -60,11 +60,14 @@ export async function playTroubledLeaves(world: RecoveryWorld, note: (fact: stri
     await world.run(1);
     // A removal may be chosen after the leave has stopped waiting for it.
     const isRemoved = ({ node }: Node): boolean => node?.driver.isRemoved === true;
-    await world.run(60_000, () => members().every((node) => node.isReady || isRemoved(node)));
+    // Leaves may shrink a cluster whose moves are paused.
+    const needsMoves = ({ node }: Node): boolean => node?.waitsFor?.includes('resume moves') === true;
+    await world.run(60_000, () => members().every((node) => node.isReady || isRemoved(node) || needsMoves(node)));
     for (const node of members().filter(isRemoved)) {
       node.kill();
       gone.add(node);
     }
+    if (members().some(needsMoves)) await command('resume-moves');
     await world.expectWorking(members());
     if (trouble === 'paused moves') await command('resume-moves');
   }

@@ -3,8 +3,8 @@ import type { Ledger } from '../../../src/testing/ledger.js';
 import type { Cluster } from '../../../src/testing/simulate-cluster.js';
 
 /** The disk of a primary hangs, crawls or fails, so another node must take over. Or that of a new node hangs while replicas move there. */
-export async function letDiskAil(cluster: Cluster<Ledger>, random: Random): Promise<void> {
-  const ailment = random.pick(['hangs', 'crawls', 'fails', 'stalls moves'] as const);
+export async function letDiskAil(cluster: Cluster<Ledger>, random: Random, turn: number): Promise<void> {
+  const ailment = (['hangs', 'crawls', 'fails', 'stalls moves'] as const)[turn % 4]!;
   const primary = cluster.primaryOf('')!;
   for (const machine of cluster.nodes) machine.diskSyncMs = 1;
   if (ailment === 'stalls moves') {

@@ -252,7 +252,7 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     if (seed % 8 === 1) void (isCommanded ? command() : operate());
     engine?.disturb(cluster.nowMs, cluster.nowMs + faultsMs);
     if (hasThreeReplicasOnly) await cluster.run(1_000);
-    else if (hasAilingDisk) await letDiskAil(cluster, random);
+    else if (hasAilingDisk) await letDiskAil(cluster, random, Math.floor(seed / 32));
     else if (seed % 4 === 2) await deposePrimaries();
     else if (losesFile) await damageFileInOutage(cluster, nemesis, random, rest);
     else if (losesInventory) await loseCheckpointUnnoticed(cluster, random, rest);
