@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { EngramError } from '@engram/kernel';
 import type { ClusterNodeOptions, RecoverOptions, RecoveryReport } from '../../src/index.js';
 import type { NodeTuning } from '../../src/node/node-tuning.js';
 import type { ReplicatingNode } from '../../src/node/replicating-node.js';
@@ -81,6 +82,19 @@ export class RecoveryWorld extends Cluster<ReadableViews> {
       node.within((handle) => handle.recover(options)),
       190_000,
     );
+  }
+
+  /** What an operator may ask at any moment. It may only fail with an error of ours. */
+  async inquire(machine: Node): Promise<void> {
+    const answers = await machine.within((node) =>
+      Promise.allSettled([
+        node.recover({ dryRun: true, timeoutMs: 3_000 }),
+        node.driver.execute({ kind: 'set-value', name: `asked by ${machine.id}`, expected: undefined, value: '[1]' }),
+        ...Array.from({ length: 70 }, () => node.driver.execute({ kind: 'read-map' })),
+      ]),
+    );
+    for (const answer of answers)
+      if (answer.status === 'rejected' && !(answer.reason instanceof EngramError)) throw answer.reason;
   }
 
   async expectTrue(report: Pick<RecoveryReport, 'stateOf'>, reader: Node): Promise<void> {

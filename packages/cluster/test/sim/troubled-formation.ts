@@ -31,6 +31,7 @@ export async function playTroubledFormation(world: RecoveryWorld, note: (fact: s
     const machine = random.pick(world.nodes);
     for (const each of world.nodes) if (!each.isAlive) each.restart();
     await world.run(random.below(50));
+    if (round % 4 === 1 && machine.node) void world.inquire(machine);
     machine.diskIsFull = random.chance(0.3);
     const losesPower = random.chance(0.3);
     if (losesPower) machine.kill('power');

@@ -11,6 +11,7 @@ const troubles = ['none', 'crash', 'cut', 'paused moves', 'restart', 'outage', '
  */
 export async function playTroubledLeaves(world: RecoveryWorld, note: (fact: string) => void): Promise<void> {
   const random = world.world.random('leaves');
+  const inquiries = world.world.random('inquiries');
   const gone = new Set<Node>();
   const members = (): Node[] => world.nodes.filter((node) => !gone.has(node));
   const command = (kind: 'pause-moves' | 'resume-moves') =>
@@ -41,6 +42,10 @@ export async function playTroubledLeaves(world: RecoveryWorld, note: (fact: stri
     if (trouble === 'outage') for (const node of others) node.kill();
     if (trouble === 'restart' || trouble === 'outage') await world.restartAs(victim, undefined);
     if (trouble === 'earlier release') await world.restartAs(victim, '2').then(() => world.expectWorking());
+    if (inquiries.chance(0.3)) {
+      for (const node of world.running) void world.inquire(node);
+      if (trouble === 'cut' || trouble === 'outage') await world.run(11_000);
+    }
 
     const leavers = world.running.filter((node) =>
       node === victim ? trouble !== 'earlier release' : random.chance(0.5),

@@ -33,3 +33,18 @@ export async function letDiskAil(cluster: Cluster<Ledger>, random: Random, turn:
     primary.restart();
   }
 }
+
+/** Two disks that share a partition crawl, so neither node can step down as a whole. They hand over single partitions. */
+export async function letTwoDisksCrawl(cluster: Cluster<Ledger>): Promise<void> {
+  const { primary, followers } = cluster.nodes[0]!.node!.driver.map()!.table[0]!;
+  const slow: readonly string[] = [primary, followers[0]!];
+  for (const machine of cluster.nodes) machine.diskSyncMs = slow.includes(machine.id) ? 400 : 1;
+  for (let round = 0; round < 100; round++) {
+    for (const machine of cluster.nodes)
+      machine
+        .within((node) => node.store('load').set(`${machine.id} ${round % 5}`, 1, { ttlMs: 1_000 }))
+        .catch(() => undefined);
+    await cluster.run(200);
+  }
+  for (const machine of cluster.nodes) machine.diskSyncMs = 1;
+}

@@ -2,6 +2,7 @@
  * Clients on every node use the store under all kinds of faults. Each key must be linearizable, and once all keys are deleted or
  * have expired, no replica may hold any.
  */
+import assert from 'node:assert/strict';
 import { EngramError, type NodeId, type Random } from '@engram/kernel';
 import { receiptMs } from '../../../src/core/store/receipts.js';
 import type { ClusterNodeHandle } from '../../../src/index.js';
@@ -16,7 +17,7 @@ import { History } from '../../porcupine/history.js';
 import { judge } from '../../porcupine/judge.js';
 import type { Excuse } from '../pods/excuses.js';
 import { SimulatedEngine } from '../simulated-engine.js';
-import { letDiskAil } from './ailing-disk.js';
+import { letDiskAil, letTwoDisksCrawl } from './ailing-disk.js';
 import { appendBallast, countInBurst, dropBallast, lacksEntries, storeBallast, writeInBurst } from './ballast.js';
 import { callInOrder } from './call-order.js';
 import { damageFileInOutage, damageLastBatch, loseCheckpointUnnoticed, loseEndOfLog } from './damaged-file.js';
@@ -25,7 +26,7 @@ import { loseMajorityAndPrimary } from './lost-majority.js';
 import { checkStatus, commandAtRandom, formatsUpTo, undoCommands, upgrade } from './operator.js';
 import { OtherCalls } from './other-calls.js';
 import { failOverAfterSnapshot } from './snapshot-failover.js';
-import { askUnreadably, sendUnreadable } from './unreadable-messages.js';
+import { askUnreadably, sendUnreadable, storeUnreadably } from './unreadable-messages.js';
 
 const faultsMs = 8_000;
 /** The bound of a store that a cache keeps full. The small ballast is its largest name, and would be evicted first. */
@@ -51,7 +52,8 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
   const hasThreeReplicasOnly = losesEnd || losesLastBatch || cutsSnapshot;
   const isExternal = [11, 21, 30].includes(seed % 32);
   const hasAilingDisk = seed % 32 === 22;
-  const hasBrokenSenders = seed % 32 === 18;
+  const hasTwoSlowDisks = seed % 80 === 34;
+  const hasBrokenSenders = seed % 32 === 18 || seed % 128 === 30;
   const insides = new Map<string, ReplicatingNode>();
   const isCommanded = seed % 16 === 9;
   const isUpgraded = seed % 32 === 8 || seed % 32 === 17;
@@ -62,15 +64,20 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
   let appender: Machine<Ledger> | undefined;
   const ballast = losesMajority ? 0 : seed % 11 < 2 ? 120 : 20;
   const cache =
-    ballast === 20 && seed % 11 < 6 && !hasThreeReplicasOnly && !isUpgraded ? new FullCache(storeBytesMax) : undefined;
-  const node = { policies: { partitions: seed % 16 === 4 ? 3 : 1 + (seed % 2) }, ...(cache && { storeBytesMax }) };
+    ballast === 20 && seed % 11 < 6 && !hasThreeReplicasOnly && !isUpgraded && !hasTwoSlowDisks
+      ? new FullCache(storeBytesMax)
+      : undefined;
+  const node = {
+    policies: { partitions: hasTwoSlowDisks ? 10 : seed % 16 === 4 ? 3 : 1 + (seed % 2) },
+    ...(cache && { storeBytesMax }),
+  };
   const nodes = hasThreeReplicasOnly ? 3 : isCommanded ? (seed % 64 === 25 ? 3 : 4) : [3, 3, 3, 4, 5][seed % 5]!;
   const options = { seed, nodes, node, transcriptLines: transcript };
   const tuning: NodeTuning = {
     ...(hasSmallLog && smallLog),
     ...(cutsSnapshot && { replication: { ...smallLog.replication, batchEntries: 1, windowEntries: 2 } }),
     ...(isExternal && { engine: (id, clock) => engine!.of(id, clock) }),
-    ...((hasAilingDisk || isCommanded) && { core: { probationMs: 0, stabilizationMs: 1_000 } }),
+    ...((hasAilingDisk || hasTwoSlowDisks || isCommanded) && { core: { probationMs: 0, stabilizationMs: 1_000 } }),
     beforeListen: ({ node }) => insides.set(node.id, node),
     ...(isUpgraded && { formats: formatsUpTo(4) }),
   };
@@ -236,10 +243,12 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     if (cache && seed % 8 === 2) await cluster.settle(last.within(scheduleInFullStore));
     if (!cache && !hasSmallLog && seed % 16 === 0)
       await cluster.settle(last.within((node) => writeInBurst(node.store('burst'))));
+    if (isExternal) await assert.rejects(cluster.settle(last.within((node) => node.recover())), /keeps its map/);
     if (hasBrokenSenders)
       await cluster.settle(
         last.within(({ id }) => askUnreadably(insides.get(id)!, last.latest!.env.clock, 'n1' as NodeId)),
       );
+    if (hasBrokenSenders) await cluster.settle(last.within(({ id }) => storeUnreadably(insides.get(id)!)));
     for (const machine of cluster.nodes) machine.diskSyncMs = random.pick([0.3, 5, 30]);
     nemesis.supervise();
     if (losesEnd) {
@@ -253,6 +262,7 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     engine?.disturb(cluster.nowMs, cluster.nowMs + faultsMs);
     if (hasThreeReplicasOnly) await cluster.run(1_000);
     else if (hasAilingDisk) await letDiskAil(cluster, random, Math.floor(seed / 32));
+    else if (hasTwoSlowDisks) await letTwoDisksCrawl(cluster);
     else if (seed % 4 === 2) await deposePrimaries();
     else if (losesFile) await damageFileInOutage(cluster, nemesis, random, rest);
     else if (losesInventory) await loseCheckpointUnnoticed(cluster, random, rest);

@@ -1,7 +1,9 @@
 /** What a broken node or a later release may send. It must change nothing, and stop nobody. */
 import assert from 'node:assert/strict';
-import { utf8Encode, type Clock, type NodeId, type Random } from '@engram/kernel';
+import { utf8Encode, type Clock, type ClusterId, type NodeId, type Random } from '@engram/kernel';
+import { encodeControl } from '../../../src/core/control-codec.js';
 import { encodeFormationMessage } from '../../../src/core/index.js';
+import { queuePrefix } from '../../../src/core/turns/turn-queue.js';
 import { callPeer } from '../../../src/node/calls/peer-calls.js';
 import type { ReplicatingNode } from '../../../src/node/replicating-node.js';
 import { requestOf } from '../../../src/node/store/store-caller.js';
@@ -30,6 +32,14 @@ export async function sendUnreadable(
 ): Promise<void> {
   if (to === id) return;
   driver.links.sendControl(to, utf8Encode(String.fromCharCode(1 + random.below(10)) + random.pick(bodies)));
+  const state = driver.core?.chosen;
+  if (state && random.chance(0.1)) {
+    const value = { ...state.value, clusterId: 'another' as ClusterId };
+    driver.links.sendControl(
+      to,
+      encodeControl({ kind: 'map', state: { ...state, version: state.version + 5, value } }),
+    );
+  }
   const sound = encodeFormationMessage({ kind: 'accepted', ballot: { round: 1, node: id } });
   const words = Buffer.from(sound).toString().replace('accepted', random.pick(formationKinds)).split(' ');
   words[random.below(words.length + 3)] = random.pick(['?', '3', '?'.repeat(600)]);
@@ -49,4 +59,13 @@ export async function askUnreadably({ driver }: ReplicatingNode, clock: Clock, t
   for (const request of requests)
     await assert.rejects(callPeer(streams, to, { method: 'Store', request, timeoutMs: 5_000 }), { retryable: false });
   await streams.close();
+}
+
+/** Queues of locks that this release cannot read must be left alone, and a value that no map can hold must be refused. */
+export async function storeUnreadably({ driver }: ReplicatingNode): Promise<void> {
+  const set = (expected: string | undefined, value: string | undefined) =>
+    driver.execute({ kind: 'set-value', name: `${queuePrefix}unreadable`, expected, value });
+  const texts = ['{', '{}', '[[1]]', '[[],"since"]', undefined];
+  for (const [at, text] of texts.entries()) await set(texts[at - 1], text);
+  await assert.rejects(set(undefined, 'x'.repeat(2 ** 20)), { retryable: false });
 }
