@@ -121,7 +121,8 @@ async function dayCost({ process: child, churn }: Running, times: number): Promi
   return { cpuMs: (child.cpuMs - cpuMs) / times, writtenBytes: (child.writtenBytes - writtenBytes) / times };
 }
 
-async function idleCost({ process: child }: Running): Promise<Cost> {
+async function idleCost({ process: child, beforeIdle }: Running): Promise<Cost> {
+  await beforeIdle?.();
   const { cpuMs, writtenBytes } = child;
   await pause(1_000 * idleSeconds);
   const minutes = idleSeconds / 60;

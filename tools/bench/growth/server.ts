@@ -37,7 +37,8 @@ export const server: Subject = {
       [program, 'start', '--data-dir', join(directory, 'data'), '--http-port', http!, '--grpc-port', grpc!],
       { HOME: directory, ENGRAM_BACKUP_DIRECTORY: join(directory, 'backups'), ENGRAM_LOG_LEVEL: 'error' },
     );
-    return { process: child, ...driven(await workload(size, `http://127.0.0.1:${http}/api/v1/`)) };
+    const beforeIdle = (): Promise<unknown> => child.ask('moveClocks', 3_600_000);
+    return { process: child, beforeIdle, ...driven(await workload(size, `http://127.0.0.1:${http}/api/v1/`)) };
   },
 };
 

@@ -35,6 +35,8 @@ export interface Running {
   readonly operations: readonly string[];
   /** Resolves to the number of calls. */
   round(operation: string): Promise<number>;
+  /** Starts the periodic work that a passing day starts too, so that the fresh and the old idle minute both have it. */
+  beforeIdle?(): Promise<unknown>;
   churn(): Promise<unknown>;
 }
 
