@@ -14,6 +14,8 @@ import type { WriteAheadLog } from '@engram/replication';
 import type { SessionToken } from '@engram/replication/core';
 import type { CallHandler } from '@engram/peers/internal/node';
 import type { LeavePlan } from '../core/leaving/departure.js';
+import { markOf } from '../core/leaving/leave-marks.js';
+import { isNewcomer } from '../core/leaving/newcomers.js';
 import { ClusterDriver } from './cluster-driver.js';
 import type { ClusterMembership } from './membership/cluster-membership.js';
 import type { ClusterMember, ReplicaView } from './cluster-node.js';
@@ -68,7 +70,7 @@ const startOthersHint =
 const removedReason =
   'this node was removed from its cluster and can be stopped; with an empty data directory it joins as a new one';
 const leaveMs = 7_000;
-/** If nobody could take anything over, the others have most likely stopped, and nobody confirms a leave. */
+/** If nobody could take anything over, or no proven node stays, the others have most likely stopped, and nobody confirms a leave. */
 const lonelyLeaveMs = 3_000;
 
 /**
@@ -395,7 +397,10 @@ export class ReplicatingNode {
   /** Hands partitions over to other nodes and announces that this node leaves. `close` must follow. */
   async handOver(): Promise<void> {
     const { clock } = this.#host;
-    const endsAtMs = nowMs(clock) + (this.driver.core?.leaves.outcome?.kind === 'unaided' ? lonelyLeaveMs : leaveMs);
+    const isLonely =
+      this.driver.core?.leaves.outcome?.kind === 'unaided' ||
+      this.driver.map()?.roster.every((node) => markOf(node) !== undefined || isNewcomer(node));
+    const endsAtMs = nowMs(clock) + (isLonely ? lonelyLeaveMs : leaveMs);
     await this.peers.handOver(leaveMs);
     await this.peers
       .leave(leaveMs, abortAfter(clock, endsAtMs - nowMs(clock)))

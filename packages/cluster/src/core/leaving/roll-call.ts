@@ -16,6 +16,8 @@ export class RollCall {
   /** For each node of the roster, when its last message arrived. */
   #heardAt = new Map<NodeId, Instant | undefined>();
   #heardBeforeRestart = new Map<NodeId, Instant | undefined>();
+  /** Since when this voter has expected each newcomer to renew its lease. One may have vanished before this process began. */
+  #expectedSince = new Map<NodeId, Instant>();
   #askedAt: Instant | undefined;
   readonly #succeeded = new Set<NodeId>();
   /** Undefined if this node was no voter then. */
@@ -40,6 +42,8 @@ export class RollCall {
     this.#heardAt = new Map(roster.map(({ id }) => [id, this.#heardAt.get(id)]));
     for (const node of this.#succeeded) if (!this.#heardAt.has(node)) this.#succeeded.delete(node);
     this.#isVoter = voters.some(({ id }) => id === this.#self);
+    const expected = this.#isVoter ? roster.filter(isNewcomer) : [];
+    this.#expectedSince = new Map(expected.map(({ id }) => [id, this.#expectedSince.get(id) ?? now]));
     if (!hasNewcomer || !this.#isVoter) return;
     for (const [node, at] of this.#heardAt)
       if (msBetween(at ?? this.#heardBeforeRestart.get(node) ?? now, now) > renewsWithinMs) this.#succeeded.add(node);
@@ -52,7 +56,7 @@ export class RollCall {
 
   /** Whether a node has been silent since well before the last `restart`. Only a voter can tell. */
   wasDownAtRestart(node: NodeId): boolean {
-    const heardAt = this.#heardBeforeRestart.get(node);
+    const heardAt = this.#heardBeforeRestart.get(node) ?? this.#expectedSince.get(node);
     if (heardAt === undefined || this.#restartedAt === undefined || this.hasAnswered(node)) return false;
     return msBetween(heardAt, this.#restartedAt) > renewsWithinMs;
   }

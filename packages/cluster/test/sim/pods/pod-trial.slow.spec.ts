@@ -76,6 +76,6 @@ test('jobs that vanish just as all pods stop make no leave reject', async () => 
   expect((await runPodTrial(setUpOf(208))).violations).toEqual([]);
 });
 
-test('pods that all stop do not wait for a release that was rolled back', async () => {
-  expect((await runPodTrial(setUpOf(305))).violations).toEqual([]);
+test.each([305, 200128, 200135])('pods that all stop do not wait for vanished newcomers (seed %i)', async (seed) => {
+  expect((await runPodTrial(setUpOf(seed))).violations).toEqual([]);
 });
