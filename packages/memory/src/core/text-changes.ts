@@ -1,7 +1,9 @@
 import { assert } from '@engram/kernel';
 import type { Memory } from './memory.js';
 import { packPosting, type Postings } from './postings/postings.js';
+import type { TermLists } from './postings/term-lists.js';
 import type { Vocabulary } from './postings/vocabulary.js';
+import { metadataKeys } from './reserved-names.js';
 import type { Steps } from './steps.js';
 import { knownCharactersMax } from './text/known-words.js';
 import { MemoryTerms, type Text } from './text/memory-terms.js';
@@ -12,13 +14,14 @@ import { noteSearchableLength } from './text/searchable-lengths.js';
 export interface TextIndex {
   readonly vocabulary: Vocabulary;
   readonly postings: Postings;
+  readonly termLists: TermLists;
   wordCount(ordinal: number): number;
   /** Precedes the terms of a memory. */
   adding(ordinal: number, terms: MemoryTerms): void;
   added(ordinal: number, terms: MemoryTerms, tags: Text['tags'], repetitions: number): void;
   /** Follows each term of a memory that has fields. */
   termAdded(term: number, ordinal: number): void;
-  removeTerm(term: number, ordinal: number): void;
+  readonly removeTerm: (term: number, ordinal: number) => void;
   /** The memory is in no postings any more. */
   removed(ordinal: number): void;
 }
@@ -27,6 +30,7 @@ interface Change extends Text {
   readonly kind: 'add' | 'remove';
   readonly ordinal: number;
   readonly weight: number;
+  readonly hasKey: boolean;
   /** Only if its content is read in several steps. */
   readonly longMemory: Memory | undefined;
 }
@@ -75,7 +79,8 @@ export class TextChanges {
     for (const tag of tags) characters += tag.length;
     const weight = Math.min(Math.max(characters, textWeights.min), textWeights.max);
     const longMemory = content.length > knownCharactersMax ? memory : undefined;
-    this.#changes.push({ kind, ordinal, weight, longMemory, content, tags, fields });
+    const hasKey = memory.metadata?.[metadataKeys.key] !== undefined;
+    this.#changes.push({ kind, ordinal, weight, hasKey, longMemory, content, tags, fields });
     this.#weight += weight;
     return characters;
   }
@@ -107,8 +112,16 @@ export class TextChanges {
   }
 
   #applyShort(change: Change): void {
-    const terms = shortTerms.read(change, this.#index.vocabulary);
-    terms.counts.drain(this.#begin(change, terms));
+    const index = this.#index;
+    const { kind, ordinal, hasKey } = change;
+    if (kind === 'remove' && index.termLists.has(ordinal)) {
+      index.termLists.each(ordinal, index.removeTerm);
+      return index.removed(ordinal);
+    }
+    const terms = shortTerms.read(change, index.vocabulary);
+    const listed = kind === 'add' && hasKey ? [] : undefined;
+    terms.counts.drain(this.#begin(change, terms, listed));
+    if (listed) index.termLists.set(ordinal, listed);
     this.#end(change, terms);
   }
 
@@ -128,7 +141,11 @@ export class TextChanges {
   }
 
   /** Returns what is to be done for each term. */
-  #begin({ kind, ordinal, fields }: Change, terms: MemoryTerms): (term: number, count: number) => void {
+  #begin(
+    { kind, ordinal, fields }: Change,
+    terms: MemoryTerms,
+    listed?: number[],
+  ): (term: number, count: number) => void {
     const index = this.#index;
     if (kind === 'remove') return (term) => index.removeTerm(term, ordinal);
     const { postings } = index;
@@ -137,6 +154,7 @@ export class TextChanges {
     this.#repetitions = 0;
     return (term, count) => {
       this.#repetitions += count - 1;
+      listed?.push(term);
       postings.append(term, packPosting(ordinal, count), words);
       if (fields.length > 0) index.termAdded(term, ordinal);
     };

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '@engram/kernel/node';
 import fc from 'fast-check';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { cases } from '../../../../../test-tier.js';
 import { sumOf } from '../../../test/fingerprints.js';
 import { simulatedDatabase, SimulatedTables } from '../../testing/index.js';
@@ -48,6 +48,44 @@ test('in any order, and through restarts, a store keeps only the latest record o
     await store.close();
   });
   await fc.assert(property, { numRuns: cases(200) });
+});
+
+test('a store whose keys were replaced equals one that got only the last values, and has read few records', async () => {
+  const databases = [0, 1].map(() =>
+    simulatedDatabase(new SimulatedTables(), { clock: systemClock, commitMs: () => 0 }),
+  );
+  const [replaced, fresh] = await Promise.all(
+    databases.map((database) => openMemoryStore({ directory: 'unused', database })),
+  );
+  onTestFinished(() => Promise.all([replaced.close(), fresh.close()]));
+  const read = vi.spyOn(databases[0], 'memory');
+  const latest = [];
+  for (let round = 0; round < 6; round++) {
+    for (let key = 0; key < 50; key++) {
+      const id = nextVersion(slotOfKey(`k${key}`), latest[key]?.memory.id, 1, 1n);
+      // The first text has too many terms for a list.
+      const words = Array.from(
+        { length: key === 0 ? 200 : 1 + (key % 9) },
+        (_, at) => (key * 7 + round * 31 + at) % 300,
+      );
+      const [content, metadata] = [`tea ${words.join(' ')}`, { 'engram.key': `k${key}`, round }];
+      const memory = { space, id, content, metadata, tags: [`t${round}`], confidence: 1, whenMs: 1, storedAtMs: 1 };
+      replaced.merge([(latest[key] = { kind: 'store', memory })]);
+    }
+    replaced.recall([space], { text: 'absent' });
+    await replaced.flush();
+  }
+  // In the first round, 32 memories were packed.
+  expect(read.mock.calls.length).toBeLessThanOrEqual(32 + 5);
+  fresh.merge(latest);
+  const cues = [{ tags: ['t4'] }, { tags: ['t5'] }, { text: 'tea', metadata: { round: 4 } }];
+  for (let word = 0; word < 300; word += 7) cues.push({ text: `tea ${word}` });
+  const [got, wanted] = [replaced, fresh].map((store) => [
+    store.space(space),
+    store.digests.of(0),
+    cues.map((cue) => store.recall([space], cue, { limit: 50 }).hits),
+  ]);
+  expect(got).toEqual(wanted);
 });
 
 test('keys outlast a restart from a segment, and a full store still replaces their memories', async () => {

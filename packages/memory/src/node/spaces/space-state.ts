@@ -238,6 +238,14 @@ export class SpaceState {
     this.#host.counted(this.partition, -1, -bytes);
   }
 
+  /** Removes a memory that supersedes none. Returns false, without a change, if the index may need its text for that. */
+  removeUnread(id: MemoryId, bytes: number): boolean {
+    const { table } = this.#index;
+    if (!table || this.#next || table.applied < table.accepted || !table.asApplied.knowsTermsOf(id)) return false;
+    this.remove(id, placeholderOf(this.space, id), bytes);
+    return true;
+  }
+
   #belongsInIndex(id: MemoryId): boolean {
     return this.#dropped === undefined || id <= (this.#dropped.upTo ?? '');
   }
