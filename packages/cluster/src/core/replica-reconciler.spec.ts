@@ -67,6 +67,20 @@ describe('a replica that moves', () => {
     expect(bench.tend(map)).toEqual(placed('a', ['b', 'd', 'c'], { epoch: 6 }));
   });
 
+  test.each([
+    ['follows', [], 'replica'],
+    ['is being filled', ['b'], 'quorum'],
+  ])('is removed if both ends of the move fail, and the third replica %s', (_, beingFilled, level) => {
+    const bench = new Bench();
+    const map = mapOf(names, [placed('a', ['b', 'd', 'c'], { epoch: 6 })]);
+    bench.dead.add('c').add('d');
+    for (const id of beingFilled) bench.beingFilled.add(id);
+    expect(bench.tend(map)).toBeUndefined();
+    expect(bench.asked).toEqual([['confirm', -1, 0, level]]);
+    bench.confirmLast();
+    expect(bench.tend(map)).toEqual(placed('a', ['b', 'd'], { epoch: 7 }));
+  });
+
   test('does not count if another disk or an earlier epoch reported it ready', () => {
     const bench = new Bench();
     const map = mapOf(names, [placed('a', ['b', 'c'], { epoch: 5, moving })]);

@@ -326,6 +326,8 @@ export class ReplicaReconciler {
     const abandoned = this.#isQuorumThere(placement) ? undefined : replicas.find((id) => this.#isAbandoned(id));
     if (abandoned !== undefined) return this.#removeReplica(abandoned, 'local', 0, partition, placement, now);
     const leaver = this.#toRemove(map, placement);
+    if (leaver !== undefined && this.#regainsMajorityWithout(leaver, partition, placement))
+      return this.#removeReplica(leaver, 'replica', 0, partition, placement, now);
     // A vacating node stays until it has offered its diverged entries.
     if (leaver !== undefined)
       return this.#removeReplica(
@@ -390,6 +392,18 @@ export class ReplicaReconciler {
       return first ?? (isActive(this.#self) ? this.#surplus(followers) : undefined);
     if (moving || hasReplacementNode(placement)) return undefined;
     return (isActive(this.#self) ? first : undefined) ?? followers.find(isDecommissioning);
+  }
+
+  /**
+   * Whether two of four replicas have failed, such as both ends of a move. No quorum can confirm anything then. But the other two
+   * are a majority of three, so it is enough that they have every entry.
+   */
+  #regainsMajorityWithout(gone: NodeId, partition: number, { followers }: PartitionPlacement): boolean {
+    const { isAlive, follows, progressOf } = this.#ports;
+    const [live, ...more] = followers.filter((id) => isAlive(id));
+    if (followers.length !== 3 || live === undefined || live === gone || more.length > 0) return false;
+    // The confirmation may have come from the follower that goes.
+    return follows(live, partition) && progressOf(live, partition) >= progressOf(gone, partition);
   }
 
   /** A node that is only restarting may have the only other copy of an acknowledged entry. */

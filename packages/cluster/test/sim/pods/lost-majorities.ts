@@ -52,7 +52,12 @@ export function lostMajorities(
       of !== 'voters' && map.voters.length === 1 && proven.length === 1 && map.table[of]!.primary === proven[0]!.id;
     if (leadsAlone && !losses.has(proven[0]!.storageId)) return [];
     const ids = members.map(({ id }) => id);
-    return [{ of, excuse: excuseFor(ids, lost, isPermanent) }];
+    const excuse = excuseFor(ids, lost, isPermanent);
+    // The same holds for a primary that loses two visitors in the middle of a move.
+    const keepsPrimary =
+      of !== 'voters' && members.some(({ id, storageId }) => id === map.table[of]!.primary && !losses.has(storageId));
+    if (keepsPrimary && members.length === 4 && lost.length === 2 && lost.every(({ by }) => by === 'visit')) return [];
+    return [{ of, excuse }];
   });
 }
 

@@ -79,3 +79,7 @@ test('jobs that vanish just as all pods stop make no leave reject', async () => 
 test.each([305, 200128, 200135])('pods that all stop do not wait for vanished newcomers (seed %i)', async (seed) => {
   expect((await runPodTrial(setUpOf(seed))).violations).toEqual([]);
 });
+
+test('a move from one pod of a bad release to another costs no majority', async () => {
+  expect((await runPodTrial(setUpOf(200392))).violations).toEqual([]);
+});
