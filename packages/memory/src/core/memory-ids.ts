@@ -71,10 +71,10 @@ export class MemoryIds implements ImagePart {
 
   /** Returns the ordinal that the id had. */
   remove(id: MemoryId): number | undefined {
-    const ordinal = this.find(id);
-    if (ordinal === undefined) return undefined;
     const words = write(id);
     const slot = this.#slotOf(words, hashOf(words));
+    const ordinal = slot === undefined ? this.#others.get(id) : this.#slots[slot + 1]! - 1;
+    if (ordinal === undefined) return undefined;
     if (slot === undefined) this.#others.delete(id);
     else this.#slots[slot + 1] = removed;
     this.#slices.free(this.#addresses[ordinal]!, sliceClassFor(words));

@@ -95,15 +95,17 @@ export class Timeline implements ImagePart {
   }
 
   remove(ordinal: number): void {
-    const { chunk, slot } = this.placeOf(ordinal);
-    const isThere = chunk < this.#chunks && this.#at(chunk, slot) === ordinal;
-    assert(isThere, 'a memory is on the timeline until it is removed', { ordinal });
-    const start = this.#starts[chunk]!;
-    this.#members.copyWithin(start + slot, start + slot + 1, start + this.#lengths[start / chunkMax]!--);
+    const block = Math.floor(this.#homes[ordinal]! / chunkMax);
+    const start = block * chunkMax;
+    const end = start + this.#lengths[block]!;
+    const at = this.#members.indexOf(ordinal, start);
+    assert(at >= 0 && at < end, 'a memory is on the timeline until it is removed', { ordinal });
+    this.#members.copyWithin(at, at + 1, end);
     this.#size--;
-    if (this.#length(chunk) !== 0) return;
+    if (--this.#lengths[block]! !== 0) return;
+    const chunk = this.#starts.indexOf(start);
     this.#starts.copyWithin(chunk, chunk + 1, this.#chunks);
-    this.#blocks.giveBack(start / chunkMax);
+    this.#blocks.giveBack(block);
   }
 
   #length(chunk: number): number {

@@ -27,6 +27,11 @@ export function seedStringTables(seed: number): void {
   seedOfNewTables = seed | 0;
 }
 
+function hashWith(hash: number, character: number): number {
+  const product = Math.imul(hash ^ character, 0x9e3779b1);
+  return product ^ (product >>> 15);
+}
+
 export const stringLengthMax = 0xffff;
 /** Before the characters of a string: its kind and its length. */
 const headerLength = 2;
@@ -113,8 +118,11 @@ export class StringTable implements ImagePart {
   remove(number: number, retires = false): void {
     const start = this.#starts[number]!;
     const length = this.#characters[start - 1]!;
-    this.#byHash.remove(this.#hashOf(this.kind(number)!, this.text(number)), number);
-    this.#characters.fill(0, start - headerLength, start + length);
+    const characters = this.#characters;
+    let hash = this.#hashOf(this.kind(number)!, '');
+    for (let at = start; at < start + length; at++) hash = hashWith(hash, characters[at]!);
+    this.#byHash.remove(hash, number);
+    for (let at = start - headerLength; at < start + length; at++) characters[at] = 0;
     this.#charactersInUse -= headerLength + length;
     this.#starts[number] = 0;
     if (retires) this.#retired.push(number);
@@ -184,10 +192,7 @@ export class StringTable implements ImagePart {
 
   #hashOf(kind: number, text: string): number {
     let hash = this.#seed ^ (kind << 16);
-    for (let at = 0; at < text.length; at++) {
-      hash = Math.imul(hash ^ text.charCodeAt(at), 0x9e3779b1);
-      hash ^= hash >>> 15;
-    }
+    for (let at = 0; at < text.length; at++) hash = hashWith(hash, text.charCodeAt(at));
     return hash;
   }
 

@@ -17,7 +17,6 @@ const hashLength = 22;
 const slotLength = keyedPrefix.length + hashLength;
 const digits = 12;
 const numberMax = 16 ** digits - 1;
-const stampMax = 2n ** 64n - 1n;
 const versionLength = slotLength + 1 + 2 * digits + 16;
 const pattern = /^:key:[\w-]{22}(?::[0-9a-f]{40})?$/;
 
@@ -61,16 +60,31 @@ export function nextVersion(slot: MemoryId, latest: MemoryId | undefined, epoch:
   return versionOf(slot, count, epoch, stamp);
 }
 
-const fields = Buffer.alloc(20);
+/** The characters of the next version. Between two requests, the methods of a `Buffer` take longer than these loops. */
+const codes = Array.from({ length: versionLength }, () => ':'.charCodeAt(0));
+const stampBytes = new DataView(new ArrayBuffer(8));
 
 function versionOf(slot: MemoryId, count: number, epoch: number, stamp: bigint): MemoryId {
-  fields.writeUIntBE(numberMax - count, 0, 6);
-  fields.writeUIntBE(numberMax - epoch, 6, 6);
-  fields.writeBigUInt64BE(stampMax - stamp, 12);
-  return (lastVersion = [slot, fields.toString('hex')].join(':')) as MemoryId;
+  for (let at = 0; at < slotLength; at++) codes[at] = slot.charCodeAt(at);
+  stampBytes.setBigUint64(0, stamp);
+  writeDescending(count, slotLength + 1, digits);
+  writeDescending(epoch, slotLength + 1 + digits, digits);
+  writeDescending(stampBytes.getUint32(0), versionLength - 16, 8);
+  writeDescending(stampBytes.getUint32(4), versionLength - 8, 8);
+  return (lastVersion = String.fromCharCode(...codes)) as MemoryId;
+}
+
+function writeDescending(number: number, start: number, length: number): void {
+  for (let at = start + length - 1, rest = number; at >= start; at--, rest = Math.floor(rest / 16))
+    codes[at] = 'fedcba9876543210'.charCodeAt(rest & 15);
 }
 
 function numberAt(version: MemoryId, field: number): number {
   const start = slotLength + 1 + field * digits;
-  return numberMax - Number.parseInt(version.slice(start, start + digits), 16);
+  let number = 0;
+  for (let at = start; at < start + digits; at++) {
+    const code = version.charCodeAt(at);
+    number = 16 * number + 15 - (code < 97 ? code - 48 : code - 87);
+  }
+  return number;
 }

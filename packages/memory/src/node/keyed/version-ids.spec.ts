@@ -1,0 +1,14 @@
+import { expect, test } from 'vitest';
+import { epochOf, nextVersion, slotOfKey } from './version-ids.js';
+
+const slot = slotOfKey('city');
+
+test.each([
+  ['ffffffffffff', 0, 0n, 'fffffffffffe ffffffffffff ffffffffffffffff'],
+  ['ffff00000000', 0x5678_9abc_def0, 0x0123_4567_89ab_cdefn, 'fffeffffffff a9876543210f fedcba9876543210'],
+  ['000000000001', 2 ** 48 - 1, 2n ** 64n - 1n, '000000000000 000000000000 0000000000000000'],
+])('the version after the count %s spells its numbers in descending order', (count, epoch, stamp, fields) => {
+  const version = nextVersion(slot, `${slot}:${count.padEnd(40, 'f')}`, epoch, stamp);
+  expect(version).toBe(`${slot}:${fields.replaceAll(' ', '')}`);
+  expect(epochOf(version)).toBe(epoch);
+});
