@@ -37,5 +37,8 @@ test('keys need format 5 and a majority, and a diverged put is hidden, and loses
   for (const machine of cluster.machines) expect(await ask(machine, texts)).toEqual(['new city']);
 
   onTestFinished(patched(ClusterDriver.prototype, 'mayWrite', () => (format) => format < 5));
-  await expect(ask(follower, put('city', 'early'))).rejects.toMatchObject({ code: 'precondition_failed' });
+  await expect(ask(follower, put('city', 'early'))).rejects.toMatchObject({
+    code: 'unavailable',
+    message: expect.stringContaining('needs format 5'),
+  });
 });
