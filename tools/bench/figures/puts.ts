@@ -1,4 +1,4 @@
-/** What a put by key costs beside a plain store of the same text and metadata. */
+/** What a put by key costs beside a plain store of such a text and the same metadata. */
 import type { BenchContext } from '../bench-context.js';
 import type { Figure, Finding } from '../figure.js';
 import { runHttpLoad } from '../http-load.js';
@@ -17,6 +17,8 @@ const kinds = [
 export async function measurePuts(world: BenchContext): Promise<Figure> {
   const node = await world.startNode(world.directory());
   const findings: Finding[] = [];
+  // If one side repeated the texts of the other, it would find their stems in the cache.
+  let texts = 0;
   for (const [number, { label, keys, connections, before, requests }] of kinds.entries()) {
     world.progress(label);
     const sent = { put: 0, plain: 0 };
@@ -24,7 +26,7 @@ export async function measurePuts(world: BenchContext): Promise<Figure> {
       const bodies = Array.from({ length: count }, () => {
         const at = sent[side]++;
         const key = side === 'put' ? `fact/${at % keys}` : undefined;
-        const content = world.corpus.memory(at % world.sizes.memories).content;
+        const content = world.corpus.memory(texts++ % world.sizes.memories).content;
         return Buffer.from(
           JSON.stringify({ key, content, memory_space: `${side}-${number}`, metadata: { user: at % 100 } }),
         );
