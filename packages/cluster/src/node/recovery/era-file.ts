@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { EngramError } from '@engram/kernel';
+import { isDiskFull } from '@engram/kernel/internal/node';
 import type { LogFileSystem } from '@engram/replication';
 import { readText, writeDurably } from '../storage/durable-file.js';
 import { rebuildHint } from '../storage/replica-record-codec.js';
@@ -38,5 +39,10 @@ export function writeEra(
   format = 1,
 ): Promise<void> {
   const checksum = format >= checksumFormat ? checksumOf(era, before) : undefined;
-  return writeDurably(join(directory, name), `${JSON.stringify({ era, before, checksum })}\n`, files);
+  return writeDurably(join(directory, name), `${JSON.stringify({ era, before, checksum })}\n`, files).catch(
+    (cause: Error) => {
+      if (!isDiskFull(cause)) throw cause;
+      throw new EngramError('disk_full', `the disk of ${directory} is full`, { cause });
+    },
+  );
 }

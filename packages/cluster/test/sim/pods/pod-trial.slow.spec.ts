@@ -83,3 +83,7 @@ test.each([305, 200128, 200135])('pods that all stop do not wait for vanished ne
 test('a move from one pod of a bad release to another costs no majority', async () => {
   expect((await runPodTrial(setUpOf(200392))).violations).toEqual([]);
 });
+
+test('a recovery waits for room on the disk of its node', async () => {
+  expect((await runPodTrial(setUpOf(300090))).violations).toEqual([]);
+});
