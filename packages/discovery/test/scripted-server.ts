@@ -94,12 +94,16 @@ export function sendWithoutEnd(response: ServerResponse): void {
   more();
 }
 
-/** Returns a loopback port on which nothing listens. */
+const givenPorts = new Set<number>();
+
+/** Returns a loopback port on which nothing listens, and never the same one twice. */
 export async function closedPort(): Promise<number> {
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
   await new Promise((resolve) => server.close(resolve));
+  if (givenPorts.has(port)) return closedPort();
+  givenPorts.add(port);
   return port;
 }
 

@@ -20,10 +20,14 @@ export function opened(options: OpenClusterOptions): Cluster {
   return cluster;
 }
 
+const givenPorts = new Set<number>();
+
 export async function freeAddress(): Promise<string> {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
   await once(server.close(), 'close');
+  if (givenPorts.has(port)) return freeAddress();
+  givenPorts.add(port);
   return `127.0.0.1:${port}`;
 }
