@@ -9,7 +9,7 @@ import type { Ticks } from './rest.js';
 /** How long a node hands over all its partitions. The others fail over after its lease has expired. */
 const leaveMs = 1_800;
 /** How long a stopping node goes on while the voters answer. On a busy machine, a failover would take longer than the rest. */
-const leaveMaxMs = 4_000;
+export const leaveMaxMs = 4_000;
 /** How long such a node waits until all successors are known, so that one map change names all of them. */
 const gatherMs = 600;
 

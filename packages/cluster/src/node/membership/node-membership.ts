@@ -10,6 +10,7 @@ import { EngramError, nowMs, type Clock, type ClusterId, type Log, type NodeId, 
 import { abortAfter, CloseStack, sleep } from '@engram/kernel/node';
 import type { PeerKeys } from '@engram/peers';
 import { createSwim, Keyring, type Joined, type SwimMember, type SwimNode } from '@engram/swim';
+import { leaveMaxMs } from '../../core/stepping-down.js';
 import type { FormationRecord, JoinedHow } from '../../core/index.js';
 import type { ClusterDriver } from '../cluster-driver.js';
 import { ClusterMembership, startedAt, type ClusterMembershipOptions } from './cluster-membership.js';
@@ -66,8 +67,6 @@ interface Opened {
 const knownAloneAfterMs = 1_000;
 /** Time for the check of the node id. It takes a few round trips if any node answers. */
 const idCheckMs = 5_000;
-/** Time for handing over partitions. It takes a few round trips. */
-const handOverMs = 2_000;
 /** How long seeds that do not answer keep a new cluster from forming. */
 const silentSeedsMs = 15_000;
 const deregisterMs = 2_000;
@@ -274,7 +273,7 @@ export class NodeMembership {
 
   /** This node chooses the next primaries and sends them the new map, so it hands over before it leaves SWIM. */
   handOver(limitMs: number): Promise<void> {
-    return this.driver.leave(Math.min(limitMs / 2, handOverMs));
+    return this.driver.leave(Math.min(0.8 * limitMs, leaveMaxMs));
   }
 
   /** Announces to the other nodes and to the sources of discovery that this node leaves. `close` must follow. */
