@@ -20,9 +20,21 @@ function built(): string {
   return path;
 }
 
+/**
+ * Leaves out each read that spans another read of the same value. It changes no state and can take effect right after that one,
+ * so the verdict is the same, but it doubles the search. A read of an absent key stays, because it may be what expires the key.
+ */
+export function withoutImpliedReads(calls: readonly Call[]): readonly Call[] {
+  const reads = calls.filter(({ verb, result }) => verb === 'get' && result);
+  const isImplied = ({ result, began, ended }: Call): boolean =>
+    reads.some((inner) => inner.result === result && began < inner.began && inner.ended! < ended!);
+  return calls.filter((call) => call.verb !== 'get' || !isImplied(call));
+}
+
 /** Has Porcupine check the history of each key. Returns a violation for each that is not linearizable, or too hard to decide. */
 export function judge(histories: ReadonlyMap<string, readonly Call[]>): string[] {
-  const input = JSON.stringify(Object.fromEntries(histories));
+  const reduced = [...histories].map(([key, calls]) => [key, withoutImpliedReads(calls)]);
+  const input = JSON.stringify(Object.fromEntries(reduced));
   const lines = execFileSync((program ??= built()), { input, encoding: 'utf8' }).split('\n');
   return lines
     .filter((line) => line !== '')
