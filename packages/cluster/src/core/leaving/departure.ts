@@ -297,18 +297,20 @@ export class Departure {
         : isPatient && markOf(node) === 'replaced' && !neighbours.hasLeft(node.id));
     const { rollCall } = this.#attendance;
     // A scale-in removes the pods that are down before any other, so such a one is not meant to stay.
-    const isGivenUp = ({ id, probation }: RosterNode): boolean =>
+    const isGivenUp = ({ id }: RosterNode): boolean =>
       !isPatient &&
-      (rollCall.hasSuccessor(id) ||
-        ((this.#plan.permanent || probation === 'newcomer') && rollCall.wasDownAtRestart(id))) &&
+      (rollCall.hasSuccessor(id) || (this.#plan.permanent && rollCall.wasDownAtRestart(id))) &&
       !this.#attendance.isPresent(id);
+    // A newcomer without a replica has no stream to lose, and membership is slow to suspect several nodes at once.
+    const hasVanished = (node: RosterNode): boolean =>
+      !isPatient && isNewcomer(node) && rollCall.wasDownAtRestart(node.id);
     // A failed newcomer may be the only successor. If it does not restart, it was a script, and no reason to reject the leave.
     const isOverdue = msBetween(this.#since, now) >= blockedMs - pointlessMs;
     const goes = (node: RosterNode): boolean =>
       markOf(node) === 'retiring' ||
       (isOverdue && isNewcomer(node) && !this.#attendance.isPresent(node.id)) ||
       ((markOf(node) !== undefined || neighbours.hasLeft(node.id)) && !isAwaited(node)) ||
-      (markOf(node) !== 'away' && isGivenUp(node));
+      (markOf(node) !== 'away' && (isGivenUp(node) || hasVanished(node)));
     return (
       map.roster.every((node) => node.id === self || goes(node)) &&
       neighbours.others.every((id) => neighbours.storages.has(id) && neighbours.isAlive(id))

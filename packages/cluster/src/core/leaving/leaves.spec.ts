@@ -610,3 +610,14 @@ test('an outcome is final', () => {
   );
   expect(story({ plan: { permanent: true, timeoutMs: 200 }, ask, askAtMs: 1_000 })).toEqual(['gave-up', undefined]);
 });
+
+test.each([
+  ['a newcomer that was silent before', {}, '8 free'],
+  ['a newcomer that answers', { silent: '' }, undefined],
+  ['a newcomer that has just joined', { planAtMs: 1_000 }, undefined],
+  ['a silent proven node', { events: {} }, undefined],
+])('all nodes stop beside %s, which membership does not suspect', (_title, given, expected) => {
+  const allStop = { nodes: 'abcd', marks: { b: 'handing-over', c: 'handing-over' }, plan: plain, planAtMs: 3_000 };
+  const steps = story({ ...allStop, silent: 'd', events: { 0: areNew('d') }, ...given });
+  expect(steps.match(/\d+ free/)?.[0]).toBe(expected);
+});

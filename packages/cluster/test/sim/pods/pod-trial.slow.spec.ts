@@ -76,9 +76,12 @@ test('jobs that vanish just as all pods stop make no leave reject', async () => 
   expect((await runPodTrial(setUpOf(208))).violations).toEqual([]);
 });
 
-test.each([305, 200128, 200135])('pods that all stop do not wait for vanished newcomers (seed %i)', async (seed) => {
-  expect((await runPodTrial(setUpOf(seed))).violations).toEqual([]);
-});
+test.each([305, 200128, 200135, 300317])(
+  'pods that all stop do not wait for vanished newcomers (seed %i)',
+  async (seed) => {
+    expect((await runPodTrial(setUpOf(seed))).violations).toEqual([]);
+  },
+);
 
 test('a move from one pod of a bad release to another costs no majority', async () => {
   expect((await runPodTrial(setUpOf(200392))).violations).toEqual([]);
