@@ -122,10 +122,7 @@ export function rateLimitStore(
       const entry = await count(key, 0, () => store.getEntry(keyOf(key), call));
       return entry && hitsOf(entry, 0);
     },
-    async increment(key) {
-      const entry = counting ? await tally(key, 1) : 'unmet';
-      return hitsOf(entry === 'unmet' ? await add(key, 1) : entry!, 1);
-    },
+    increment: async (key) => hitsOf((await count(key, 1, () => add(key, 1)))!, 1),
     // A compare-and-set would never get through on a busy key. So a count that was reset meanwhile is put right afterwards.
     async decrement(key) {
       const entry = await count(key, -1, () => add(key, -1));
