@@ -7,6 +7,7 @@ import { ReplicaReconciler } from './replica-reconciler.js';
 
 /** A reconciler of node `a`, which can act in all partitions of which it is primary. */
 class Bench {
+  progress = {};
   readonly asked: (readonly [string, ...unknown[]])[] = [];
   readonly dead = new Set<string>();
   readonly otherDisks = new Set<string>();
@@ -28,7 +29,7 @@ class Bench {
     hasRecovered: () => this.hasRecovered,
     isStoreAhead: (id) => this.storesAhead.has(id),
     lackOfRoom: () => undefined,
-    progressOf: () => 0,
+    progressOf: (id) => this.progress[id] ?? 0,
     storageOf: (id) => `${id}-disk`,
     isActive: (id) => !this.drained.has(id),
     isDecommissioning: (id) => this.leaving.has(id),
@@ -79,6 +80,19 @@ describe('a replica that moves', () => {
     expect(bench.asked).toEqual([['confirm', -1, 0, level]]);
     bench.confirmLast();
     expect(bench.tend(map)).toEqual(placed('a', ['b', 'd'], { epoch: 7 }));
+  });
+
+  test.each([
+    [{}, 'replica'],
+    [{ b: 9, c: 9, d: 9 }, 'replica'],
+    [{ b: 9 }, 'quorum'],
+    [{ d: 9 }, 'quorum'],
+    [{ b: 9, d: 9, f: 9 }, 'quorum'],
+  ])('with three of six replicas failed and the progress %j, a removal waits for %s', (progress, level) => {
+    const bench = Object.assign(new Bench(), { progress });
+    bench.dead.add('d').add('e').add('f');
+    bench.tend(mapOf([...'abcdef'], [placed('a', [...'bcdef'])]));
+    expect(bench.asked).toEqual([['confirm', -1, 0, level]]);
   });
 
   test('does not count if another disk or an earlier epoch reported it ready', () => {

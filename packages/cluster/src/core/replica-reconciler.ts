@@ -395,15 +395,19 @@ export class ReplicaReconciler {
   }
 
   /**
-   * Whether two of four replicas have failed, such as both ends of a move. No quorum can confirm anything then. But the other two
-   * are a majority of three, so it is enough that they have every entry.
+   * Whether half of the replicas have failed, such as both ends of a move. No quorum can confirm anything then. But the others
+   * are a majority without one of the failed, so it is enough that such a majority has every entry.
    */
   #regainsMajorityWithout(gone: NodeId, partition: number, { followers }: PartitionPlacement): boolean {
     const { isAlive, follows, progressOf } = this.#ports;
-    const [live, ...more] = followers.filter((id) => isAlive(id));
-    if (followers.length !== 3 || live === undefined || live === gone || more.length > 0) return false;
-    // The confirmation may have come from the follower that goes.
-    return follows(live, partition) && progressOf(live, partition) >= progressOf(gone, partition);
+    const live = followers.filter((id) => isAlive(id));
+    if (live.length === 0 || followers.length !== 2 * live.length + 1 || live.includes(gone)) return false;
+    // The confirmation may have come from any follower, also from the one that goes.
+    const furthest = Math.max(...followers.map((id) => progressOf(id, partition)));
+    const complete = followers.filter((id) => id !== gone && progressOf(id, partition) === furthest);
+    const isCurrent = (id: NodeId): boolean =>
+      follows(id, partition) && progressOf(id, partition) >= progressOf(gone, partition);
+    return live.every(isCurrent) && complete.length >= live.length;
   }
 
   /** A node that is only restarting may have the only other copy of an acknowledged entry. */
