@@ -174,6 +174,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       coordinator: this.#coordinator,
       neighbours: this.#neighbours,
       outbox: this.#outbox,
+      mayBeExcluded: () => start.mayBeExcluded?.() === true,
       mapOutdated: (version, now) => this.#source.outdatedBy(version, now),
       validUntil: (validUntil, now) => this.#replicas.handle({ kind: 'lease', validUntil }, now),
     });
@@ -637,7 +638,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       return this.#steppingDown.handAllOver(this.#map, now);
     if (!this.#neighbours.isInRoster || this.#neighbours.areVotersGone(now)) this.#source.askOthers(now);
     if (this.#state?.previousVoters !== undefined) this.#source.settleVoters(now);
-    if (this.#state && this.#lease.awaitsVoters) this.#lease.ask(this.#state, now);
+    if (this.#state && (this.#lease.awaitsVoters || this.#lease.awaitsRoster)) this.#lease.ask(this.#state, now);
     const silentAt = this.#signs.update(this.#map, now);
     if (silentAt !== undefined && silentAt < this.#ticks.next) this.#ticks.dueAt(silentAt);
     this.#neighbours.watch(now);
@@ -648,7 +649,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (this.#neighbours.isInRoster && !this.#neighbours.isActive(this.#id)) reconciler.drain(this.#map, now);
     if (this.#leaves.drainsUntil) reconciler.handAllOver(this.#map, this.#leaves.drainsUntil, now);
     if (!this.#writer.isReady(now)) return;
-    const asked = this.#turns.awaitsRenewals(now) ? undefined : this.#commands.next(this.#map);
+    const asked =
+      this.#lease.awaitsRoster || this.#turns.awaitsRenewals(now) ? undefined : this.#commands.next(this.#map);
     if (asked) return this.#writer.change(asked, undefined, now, (outcome) => this.#commands.changeFinished(outcome));
     if (!this.#room.mayChange(this.#map)) return;
     this.#source.renewStaleVote(now);

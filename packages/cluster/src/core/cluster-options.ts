@@ -22,6 +22,8 @@ export interface ClusterCoreStart {
   readonly minorityMode?: boolean;
   /** Whether this node has acknowledged writes that are in no log yet. @default it has none */
   readonly hasUnsent?: () => boolean;
+  /** Whether another node has yet to say if it has recovered the cluster without this one. @default false @internal */
+  readonly mayBeExcluded?: () => boolean;
 }
 
 /** Timing of a cluster node, and the policies of a new cluster. */
@@ -45,6 +47,8 @@ export interface ClusterCoreOptions {
   readonly expectsNoOthers?: boolean;
   /** Whether it is set up as one of three or more. It then has no probation as the third node of a cluster that was one. @default false */
   readonly expectsCluster?: boolean;
+  /** Whether one node leads all partitions while every node holds all of them. @default false @internal */
+  readonly gathersPrimaries?: boolean;
   /** What becomes of an absent node when another one joins. @default 'await' */
   readonly absentNodes?: 'await' | 'replace' | 'forget';
   /** How long the bootstrapping node waits for the expected nodes. @default 5_000 */
@@ -68,6 +72,7 @@ export function resolveCoreOptions(options: ClusterCoreOptions): Required<Cluste
     probationMs: 60_000,
     expectsNoOthers: false,
     expectsCluster: false,
+    gathersPrimaries: false,
     absentNodes: 'await' as const,
     bootstrapWaitMs: 5_000,
     formats: readableFormats,

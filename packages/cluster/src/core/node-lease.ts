@@ -13,6 +13,7 @@ interface NodeLeasePorts {
   readonly coordinator: Pick<Coordinator, 'askLease' | 'release'>;
   readonly neighbours: Pick<NodeDirectory, 'isInRoster' | 'isLost'>;
   readonly outbox: Outbox;
+  mayBeExcluded(): boolean;
   /** A voter has accepted a newer map than this node knows. */
   mapOutdated(version: number, now: Instant): void;
   /** Tells replication when the lease ends. */
@@ -26,6 +27,7 @@ export class NodeLease {
   /** Whether this node waits with its first lease, because the cluster is about to go from one voter to three. */
   #awaitsVoters = true;
   #awaitsVotersSince: Instant | undefined;
+  #awaitsRoster = true;
   /** End of the lease, as last reported to replication. */
   #told: Instant | undefined;
 
@@ -36,6 +38,10 @@ export class NodeLease {
 
   get awaitsVoters(): boolean {
     return this.#awaitsVoters;
+  }
+  /** Whether the first lease waits, because a node of the roster may have recovered the cluster without this one. */
+  get awaitsRoster(): boolean {
+    return this.#awaitsRoster;
   }
   get nextWake(): Instant | undefined {
     return this.#holder.nextWake();
@@ -67,8 +73,9 @@ export class NodeLease {
     this.#awaitsVoters &&=
       msBetween((this.#awaitsVotersSince ??= now), now) < firstVotersMsMax &&
       outgrowsOneVoter(state, (id) => !neighbours.isLost(id, now));
+    this.#awaitsRoster &&= this.#ports.mayBeExcluded();
     // If the roster names another disk for this node, the node must not act for the replicas of that disk.
-    if (this.#awaitsVoters || !neighbours.isInRoster) return;
+    if (this.#awaitsVoters || this.#awaitsRoster || !neighbours.isInRoster) return;
     this.handle({ kind: 'map-learned', mapEpoch: state.version, electorate: state, mayWait }, now);
   }
 

@@ -191,8 +191,10 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     this.#writes = new PrimaryWrites(this, parts, this.#clock, workingCore);
     this.#network = new PeerNetwork(options, {
       isNew: state.isNew,
+      wasRecovered: () => this.recovery.member?.wasRecovered() === true,
       isReplicating: () => this.#running !== undefined,
-      clusterId: () => (this.#running ? this.#admission.clusterId : this.#admission.rumour?.clusterId),
+      clusterId: () =>
+        this.#running ? this.#admission.clusterId : (this.#admission.rumour ?? this.recovery.member)?.clusterId,
       map: () => this.map(),
       dispatch: (event) => this.#dispatch(event),
       onRumour: (bytes) => this.#admission.rumour?.received(bytes),
@@ -373,7 +375,13 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     const core = new ClusterCore(
       random.fork('cluster'),
       crc32,
-      { ...stored, now: this.#clock.now(), card: this.#card, minorityMode: this.#isInMinorityMode },
+      {
+        ...stored,
+        now: this.#clock.now(),
+        card: this.#card,
+        minorityMode: this.#isInMinorityMode,
+        mayBeExcluded: () => this.recovery.member?.mayBeExcluded() === true,
+      },
       {
         founding,
         replication,

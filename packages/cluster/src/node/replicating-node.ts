@@ -251,13 +251,18 @@ export class ReplicatingNode {
    * @throws EngramError `address_in_use`, `id_conflict` when another process runs under the id of this node
    */
   async listen(answer: CallHandler): Promise<void> {
+    // The check takes seconds if the seeds are lost. A recovery must find this node meanwhile, or it gives it up too.
+    const port = await this.#openPort(this.#listenPeers, answer);
     await this.peers.checkIdIsUnique();
-    return this.listenAt(this.#listenPeers, answer);
+    return this.#announce(port);
   }
 
   /** `listen` after the id was checked. @internal */
   async listenAt(listenPeers: string, answer: CallHandler): Promise<void> {
-    const { log, membership } = this.#settings;
+    return this.#announce(await this.#openPort(listenPeers, answer));
+  }
+
+  async #openPort(listenPeers: string, answer: CallHandler): Promise<number> {
     this.driver.answerForwarded({ answer, stopping: this.#stopping.signal });
     const { port, close } = await this.#host
       .listen(listenPeers, (connection, from, certified) => this.driver.links.accept(connection, from, certified))
@@ -265,6 +270,11 @@ export class ReplicatingNode {
         throw new EngramError('address_in_use', `Cannot listen on ${listenPeers}: ${cause.message}`, { cause });
       });
     this.#stopListening = close;
+    return port;
+  }
+
+  async #announce(port: number): Promise<void> {
+    const { log, membership } = this.#settings;
     const { address } = this;
     await this.peers.announce({
       grpc: `${address.slice(0, address.lastIndexOf(':'))}:${port}`,

@@ -48,3 +48,43 @@ test('a voter that has come back from an older disk recovers with the one that h
   expect(await world.recover(sound, { timeoutMs: 20_000 })).toMatchObject({ lostNodes: [lost.id], values: 'behind' });
   await world.expectWorking();
 });
+
+/** The third node is no seed. */
+async function grownToThree() {
+  const world = await RecoveryWorld.formed(1, 2, { preset: 'fast', policies: { partitions: 1 } });
+  world.addNode();
+  await world.expectWorking(world.nodes);
+  await world.run(1_000);
+  return world;
+}
+
+test('lost nodes that restart together acknowledge nothing, however slowly the recovered one responds', async () => {
+  const world = await grownToThree();
+  const [lost, survivor] = [world.nodes.slice(0, 2), world.nodes[2]];
+  for (const node of lost) node.kill();
+  survivor.restart();
+  await world.run(7_000);
+  await world.recover(survivor);
+  for (const node of lost) node.restart();
+  survivor.pause(1_000);
+  await world.run(1);
+  expect(await world.run(900, () => lost.every(({ node }) => node))).toBe(true);
+  const calls = lost.flatMap((node) => [
+    world.write(node, keys[0]),
+    world.takeToken(node),
+    node.within((handle) => handle.value('flag').compareAndSet(undefined, true)),
+  ]);
+  for (const outcome of await world.settle(Promise.allSettled(calls))) expect(outcome).toHaveProperty('reason.code');
+  expect(world.running.map(({ id }) => id)).toEqual([survivor.id]);
+});
+
+test('a node that still waits for its lost seeds is not given up', async () => {
+  const world = await grownToThree();
+  const [lost, starting, caller] = world.nodes;
+  for (const node of [lost, starting]) node.kill('power');
+  await world.run(7_000);
+  starting.restart();
+  await world.run(500);
+  expect(starting.node === undefined).toBe(true);
+  expect((await world.recover(caller)).survivors).toEqual([starting.id, caller.id]);
+});

@@ -138,6 +138,8 @@ export interface MapContent {
   readonly format?: ClusterFormat;
   /** The most replicas that all partitions have had at one time. Absent for one, and stored only together with `format`. */
   readonly copiesReached?: number;
+  /** The last nodes that were dropped in their absence, and may return with their disks. Stored only together with `format`. */
+  readonly forgotten?: readonly RosterNode[];
   /** One placement for each partition, by partition number. The length is fixed when the cluster is initialised. */
   readonly table: readonly PartitionPlacement[];
 }
@@ -196,6 +198,7 @@ export function contentOf({
   values,
   format,
   copiesReached,
+  forgotten,
   table,
 }: MapContent): MapContent {
   return {
@@ -207,6 +210,7 @@ export function contentOf({
     ...(values && { values }),
     ...(format && { format }),
     ...(copiesReached !== undefined && { copiesReached }),
+    ...(forgotten && { forgotten }),
     table,
   };
 }

@@ -28,8 +28,8 @@ import type { ValueCodec } from './register-codec.js';
 
 /**
  * Encodes a cluster map as a msgpack array: format version, cluster id, policies, roster, removed nodes, other
- * referenced nodes, number of partitions, the table as one byte string, then the values, the format and `copiesReached` if there
- * are any. The table refers to nodes by their index in the roster and stores numbers with seven bits per byte. A partition with
+ * referenced nodes, number of partitions, the table as one byte string, then the values, the format, `copiesReached` and forgotten
+ * nodes if there are any. The table refers to nodes by their index in the roster and stores numbers with seven bits per byte. A partition with
  * three replicas takes five or six bytes.
  */
 export const clusterMapCodec: ValueCodec<MapContent> = Object.freeze({ encode: encodeMap, decode: decodeMap });
@@ -54,6 +54,7 @@ function encodeMap({
   values,
   format,
   copiesReached,
+  forgotten,
   table,
 }: MapContent): Uint8Array {
   const labels = roster.flatMap(({ storageId, zone, rack, addresses }) => [
@@ -97,7 +98,8 @@ function encodeMap({
     new Uint8Array(bytes),
     ...(values || format ? [Object.entries(values ?? {})] : []),
     ...(format ? [[format.number, format.release]] : []),
-    ...(format && copiesReached !== undefined ? [copiesReached] : []),
+    ...(format && (copiesReached !== undefined || forgotten) ? [copiesReached ?? 0] : []),
+    ...(format && forgotten ? [forgotten.map(nodeItems)] : []),
   ]);
 }
 
@@ -120,7 +122,7 @@ export function mapBytesProblem(bytes: Uint8Array): string | undefined {
 /** Decodes a map without checking its consistency. */
 function readMap(bytes: Uint8Array): MapContent | undefined {
   const items = unpackPlain(bytes, depthMax);
-  if (items === undefined || items.length < 8 || items.length > 11 || items[0] !== mapVersion) return undefined;
+  if (items === undefined || items.length < 8 || items.length > 12 || items[0] !== mapVersion) return undefined;
   const [
     ,
     clusterId,
@@ -132,9 +134,12 @@ function readMap(bytes: Uint8Array): MapContent | undefined {
     tableBytes,
     valueItems,
     formatItems,
-    copiesReached,
+    copiesReached = 0,
+    forgottenItems = [],
   ] = items;
-  if (copiesReached !== undefined && !isCount(copiesReached, 1, replicasMax)) return undefined;
+  if (!isCount(copiesReached, 0, replicasMax) || !Array.isArray(forgottenItems)) return undefined;
+  const forgotten = (forgottenItems as unknown[]).map(nodeOf);
+  if (forgotten.length > removedMax || !forgotten.every((node) => node !== undefined)) return undefined;
   if (
     !isClusterId(clusterId) ||
     !Array.isArray(rosterItems) ||
@@ -162,7 +167,8 @@ function readMap(bytes: Uint8Array): MapContent | undefined {
       ...(movesPaused && { movesPaused }),
       ...(Object.keys(values).length > 0 && { values }),
       ...(format && { format }),
-      ...(copiesReached !== undefined && { copiesReached }),
+      ...(copiesReached > 0 && { copiesReached }),
+      ...(forgotten.length > 0 && { forgotten }),
       table,
     }
   );

@@ -1,10 +1,11 @@
 import { msBetween, type Instant, type NodeId } from '@engram/kernel';
-import { contentOf, replicasOf, type ClusterMap, type MapContent, type RosterNode } from '@engram/placement/core';
+import { replicasOf, type ClusterMap, type MapContent, type RosterNode } from '@engram/placement/core';
 import { withoutDecommissioned } from '../admin-commands.js';
 import type { NodeInfo } from '../cluster-messages.js';
 import { startupGraceMs } from '../node-directory.js';
 import { Attendance, type AttendancePorts } from './attendance.js';
 import { Departure, type DeparturePorts, type LeaveOutcome, type LeavePlan } from './departure.js';
+import { withoutNodes } from './forgotten.js';
 import { assertLeaveStep } from './invariants.js';
 import { holdersIn, isVacating, markOf, stillVacating, withMark } from './leave-marks.js';
 import { hasOnlyGrown } from './newcomers.js';
@@ -190,7 +191,7 @@ export class Leaves {
     if (!map.roster.some(isGone) || !isInCharge(map) || vacating.some(({ id }) => neighbours.isCountedOn(id)))
       return undefined;
     const holders = holdersIn(map);
-    const roster = map.roster.filter((node) => !isGone(node) || node.state !== 'active' || holders.has(node.id));
-    return roster.length < map.roster.length ? { ...contentOf(map), roster } : undefined;
+    const gone = map.roster.filter((node) => isGone(node) && node.state === 'active' && !holders.has(node.id));
+    return gone.length > 0 ? withoutNodes(map, gone) : undefined;
   }
 }

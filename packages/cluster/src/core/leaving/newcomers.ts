@@ -15,7 +15,7 @@ import {
 } from '@engram/placement/core';
 import { isVacating, stillVacating } from './leave-marks.js';
 
-/** From this format on, the map has `probation`, `copiesReached` and the marks `making-way` and `returns`. */
+/** From this format on, the map has `probation`, `copiesReached`, `forgotten` and the marks `making-way` and `returns`. */
 const probationFormat = 5;
 const nobody: ReadonlySet<NodeId> = new Set();
 

@@ -2,6 +2,7 @@ import { EngramError, growingMax, isNodeId, nowMs, type Log, type NodeId } from 
 import { sleep } from '@engram/kernel/node';
 import type { Accepted, MapContent } from '@engram/placement/core';
 import type { SwimMember } from '@engram/swim';
+import { forgottenIn } from '../../core/leaving/forgotten.js';
 import { EraReservation, meetEra } from '../../core/recovery/eras.js';
 import { hasDisk, type Attempt, type Losses, type Survey } from '../../core/recovery/survey.js';
 import { answerPeers } from '../calls/peer-calls.js';
@@ -44,6 +45,7 @@ export class RecoveryMember {
   #latest: { readonly attempt: Attempt; readonly untilMs: number } | undefined;
   #entering: Promise<void> | undefined;
   #isMeeting = false;
+  #hasMetRoster = false;
   #isExcluded = false;
 
   constructor(parts: RecoveryParts) {
@@ -56,6 +58,11 @@ export class RecoveryMember {
     const { host, node, directory } = this.parts;
     this.#era = await readEra(directory, host.files, () => node.driver.recovery.storedVote()?.state.version ?? 0);
     node.membership.era = this.#era;
+    node.driver.recovery.member = {
+      clusterId: node.membership.formation().clusterId,
+      wasRecovered: () => this.#era > 0,
+      mayBeExcluded: () => !this.#hasMetRoster && this.#strangers().length > 0,
+    };
     node.driver.links.admitOnly((peer) => this.#admits(peer));
     node.peers.observe({ onMembers: () => void this.#meetOtherEras() });
     void this.#meetRoster();
@@ -131,8 +138,9 @@ export class RecoveryMember {
 
   /** Eras only rise, so of two nodes the later one always refuses, however old its news of the other. */
   #admits(peer: NodeId): boolean {
-    if (this.#era === 0) return true;
     const { membership, driver } = this.parts.node;
+    if (!driver.core && driver.recovery.member?.clusterId !== undefined) return false;
+    if (this.#era === 0) return true;
     const metadata = membership.met.get(peer)?.metadata;
     if (metadata === undefined || metadata.era !== undefined) return metadata?.era === this.#era;
     // An earlier release knows no eras. It may run here after a rollback.
@@ -157,24 +165,50 @@ export class RecoveryMember {
     this.#isMeeting = false;
   }
 
-  /** Lost voters that restart together have a majority, and membership may take long to find the recovered nodes. */
+  /**
+   * Lost voters that restart together have a majority, and membership may take long to find the recovered nodes.
+   *
+   * Invariant: a node has no lease before it has called the strangers, or met a node with a lease, which has done so.
+   */
   async #meetRoster(): Promise<void> {
     const { node } = this.parts;
     while (!node.driver.map() && !node.isClosing) await node.driver.mapChanged(meetEveryMs);
     if (node.isClosing) return;
-    for (const { id: name } of node.driver.map()!.roster)
-      if (name !== node.id && !node.membership.met.has(name))
-        this.#meet({ name, generation: 0 }).catch(() => undefined);
+    const call = async (name: NodeId): Promise<void> => {
+      const other = await this.#meet({ name, generation: 0 }).catch(() => undefined);
+      this.#hasMetRoster ||= other?.era === this.#era && other.holdsLease && !other.isExcluded;
+    };
+    const [strangers, { roster, voters }] = [this.#strangers(), node.driver.map()!];
+    if (strangers.length > 0) {
+      const listed = strangers.filter((name) => roster.some(({ id }) => id === name));
+      const first = new Set([...listed, ...voters.map(({ id }) => id).filter((id) => id !== node.id)]);
+      await Promise.all([...first].map(call));
+      // Something else may have the address of a forgotten node by now, so it is called only if need be.
+      if (!this.#hasMetRoster) await Promise.all(strangers.filter((name) => !first.has(name)).map(call));
+    }
+    this.#hasMetRoster = true;
   }
 
-  async #meet({ name, generation }: Pick<Member, 'name' | 'generation'>): Promise<void> {
+  /** The present and forgotten nodes that membership does not show in the era of this one. */
+  #strangers(): readonly NodeId[] {
+    const { id: self, driver, membership } = this.parts.node;
+    const map = driver.map();
+    return (map ? [...map.roster, ...forgottenIn(map)] : []).flatMap(({ id }) => {
+      const metadata = membership.met.get(id)?.metadata;
+      return id === self || (metadata && (metadata.era ?? this.#era) === this.#era) ? [] : id;
+    });
+  }
+
+  async #meet({ name, generation }: Pick<Member, 'name' | 'generation'>): Promise<Survey> {
     const other = await this.survey(name);
     if (other.isExcluded) this.#excluded.set(name, generation);
     const verdict = meetEra(this.#ownSurvey(), other);
-    if (verdict.kind === 'enter') return void (await this.enter(this.#era, other.era, verdict.vote));
-    if (verdict.kind === 'stay') return;
-    this.#isExcluded = true;
-    this.parts.node.driver.recovery.stop(excludedReason);
+    if (verdict.kind === 'enter') await this.enter(this.#era, other.era, verdict.vote);
+    if (verdict.kind === 'stop') {
+      this.#isExcluded = true;
+      this.parts.node.driver.recovery.stop(excludedReason);
+    }
+    return other;
   }
 
   #reserve(by: NodeId, from: number, era: number): boolean {

@@ -5,6 +5,13 @@ import type { BootstrapPolicies, ClusterEvent } from '../../core/index.js';
 /** What a recovery needs from the driver of a node. */
 export interface RecoveryPorts {
   readonly founding: BootstrapPolicies;
+  /** Set by a node that takes part in recoveries, before it listens. */
+  member?: {
+    /** The cluster that its disk names. It answers surveys under that id before it replicates. */
+    readonly clusterId: ClusterId | undefined;
+    wasRecovered(): boolean;
+    mayBeExcluded(): boolean;
+  };
   /** The cluster that the node belongs to, or has only heard of. */
   clusterId(): ClusterId | undefined;
   /** Lets the node join the cluster that it has heard of, without waiting for its map. */

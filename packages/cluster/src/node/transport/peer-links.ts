@@ -459,7 +459,8 @@ export class PeerLinks {
   #listenerOf(channel: FrameChannel, peer: NodeId, frames: FrameStream): FrameListener {
     switch (channel) {
       case 'replication':
-        if (!this.#admits(peer)) throw new EngramError('not_ready', `${peer} is not part of the recovered cluster.`);
+        if (!this.#admits(peer))
+          throw new EngramError('not_ready', `This node is starting, or ${peer} has missed a recovery.`);
         return this.#listener('accepted', peer, () => frames);
       case 'register': {
         const source = { peer, frames };

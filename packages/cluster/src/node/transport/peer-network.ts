@@ -10,6 +10,7 @@ interface LocalNode {
   /** Whether it has started with an empty disk. */
   readonly isNew: boolean;
   isReplicating(): boolean;
+  wasRecovered(): boolean;
   clusterId(): ClusterId | undefined;
   map(): ClusterMap | undefined;
   dispatch(event: ClusterEvent): void;
@@ -104,7 +105,10 @@ export class PeerNetwork {
   }
 
   addressOf(node: NodeId, purpose: 'grpc' | 'http'): string | undefined {
-    return this.#addresses.of(node, purpose);
+    return (
+      this.#addresses.of(node, purpose) ??
+      this.#local.map()?.forgotten?.find(({ id }) => id === node)?.addresses[purpose]
+    );
   }
 
   /** Sets who answers the methods that `answerCall` has not named. */
@@ -121,11 +125,12 @@ export class PeerNetwork {
 
   /**
    * Without a map, members cannot be told from strangers, so every node is expected. The voters must confirm what
-   * such a node claims.
+   * such a node claims. After a recovery, lost nodes that this one has never known must be able to learn of it.
    */
   #isExpected(node: NodeId): boolean {
     const map = this.#local.map();
-    return map === undefined || map.roster.some(({ id }) => id === node) || this.#seen.some(({ id }) => id === node);
+    if (map === undefined || this.#local.wasRecovered()) return true;
+    return map.roster.some(({ id }) => id === node) || this.#seen.some(({ id }) => id === node);
   }
 
   #replicate(event: ReplicationInput): void {
