@@ -72,7 +72,7 @@ test('lost nodes that restart together acknowledge nothing, however slowly the r
   const calls = lost.flatMap((node) => [
     world.write(node, keys[0]),
     world.takeToken(node),
-    node.within((handle) => handle.value('flag').compareAndSet(undefined, true)),
+    node.within((handle) => handle.value('flag').change(() => true)),
   ]);
   for (const outcome of await world.settle(Promise.allSettled(calls))) expect(outcome).toHaveProperty('reason.code');
   expect(world.running.map(({ id }) => id)).toEqual([survivor.id]);
