@@ -58,9 +58,12 @@ async function grownToThree() {
   return world;
 }
 
-test('lost nodes that restart together acknowledge nothing, however slowly the recovered one responds', async () => {
+test('lost nodes that restart together acknowledge nothing, even if they had replaced the recovered one', async () => {
   const world = await grownToThree();
-  const [lost, survivor] = [world.nodes.slice(0, 2), world.nodes[2]];
+  const survivor = world.nodes[2];
+  survivor.kill();
+  const lost = [...world.nodes.slice(0, 2), world.addNode()];
+  expect(await world.run(30_000, () => !lost[0].node.driver.map().roster.some(({ id }) => id === 'n3'))).toBe(true);
   for (const node of lost) node.kill();
   survivor.restart();
   await world.run(7_000);
