@@ -31,7 +31,7 @@ const hurriedPlanEveryMs = 150;
 /** How long membership must be unchanged before missing replicas are created. Balance waits for `stabilizationMs`. */
 const missingCalmMs = 1_000;
 
-type DutyOptions = Required<Pick<ClusterCoreOptions, 'founding' | 'lostMs' | 'stabilizationMs'>>;
+type DutyOptions = Required<Pick<ClusterCoreOptions, 'founding' | 'lostMs' | 'stabilizationMs' | 'gathersPrimaries'>>;
 
 interface DutyPorts {
   readonly id: NodeId;
@@ -161,7 +161,7 @@ export class ControllerDuties {
 
   #planMoves(map: ClusterMap, isLost: (node: NodeId) => boolean, now: Instant): void {
     const { neighbours, writer } = this.#ports;
-    const { stabilizationMs, founding } = this.#options;
+    const { stabilizationMs, founding, gathersPrimaries } = this.#options;
     const isThere = (id: NodeId): boolean => this.#canStore(id);
     const standingOf = (id: NodeId): TargetStanding | undefined => this.#standingOf(id, now);
     // While a node is being decommissioned, or newcomers must give replicas up, moves do not wait for stable membership.
@@ -187,6 +187,7 @@ export class ControllerDuties {
     const { content, handOvers } = nextMoves(map, isThere, map.policies.strategy ?? founding.strategy, {
       missingOnly: !mayBalance,
       leaversOnly: isHurried,
+      gathersPrimaries,
       isLost,
       standingOf,
     });

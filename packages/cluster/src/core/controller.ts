@@ -15,6 +15,7 @@ import {
   type Voter,
 } from '@engram/placement/core';
 import type { NodeInfo } from './cluster-messages.js';
+import { gatheredPrimaries } from './gathered-primaries.js';
 import { isRemoved } from './admin-commands.js';
 import { caretakersOf, isKeptOutside } from './coordinator.js';
 import { addOldFields, withCurrentFields } from './deprecated-fields.js';
@@ -195,6 +196,8 @@ export interface MoveLimits {
   readonly missingOnly?: boolean;
   /** Leaves primaries where they are, for those of leaving nodes hand over by themselves. @default false @internal */
   readonly leaversOnly?: boolean;
+  /** As in `ClusterCoreOptions`. @default false @internal */
+  readonly gathersPrimaries?: boolean;
   /** Nodes that have been unreachable for long. Their replicas are created on other nodes. @default none */
   readonly isLost?: (node: NodeId) => boolean;
   /** Undefined for a node that takes any replica. @default undefined for all */
@@ -289,7 +292,8 @@ export function nextMoves(
     if (kind !== 'balance') free.repair--;
     if (kind === 'soundRepair') free.soundRepair--;
   }
-  for (const { partition, from, to } of missingOnly || limits.leaversOnly ? [] : preview.primaries) {
+  const primaries = (limits.gathersPrimaries && gatheredPrimaries(map, targets, mayLead)) || preview.primaries;
+  for (const { partition, from, to } of missingOnly || limits.leaversOnly ? [] : primaries) {
     const placement = table[partition] as PartitionPlacement;
     if (handOvers.length >= handOversMax) break;
     if (

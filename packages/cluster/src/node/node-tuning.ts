@@ -28,7 +28,10 @@ export interface NodeTuning {
   readonly audience?: Audience;
   readonly replication?: ReplicationOptions;
   readonly log?: LogOptions;
-  readonly core?: Pick<ClusterCoreOptions, 'stabilizationMs' | 'lostMs' | 'probationMs' | 'absentNodes'>;
+  readonly core?: Pick<
+    ClusterCoreOptions,
+    'stabilizationMs' | 'lostMs' | 'probationMs' | 'absentNodes' | 'gathersPrimaries'
+  >;
   /** How often the state is written to disk and the log truncated, in milliseconds. @default as the log grows */
   readonly checkpointEveryMs?: number;
   /** The formats of a cluster that the node reads. @default those of this release */

@@ -45,6 +45,7 @@ export class Link {
   /** Undefined until the node has responded, and once the link is closed. */
   view: View | undefined;
   readonly #stream: ByteStream;
+  readonly #batcher: FrameBatcher;
   /** By id. A request gets one response, after which its id is free. */
   readonly #requests: (OpenRequest | undefined)[] = [];
   readonly #freeIds: number[] = [];
@@ -56,6 +57,7 @@ export class Link {
 
   constructor(stream: ByteStream, { clock, secrets, batcher }: LinkPorts, listener: LinkListener) {
     this.#stream = stream;
+    this.#batcher = batcher;
     this.#listener = listener;
     this.#stopTicking = every(clock, tickMs, () => this.#tick());
     greetNode(stream, secrets).then(
@@ -79,10 +81,11 @@ export class Link {
     decode: (body: Buffer) => Result,
   ): Promise<Result> {
     return new Promise((resolve, reject) => {
+      const isAlone = this.#isIdle && this.#batcher.isQuiet;
       const id = this.#freeIds.pop() ?? this.#requests.length;
       this.#idleTicks = 0;
       this.#requests[id] = { isWrite, decode, resolve, reject };
-      this.#channel!.send({ kind, id, body });
+      this.#channel!.send({ kind, id, body }, isAlone);
     });
   }
 

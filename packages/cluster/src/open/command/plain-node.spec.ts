@@ -37,7 +37,7 @@ test.each([
   const { lines, stop } = running(async () =>
     typeof answers[0] === 'string' ? failure(answers.shift()) : (answers.shift() ?? new Promise(() => {})),
   );
-  await vi.advanceTimersByTimeAsync(6_000);
+  await vi.advanceTimersByTimeAsync(30_000);
   expect([await stop(), lines.join(), answers]).toEqual([outcome, expect.stringMatching(words), []]);
 });
 

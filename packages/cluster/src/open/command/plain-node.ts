@@ -6,7 +6,8 @@ import { sleep, systemClock, unlessAborted } from '@engram/kernel/node';
 import type { Client } from '../client/client.js';
 import type { NodeStatus } from '../protocol/messages.js';
 
-const checkEveryMs = 1_000;
+/** A status visits every partition, so a node that runs is asked less often. */
+const checkEveryMs = { waiting: 1_000, running: 5_000 };
 
 const gauges: readonly (readonly [name: string, help: string, read: (status: NodeStatus) => number | boolean])[] = [
   ['ready', 'Whether this node has joined and caught up.', ({ metrics }) => metrics.isReady],
@@ -57,8 +58,10 @@ export async function runPlainNode(client: Client, http: string | undefined, log
   });
   if (address) await once(server.listen(address), 'listening');
   for (const name of stopSignals()) process.once(name, () => stopping.abort());
+  let wasReady = false;
+  const pauseMs = (): number => checkEveryMs[wasReady && client.metrics().holdsNode ? 'running' : 'waiting'];
   try {
-    for (let wasReady = false; !signal.aborted; await sleep(systemClock, checkEveryMs, signal)) {
+    for (; !signal.aborted; await sleep(systemClock, pauseMs(), signal)) {
       const status = await unlessAborted(client.ask({ method: 'status' }), signal).catch((error: EngramError) => {
         if (!signal.aborted && !error.retryable) throw error;
       });

@@ -80,6 +80,7 @@ async function startAt(
     node = await startClusterNodeOn(host, options, undefined, {
       version: servingVersion,
       audience: 'service',
+      core: { gathersPrimaries: true },
       beforeListen: (parts) => (service = new NodeService(parts, host, partitions, peers !== undefined)),
     });
     node.on('failed', ({ reason }) => log.error({ directory }, `the node of this process has failed: ${reason}`));

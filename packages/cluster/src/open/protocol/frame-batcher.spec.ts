@@ -23,3 +23,14 @@ test.each([
     else ms += +step;
   expect([written, due]).toEqual([expected, []]);
 });
+
+test('a process is quiet from a batch of one frame until the next frame waits', () => {
+  const [due, seen] = [[], []];
+  const batcher = new FrameBatcher({ now: () => 0, soon: (run) => due.push(run) });
+  for (const step of 'a.aa.a.') {
+    if (step === 'a') batcher.add(() => undefined);
+    else while (due.length > 0) due.shift()();
+    seen.push(Number(batcher.isQuiet));
+  }
+  expect(seen.join('')).toBe('0100001');
+});

@@ -11,9 +11,15 @@ export class FrameBatcher {
   readonly #clock: Clock;
   #flushes: (() => void)[] = [];
   #frames = 0;
+  #lastFrames = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
+  }
+
+  /** Whether the last wait for further frames has brought none. */
+  get isQuiet(): boolean {
+    return this.#frames === 0 && this.#lastFrames === 1;
   }
 
   /** Takes note of one more frame. */
@@ -29,6 +35,7 @@ export class FrameBatcher {
         return this.#afterTurn(turn + 1, dueAtMs);
       const flushes = this.#flushes;
       this.#flushes = [];
+      this.#lastFrames = this.#frames;
       this.#frames = 0;
       for (const flush of flushes) flush();
     });

@@ -1,0 +1,22 @@
+import type { NodeId } from '@engram/kernel';
+import type { ClusterMap, TargetPlacement } from '@engram/placement/core';
+
+/**
+ * The handovers that make one node the primary of every partition. Undefined unless every node with a replica has them all.
+ *
+ * Each of these nodes does every write anyway. With one primary, the calls of a client share packets, and writes share syncs.
+ * The node that leads the most partitions gets the rest, so none of its own moves, and a node that returns takes none back.
+ */
+export function gatheredPrimaries(
+  { table }: Pick<ClusterMap, 'table'>,
+  targets: readonly TargetPlacement[],
+  mayLead: (node: NodeId) => boolean,
+): readonly { readonly partition: number; readonly from: NodeId; readonly to: NodeId }[] | undefined {
+  const holders = new Set(targets.flatMap(({ primary, followers }) => [primary, ...followers]));
+  if (targets.some(({ followers }) => 1 + followers.length < holders.size)) return undefined;
+  const ledBy = (node: NodeId): number => table.filter(({ primary }) => primary === node).length;
+  // The plan gives no primary to a newcomer.
+  const planned = [...new Set(targets.map(({ primary }) => primary))].filter(mayLead).sort();
+  const [to] = planned.sort((a, b) => ledBy(b) - ledBy(a));
+  return to && table.flatMap(({ primary: from }, partition) => (from === to ? [] : { partition, from, to }));
+}
