@@ -18,13 +18,20 @@ interface System {
 type Figures = Record<'p50' | 'p99' | 'cpuMs' | 'perSecond', number>;
 
 const { values } = parseArgs({
-  options: { rounds: { type: 'string', default: '5' }, short: { type: 'boolean' }, isolated: { type: 'boolean' } },
+  options: {
+    rounds: { type: 'string', default: '5' },
+    warm: { type: 'string', default: '100000' },
+    short: { type: 'boolean' },
+    isolated: { type: 'boolean' },
+  },
 });
-const rounds = Number(values.rounds);
-if (!Number.isInteger(rounds) || rounds < 1) throw new Error('npm run bench -- pages [--rounds 5] [--short]');
+const [rounds, warmRequests] = [Number(values.rounds), Number(values.warm)];
+if (![rounds, warmRequests].every((count) => Number.isInteger(count) && count > 0))
+  throw new Error('npm run bench -- pages [--rounds 5] [--warm 100000] [--short]');
 const light: Visits = { forMs: 4_000, rate: 300 };
 /** Each measurement follows the same load, so that it has its full share of what a system does in the background. */
 const leadMs = 2_000;
+const warmTurn = { forMs: 20_000, requestsMax: 5_000 };
 
 if (values.isolated) {
   const lab = new Lab();
@@ -37,7 +44,7 @@ if (values.isolated) {
 
 async function run(lab: Lab): Promise<void> {
   console.log('| | Redis | three nodes | ÷ Redis | three clients | ÷ Redis |\n|---|--:|--:|--:|--:|--:|');
-  const systems = await startSystems(lab);
+  const systems = await startSystems(lab, warmRequests);
   await compare(systems, { forMs: 2_000 }, { 'requests a second, empty handlers': 'perSecond' });
   await compare(systems, light, {
     'p50 at 300 requests a second, ms': 'p50',
@@ -59,10 +66,10 @@ async function run(lab: Lab): Promise<void> {
   const library = join(lab.directory(), 'longer-syncs.so');
   execFileSync('cc', ['-shared', '-fPIC', '-o', library, join(import.meta.dirname, 'longer-syncs.c'), '-ldl']);
   lab.env = { LD_PRELOAD: library };
-  await compare(await startSystems(lab), light, { 'p50 with syncs 2 to 5 ms longer': 'p50' });
+  await compare(await startSystems(lab, warmRequests / 4), light, { 'p50 with syncs 2 to 5 ms longer': 'p50' });
 }
 
-async function startSystems(lab: Lab): Promise<readonly System[]> {
+async function startSystems(lab: Lab, requests: number): Promise<readonly System[]> {
   async function start(backendOf: () => Backend, servers: readonly ChildProcess[] = []): Promise<System> {
     const sites = [1, 2, 3].map(() => lab.start('site', backendOf()));
     return { sites, servers, visitors: new Visitors(await Promise.all(sites.map((site) => ask<number>(site)))) };
@@ -73,16 +80,18 @@ async function startSystems(lab: Lab): Promise<readonly System[]> {
     start(() => ({ ...peers, directory: lab.directory() })),
     start(() => plain.backend, plain.servers),
   ]);
-  for (const { visitors } of systems) {
-    await visitors.logIn();
-    await visitors.visit({ forMs: 40_000, requestsMax: 30_000 }, Random.fromSeed('warm'));
-  }
+  for (const { visitors } of systems) await visitors.logIn();
+  // They take turns here too, because V8 discards the compiled code of a process that waits for long.
+  for (let sent = 0; sent < requests; sent += warmTurn.requestsMax)
+    for (const { visitors } of systems) await visitors.visit(warmTurn, Random.fromSeed(`warm ${sent}`));
   return systems;
 }
 
 async function compare(systems: readonly System[], visits: Visits, rows: Record<string, keyof Figures>): Promise<void> {
   const runs = systems.map((): Figures[] => []);
-  for (let round = 0; round < rounds; round++)
+  // CPU time varies most, with the full garbage collections that fall into a round.
+  const count = Object.values(rows).includes('cpuMs') ? 2 * rounds + 1 : rounds;
+  for (let round = 0; round < count; round++)
     for (const [at, { sites, servers, visitors }] of systems.entries()) {
       await visitors.visit({ ...visits, forMs: leadMs }, Random.fromSeed(`lead ${round}`));
       const usedMs = cpuMsOf([...sites, ...servers]);
