@@ -2,6 +2,7 @@ import type { ClusterId, NodeId } from '@engram/kernel';
 import { checkMap, initialTable, type MapContent, type RosterNode } from '@engram/placement/core';
 import { formatInMap, formatStatus, type ReadableFormats } from './cluster-formats.js';
 import type { BootstrapPolicies, NodeInfo } from './cluster-messages.js';
+import { gatheredTable } from './gathered-primaries.js';
 import { knowsProbation, withCopiesReached } from './leaving/newcomers.js';
 
 /** The node that bootstraps a cluster, and what it knows. */
@@ -15,6 +16,7 @@ interface FirstMapOptions {
   readonly founding: BootstrapPolicies;
   readonly formats: ReadableFormats;
   readonly dataFormat?: number;
+  readonly gathersPrimaries?: boolean;
 }
 
 /**
@@ -26,14 +28,15 @@ interface FirstMapOptions {
 export function firstMap(
   clusterId: ClusterId,
   nodes: readonly NodeInfo[],
-  { founding, formats, dataFormat = 1 }: FirstMapOptions,
+  { founding, formats, dataFormat = 1, gathersPrimaries }: FirstMapOptions,
   self: BootstrapNode,
 ): MapContent {
   const roster: RosterNode[] = nodes
     .map((node) => ({ ...node, state: 'active' as const }))
     .sort((a, b) => (a.id < b.id ? -1 : 1));
   const { factor, ack, partition, partitions, strategy } = founding;
-  const table = initialTable(roster, partitions, { followersWanted: factor }, { strategy });
+  const spread = initialTable(roster, partitions, { followersWanted: factor }, { strategy });
+  const table = gathersPrimaries ? gatheredTable(spread, self.id) : spread;
   const { possible } = formatStatus({ roster }, (id) => self.newestFormatOf(id));
   const format = formatInMap(table.some((_, at) => self.hasEntries(at)) ? dataFormat : possible, formats);
   const isAlone = roster.length === 1;

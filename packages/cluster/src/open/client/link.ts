@@ -93,6 +93,13 @@ export class Link {
     return this.request('call', encodeJson(call), false, decodeJson<ResultOf<Made>>);
   }
 
+  /** Postpones the end of an idle link. */
+  keepOpen(): void {
+    if (this.#idleTicks < idleTicksMax / 2) return;
+    this.#idleTicks = 0;
+    this.#channel!.send(ping);
+  }
+
   close(why: Error): void {
     const [listener, node] = [this.#listener, this.view?.node];
     if (!listener) return;

@@ -179,7 +179,7 @@ test('a node that is no longer listed is forgotten, and its failure with it', as
 test.each([
   ['a call that another node forwards', (router) => router.linkTo('c'), 'b80 c80'],
   ['a call that waits', (router) => router.changed(10), 'b80 c80 x80'],
-  ['a direct call', (router) => router.linkTo('a'), ''],
+  ['a direct call', (router) => router.linkTo('a'), 'b80 c80'],
 ])('which addresses %s dials', async (_, act, expected) => {
   const { clock, router, dialed } = await clientOf({ a: {}, x: { node: 'a' } });
   await clock.pass(80);

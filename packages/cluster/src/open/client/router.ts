@@ -7,6 +7,7 @@ import { Connections, type ConnectionsPorts } from './connections.js';
 import type { Link } from './link.js';
 
 const warnAfterMs = 10_000;
+const keepLinksEveryMs = 5_000;
 
 /**
  * Sends each call of a client to its primary, or else to a node that forwards it. It follows the newest view among its links.
@@ -22,6 +23,7 @@ export class Router implements Primaries {
   /** The links that have that view. */
   #forwarders: readonly Link[] = [];
   #forwarded = 0;
+  #keepLinksAtMs = -Infinity;
   /** When an outage is reported. Infinity once it is. */
   #warnAtMs: number | undefined;
 
@@ -58,6 +60,7 @@ export class Router implements Primaries {
 
   /** @param primary What `primaryOf` has just returned. */
   linkTo(primary: NodeId): Link {
+    this.#keepLinks();
     const direct = this.connections.links.get(primary);
     if (direct) return direct;
     this.connections.dial(false);
@@ -108,6 +111,15 @@ export class Router implements Primaries {
     return this.connections.close();
   }
 
+  /** Invariant: a client that makes calls has a link to every node it can reach, because a failed primary names no successor. */
+  #keepLinks(): void {
+    const atMs = nowMs(this.#ports.devices.clock);
+    if (atMs < this.#keepLinksAtMs) return;
+    this.#keepLinksAtMs = atMs + keepLinksEveryMs;
+    this.connections.dial(false);
+    for (const link of this.connections.links.values()) link.keepOpen();
+  }
+
   #outage(): EngramError {
     const { devices, log } = this.#ports;
     this.connections.dial(true);
@@ -132,6 +144,7 @@ export class Router implements Primaries {
     this.#forwarders = links.filter(({ view }) => view!.version === newest);
     const view = (this.#view = this.#forwarders[0]?.view);
     if (view) this.#warnAtMs = undefined;
+    this.#keepLinksAtMs = -Infinity;
     if (view && earlier && view.version !== earlier.version)
       for (const partition of view.primaries.keys())
         if (primaryIn(view, partition) !== primaryIn(earlier, partition)) this.onPrimaryChanged?.(partition);

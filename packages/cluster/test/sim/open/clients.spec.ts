@@ -21,8 +21,6 @@ test('each increment counts once while every node loses power in turn, also behi
     world.add({ options: { peers: peers[1], key }, reachesOnly: peers[1] }),
   ];
   await world.ready();
-  // The primaries spread from the founder.
-  await world.run(12_000);
   let calls = 0;
   const burst = () =>
     clients.flatMap(({ cluster }) =>
@@ -42,6 +40,20 @@ test('each increment counts once while every node loses power in turn, also behi
   }
   const counts = await world.settle(Promise.all([...'abcdefgh'].map((name) => clients[0].cluster.store().get(name))));
   expect(new Set(counts)).toEqual(new Set([calls / 8]));
+});
+
+test('a client that calls only one primary keeps its other connections, until it makes no calls', async () => {
+  const world = new Processes(1, 0);
+  world.addNodes();
+  const { cluster } = world.add({ options: { peers: peers[0], key } });
+  await world.ready();
+  const connections = [];
+  for (const pauseMs of [35_000, 35_000, 62_000]) {
+    await world.settle(cluster.store().get('a'));
+    await world.run(pauseMs);
+    connections.push(cluster.metrics().connections);
+  }
+  expect(connections).toEqual([3, 3, 0]);
 });
 
 test('a write whose response is lost for good says that its outcome is unknown', async () => {
