@@ -252,7 +252,9 @@ export class ReplicatingNode {
    */
   async listen(answer: CallHandler): Promise<void> {
     // The check takes seconds if the seeds are lost. A recovery must find this node meanwhile, or it gives it up too.
-    const port = await this.#openPort(this.#listenPeers, answer);
+    const open = (address: string): Promise<number> => this.#openPort(address, answer);
+    const former = this.#formerAddress();
+    const port = await (former ? open(former).catch(() => open(this.#listenPeers)) : open(this.#listenPeers));
     await this.peers.checkIdIsUnique();
     return this.#announce(port);
   }
@@ -260,6 +262,14 @@ export class ReplicatingNode {
   /** `listen` after the id was checked. @internal */
   async listenAt(listenPeers: string, answer: CallHandler): Promise<void> {
     return this.#announce(await this.#openPort(listenPeers, answer));
+  }
+
+  /** With a free choice of ports, a voter prefers the one at which absent nodes will look for it. */
+  #formerAddress(): string | undefined {
+    if (!this.#listenPeers.endsWith(':0')) return undefined;
+    const known = this.driver.recovery.storedVote()?.state.value.roster.find(({ id }) => id === this.id);
+    const port = known?.addresses['grpc']?.split(':').at(-1);
+    return port && this.#listenPeers.slice(0, -1) + port;
   }
 
   async #openPort(listenPeers: string, answer: CallHandler): Promise<number> {

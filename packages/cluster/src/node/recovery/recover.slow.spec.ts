@@ -1,4 +1,5 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -25,6 +26,19 @@ async function start(id: string, options: Partial<ClusterNodeOptions> = {}, view
   running.push(node);
   return node;
 }
+
+test('a voter restarts on the port that lost nodes know, unless that is taken', async () => {
+  async function portOfOneRun() {
+    const node = await start('a', { expect: 1 });
+    await node.ready();
+    await node.close();
+    return Number(node.driver.card.addresses.grpc.split(':')[1]);
+  }
+  const port = await portOfOneRun();
+  expect(await portOfOneRun()).toBe(port);
+  const other = createServer().listen(port, '127.0.0.1');
+  expect(await portOfOneRun().finally(() => other.close())).not.toBe(port);
+});
 
 test('a survivor and a waiting node go on over real sockets, and a lost node that returns stays out', async () => {
   const a = await start('a', { expect: 3 });
