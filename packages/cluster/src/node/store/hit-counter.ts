@@ -1,8 +1,10 @@
-import { packNumber, sameExpiry, type Request, type Result } from '../../core/store/commands.js';
+import { packNumber, sameExpiry, type Command, type Request, type Result } from '../../core/store/commands.js';
 import type { Binary } from '../../core/store/rows.js';
 import { Tallies, type Tally, type Unsaved } from '../../core/store/tallies.js';
 import type { BatchWriter } from './batch-writer.js';
 import { requestOf } from './store-caller.js';
+
+const recentMax = 256;
 
 /** Counts the hits of rate limits in one epoch of a primary, and saves them in the background. */
 export class HitCounter {
@@ -10,6 +12,9 @@ export class HitCounter {
   readonly #writer: BatchWriter;
   readonly #caller: number;
   readonly #tallies = new Tallies();
+  /** A ring with the ids of the last hits. */
+  readonly #recent = new Float64Array(recentMax).fill(NaN);
+  #counted = 0;
   #writes = 0;
   #saving: Promise<unknown> | undefined;
 
@@ -20,8 +25,17 @@ export class HitCounter {
     this.#caller = caller;
   }
 
-  count(request: Request, now: number): Result {
-    return this.#tallies.count(request, this.#writer.replica.image.rows.get(request.key, now), now);
+  /** A hit that is repeated, because its connection was lost, only reads the count. */
+  count(command: Command, now: number): Result {
+    const row = this.#writer.replica.image.rows.get(command.key, now);
+    const id = command.caller + command.number;
+    if (command.number < -1 && this.#recent.includes(id)) {
+      const present = this.#tallies.count({ ...command, value: packNumber(0) }, row, now);
+      if (present.version > 0) return present;
+    }
+    const result = this.#tallies.count(command, row, now);
+    if (result.outcome === 'done') this.#recent[this.#counted++ % recentMax] = id;
+    return result;
   }
 
   /** Must precede another write of the key, which then finds the count in the row. */

@@ -9,6 +9,8 @@ export interface Call {
   readonly request: Request;
   readonly endsAtMs: number;
   deadline: Deadline | undefined;
+  /** For a command without a receipt. Each hit has its own, below -1, by which a primary notices a repetition. */
+  readonly number: number;
   isOver: boolean;
   resolve(response: Response): void;
   reject(error: unknown): void;

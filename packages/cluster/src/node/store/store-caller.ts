@@ -53,6 +53,7 @@ export class StoreCaller {
   readonly #queues = new Map<Binary, KeyQueue>();
   #openCalls = 0;
   #openBytes = 0;
+  #lastHit = -1;
 
   constructor(ports: CallerPorts) {
     this.#ports = ports;
@@ -104,7 +105,8 @@ export class StoreCaller {
       const endsAtMs = nowMs(host.clock) + timeoutMs;
       const writes = isWrite(request);
       const deadline = isDirect ? undefined : calls.add({ timeoutMs, late, isWrite: writes }, endsAtMs, reject);
-      const call = { request, endsAtMs, deadline, isOver: false, resolve, reject };
+      const number = isTally(request) ? --this.#lastHit : -1;
+      const call = { request, endsAtMs, deadline, number, isOver: false, resolve, reject };
       if (isDirect) void this.#drain(partition, [call]);
       else if (!writes && !this.#queues.has(request.key) && !primaries.lacksSequences) this.#readAlone(partition, call);
       else if (isStep(request)) this.#enqueue(partition, request.key, call);
@@ -127,7 +129,7 @@ export class StoreCaller {
     };
     this.#attempts.make({
       partition,
-      command: this.#commandOf(request, route, -1, 0),
+      command: this.#commandOf(request, route, call.number, 0),
       endsAtMs,
       resolve: (response) => {
         this.#close(call)?.resolve(this.#noteTime(route, response));
@@ -190,7 +192,7 @@ export class StoreCaller {
     const endsAtMs = group.reduce((last, call) => Math.max(last, call.endsAtMs), -Infinity);
     const request = requestOfGroup(group);
     const [writes, { abandoned }] = [isWrite(request), route];
-    const number = writes ? route.nextNumber++ : -1;
+    const number = writes ? route.nextNumber++ : group[0]!.number;
     let [isInDoubt, beganAt] = [false, 0];
     if (writes) route.open.add(number);
     for (let pauseMs = 10; ; pauseMs = Math.min(2 * pauseMs, 200), first = undefined) {

@@ -6,7 +6,7 @@ import { formatsUpTo } from './operator.js';
 import { admitForks, evictAnything, releaseAtOnce, storeBugs } from './planted-bugs.js';
 import { runStoreTrial } from './store-trial.js';
 
-test.each([1, 2, 4, ...nightly(3, 5, 13, 24), 7, 70011, 81043, 81061, 81136, 300254])(
+test.each([1, 2, 4, ...nightly(3, 5, 13, 24), 7, 70011, 81043, 81061, 81136, 300254, 400235])(
   'each key is linearizable under the faults of seed %i',
   async (seed) => {
     expect((await runStoreTrial({ seed })).violations).toEqual([]);
