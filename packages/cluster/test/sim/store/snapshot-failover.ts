@@ -19,7 +19,12 @@ export async function failOverAfterSnapshot(cluster: Cluster<Ledger>, random: Ra
   await cluster.run(3_000);
   const committed = endOf(complete);
   complete.kill();
-  for (let at = 0; at < 12; at++) await cluster.settle(primary.append('', utf8Encode(`late${at}`), { ack: 'local' }));
+  const append = (at: number) => primary.append('', utf8Encode(`late${at}`), { ack: 'local', timeoutMs: 1_000 });
+  // Alone, the primary takes entries only for the rest of its lease.
+  for (let at = 0; at < 12; at++)
+    await cluster.settle(append(at)).catch((error: unknown) => {
+      if (primary.node!.driver.leads(0)) throw error;
+    });
   const [end, killAt] = [endOf(primary), committed + 2 + random.below(5)];
   receiver.restart();
   await cluster.run(10_000, () => endOf(receiver) >= killAt, 0);
