@@ -7,7 +7,7 @@ import { Connections, type ConnectionsPorts } from './connections.js';
 import type { Link } from './link.js';
 
 const warnAfterMs = 10_000;
-const keepLinksEveryMs = 5_000;
+const keepLinksEveryMs = 1_000;
 
 /**
  * Sends each call of a client to its primary, or else to a node that forwards it. It follows the newest view among its links.

@@ -153,7 +153,9 @@ export class NodeService implements ClientService {
     const { id, driver, peers, membership, failure } = this.#parts.node;
     const map = failure === undefined ? driver.map() : undefined;
     const ids = map?.roster.map((each) => each.id) ?? [];
-    const serving = peers.swim.members.reachable.filter(({ metadata }) => metadata?.version.endsWith(servingMark));
+    const serving = peers.swim.members.reachable.filter(({ name, metadata }) =>
+      (metadata ?? membership.met.get(name)?.metadata)?.version.endsWith(servingMark),
+    );
     return {
       node: id,
       hasPeers: this.#hasPeers,

@@ -45,8 +45,10 @@ test('each increment counts once while every node loses power in turn, also behi
 test('a client that calls only one primary keeps its other connections, until it makes no calls', async () => {
   const world = new Processes(1, 0);
   world.addNodes();
-  const { cluster } = world.add({ options: { peers: peers[0], key } });
+  const client = world.add({ options: { peers: peers[0], key } });
   await world.ready();
+  await world.run(2_000);
+  const { cluster } = client;
   const connections = [];
   for (const pauseMs of [35_000, 35_000, 62_000]) {
     await world.settle(cluster.store().get('a'));
