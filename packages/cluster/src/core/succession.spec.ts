@@ -66,6 +66,7 @@ describe('the lease of a node', () => {
       outbox: { push: nothing } as never,
       mapOutdated: nothing,
       validUntil: (until) => told.push(until),
+      mayBeExcluded: () => false,
     });
     lease.ask(first, at(0));
     if (isInRoster) lease.ask({ ...first, version: 2 }, at(10_000));
