@@ -71,6 +71,10 @@ export class LocalReplicas {
         neighbours.hasOtherDisk(node, ports.now()) ||
         (neighbours.isDispensable(node) && neighbours.isLost(node, ports.now())) ||
         (neighbours.isLeavingForGood(node) && !neighbours.mayReturn(node, lostMs, ports.now())),
+      isWiped: (node) =>
+        neighbours.hasOtherDisk(node, ports.now()) &&
+        !neighbours.isDispensable(node) &&
+        !neighbours.isLeavingForGood(node),
       hasFailed: (node) => neighbours.isLost(node, ports.now()),
       canLead: (node) => !room.cannotWrite(node) && !signs.declines(node),
       suspendVote: () => coordinator.suspendVote?.(ports.now()) ?? [],

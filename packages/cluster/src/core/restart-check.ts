@@ -29,6 +29,8 @@ interface RestartCheckPorts {
   ask(node: NodeId, partition: number): void;
   /** Whether the replicas of a node will never return. */
   isGivenUp(node: NodeId): boolean;
+  /** Whether a node that the cluster has relied on runs with an empty disk, and nobody has ordered its removal. */
+  isWiped(node: NodeId): boolean;
   hasFailed(node: NodeId): boolean;
   canLead(node: NodeId): boolean;
   hasRoomForEpoch(map: ClusterMap): boolean;
@@ -55,6 +57,7 @@ type Verdict = 'wait' | 'lead' | 'renew' | { readonly successor: NodeId };
  * |---|---|
  * | all have answered, and none is ahead | resumes its epoch |
  * | enough have answered, and none is ahead | opens a new epoch, because another may have entries under its next numbers |
+ * | most replicas were wiped | waits for a recovery, because nothing can confirm its log |
  * | one is ahead | names the most advanced one as its successor, and catches up as a follower |
  *
  * That handover needs no fence, since the only writer of the epoch has not begun to write.
@@ -213,7 +216,9 @@ export class RestartCheck {
     // A learner is not asked, and may be ahead too.
     if (answers.length === followers.length && !moving && ahead.length === 0 && !check.hasNamedSuccessor) return 'lead';
     if (this.#leasedAt === undefined) return 'wait';
-    const { isGivenUp, hasFailed, canLead, hasRoomForEpoch, streamTo } = this.#ports;
+    const { isGivenUp, isWiped, hasFailed, canLead, hasRoomForEpoch, streamTo } = this.#ports;
+    const hasLostMajority = 2 * followers.filter(isWiped).length > followers.length + 1;
+    if (hasLostMajority && map.policies.partitionPolicy !== 'available') return 'wait';
     const missing = followers.filter((node) => !check.positions.has(node) && !isGivenUp(node));
     if (missing.length > 0) {
       const waitMs = missing.some((node) => streamTo(node) !== undefined) ? graceMs.connected : graceMs.absent;

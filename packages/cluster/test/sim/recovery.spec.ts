@@ -91,3 +91,16 @@ test('a node that still waits for its lost seeds is not given up', async () => {
   expect(starting.node === undefined).toBe(true);
   expect((await world.recover(caller)).survivors).toEqual([starting.id, caller.id]);
 });
+
+test('a restarted primary whose followers were wiped waits for a recovery, which reports the doubt', async () => {
+  const world = await RecoveryWorld.formed(1, 5, { preset: 'fast', policies: { partitions: 1 } });
+  const primary = world.primaryOf(keys[0]);
+  const followers = world.nodes.filter((each) => each !== primary && each.node.replica(keys[0]).isReplica);
+  await world.run(1_000);
+  primary.restart();
+  for (const node of followers) node.restart('empty');
+  await world.run(12_000);
+  expect(primary.node.lostMajority).toMatchObject({ voters: false, partitions: 1 });
+  expect((await world.recover(primary)).stateOf(keys[0])).toBe('behind');
+  await world.expectWorking();
+});
