@@ -100,7 +100,7 @@ test('a restarted primary whose followers were wiped waits for a recovery, which
   primary.restart();
   for (const node of followers) node.restart('empty');
   await world.run(12_000);
-  expect(primary.node.lostMajority).toMatchObject({ voters: false, partitions: 1 });
+  expect(primary.node.lostMajority).toMatchObject({ voters: false, partitions: [0] });
   expect((await world.recover(primary)).stateOf(keys[0])).toBe('behind');
   await world.expectWorking();
 });
