@@ -170,7 +170,7 @@ test('a survivor that knows no recovery is named, and nothing is changed', async
   await expect(world.recover(a)).rejects.toThrow(/n2 runs an earlier release/);
 });
 
-test.for([3, 5, 7, 11, 17, 60, 70410, 200308, 200404, 200452, 300355, 300460, 400483])(
+test.for([3, 5, 7, 11, 17, 60, 70410, 200308, 200404, 200452, 300355, 300460, 400483, 500016])(
   'recoveries under load and crashes lose only what no survivor had: seed %i',
   async (seed) => {
     expect((await runRecoveryTrial({ seed })).violations).toEqual([]);

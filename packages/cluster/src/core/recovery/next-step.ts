@@ -52,7 +52,7 @@ export interface RecoveryFacts {
 }
 
 /** Time for a running cluster to find a restarted node that it has taken for dead. */
-const reconnectMs = 30_000;
+export const reconnectMs = 30_000;
 
 /** @param surveys One of each live member. */
 export function nextRecoveryStep(surveys: readonly Survey[], facts: RecoveryFacts): RecoveryStep {

@@ -97,6 +97,12 @@ test.each([
   ['a member sees another', { alive: 'ad', d: () => ({ sees: ['a', 'b'] }) }, 'whether b is alive. []'],
   ['a node that seems lost answers', { b: () => ({}) }, 'b runs, and membership has yet to find it. []'],
   ['it refuses', { b: () => failure('unavailable', { isRunning: true }) }, 'b runs'],
+  ['it has no cluster', { b: () => failure('unavailable', { hasNoCluster: true }) }, '5 s: lost'],
+  [
+    'membership knows its empty disk',
+    { b: () => failure('unavailable', { hasNoCluster: true }), others: [{ name: 'b', metadata: {} }] },
+    '0 s: lost',
+  ],
   ['it has a new disk', { b: () => ({ card: cardOf('b', 'new') }) }, recovered],
   ['it is excluded', { b: () => ({ isExcluded: true }) }, recovered],
   ['a survivor is reserved', { alive: 'ad', reserved: 'd' }, 'd takes part in another recovery.? [warned]'],

@@ -7,6 +7,7 @@ import {
   hasTakenEffect,
   nextRecoveryStep,
   newestChosen,
+  reconnectMs,
   type PlannedRecovery,
   type RecoveryStep,
 } from '../../core/recovery/next-step.js';
@@ -43,6 +44,7 @@ class RecoverCall {
   readonly #member: RecoveryMember;
   readonly #isDryRun: boolean;
   readonly #timeoutMs: number;
+  readonly #beganAtMs: number;
   readonly #writable = new Set<number>();
   readonly #mapBefore: MapContent | undefined;
   readonly #awaited = new Set<string>();
@@ -65,6 +67,7 @@ class RecoverCall {
     this.#givenUp = member.unreported;
     this.#isDryRun = isDryRun;
     this.#timeoutMs = timeoutMs;
+    this.#beganAtMs = nowMs(member.parts.host.clock);
   }
 
   async run(): Promise<RecoveryReport> {
@@ -191,7 +194,7 @@ class RecoverCall {
       this.#unconfirmed(losses, surveys).map(async (disk) => {
         const isRunning = await this.#member.survey(disk.id).then(
           ({ isExcluded, card }) => !isExcluded && hasDisk([disk], card),
-          (error: unknown) => error instanceof EngramError && error.details.isRunning === true,
+          (error: unknown) => error instanceof EngramError && this.#mayBeStarting(disk, error),
         );
         if (!isRunning) this.#confirmedLost.add(voterKey(disk));
       }),
@@ -199,6 +202,15 @@ class RecoverCall {
     await joined;
     const running = this.#unconfirmed(losses, surveys)[0]?.id;
     return running ? `${running} runs, and membership has yet to find it` : 'the lost nodes were slow to time out';
+  }
+
+  /** A process without a cluster tells only membership which disk it has. If its seeds are lost, that may never happen. */
+  #mayBeStarting({ id }: Disk, { details }: EngramError): boolean {
+    if (details.hasNoCluster !== true) return details.isRunning === true;
+    const isFound = this.#member.others.some(({ name }) => name === id);
+    return (
+      !isFound && nowMs(this.#member.parts.host.clock) - this.#beganAtMs < Math.min(reconnectMs, this.#timeoutMs / 2)
+    );
   }
 
   #unconfirmed({ lostNodes }: Losses, surveys: readonly Survey[]): readonly Disk[] {

@@ -74,6 +74,7 @@ const refused = (code) => ({ kind: 'refused', error: new EngramError(code, '') }
 
 test.each([
   ['is silent', { kind: 'timeout' }, 0, { code: 'unavailable', details: { isRunning: false } }],
+  ['has no cluster', { kind: 'disconnected', end: refused('not_ready') }, 0, { details: { hasNoCluster: true } }],
   ['is busy', refused('overloaded'), 0, { code: 'unavailable', details: { isRunning: true } }],
   ['refuses', refused('invalid_argument'), 0, { code: 'invalid_argument' }],
   ['knows no eras', refused('invalid_argument'), undefined, { code: 'precondition_failed' }],

@@ -254,7 +254,10 @@ export class RecoveryMember {
     if (outcome?.kind === 'answered') return Buffer.from(outcome.response);
     if (outcome?.kind !== 'refused' || outcome.error.retryable)
       throw new EngramError('unavailable', `${id} does not answer, and is not known to be dead`, {
-        details: { isRunning: outcome?.kind === 'refused' },
+        details: {
+          isRunning: outcome?.kind === 'refused',
+          hasNoCluster: outcome?.kind === 'disconnected' && outcome.end.error?.code === 'not_ready',
+        },
       });
     if (this.parts.node.membership.met.get(id)?.metadata?.era !== undefined) throw outcome.error;
     throw new EngramError(
