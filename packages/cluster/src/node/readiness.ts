@@ -60,8 +60,11 @@ export class Readiness {
     const leaving = map.roster.filter(markOf).map(({ id }) => id);
     const isAlive = (node: NodeId): boolean =>
       node === this.#id || (this.#driver.core?.isAlive(node) === true && !leaving.includes(node));
-    // A controller of an earlier release never spreads the voters.
-    if (nextVoters(map, isAlive) && nextVoters(withoutLocations(map), isAlive)) return 'the next voters of the cluster';
+    // Only the controller knows how long a node has been absent, and one of an earlier release never spreads the voters.
+    const mayBeLost = (node: NodeId): boolean => !isAlive(node) && !map.voters.some(({ id }) => id === node);
+    const isDue = (seen: ClusterMap): boolean =>
+      Boolean(nextVoters(seen, isAlive) && nextVoters(seen, isAlive, mayBeLost));
+    if (isDue(map) && isDue(withoutLocations(map))) return 'the next voters of the cluster';
     if (this.#driver.core?.staleVote === 0) return 'its first vote, which stores the map on its disk';
     const holders = map.roster.filter(({ id, state }) => state === 'active' && isAlive(id)).length;
     // Replicas of a failed node count: without a newcomer, they are replaced only after some minutes.

@@ -90,3 +90,7 @@ test('a move from one pod of a bad release to another costs no majority', async 
 test('a recovery waits for room on the disk of its node', async () => {
   expect((await runPodTrial(setUpOf(300090))).violations).toEqual([]);
 });
+
+test('a node gets ready among three voters that were five, while the lost one stays away', async () => {
+  expect((await runPodTrial(setUpOf(500394))).violations).toEqual([]);
+});
