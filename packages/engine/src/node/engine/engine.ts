@@ -301,6 +301,7 @@ export class Engine {
       partitionOf: (space) => this.#partitions.of(space),
       checkOpen: () => this.#checkOpen(),
       hasDoubts: (space) => this.unconfirmed.doubts(space).length > 0,
+      hasWaitingForgets: (space) => this.withoutPrimary?.hasWaitingForgets(space) === true,
       levelOf: (space) => this.#writes.levelOf(space, undefined),
       commit: (space, writes, level) =>
         writes.length === 0 ? this.#writes.confirm(space, level) : this.#writes.commit(writes, level, () => {}),

@@ -24,6 +24,8 @@ export class ProvisionalWrites {
   readonly #origin: NodeId;
   readonly #encoded = new Map<string, Uint8Array>();
   readonly #spaces = new Map<SpaceId, number>();
+  /** By space, the names of the writes that are forgets. */
+  readonly #forgets = new Map<SpaceId, Set<string>>();
   #bytes = 0;
   #written = 0;
 
@@ -69,6 +71,11 @@ export class ProvisionalWrites {
   /** Number of writes to a space. @internal */
   countOf(space: SpaceId): number {
     return this.#spaces.get(space) ?? 0;
+  }
+
+  /** @internal */
+  hasForgetsIn(space: SpaceId): boolean {
+    return this.#forgets.has(space);
   }
 
   /** The last write to a memory. */
@@ -158,10 +165,13 @@ export class ProvisionalWrites {
   }
 
   #add(bytes: Uint8Array): void {
-    const key = keyOf(bytes);
+    const operation = decodeOperation(bytes) as ProvisionalOperation;
+    const key = nameOf(operation);
     const known = this.#encoded.get(key);
     if (known) this.#remove(known);
     this.#encoded.set(key, bytes);
+    if (operation.kind === 'forget')
+      this.#forgets.set(operation.space, (this.#forgets.get(operation.space) ?? new Set<string>()).add(key));
     this.#bytes += bytes.byteLength;
     this.#spaces.set(spaceOf(key), (this.#spaces.get(spaceOf(key)) ?? 0) + 1);
   }
@@ -172,6 +182,8 @@ export class ProvisionalWrites {
     const known = this.#encoded.get(key);
     if (known === undefined || Buffer.compare(known, bytes) !== 0) return false;
     this.#encoded.delete(key);
+    const forgets = this.#forgets.get(spaceOf(key));
+    if (forgets?.delete(key) && forgets.size === 0) this.#forgets.delete(spaceOf(key));
     this.#bytes -= bytes.byteLength;
     const left = this.#spaces.get(spaceOf(key))! - 1;
     if (left === 0) this.#spaces.delete(spaceOf(key));

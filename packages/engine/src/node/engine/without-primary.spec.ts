@@ -84,6 +84,19 @@ test('a provisional write holds up the barrier of a filter before it is on the d
   expect(provisional.outstandingIn(notes)).toBe(1);
 });
 
+test('a filter waits for a provisional forget on its primary, whose memory the scan would miss', async () => {
+  const node = await cutOff();
+  const filter = () => {
+    node.replicas.isPrimary = true;
+    return node.engine.erasure.forgetMatching(notes, { tag: 'any', confirm: true });
+  };
+  await node.engine.withoutPrimary!.forget(notes, parseMemoryId('confirmed'));
+  await expect(filter()).rejects.toThrow('The latest writes');
+  node.primary.answers = true;
+  await node.handOver();
+  expect(await filter()).toMatchObject({ durability: { reached: 'quorum' } });
+});
+
 const deletion: Operation = { kind: 'delete-space', space: notes, generation: 1, atMs: 5 };
 const keyed = { idempotencyKey: 'key' };
 

@@ -116,6 +116,11 @@ export class WithoutPrimary {
     return this.#parts.writes.get(space, id) !== undefined;
   }
 
+  /** Whether the store has forgotten memories of a space that the other replicas still have. @internal */
+  hasWaitingForgets(space: SpaceId): boolean {
+    return this.#parts.writes.hasForgetsIn(space);
+  }
+
   /** Number of the writes to one space, or to all, that wait for their primary or still for the disk. @internal */
   outstandingIn(space: SpaceId | undefined): number {
     const { writes } = this.#parts;

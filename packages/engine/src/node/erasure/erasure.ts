@@ -44,6 +44,8 @@ export interface ErasureParts {
   readonly checkOpen: () => void;
   /** Whether lists of the space leave out writes that may have been acknowledged, as they do after a failover. */
   readonly hasDoubts: (space: SpaceId) => boolean;
+  /** Whether they leave out memories that only this node has forgotten, provisionally. */
+  readonly hasWaitingForgets: (space: SpaceId) => boolean;
   /** The level of an ordinary write to a space. */
   readonly levelOf: (space: SpaceId) => AckLevel;
   /** Resolves when the writes have reached the level. Without any, when all earlier ones of the partition have. */
@@ -84,6 +86,7 @@ export class Erasure implements ErasureOperations {
     const step = { matched: ids.length, ...(next !== undefined && { next }), missingNodes: [] };
     if (confirm !== true) return step;
     const [level, atMs] = [levelOf(space), wallClockMs()];
+    if (level !== 'local' && this.#parts.hasWaitingForgets(space)) throw inDoubt(space);
     const forgotten = new Set(ids.flatMap((id) => [...otherIdsOf(store, space, id), id]));
     const writes = [...forgotten].map((id) => newWrite(store, { kind: 'forget', space, id, atMs }, [idLock(id)]));
     const locks = writes.flatMap((write) => write.locks);
