@@ -86,12 +86,13 @@ test('a provisional write holds up the barrier of a filter before it is on the d
 
 test('a filter waits for a provisional forget on its primary, whose memory the scan would miss', async () => {
   const node = await cutOff();
-  const filter = () => {
-    node.replicas.isPrimary = true;
+  const filter = (defaultLevel = 'quorum') => {
+    Object.assign(node.replicas, { isPrimary: true, defaultLevel });
     return node.engine.erasure.forgetMatching(notes, { tag: 'any', confirm: true });
   };
   await node.engine.withoutPrimary!.forget(notes, parseMemoryId('confirmed'));
   await expect(filter()).rejects.toThrow('The latest writes');
+  expect(await filter('local')).toMatchObject({ durability: { reached: 'local' } });
   node.primary.answers = true;
   await node.handOver();
   expect(await filter()).toMatchObject({ durability: { reached: 'quorum' } });
