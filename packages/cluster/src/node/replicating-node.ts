@@ -420,8 +420,9 @@ export class ReplicatingNode {
     const isLonely =
       this.driver.core?.leaves.outcome?.kind === 'unaided' ||
       this.driver.map()?.roster.every((node) => markOf(node) !== undefined || isNewcomer(node));
-    const endsAtMs = nowMs(clock) + (isLonely ? lonelyLeaveMs : leaveMs);
-    await this.peers.handOver(leaveMs);
+    const limitMs = isLonely ? lonelyLeaveMs : leaveMs;
+    const endsAtMs = nowMs(clock) + limitMs;
+    await this.peers.handOver(limitMs);
     await this.peers
       .leave(leaveMs, abortAfter(clock, endsAtMs - nowMs(clock)))
       .catch((error: unknown) =>

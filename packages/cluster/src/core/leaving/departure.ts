@@ -227,7 +227,14 @@ export class Departure {
   #freed(map: ClusterMap | undefined): LeaveOutcome {
     const { id, neighbours } = this.#ports;
     assert(map !== undefined || !this.#plan.permanent || this.#turnover.hasNewDisk, 'no used disk is given up unseen');
-    if (!this.#plan.permanent || !map || !neighbours.isInRoster || !holdersIn(map).has(id)) return { kind: 'free' };
+    if (!map || !neighbours.isInRoster || !holdersIn(map).has(id)) return { kind: 'free' };
+    if (!this.#plan.permanent) {
+      // A node that was given up for its silence may be a successor that is cut off.
+      const isSilent = (node: RosterNode): boolean =>
+        !markOf(node) && !this.#attendance.isPresent(node.id) && !neighbours.hasLeft(node.id);
+      const mayStrand = this.mayShrink && !this.#hasHeir(map) && map.roster.some(isSilent);
+      return mayStrand ? { kind: 'unaided', reason: 'no node that stays is reachable' } : { kind: 'free' };
+    }
     return { kind: 'unaided', reason: neighbours.lacksLeaveMarks ? 'a node runs an earlier release' : 'no node stays' };
   }
 

@@ -383,7 +383,7 @@ describe('when and why a leave ends', () => {
       'a plain leave gives up only a newcomer',
       plain,
       { ...onlyVoter, crashes: { 100: 'b' }, planAtMs: 3_000, events: { 0: areNew('b') }, ports: { hasTimedOut: yes } },
-      '8.1 free',
+      '8.1 unaided',
     ],
     [
       'and no proven node',

@@ -94,3 +94,7 @@ test('a recovery waits for room on the disk of its node', async () => {
 test('a node gets ready among three voters that were five, while the lost one stays away', async () => {
   expect((await runPodTrial(setUpOf(500394))).violations).toEqual([]);
 });
+
+test('a node says so when it leaves a successor behind that is cut off', async () => {
+  expect(await runPodTrial(setUpOf(510189))).toMatchObject({ violations: [], excuse: 'leave during a fault' });
+});
