@@ -72,6 +72,8 @@ class PodTrial {
   #intervention: Excuse | undefined;
   readonly #copies = new CopyCount();
   #faultEndsAtMs = -Infinity;
+  /** The pod that is paused, cut off or out of disk. It can take no copy, whatever its last probe has said. */
+  #struck: PodMachine | undefined;
   #neededRecovery = false;
   /** The partitions that the last recovery has named in its log. */
   #loggedAsLost: readonly number[] = [];
@@ -179,7 +181,9 @@ class PodTrial {
     this.#timeline.add(`== ${fault.kind} of ${machine.id} for ${fault.forMs} ms`);
     this.#count(fault.kind);
     this.#faultEndsAtMs = cluster.nowMs + fault.forMs;
+    this.#struck = machine;
     await strike(cluster, machine, fault);
+    this.#struck = undefined;
   }
 
   async #visit(visit: Visit): Promise<void> {
@@ -401,7 +405,10 @@ class PodTrial {
 
   #watch(): void {
     const { serving, isSettled } = this.#orchestrator;
-    this.#before = { serving: serving.map(({ id }) => id), isAfterDeploy: this.#isDeploy && isSettled };
+    this.#before = {
+      serving: serving.filter((machine) => machine !== this.#struck).map(({ id }) => id),
+      isAfterDeploy: this.#isDeploy && isSettled,
+    };
     for (const [machine, process] of this.#processes) {
       const { node, id } = machine;
       if (process.node?.driver.core?.leaves.outcome) process.decidedAtMs ??= this.#cluster.nowMs;
