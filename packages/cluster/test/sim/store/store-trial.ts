@@ -217,7 +217,9 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     if (cache) await cluster.settle(reader.within((node) => cache.clear(node)));
     const intact = await cluster.settle(reader.within((node) => dropBallast(node.store('ballast'))));
     if (intact !== ballast) violations.push(`lost: ${ballast - intact} of ${ballast} keys that were written once`);
-    for (const [at, key] of [...new Set([...history.calls.keys(), ...keys])].entries())
+    // A write in doubt may take effect after the scan.
+    const ofRuns = Array.from({ length: runs }, (_, run) => `run${run}`);
+    for (const [at, key] of [...new Set([...history.calls.keys(), ...keys, ...ofRuns])].entries())
       await cluster.settle(
         reader.within((node) => (at % 2 ? node.store().delete(key) : node.store().set(key, 1, { ttlMs: 100 }))),
       );
