@@ -210,8 +210,13 @@ export class Departure {
       return true;
     if ((mark === 'handing-over' || mark === 'making-way' || mark === 'retiring') && this.#isEmpty(map, now))
       return this.#plan.forgets || !this.#plan.permanent;
+    // A lease shows that the voters are back after a cut. Those that wait would take a stop without a mark for a crash.
+    const isAwaited =
+      this.#ports.holdsLease(now) &&
+      map.roster.some((node) => node.id !== this.#ports.id && markOf(node) === 'waiting');
     // Such a node need not wait for a change of the map, or cannot make one.
-    return this.#isEverybodyLeaving(map, now) && (map.roster.length === 1 || !this.#attendance.haveVotersMajority(map));
+    const isCutOff = !this.#attendance.haveVotersMajority(map) && !isAwaited;
+    return this.#isEverybodyLeaving(map, now) && (map.roster.length === 1 || isCutOff);
   }
 
   /** Whether this node is still a primary although a staying node could be. The last hand-over of a stop has only seconds. */

@@ -98,3 +98,7 @@ test('a node gets ready among three voters that were five, while the lost one st
 test('a node says so when it leaves a successor behind that is cut off', async () => {
   expect(await runPodTrial(setUpOf(510189))).toMatchObject({ violations: [], excuse: 'leave during a fault' });
 });
+
+test('all nodes stop promptly just after a cut has healed', async () => {
+  expect((await runPodTrial(setUpOf(520051))).violations).toEqual([]);
+});
