@@ -10,7 +10,7 @@ ensureInstalled();
 // From source, so that a fresh clone needs no build.
 const main = join(root, 'apps/server/src/main.ts');
 const hooks = `--import=${new URL('typescript.mjs', import.meta.url)}`;
-// The built program does the same in packages/cli/src/v8/steady-heap.ts.
+// The built program does the same in apps/server/bin/engram.js.
 const args = ['--no-memory-reducer', hooks, main, 'start', ...process.argv.slice(2)];
 const node = spawn(process.execPath, args, { cwd: root, stdio: 'inherit' });
 // The terminal sends Ctrl-C to both processes. Other signals to this process are meant for the node and are passed on.

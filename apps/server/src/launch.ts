@@ -2,7 +2,6 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { headStart } from '@engram/cli/head-start';
-import { postponeMemoryReducer } from '@engram/cli/v8';
 import { compileCached } from './code-cache.js';
 import type * as Main from './main.js';
 
@@ -14,7 +13,6 @@ const caches = NODE_COMPILE_CACHE || XDG_CACHE_HOME || LOCALAPPDATA || (HOME && 
 const directory = caches && !process.env['NODE_DISABLE_COMPILE_CACHE'] ? join(caches, 'engram', 'code') : undefined;
 
 const argv = process.argv.slice(2);
-const reducerFault = postponeMemoryReducer(argv);
 headStart(argv, new URL('check-worker.js', import.meta.url));
 // These run far more code than the other commands. V8 rejects code that was compiled with other flags.
 const variant = [['start', 'mcp', 'import'].find((name) => name === argv[0]), NODE_OPTIONS, ...process.execArgv].join(
@@ -32,7 +30,7 @@ if (!argv.includes('--help') && !argv.includes('-h')) {
   process.once('exit', (code) => code === 0 && save());
 }
 
-// Node.js 22 cannot require an ES module before 22.12. A static import would come before `postponeMemoryReducer`.
+// Node.js 22 cannot require an ES module before 22.12.
 const [kernel, forNode, internal, realms] = isHook
   ? []
   : await Promise.all([
@@ -50,5 +48,7 @@ const imported: Record<string, unknown> = {
 const requireFile = createRequire(import.meta.url);
 const requireAny = Object.assign((name: string) => imported[name] ?? requireFile(name), requireFile);
 cached.script.runInThisContext()(program, requireAny, import.meta.dirname, import.meta, (name: string) => import(name));
-program.exports.logFallback?.(reducerFault);
+// See bin/engram.js.
+if (Symbol.for('engram.reducer-stays-on') in globalThis)
+  program.exports.logFallback?.("V8's memory reducer stays on; requests after a rest take more CPU time");
 await program.exports.finished;

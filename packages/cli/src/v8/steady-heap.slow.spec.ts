@@ -22,7 +22,6 @@ async function flagsUnchanged(...nodeFlags: string[]): Promise<Record<string, bo
     import * as heap from '${new URL('steady-heap.ts', import.meta.url)}';
     import { withDefaultFlags } from '${new URL('v8-flags.ts', import.meta.url)}';
     const [first, seen] = [tag(), {}];
-    heap.postponeMemoryReducer(['start']);
     heap.keepHeapSteady(['start'], { limitBytes: ${16 * MiB}, collectGarbage: () => console.error('collected') }, { warn: console.error });
     seen.starting = tag() === first;
     await new Promise((resolve) => setTimeout(resolve, 1_000));

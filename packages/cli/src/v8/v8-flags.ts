@@ -26,7 +26,7 @@ export function setFlag(name: Flag, value: number, log: Pick<Log, 'warn'>): void
 }
 
 /** Sets a flag, and tells whether V8 took it: the tag of cached code is a hash of all flags. */
-export function changesFlags(flag: string): boolean {
+function changesFlags(flag: string): boolean {
   const before = cachedDataVersionTag();
   setFlagsFromString(flag);
   return cachedDataVersionTag() !== before;
