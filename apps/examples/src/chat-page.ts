@@ -17,7 +17,11 @@ export const page = `<!doctype html>
   const [state, login, messages, logout, problem, log] =
     ['state', 'login', 'messages', 'logout', 'problem', 'log'].map((id) => document.getElementById(id));
   const socket = io({ transports: ['websocket'] });
-  socket.on('message', (from, text) => log.prepend(Object.assign(document.createElement('li'), { textContent: from + ': ' + text })));
+  socket.on('message', (from, text, id) => {
+    // After a reconnect, a process that got the message later delivers it again.
+    if (document.getElementById(id)) return;
+    log.prepend(Object.assign(document.createElement('li'), { id, textContent: from + ': ' + text }));
+  });
   for (const event of ['connect', 'connect_error', 'disconnect']) socket.on(event, show);
 
   let latest;

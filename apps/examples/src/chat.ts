@@ -36,7 +36,8 @@ export function startChat(cluster: Cluster, { name, secret, announce }: Settings
     store: rateLimitStore(cluster, 'messages', { durable: true }),
     keyGenerator: ({ session }) => session.user!,
   });
-  schedule(cluster, 'announce', announce, ({ tick }) => io.emit('message', name, `It is ${tick.toISOString()}.`));
+  const say = (from: string, text: string) => io.emit('message', from, text, crypto.randomUUID());
+  schedule(cluster, 'announce', announce, ({ tick }) => say(name, `It is ${tick.toISOString()}.`));
 
   const loggedIn: RequestHandler = ({ session }, response, next) => (session.user ? next() : response.sendStatus(401));
   const hasText: RequestHandler = ({ body }, response, next) => (body?.trim() ? next() : response.sendStatus(400));
@@ -59,7 +60,7 @@ export function startChat(cluster: Cluster, { name, secret, announce }: Settings
     }),
   );
   app.post('/messages', loggedIn, hasText, limit, ({ session, body }, response) => {
-    io.emit('message', session.user, body);
+    say(session.user!, body);
     response.sendStatus(200);
   });
 
