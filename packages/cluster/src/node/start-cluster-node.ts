@@ -329,7 +329,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
   }
 
   #checkReleases(payload: Uint8Array): void {
-    if (isEscaped(payload)) checkAllTakeEscaped(this.node.peers.swim.members.reachable);
+    if (isEscaped(payload)) checkAllTakeEscaped(this.node.membership.reachable);
   }
 
   async #write(partition: number, given: Uint8Array, ack: AckLevel | undefined): Promise<Durability> {

@@ -166,6 +166,11 @@ export class ClusterMembership {
     await this.publish();
   }
 
+  /** The members that are alive or suspect, this one included. Unlike those of SWIM, they keep their metadata during a pull. */
+  get reachable(): SwimMember<MemberMetadata>[] {
+    return this.#swim.members.reachable.map((member) => withLastMetadata(member, this.#met.get(member.name)));
+  }
+
   /** Passes the members to formation and replication. */
   meet(): void {
     const others = this.#swim.members.all.filter(({ name }) => name !== this.#swim.name);

@@ -9,8 +9,14 @@ import { NodeService, servingVersion } from './node-service.js';
 /** The service of node `a`. The primary of everything is `b`, which runs this version, and whose disk is full. */
 function serving(version = servingVersion) {
   const answers = [];
-  const peers = { observe() {}, swim: { members: { reachable: [{ name: 'b', metadata: { version } }] } } };
-  const node = { id: 'a', on() {}, peers, driver: { answerCall: (_method, answer) => answers.push(answer) } };
+  const [peers, membership] = [{ observe() {} }, { reachable: [{ name: 'b', metadata: { version } }] }];
+  const node = {
+    id: 'a',
+    on() {},
+    peers,
+    membership,
+    driver: { answerCall: (_method, answer) => answers.push(answer) },
+  };
   const send = () => failure('disk_full');
   const store = {
     primaries: { primaryOf: () => 'b', send, waitStreams: { to: () => ({ call: send }) } },
@@ -55,8 +61,8 @@ function leading() {
   const node = Object.assign(new EventEmitter(), {
     id: 'a',
     waitsFor: 'peers',
-    peers: { observe: ({ onMembers }) => node.on('members', onMembers), swim: { members: { reachable } } },
-    membership: { formation: () => ({ clusterId: 'one' }) },
+    peers: { observe: ({ onMembers }) => node.on('members', onMembers) },
+    membership: { reachable, formation: () => ({ clusterId: 'one' }) },
     driver: { answerCall() {}, map: () => map },
   });
   const handle = {

@@ -114,7 +114,7 @@ export class NodeService implements ClientService {
 
   /** The locks of `startClusterNode` are in the map, and would not exclude those in the store. */
   #checkOneKindOfLocks(): void {
-    const other = this.#parts.node.peers.swim.members.reachable.find(
+    const other = this.#parts.node.membership.reachable.find(
       ({ metadata }) => metadata?.version.endsWith(servingMark) === false,
     );
     if (other)
@@ -150,12 +150,10 @@ export class NodeService implements ClientService {
   }
 
   #presentView(): View {
-    const { id, driver, peers, membership, failure } = this.#parts.node;
+    const { id, driver, membership, failure } = this.#parts.node;
     const map = failure === undefined ? driver.map() : undefined;
     const ids = map?.roster.map((each) => each.id) ?? [];
-    const serving = peers.swim.members.reachable.filter(({ name, metadata }) =>
-      (metadata ?? membership.met.get(name)?.metadata)?.version.endsWith(servingMark),
-    );
+    const serving = membership.reachable.filter(({ metadata }) => metadata?.version.endsWith(servingMark));
     return {
       node: id,
       hasPeers: this.#hasPeers,
