@@ -119,9 +119,9 @@ export class ControlLink {
   }
 
   close(reason: string): Promise<void> | undefined {
-    const stream = this.#stream;
-    stream?.close(reason);
-    return stream?.flushed;
+    const flushed = this.#stream?.open ? this.#stream.flushed : undefined;
+    this.#stream?.close(reason);
+    return flushed;
   }
 
   stats(): ControlLinkStats {

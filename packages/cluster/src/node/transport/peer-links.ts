@@ -415,8 +415,9 @@ export class PeerLinks {
       ...this.#acceptedStreams(),
     ];
     for (const frames of streams) {
+      // One that has not opened sends nothing, and its peer may be gone.
+      if (frames.open) flushed.push(frames.flushed);
       frames.close(reason);
-      flushed.push(frames.flushed);
     }
     await Promise.all(flushed);
     this.dialer.close();
