@@ -96,6 +96,7 @@ async function sweepPods(seed: number): Promise<void> {
   if (!new RegExp(values.only).test(title)) return;
   const { timeline, lines, ...report } = await runPodTrial(setUp, Number(values.transcript));
   excuses.push(report.excuse);
+  if (report.excuse) console.log(`Seed ${seed} has the excuse "${report.excuse}".`);
   if (values.timeline) console.log([title, ...timeline].join('\n'));
   const story = values.story === undefined ? '' : ` --story ${values.story}`;
   const again = `npm run sweep -w @engram/cluster -- --pods --seeds ${seed}${story} --timeline`;
