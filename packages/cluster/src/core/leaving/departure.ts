@@ -213,7 +213,9 @@ export class Departure {
     // A lease shows that the voters are back after a cut. Those that wait would take a stop without a mark for a crash.
     const isAwaited =
       this.#ports.holdsLease(now) &&
-      map.roster.some((node) => node.id !== this.#ports.id && markOf(node) === 'waiting');
+      map.roster.some(
+        (node) => node.id !== this.#ports.id && markOf(node) && !hasDeparted(node) && !neighbours.hasLeft(node.id),
+      );
     // Such a node need not wait for a change of the map, or cannot make one.
     const isCutOff = !this.#attendance.haveVotersMajority(map) && !isAwaited;
     return this.#isEverybodyLeaving(map, now) && (map.roster.length === 1 || isCutOff);

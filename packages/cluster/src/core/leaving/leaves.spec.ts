@@ -127,6 +127,11 @@ describe('a permanent leave', () => {
       { nodes: 'ab', down: 'b', map: { voters: [cardOf('a')] }, events: { 0: areNew('b') } },
       '0 a retiring, 17 a away, 17 unaided',
     ],
+    [
+      'frees those that wait, if only its lease shows that a cut has healed',
+      { marks: { b: 'retiring', c: 'retiring' }, ports: { hasLost: () => true } },
+      '0 a away, 0 b away, 0 c away, 0 unaided',
+    ],
     ['warns if no node stays', { nodes: 'a' }, '0 unaided'],
     ['gives up without a majority', { down: 'bc' }, '0 a retiring, 20 gave-up'],
     ['gives up while moves are paused', { map: { movesPaused: true } }, '0 a retiring, 20 gave-up'],
@@ -394,7 +399,12 @@ describe('when and why a leave ends', () => {
     ['a live newcomer is never given up', permanent, { ...onlyVoter, events: { 0: areNew('b') } }, 'open'],
     ['the last heir stays although it returns', returning, { marks: { b: 'retiring', c: 'retiring' } }, 'open'],
     ['but not if it retires too', permanent, { marks: { b: 'retiring', c: 'retiring' } }, '0.1 unaided'],
-    ['nor for nodes that are down', plain, { marks: { b: 'retiring', c: 'retiring' }, down: 'bc' }, '0 free'],
+    [
+      'nor for nodes that are down',
+      plain,
+      { marks: { b: 'retiring', c: 'retiring' }, down: 'bc', ports: { holdsLease: () => false } },
+      '0 free',
+    ],
     [
       'a node that returns awaits the hand-over of a live one',
       returning,

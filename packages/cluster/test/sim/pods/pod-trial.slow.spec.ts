@@ -99,6 +99,10 @@ test('a node says so when it leaves a successor behind that is cut off', async (
   expect(await runPodTrial(setUpOf(510189))).toMatchObject({ violations: [], excuse: 'leave during a fault' });
 });
 
-test('all nodes stop promptly just after a cut has healed', async () => {
-  expect((await runPodTrial(setUpOf(520051))).violations).toEqual([]);
+test.each([
+  ['just after a cut has healed', 520051],
+  ['for good, just after a cut has healed', 600120],
+  ['while they call jobs that have vanished', 600244],
+])('all nodes stop promptly %s', async (_title, seed) => {
+  expect((await runPodTrial(setUpOf(seed))).violations).toEqual([]);
 });
