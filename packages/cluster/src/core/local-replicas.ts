@@ -38,7 +38,7 @@ export interface ReplicaPorts {
   readonly lease: NodeLease;
   readonly neighbours: NodeDirectory;
   readonly room: RoomDirectory;
-  readonly signs: Pick<FailureSigns, 'declines' | 'has'>;
+  readonly signs: Pick<FailureSigns, 'declines' | 'has' | 'isCutOff'>;
   readonly refused: Pick<RefusedClaims, 'add'>;
   map(): ClusterMap | undefined;
   /** Time of the event that is being handled. */

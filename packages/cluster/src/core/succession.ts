@@ -62,7 +62,12 @@ export class Succession {
       isActive: (node) => neighbours.isActive(node) && !signs.declines(node),
       isDecommissioning: (node) => neighbours.isLeavingForGood(node),
       mayReturn: (node) => neighbours.mayReturn(node, lostMs, ports.now()),
-      hasReplacementNode: (placement) => neighbours.hasHeirBeside(replicasOf(placement), (node) => this.canStore(node)),
+      // The controller moves nothing to a node without a lease, and membership may need 30 s to suspect it.
+      hasReplacementNode: (placement) =>
+        neighbours.hasHeirBeside(
+          replicasOf(placement),
+          (node) => this.canStore(node) && !(neighbours.isNewcomer(node) && signs.isCutOff(node)),
+        ),
       haveLeasesExpired: (deposed) => lease.haveExpired(deposed, ports.now()),
       confirm: (request, partition, level) =>
         replicas.handle({ kind: 'confirm', request, partition, level }, ports.now()),
