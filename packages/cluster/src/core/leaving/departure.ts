@@ -345,12 +345,14 @@ export class Departure {
     return roster.length > 1 && roster.every(({ id }) => id === self || neighbours.hasLeft(id));
   }
 
-  /** Whether a staying node has crashed during a scale-in. Once it is back, it has no majority without this one. */
+  /** Whether a staying node has crashed during a scale-in, or a successor during this leave. Once it is back, it has no majority without this one. */
   #awaitsRestart(map: ClusterMap, now: Instant): boolean {
-    if (!map.roster.some((node) => node.id !== this.#ports.id && markOf(node)) || this.#haveVotersLeft(map))
-      return false;
-    const { rollCall } = this.#attendance;
-    return this.#attendance.crashed(map, now).some((id) => this.#hasHeir(map) || rollCall.hasAnswered(id));
+    if (this.#haveVotersLeft(map)) return false;
+    const [{ rollCall }, crashed] = [this.#attendance, this.#attendance.crashed(map, now)];
+    if (map.roster.some((node) => node.id !== this.#ports.id && markOf(node)))
+      return crashed.some((id) => this.#hasHeir(map) || rollCall.hasAnswered(id));
+    const successors = this.mayShrink ? map.roster.filter(isNewcomer) : [];
+    return successors.some(({ id }) => crashed.includes(id) && rollCall.hasAnswered(id));
   }
 
   #hasHeir(map: ClusterMap): boolean {

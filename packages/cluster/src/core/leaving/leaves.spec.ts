@@ -345,6 +345,18 @@ describe('when and why a leave ends', () => {
     ['without an heir, an earlier crash is not', plain, { down: 'bc', marks: { b: 'away' } }, '3 unaided: most voters'],
     ['but one since the leave began is', plain, { ...bIsAway, crashes: { 100: 'c' } }, '20 unaided: most voters'],
     ['a crash outside a scale-in is not', plain, { nodes: 'abcd', down: 'bc' }, '3 unaided: most voters'],
+    [
+      'unless it is the successor',
+      plain,
+      { ...onlyVoter, crashes: { 100: 'b' }, events: { 0: areNew('b') } },
+      '17.1 unaided',
+    ],
+    [
+      'which a script that has ended before is not',
+      plain,
+      { ...onlyVoter, down: 'b', events: { 0: areNew('b') } },
+      '3 unaided',
+    ],
     ['the last node needs no majority', plain, { down: 'bc', left: 'bc' }, '0 free'],
     [
       'it waits for a member that is about to register',

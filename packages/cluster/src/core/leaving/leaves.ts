@@ -88,9 +88,9 @@ export class Leaves {
     return this.#attendance.rollCall.heardFrom(node, now) && this.isPlanned;
   }
 
-  /** Whether the only voter may share its vote with a node. If that has just crashed, the two never have a majority. */
+  /** Whether the only voter may share its vote with a node. If that has just crashed, or this one stops now, the two never have a majority. */
   mayGetVote(node: NodeId): boolean {
-    return !this.isPlanned || this.#attendance.rollCall.hasAnswered(node);
+    return !this.isPlanned || (!this.outcome && this.#attendance.rollCall.hasAnswered(node));
   }
 
   isSilent(node: NodeId, now: Instant): boolean {

@@ -106,3 +106,11 @@ test.each([
 ])('all nodes stop promptly %s', async (_title, seed) => {
   expect((await runPodTrial(setUpOf(seed))).violations).toEqual([]);
 });
+
+test.each([
+  ['awaits its only successor, which has crashed', 600329],
+  ['awaits no job that has stopped renewing its lease', 600345],
+])('a leave %s', async (_title, seed) => {
+  const { violations, excuse } = await runPodTrial(setUpOf(seed));
+  expect([violations, excuse]).toEqual([[], undefined]);
+});
