@@ -8,7 +8,7 @@ import type { PartitionReplica } from './partition-replica.js';
 import { readPayload } from './payload.js';
 import type { Peers } from './peers.js';
 import { persist, toWire, type ReplicationContext } from './context.js';
-import { isHolder } from './partition-assignment.js';
+import { isHolder, type PartitionAssignment } from './partition-assignment.js';
 import { hasHandedOver, hasTrimmedEntries, trimmedOfferId } from './provisional-primary.js';
 
 /** One read takes a batch for each partition, but no more than this many. `batchBytes` bounds all of them together. */
@@ -69,7 +69,8 @@ export class DivergedEntryOffers {
   }
 
   /** Must be called before a later assignment is taken. The replicas that confirmed an offer may be gone after a recovery. */
-  epochRises(copy: PartitionReplica, to: number): void {
+  epochRises(copy: PartitionReplica, next: PartitionAssignment): void {
+    const to = next.epoch;
     if (to - ((copy.entry ?? copy.offeredAway.at(-1))?.epoch ?? to) < recoveryEpochs) return;
     for (const range of copy.offeredAway) {
       const { epoch, seq: first } = range.original;
@@ -78,7 +79,8 @@ export class DivergedEntryOffers {
       copy.diverged.add([range]);
       for (let seq = first; seq <= last; seq++) if (copy.hasEntry({ epoch, seq })) copy.diverged.remove({ epoch, seq });
     }
-    copy.offeredAway = [];
+    // Until a moved replica is removed, another recovery may need them.
+    if (isHolder(next, this.#shared.self.nodeId)) copy.offeredAway = [];
   }
 
   /** An empty offer tells a provisional primary whether its log has everything of this replica. */

@@ -536,7 +536,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
         );
       const copy = replicaOf(this.#shared, entry.partition);
       if (copy.entry !== undefined && entry.epoch <= copy.entry.epoch) continue;
-      this.#offers.epochRises(copy, entry.epoch);
+      this.#offers.epochRises(copy, entry);
       copy.entry = entry;
       noteProvisional(this.#shared, copy);
       changed = true;
