@@ -222,3 +222,10 @@ test('a primary from an older disk, whose voters are left, stops waiting for a l
   expect(await world.recover(sound, { timeoutMs: 30_000 })).toMatchObject({ lostNodes: [lost.id], values: 'whole' });
   await world.expectWorking();
 });
+
+test.each([
+  ['calls a node that the roster has forgotten', 600257],
+  ['finds the entries of a moved replica, also if it is the second one', 600333],
+])('a recovery %s', async (_title, seed) => {
+  expect((await runRecoveryTrial({ seed })).violations).toEqual([]);
+});

@@ -9,7 +9,7 @@ import { recover } from './recover.js';
 /** Calls `recover` on `a`, of five nodes whose first three vote. Returns the second of its end, its outcome, and its steps. */
 async function recovery({ alive = 'a', primary = 'a', followers = 'bc', options, ...script }) {
   const [clock, log, steps] = [new SteppedClock(), recordedLog(), []];
-  const map = mapOf([...'abcde'], [placed(primary, [...followers])]);
+  const map = mapOf([...'abcde'], [placed(primary, [...followers])], script.map);
   let chosen = { version: map.version, voters: map.voters, value: contentOf(map) };
   const choose = (step, state) => ((chosen = state), (alive = script.aliveAfter ?? alive), steps.push(step));
   const replicas = new Map([[0, { epoch: 1, seq: 1, promised: 1, hasEntries: true }]]);
@@ -71,6 +71,8 @@ const recovered = '0 s: lost bcde, behind /0/ [warned,era]';
 
 test.each([
   ['most voters are lost', {}, recovered],
+  ['a forgotten node runs', { map: { forgotten: [cardOf('x')] }, x: () => ({}) }, 'x runs, and membership has yet'],
+  ['it does not', { map: { forgotten: [cardOf('x')] } }, recovered],
   ['it is a dry run', dry, '0 s: lost bcde, behind /0/ []'],
   ['dryRun is text', { options: { dryRun: 'false' } }, 'must be true or false'],
   ['only most replicas are lost', { alive: 'ab', followers: 'de' }, 'lost cde, behind /0/ [warned,map]'],

@@ -2,6 +2,7 @@
 import { checkOptions, describeValue, EngramError, nowMs, OptionsError, type SpaceId } from '@engram/kernel';
 import { abortAfter, sleep } from '@engram/kernel/node';
 import { ballotZero, checkMap, voterKey, type MapContent } from '@engram/placement/core';
+import { forgottenIn } from '../../core/leaving/forgotten.js';
 import {
   hasEnoughReplicas,
   hasTakenEffect,
@@ -189,7 +190,8 @@ class RecoverCall {
     const { host, node } = this.#member.parts;
     // A seed that the map has dropped may have former replicas.
     const joined = node.peers.swim.join({ signal: abortAfter(host.clock, seedsMs) }).catch(() => undefined);
-    node.driver.recovery.useAddresses(newestStates(surveys)[0]?.value.roster ?? []);
+    const map = newestStates(surveys)[0]?.value;
+    node.driver.recovery.useAddresses(map ? [...map.roster, ...forgottenIn(map)] : []);
     await Promise.all(
       this.#unconfirmed(losses, surveys).map(async (disk) => {
         const isRunning = await this.#member.survey(disk.id).then(
@@ -213,11 +215,15 @@ class RecoverCall {
     );
   }
 
+  /** A node that the roster has forgotten may run again, and have the only replica that is left. */
   #unconfirmed({ lostNodes }: Losses, surveys: readonly Survey[]): readonly Disk[] {
-    const rosters = [newestStates(surveys)[0], newestChosen(surveys)].flatMap((state) => state?.value.roster ?? []);
-    return lostNodes
-      .flatMap((id) => rosters.find((disk) => disk.id === id) ?? [])
-      .filter((disk) => !this.#confirmedLost.has(voterKey(disk)));
+    const maps = [newestStates(surveys)[0], newestChosen(surveys)].flatMap((state) => state?.value ?? []);
+    const rosters = maps.flatMap(({ roster }) => roster);
+    const lost = lostNodes.flatMap((id) => rosters.find((disk) => disk.id === id) ?? []);
+    const forgotten = (maps[0] ? forgottenIn(maps[0]) : []).filter(
+      ({ id }) => !surveys.some(({ card }) => card.id === id),
+    );
+    return [...lost, ...forgotten].filter((disk) => !this.#confirmedLost.has(voterKey(disk)));
   }
 
   #nextStep(surveys: readonly Survey[], joining: readonly Disk[]): RecoveryStep {

@@ -20,7 +20,7 @@ const meetEveryMs = 500;
 const attemptShownMs = 10_000;
 const pollMs = 10;
 const excludedReason =
-  'its cluster was recovered without it; save what you need of its state, then start it with an empty data directory';
+  'its cluster was recovered without it; save what you need of its state, then start it with an empty data directory and a recovered node among its seeds';
 
 export interface RecoveryParts {
   readonly host: Host;
