@@ -39,7 +39,7 @@ export class ForeignClusters {
       if (this.#last && Math.abs(atMs - this.#last.toldAtMs) < foreignEveryMs) return;
       const { clusterId } = cluster.formation();
       const detail = [
-        `a node at ${from} belongs to another cluster that is also called ${swim.cluster}, not to ${clusterId}; its messages are ignored.`,
+        `a node at ${from} belongs to another cluster that is also called ${swim.cluster}${clusterId ? `, not to ${clusterId}` : ''}; its messages are ignored.`,
         'If one of the two was recovered with `engram cluster recover`, stop the other and apply the same plan to it. Otherwise, if',
         'they were to be one cluster, export the memories of one of the two, empty its data directories and start its nodes again with the other as their seed.',
         'Or give each cluster a name of its own, and each node the seeds of its own cluster',

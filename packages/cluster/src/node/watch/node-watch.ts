@@ -115,8 +115,11 @@ export class NodeWatch {
 
   #check(): void {
     this.checkFailure();
-    const { driver, failure, isClosing } = this.#node;
-    if (driver.core === undefined || failure !== undefined || isClosing) return;
+    const { driver, membership, failure, isClosing } = this.#node;
+    // A node that has only heard of a cluster waits for its map, and may be all that is left of it.
+    const isJoining = (): boolean =>
+      membership.formation().state === 'forming' && driver.recovery.clusterId() !== undefined;
+    if ((driver.core === undefined && !isJoining()) || failure !== undefined || isClosing) return;
     const map = driver.map();
     const lacksVoters = driver.coordinator.name === 'builtin' && (map === undefined || !driver.hasQuorum());
     const isAlive = (node: NodeId): boolean => this.#isAlive(node);
