@@ -7,15 +7,16 @@ import { encodeJson, lockPrefix } from '../protocol/messages.js';
 import { NodeService, servingVersion } from './node-service.js';
 
 /** The service of node `a`. The primary of everything is `b`, which runs this version, and whose disk is full. */
-function serving(version = servingVersion) {
+function serving(version = servingVersion, isReachable = true, roster = [{ id: 'b' }]) {
   const answers = [];
-  const [peers, membership] = [{ observe() {} }, { reachable: [{ name: 'b', metadata: { version } }] }];
+  const b = { name: 'b', metadata: { version } };
+  const [peers, membership] = [{ observe() {} }, { reachable: isReachable ? [b] : [], met: new Map([['b', b]]) }];
   const node = {
     id: 'a',
     on() {},
     peers,
     membership,
-    driver: { answerCall: (_method, answer) => answers.push(answer) },
+    driver: { map: () => ({ roster }), answerCall: (_method, answer) => answers.push(answer) },
   };
   const send = () => failure('disk_full');
   const store = {
@@ -29,11 +30,20 @@ function serving(version = servingVersion) {
 test.each([
   ['0.5.0', { key: lockPrefix, verb: 'increment' }, 'unavailable'],
   ['0.5.0', { key: lockPrefix, steps: [{ verb: 'get' }, { verb: 'increment' }] }, 'unavailable'],
+  ['0.5.0', { key: lockPrefix, verb: 'set' }, 'unavailable'],
   ['0.5.0', { key: lockPrefix, verb: 'delete' }, 'disk_full'],
   ['0.5.0', { key: 'counter', verb: 'increment' }, 'disk_full'],
   [servingVersion, { key: lockPrefix, verb: 'increment' }, 'disk_full'],
-])('only new locks wait for the nodes of startClusterNode to go (%#)', async (version, command, code) => {
+])('only new and renewed locks wait for the nodes of startClusterNode to go (%#)', async (version, command, code) => {
   await expect(serving(version).service.store(0, command)).rejects.toMatchObject({ code });
+});
+
+test.each([
+  [[{ id: 'b' }], 'unavailable'],
+  [[], 'disk_full'],
+])('an absent one counts while the roster has it (%#)', async (roster, code) => {
+  const taken = serving('0.5.0', false, roster).service.store(0, { key: lockPrefix, verb: 'increment' });
+  await expect(taken).rejects.toMatchObject({ code });
 });
 
 test.each([

@@ -65,7 +65,8 @@ export class NodeService implements ClientService {
 
   async store(partition: number, command: Command): Promise<Buffer> {
     const { primaries } = this.#parts.store;
-    if (command.key.startsWith(lockPrefix) && (command.steps ?? [command]).some(({ verb }) => verb === 'increment'))
+    const takesOrRenews = ({ verb }: Pick<Command, 'verb'>): boolean => verb === 'increment' || verb === 'set';
+    if (command.key.startsWith(lockPrefix) && (command.steps ?? [command]).some(takesOrRenews))
       this.#checkOneKindOfLocks();
     return encodeResponse(await primaries.send(primaries.primaryOf(partition), partition, command, forwardMs));
   }
@@ -112,9 +113,11 @@ export class NodeService implements ClientService {
     this.#closeHub();
   }
 
-  /** The locks of `startClusterNode` are in the map, and would not exclude those in the store. */
+  /** The locks of `startClusterNode` are in the map, and would not exclude those in the store. An absent node may return with one. */
   #checkOneKindOfLocks(): void {
-    const other = this.#parts.node.membership.reachable.find(
+    const { membership, driver } = this.#parts.node;
+    const listed = driver.map()?.roster.flatMap(({ id }) => membership.met.get(id) ?? []) ?? [];
+    const other = [...membership.reachable, ...listed].find(
       ({ metadata }) => metadata?.version.endsWith(servingMark) === false,
     );
     if (other)
