@@ -53,10 +53,10 @@ export function lostMajorities(
     if (leadsAlone && !losses.has(proven[0]!.storageId)) return [];
     const ids = members.map(({ id }) => id);
     const excuse = excuseFor(ids, lost, isPermanent);
-    // The same holds for a primary that loses two visitors in the middle of a move.
+    // The same holds for a primary that loses half of its replicas with visitors.
     const keepsPrimary =
       of !== 'voters' && members.some(({ id, storageId }) => id === map.table[of]!.primary && !losses.has(storageId));
-    if (keepsPrimary && members.length === 4 && lost.length === 2 && lost.every(({ by }) => by === 'visit')) return [];
+    if (keepsPrimary && members.length === 2 * lost.length && lost.every(({ by }) => by === 'visit')) return [];
     return [{ of, excuse }];
   });
 }

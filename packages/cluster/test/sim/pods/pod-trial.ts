@@ -349,6 +349,8 @@ class PodTrial {
     if (storageId === undefined) return;
     const { endedBy: by = 'leave', stoppedAtMs, decidedAtMs } = this.#processes.get(machine)!;
     const wasOnlyProven = this.#map!.roster.every(({ id, probation }) => id === machine.id || probation === 'newcomer');
+    const isStopping = (id: string): boolean =>
+      [...this.#processes].some(([each, process]) => each.id === id && process.stoppedAtMs !== undefined);
     this.#losses.set(storageId, {
       atMs: this.#cluster.nowMs,
       by,
@@ -356,6 +358,7 @@ class PodTrial {
       decidedAtMs,
       wasOnlyProven,
       ...this.#before,
+      serving: this.#before.serving.filter((id) => !isStopping(id)),
     });
     this.#readMaps();
     this.#judgeMajorities();
@@ -448,14 +451,15 @@ class PodTrial {
     this.#judgeMajorities();
   }
 
-  /** The voters of a change that can no longer be given up, because all voters whose disks remain have accepted it. */
+  /** The voters of a change that can no longer be given up, because every majority whose disks remain has a vote for it. */
   #decidedVoters(): ClusterMap['voters'] {
     const { voters, version } = this.#map!;
     const votes = voters
       .filter(({ storageId }) => !this.#losses.has(storageId))
       .map((voter) => [...this.#processes].find(([{ id }]) => id === voter.id)?.[1].node?.driver.core?.vote?.state);
-    const isDecided = 2 * votes.length > voters.length && votes.every((vote) => vote?.version === version + 1);
-    return isDecided ? votes[0]!.voters : voters;
+    const accepted = votes.filter((vote) => vote?.version === version + 1);
+    const isDecided = 2 * votes.length > voters.length && 2 * (votes.length - accepted.length) <= voters.length;
+    return isDecided ? accepted[0]!.voters : voters;
   }
 
   #judgeMajorities(): void {
