@@ -79,7 +79,12 @@ export class Departure {
   readonly #attendance: Attendance;
   readonly #turnover: Turnover;
   readonly #since: Instant;
+  /** The generations of the members that ran when the leave began. */
+  readonly #membersAtStart: ReadonlyMap<NodeId, number | undefined>;
   #unblockedAt: Instant;
+  #watchedAt: Instant;
+  /** When a stall of this process last ended. */
+  #resumedAt: Instant | undefined;
   /** The last mark that this process has proposed. One in the map may be from an earlier process. */
   #proposed: LeaveMark | undefined;
   /** Whether the `away` of an earlier process is gone, so that another one frees this process. */
@@ -94,7 +99,8 @@ export class Departure {
     this.#attendance = attendance;
     this.#turnover = turnover;
     this.#ports = ports;
-    this.#since = this.#unblockedAt = now;
+    this.#since = this.#unblockedAt = this.#watchedAt = now;
+    this.#membersAtStart = new Map(ports.neighbours.others.map((id) => [id, ports.neighbours.generationOf(id)]));
     attendance.rollCall.restart(now);
   }
 
@@ -114,6 +120,8 @@ export class Departure {
   /** Must be called regularly, and soon after each change of the map. */
   watch(map: ClusterMap | undefined, now: Instant): void {
     if (this.#outcome) return;
+    if (msBetween(this.#watchedAt, now) > heardMs) this.#resumedAt = now;
+    this.#watchedAt = now;
     if (this.#drainsUntil || this.#isFree(map, now)) {
       const drains =
         map &&
@@ -139,7 +147,7 @@ export class Departure {
       !(map && this.#attendance.isOneStalled(map, now));
     const isLate = msBetween(this.#since, now) >= timeoutMs;
     const isPointless = isUnaided && !(map && this.#awaitsRestart(map, now));
-    if (!isLate && msBetween(this.#unblockedAt, now) < (isPointless ? pointlessMs : blockedMs)) return;
+    if (!isLate && !this.#hasWatchedFor(isPointless ? pointlessMs : blockedMs, this.#unblockedAt, now)) return;
     const leavers = map?.roster.filter(markOf).map(({ id }) => id);
     this.#outcome =
       map && !permanent && this.#handsOver && this.#canBeSpared(map, leavers)
@@ -165,6 +173,18 @@ export class Departure {
     if (mark === 'retiring' && this.#isEmpty(map, now)) return this.#withSelfRemoved(map);
     const replaces = this.#replacesAbsent(map, now) && holdsLease(now) && this.#hasHeir(map);
     return replaces ? this.#turnover.withAbsentReplaced(map, now) : undefined;
+  }
+
+  /** Invariant: no node is given up for a silence that was the stall of this process. */
+  #hasWatchedFor(ms: number, since: Instant, now: Instant): boolean {
+    const resumedAt = msBetween(this.#watchedAt, now) > heardMs ? now : this.#resumedAt;
+    return msBetween(since, now) >= ms && (resumedAt === undefined || msBetween(resumedAt, now) >= pointlessMs);
+  }
+
+  /** The live members that the roster lacks, or has with another disk. */
+  get #unregistered(): readonly NodeId[] {
+    const { neighbours } = this.#ports;
+    return neighbours.others.filter((id) => !neighbours.storages.has(id) || !neighbours.isAlive(id));
   }
 
   #withOwnMark(map: ClusterMap, mark: LeaveMark): MapContent {
@@ -239,7 +259,8 @@ export class Departure {
       // A node that was given up for its silence may be a successor that is cut off.
       const isSilent = (node: RosterNode): boolean =>
         !markOf(node) && !this.#attendance.isPresent(node.id) && !neighbours.hasLeft(node.id);
-      const mayStrand = this.mayShrink && !this.#hasHeir(map) && map.roster.some(isSilent);
+      const mayStrand =
+        this.mayShrink && !this.#hasHeir(map) && (map.roster.some(isSilent) || this.#unregistered.length > 0);
       return mayStrand ? { kind: 'unaided', reason: 'no node that stays is reachable' } : { kind: 'free' };
     }
     return { kind: 'unaided', reason: neighbours.lacksLeaveMarks ? 'a node runs an earlier release' : 'no node stays' };
@@ -297,13 +318,13 @@ export class Departure {
   }
 
   /**
-   * A member that the roster lacks is about to register, and one that has failed may return, unless it has a successor. A
+   * A member that the roster lacks is about to register, unless it has had the time. One that has failed may return, unless it has a successor. A
    * retiring node also waits for those that have left to return, but only briefly for one that did not come back when this node did.
    */
   #isEverybodyLeaving(map: ClusterMap, now: Instant): boolean {
     const { id: self, neighbours } = this.#ports;
     const holders = neighbours.lacksLeaveMarks ? undefined : holdersIn(map);
-    const isPatient = msBetween(this.#since, now) < patienceMs;
+    const isPatient = !this.#hasWatchedFor(patienceMs, this.#since, now);
     const isAwaited = (node: RosterNode): boolean =>
       holders?.has(node.id) === true &&
       (this.#plan.permanent
@@ -319,7 +340,7 @@ export class Departure {
     const hasVanished = (node: RosterNode): boolean =>
       !isPatient && isNewcomer(node) && rollCall.wasDownAtRestart(node.id);
     // A failed newcomer may be the only successor. If it does not restart, it was a script, and no reason to reject the leave.
-    const isOverdue = msBetween(this.#since, now) >= blockedMs - pointlessMs;
+    const isOverdue = this.#hasWatchedFor(blockedMs - pointlessMs, this.#since, now);
     const goes = (node: RosterNode): boolean =>
       markOf(node) === 'retiring' ||
       (isOverdue && isNewcomer(node) && !this.#attendance.isPresent(node.id)) ||
@@ -327,7 +348,7 @@ export class Departure {
       (markOf(node) !== 'away' && (isGivenUp(node) || hasVanished(node)));
     return (
       map.roster.every((node) => node.id === self || goes(node)) &&
-      neighbours.others.every((id) => neighbours.storages.has(id) && neighbours.isAlive(id))
+      this.#unregistered.every((id) => !isPatient && this.#membersAtStart.get(id) === neighbours.generationOf(id))
     );
   }
 

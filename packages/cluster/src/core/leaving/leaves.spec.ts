@@ -41,7 +41,7 @@ function story({ nodes = 'abc', marks = {}, down = '', silent = '', events = {},
       hasLeft: more.left?.includes(id),
       ...more.seen,
     }));
-    neighbours.updateMembers([...seen, ...(more.strangers ?? [])], now);
+    neighbours.updateMembers([...seen, ...((leaves.isPlanned && more.lateStrangers) || more.strangers || [])], now);
     neighbours.updateMap(map);
     leaves.mapChanged(map, before, now);
   };
@@ -57,6 +57,7 @@ function story({ nodes = 'abc', marks = {}, down = '', silent = '', events = {},
   const note = (text) => lines.push(`${Math.floor(ms / 1_000)} ${text}`);
   for (; ms <= 40_000 && !leaves.outcome; now = plusMs(0, (ms += 100))) {
     if (plan && ms === (more.planAtMs ?? 0)) leaves.plan({ forgets: true, timeoutMs: 300_000, ...plan }, now);
+    if (ms > 0 && ms < more.stallsUntilMs) continue;
     if (more.crashes?.[ms]) {
       down += more.crashes[ms];
       learn({});
@@ -361,8 +362,25 @@ describe('when and why a leave ends', () => {
     [
       'it waits for a member that is about to register',
       permanent,
-      { nodes: 'a', strangers: [{ id: 'z', alive: true }] },
+      {
+        nodes: 'a',
+        strangers: [{ id: 'z', alive: true, generation: 1 }],
+        lateStrangers: [{ id: 'z', alive: true, generation: 2 }],
+        events: { 0: () => ({}) },
+      },
       '20 gave-up',
+    ],
+    [
+      'only briefly if that ran before',
+      permanent,
+      { nodes: 'a', strangers: [{ id: 'z', alive: true, generation: 1 }] },
+      '5 unaided',
+    ],
+    [
+      'a stall of its own gives no node up',
+      permanent,
+      { ...onlyVoter, down: 'b', events: { 0: areNew('b') }, stallsUntilMs: 25_000 },
+      '28 ',
     ],
     [
       'and briefly for a holder that was away from the start',
@@ -615,7 +633,7 @@ test.each([
     'a single node was not left behind',
     permanent,
     { nodes: 'a', strangers: [{ id: 'z', alive: true }], ports: { holdsLease: no } },
-    '20 gave-up',
+    '5 unaided: no node stays',
   ],
   [
     'a node is not its own heir',

@@ -103,6 +103,7 @@ test.each([
   ['just after a cut has healed', 520051],
   ['for good, just after a cut has healed', 600120],
   ['while they call jobs that have vanished', 600244],
+  ['beside a job that never registered', 611753],
 ])('all nodes stop promptly %s', async (_title, seed) => {
   expect((await runPodTrial(setUpOf(seed))).violations).toEqual([]);
 });
@@ -110,7 +111,12 @@ test.each([
 test.each([
   ['awaits its only successor, which has crashed', 600329],
   ['awaits no job that has stopped renewing its lease', 600345],
+  ['hands over after a pause of its own', 612655],
 ])('a leave %s', async (_title, seed) => {
   const { violations, excuse } = await runPodTrial(setUpOf(seed));
   expect([violations, excuse]).toEqual([[], undefined]);
+});
+
+test('a node that has only heard of its cluster reports the lost majority', async () => {
+  expect(await runPodTrial(setUpOf(613177))).toMatchObject({ violations: [], facts: { recoveries: 1 } });
 });
