@@ -8,7 +8,7 @@ import type { SweptRun } from '../../src/testing/sweep.js';
 import { playOfflineRecovery } from './offline-recovery.js';
 import { RecoveryReports } from './recovery-reports.js';
 import { keys, RecoveryWorld, type Node } from './recovery-world.js';
-import { playSecondCluster } from './second-cluster.js';
+import { playSecondCluster, stopRefounded } from './second-cluster.js';
 import { playTroubledFormation } from './troubled-formation.js';
 import { playTroubledLeaves } from './troubled-leaves.js';
 import { playTroubledTurns } from './troubled-turns.js';
@@ -66,6 +66,7 @@ async function play(world: RecoveryWorld, note: (fact: string) => void, isThorou
     node?.driver.core?.vote?.state.previousVoters !== undefined ||
     node?.driver.map()?.table.some(({ moving }) => moving) === true;
 
+  const [founders, { clusterId }] = [[...world.nodes], world.nodes[0]!.node!.driver.map()!];
   for (let rounds = 1 + random.below(2); rounds > 0; rounds--) {
     const spared = anyOf(world.running);
     for (let more = random.below(3); more > 0; more--) world.addNode();
@@ -89,7 +90,7 @@ async function play(world: RecoveryWorld, note: (fact: string) => void, isThorou
     }
 
     const isSole = past.startsWith('was') && pasts.chance(0.5);
-    const lost = others.filter(() => random.below(4) > 0 || isSole);
+    let lost = others.filter(() => random.below(4) > 0 || isSole);
     for (const node of lost) node.kill('power');
     restore?.();
     world.heal();
@@ -99,7 +100,12 @@ async function play(world: RecoveryWorld, note: (fact: string) => void, isThorou
     }
     const held = new Map(world.running.filter(({ node }) => node).map((node) => [node, node.state]));
     for (const node of held.keys()) if (random.below(5) === 0) node.restart();
-    for (const node of lost) if (random.below(4) === 0) node.restart('empty');
+    const wiped = lost.filter(() => random.below(4) === 0);
+    for (const node of wiped) node.restart('empty');
+    if (founders.every((node) => wiped.includes(node)) && (await stopRefounded(world, wiped, clusterId))) {
+      note('the founders formed a second cluster');
+      lost = lost.filter((node) => node.isAlive || !wiped.includes(node));
+    }
     if (random.below(2) === 0) world.addNode();
     await runUnderLoad(7_000);
     const copies = new Map(

@@ -226,6 +226,7 @@ test('a primary from an older disk, whose voters are left, stops waiting for a l
 test.each([
   ['calls a node that the roster has forgotten', 600257],
   ['finds the entries of a moved replica, also if it is the second one', 600333],
+  ['follows the error about a second cluster, which wiped founders have formed', 620095],
 ])('a recovery %s', async (_title, seed) => {
   expect((await runRecoveryTrial({ seed })).violations).toEqual([]);
 });

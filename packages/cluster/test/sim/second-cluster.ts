@@ -1,4 +1,4 @@
-import type { RecoveryWorld } from './recovery-world.js';
+import type { Node, RecoveryWorld } from './recovery-world.js';
 
 /**
  * A cluster has grown from one node that knows no other, and that node loses its disk. It must fail within a minute, and the
@@ -30,4 +30,21 @@ export async function playSecondCluster(world: RecoveryWorld, note: (fact: strin
     first.restart('empty');
   }
   await world.expectWorking(world.nodes);
+}
+
+/**
+ * Founders that have all lost their disks cannot tell that from a first start. If they form a cluster, both sides must log an
+ * error within a minute. The operator then stops the new one. Returns whether there was one.
+ */
+export async function stopRefounded(world: RecoveryWorld, wiped: readonly Node[], first: string): Promise<boolean> {
+  const clusterOf = ({ node }: Node): string | undefined => node?.driver.recovery.clusterId();
+  await world.run(20_000, () => wiped.every(clusterOf), 100);
+  const second = wiped.filter((node) => (clusterOf(node) ?? first) !== first);
+  if (second.length === 0) return false;
+  const isTold = (cluster: string | undefined): boolean =>
+    world.transcript().some((line) => line.includes('error a node at') && line.includes(`not to ${cluster}`));
+  if (!(await world.run(60_000, () => isTold(first) && isTold(clusterOf(second[0]!)), 1_000)))
+    throw new Error('a second cluster is silent');
+  for (const node of second) node.kill();
+  return true;
 }
