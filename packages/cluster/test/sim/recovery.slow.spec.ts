@@ -230,3 +230,7 @@ test.each([
 ])('a recovery %s', async (_title, seed) => {
   expect((await runRecoveryTrial({ seed })).violations).toEqual([]);
 });
+
+test('a cluster forms although all restart before the next voters have heard the first map', async () => {
+  expect((await runRecoveryTrial({ seed: 620194 })).violations).toEqual([]);
+});

@@ -41,6 +41,10 @@ export class ClusterRumour {
   /** Handles a control message of another node. */
   received(bytes: Uint8Array): void {
     const message = decodeControl(bytes);
+    // A founder that restarts while it adds this node as a voter has no map to send until this node answers its read.
+    const isRead =
+      message?.kind === 'register' && message.message.to === 'acceptor' && message.message.request.kind === 'read';
+    if (isRead && !this.#isExternal) return this.accept();
     if (message?.kind !== 'map' || message.state.value.clusterId !== this.clusterId) return;
     const isExternal = isKeptOutside(message.state);
     if (isExternal !== this.#isExternal) return this.#fail(otherCoordinator(isExternal));
