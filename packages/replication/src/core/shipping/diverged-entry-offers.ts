@@ -8,7 +8,7 @@ import type { PartitionReplica } from './partition-replica.js';
 import { readPayload } from './payload.js';
 import type { Peers } from './peers.js';
 import { persist, toWire, type ReplicationContext } from './context.js';
-import { isHolder, type PartitionAssignment } from './partition-assignment.js';
+import { countsTowardQuorum, isHolder, type PartitionAssignment } from './partition-assignment.js';
 import { hasHandedOver, hasTrimmedEntries, trimmedOfferId } from './provisional-primary.js';
 
 /** One read takes a batch for each partition, but no more than this many. `batchBytes` bounds all of them together. */
@@ -180,12 +180,15 @@ export class DivergedEntryOffers {
   }
 
   /**
-   * Removes the replica after a delay. It stays while the primary is unreachable, because it may then be the only
-   * readable replica.
+   * Removes the replica after a delay. It stays while the primary is unreachable or has lost its disk, because it may
+   * then be the only readable replica.
    */
   #remove(copy: PartitionReplica, now: Instant): void {
-    if (!copy.hasData || copy.diverged.ranges.length > 0 || this.#offerTarget(copy) !== 'peer')
-      return void (copy.spareSince = undefined);
+    const entry = copy.entry!;
+    const hasPrimary =
+      this.#offerTarget(copy) === 'peer' &&
+      countsTowardQuorum(entry, entry.primary, this.#peers.get(entry.primary)!.storage!);
+    if (!copy.hasData || copy.diverged.ranges.length > 0 || !hasPrimary) return void (copy.spareSince = undefined);
     copy.spareSince ??= now;
     if (now < plusMs(copy.spareSince, this.#shared.options.removeCopyMs)) return;
     copy.clear();

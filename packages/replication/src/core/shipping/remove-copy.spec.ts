@@ -74,6 +74,15 @@ test('a replica stays while its primary is unreachable, because it may be the on
   expect(held(cluster, 'c')).toEqual(texts);
 });
 
+test('a replica stays while its primary runs with another disk than the assignment names', () => {
+  const cluster = moved();
+  const entry = entryOf(3, 'a', ['a', 'b', 'd']);
+  const replicas = entry.replicas.map((holder) => ({ ...holder, storageId: 'lost' }));
+  cluster.dispatch('c', { kind: 'assignments-changed', entries: [{ ...entry, replicas }] });
+  cluster.advance(20_000);
+  expect(held(cluster, 'c')).toEqual(texts);
+});
+
 test('a removal that a crash interrupted is finished after the start, before anything is written to the replica', () => {
   const record = { partition: 7, promised: 4, lineage: [], seq: 0, lsn: lsn(3), setAside: [], takenUp: [] };
   const core = new ReplicationCore(
