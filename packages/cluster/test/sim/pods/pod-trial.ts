@@ -1,5 +1,6 @@
 /** An orchestrator replaces and scales library nodes, while clients append, lock and use the store through the ready ones. */
 import { replicasOf, type ClusterMap } from '@engram/placement';
+import { markOf } from '../../../src/core/leaving/leave-marks.js';
 import type { RecoveryReport } from '../../../src/index.js';
 import { Ledger } from '../../../src/testing/ledger.js';
 import { Orchestrator } from '../../../src/testing/orchestrator/orchestrator.js';
@@ -290,13 +291,20 @@ class PodTrial {
     // A leave rightly waits for a node that was heard a moment ago, which may be its successor in a restart.
     if (this.#setUp.visit) await this.#cluster.run(2_500);
     const { nodes, nowMs } = this.#cluster;
+    // Such a pod gets no successor, and looks like one that stays and is cut off. Giving that up would lose the data.
+    const hasCrashedUnmarked = ([{ id, isAlive }, { endedBy, stoppedAtMs }]: [PodMachine, Process]): boolean =>
+      !isAlive &&
+      endedBy === 'crash' &&
+      stoppedAtMs !== undefined &&
+      this.#map!.roster.some((node) => node.id === id && !markOf(node));
+    const limitMs = [...this.#processes].some(hasCrashedUnmarked) ? defaultGraceMs : stopAllMsMax;
     this.#orchestrator.close();
     this.#timeline.add('== all stop');
     for (const process of this.#processes.values()) process.stoppedAtMs ??= nowMs;
     for (const machine of nodes) machine.stop();
     const late = (): string[] => nodes.filter(({ isAlive }) => isAlive).map(({ id }) => id);
-    if (!(await this.#cluster.run(stopAllMsMax, () => late().length === 0)))
-      this.#violate(`slow stop: ${late().join()} still run ${stopAllMsMax} ms after all pods got SIGTERM`);
+    if (!(await this.#cluster.run(limitMs, () => late().length === 0)))
+      this.#violate(`slow stop: ${late().join()} still run ${limitMs} ms after all pods got SIGTERM`);
   }
 
   #onChange(change: PodChange): void {
