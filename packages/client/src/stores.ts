@@ -138,6 +138,8 @@ export class Stores {
 
   #enqueue(store: Store): void {
     if (store.isEnded) return;
+    // The correction of a version gets its key from the server, which the result of a batch would not tell.
+    if (store.json.includes('sedes":":key:')) return this.#sendAlone(store);
     const { space, isApart, query, slowMs } = store;
     const key = `${isApart ? space : this.#requests.urlOf(space)} ${query} ${slowMs}`;
     const lane = this.#lanes.get(key) ?? { waiting: new BySpace<Store>(), inFlight: 0 };

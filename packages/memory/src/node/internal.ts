@@ -12,16 +12,29 @@ export { matchedWordsInSteps } from '../core/text/matched-words.js';
 export { knowsSearchableLength, learnSearchableLengths, searchableLength } from '../core/text/searchable-lengths.js';
 export { canAllocate, limitAllocations } from '../core/growable.js';
 export { cursorAt, listRange } from '../core/list-order.js';
-export { checkVersion, keyOf, noVersion, withCondition, metadataWithKey, withKey } from './keyed/puts.js';
+export { checkCorrection, correctedVersion, correctionAsPut } from './keyed/corrections.js';
+export { checkImport, isImported, storedAtOf, updates } from './keyed/imported-versions.js';
+export {
+  checkKeyedId,
+  checkVersion,
+  keyOf,
+  noVersion,
+  versionConflict,
+  withCondition,
+  metadataWithKey,
+  withKey,
+} from './keyed/puts.js';
 export {
   epochOf,
   isKeyed,
   isLater,
   isSlot,
   isVersion,
+  keyedPrefix,
   nextVersion,
   slotOf,
   slotOfKey,
+  stampOf,
   versionZero,
 } from './keyed/version-ids.js';
 export { versionOfReceipt } from './keyed/receipts.js';

@@ -12,7 +12,9 @@ import {
 import { withDefaults } from '@engram/kernel/internal/defaults';
 import { systemRandom, wallClockMs } from '@engram/kernel/node';
 import type { Memory, Pattern, RecallHit, RecallOptions } from '../core/index.js';
-import { checkVersion, withKey, type IfVersion } from './keyed/puts.js';
+import { checkCorrection, correctedVersion, correctionAsPut } from './keyed/corrections.js';
+import { checkImport, storedAtOf } from './keyed/imported-versions.js';
+import { checkVersion, keyOf, versionConflict, withKey, type IfVersion } from './keyed/puts.js';
 import { nextVersion, slotOfKey } from './keyed/version-ids.js';
 import { completeDraft, sameMemory, type MemoryDraft } from './records/draft.js';
 import { cueOf, detailsOf, type GivenCue, type GivenDetails } from './records/given.js';
@@ -142,8 +144,11 @@ class StoredMemories implements MemoriesHandle {
     const { space: inSpace, id: givenId, ...details } = given;
     const space = spaceOf(inSpace);
     const draft: MemoryDraft = { ...detailsOf(details), space, content };
+    if (correctedVersion(draft) !== undefined) return this.#put(draft, undefined);
     const nowMs = wallClockMs();
-    const memory = completeDraft(draft, givenId === undefined ? this.#ids.next(nowMs) : parseMemoryId(givenId), nowMs);
+    const id = givenId === undefined ? this.#ids.next(nowMs) : parseMemoryId(givenId);
+    const memory = completeDraft(draft, id, storedAtOf(id, nowMs));
+    checkImport(this.#store, space, id);
     const known = this.#store.lookup(space, memory.id);
     if (known.kind === 'forgotten') throw idForgotten(space, memory.id);
     if (known.kind === 'memory' && !sameMemory(known.memory, draft)) throw idConflict(space, memory.id);
@@ -157,10 +162,18 @@ class StoredMemories implements MemoriesHandle {
   async put(key: string, content: string, given: PutDetails = {}): Promise<Memory> {
     checkOptions<PutDetails>('put', given, { ifVersion: true, ...detailNames });
     const { space: inSpace, ifVersion, ...details } = given;
-    const [space, slot, nowMs] = [spaceOf(inSpace), slotOfKey(key), wallClockMs()];
+    return this.#put(withKey({ ...detailsOf(details), space: spaceOf(inSpace), content }, key), ifVersion);
+  }
+
+  async #put(given: MemoryDraft, ifVersion: IfVersion['ifVersion']): Promise<Memory> {
+    const corrected = correctedVersion(given);
+    if (corrected) checkCorrection(given, corrected, { ifVersion });
+    const draft = corrected ? correctionAsPut(this.#store, given, corrected) : given;
+    if (draft === undefined) throw versionConflict(given.space, null);
+    const [space, slot, nowMs] = [draft.space, slotOfKey(keyOf(draft)), wallClockMs()];
     const id = nextVersion(slot, this.#store.latestVersion(space, slot), epoch, this.#clock.tick(nowMs));
-    const memory = completeDraft(withKey({ ...detailsOf(details), space, content }, key), id, nowMs);
-    checkVersion(this.#store, space, slot, ifVersion);
+    const memory = completeDraft(draft, id, nowMs);
+    checkVersion(this.#store, space, slot, corrected ?? ifVersion);
     this.#apply({ kind: 'store', memory });
     await this.#store.flush();
     return memory;

@@ -68,11 +68,46 @@ describe.each(['n1', 'n2'])('through %s', (name) => {
     const wrong = [
       copy.remember(content, { id }),
       copy.remember(content, { metadata }),
-      copy.remember(content, { metadata: { 'engram.supersedes': id } }),
+      copy.put('other', content, { metadata: { 'engram.supersedes': id } }),
       copy.put('other', content, { ifVersion: id }),
       ...['', 'ü'.repeat(513), '\ud800', undefined].flatMap((odd) => [copy.put(odd, content), copy.forgetByKey(odd)]),
     ];
     expect(await Promise.all(wrong.map(codeOf))).toEqual(wrong.map(() => 'invalid_argument'));
+  });
+
+  test('a version from elsewhere replaces an earlier import, but no put and no forget', async () => {
+    const [source, imported, put, forgotten] = [0, 1, 2, 3].map(() => begin().memory);
+    const copy = (to, { id, content, metadata }) => codeOf(to.remember(content, { id, metadata }));
+    await copy(imported, await source.put(key, 'first'));
+    for (const memory of [put, forgotten]) await memory.put(key, 'own');
+    await forgotten.forgetByKey(key);
+    await source.put(key, 'second');
+    const last = await source.put(key, 'third');
+    const all = [imported, put, forgotten];
+    expect(await Promise.all(all.map((to) => copy(to, last)))).toEqual(['ok', 'version_conflict', 'version_conflict']);
+    expect(await Promise.all(all.map(textsOf))).toEqual([['third'], ['own'], []]);
+  });
+
+  test('correcting a version is a put that expects it', async () => {
+    const { memory } = begin();
+    const correct = ({ id }, content, more = {}) =>
+      memory.remember(content, { metadata: { 'engram.supersedes': id, user: 'u1' }, ...more });
+    const first = await memory.put(key, 'Oslo');
+    const [second] = await Promise.all([correct(first, 'Graz', { id: 'once' }), memory.remember('Tea')]);
+    expect(second.metadata).toEqual({ 'engram.key': key, user: 'u1' });
+    expect([await memory.getByKey(key), await correct(first, 'Graz', { id: 'once' })]).toEqual([second, second]);
+    expect(await codeOf(correct(first, 'Rome'))).toBe('version_conflict');
+    expect([await memory.forget(first.id), await textsOf(memory)]).toEqual([false, ['Tea', 'Graz']]);
+    expect([await memory.forget(second.id), await memory.forget(first.id)]).toEqual([true, true]);
+    expect([await codeOf(correct(second, 'Rome')), await textsOf(memory)]).toEqual(['version_conflict', ['Tea']]);
+  });
+
+  test('what a version has superseded stays hidden after its correction', async () => {
+    const { memory } = begin();
+    const over = ({ id }) => ({ metadata: { 'engram.supersedes': id } });
+    const first = await memory.put(key, 'Lives in Graz', over(await memory.remember('Lives in Oslo')));
+    const second = await memory.remember('Lives in Rome', over(first));
+    expect((await memory.recall('lives')).memories.map((hit) => hit.memory)).toEqual([second]);
   });
 
   test('the last put of a batch stays, and pages meet a key once while it is put', async () => {
@@ -94,6 +129,9 @@ describe.each(['n1', 'n2'])('through %s', (name) => {
     const keyed = { 'engram.key': key };
     expect([await put(keyed), await put(keyed), await put({})]).toEqual(['ok', 'version_conflict', 'invalid_argument']);
     expect((await client.get({ memorySpace, key })).memory.content).toBe('tea');
+    const { id } = (await client.get({ memorySpace, key })).memory;
+    await client.store({ draft: { memorySpace, content: 'rum', metadata: { 'engram.supersedes': id } } });
+    expect((await client.get({ memorySpace, key })).memory.content).toBe('rum');
     await client.forget({ memorySpace, key });
     expect(await codeOf(client.get({ memorySpace, key }))).toBe('memory_not_found');
   });

@@ -17,6 +17,7 @@ import {
   inGeneration,
   spaceOfOperation,
   sameMemory,
+  storedAtOf,
 } from '@engram/memory/internal/node';
 import type { CompleteStore } from '@engram/memory/internal/store';
 import type { RecentDeletions } from '../erasure/recent-deletions.js';
@@ -96,7 +97,7 @@ export class StorePlanner {
       idempotencyKey === undefined ? undefined : { key: idempotencyKey, fingerprint: fingerprintOf(request) };
     const id = draft.id ?? this.#derivedId(draft.space, keyed);
     // Validates the draft before the store is read, so that the code below sees only valid drafts.
-    const memory = completeDraft(draft, id ?? this.nextId(nowMs), nowMs);
+    const memory = completeDraft(draft, id ?? this.nextId(nowMs), storedAtOf(id, nowMs));
     if (!provisional) this.#parts.commitLog().checkWritable(this.#parts.partitionOf(draft.space));
     const locks: string[] = [];
     let idempotency: StoreOperation['idempotency'];

@@ -1,15 +1,21 @@
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
 import type { MemoryDraft, StoreOperation } from '@engram/memory';
 import {
+  checkCorrection,
+  checkImport,
   checkVersion,
   completeDraft,
+  correctedVersion,
+  correctionAsPut,
   epochOf,
   fingerprintOf,
   isLater,
   isVersion,
-  keyOf,
   nextVersion,
-  slotOfKey,
+  slotOf,
+  stampOf,
+  storedAtOf,
+  versionConflict,
 } from '@engram/memory/internal/node';
 import type { WriteOptions } from '../engine/engine-types.js';
 import { idempotencyMs } from '../engine/idempotency-key.js';
@@ -18,7 +24,7 @@ import { checkNotProvisional } from '../engine/provisional-primary.js';
 import { deletedSince, earlierWriteUnconfirmed, idempotencyConflict, spaceNotFound } from '../engine/refusals.js';
 import { requestOf } from '../engine/request-id.js';
 import { newWrite, type StorePlan, type StorePlannerParts, type Write } from '../engine/store-planner.js';
-import { keyedFormat } from './keyed-writes.js';
+import { keyedFormat, slotWrittenBy } from './keyed-writes.js';
 import { checkFormat } from '../erasure/erasure.js';
 
 export interface KeyPlannerParts extends Omit<StorePlannerParts, 'hides' | 'random'> {
@@ -35,6 +41,8 @@ interface Turn {
   readonly space: SpaceId;
   readonly latest: MemoryId | undefined;
   readonly next: MemoryId;
+  /** The time of storing of `next`. */
+  readonly atMs: number;
   readonly locks: string[];
 }
 
@@ -55,24 +63,31 @@ export class KeyPlanner {
     this.#parts = parts;
   }
 
-  /** Undefined for a draft with the id of its version, as an export has it. That is stored like any other memory. */
-  put(
-    draft: MemoryDraft,
-    idempotencyKey: string | undefined,
-    { ifVersion, retryAgeMs }: WriteOptions,
-  ): StorePlan | undefined {
-    const { store, locks, deletions, wallClockMs } = this.#parts;
-    const { space } = draft;
-    const slot = slotOfKey(keyOf(draft));
-    const turn = this.#turn(space, slot, idempotencyKey);
+  /**
+   * A draft with the id of its version is an import. With a condition, it becomes the next version, and keeps only its stamp. Without
+   * one, the result is undefined, and it is stored like any other memory.
+   */
+  put(given: MemoryDraft, givenKey: string | undefined, options: WriteOptions): StorePlan | undefined {
+    const { store, locks, deletions } = this.#parts;
+    const { space, id } = given;
+    const corrected = correctedVersion(given);
+    if (corrected) checkCorrection(given, corrected, options);
+    const { ifVersion = corrected, retryAgeMs } = options;
+    // Clients give each memory an id so that they can retry. A version cannot have that id.
+    const idempotencyKey = givenKey ?? (corrected && id && `correction ${id}`);
+    const slot = slotWrittenBy(given);
+    const isImport = !corrected && id !== undefined && (givenKey === undefined || requestOf(given, givenKey) === given);
+    if (isImport) completeDraft(given, id, 0);
+    const turn = this.#turn(space, slot, idempotencyKey, isImport ? id : undefined);
     if (turn.kind === 'wait') return turn;
-    if (draft.id !== undefined && (idempotencyKey === undefined || requestOf(draft, idempotencyKey) === draft))
-      return undefined;
-    const memory = completeDraft(draft, turn.next, wallClockMs());
-    const mark = this.#mark(space, idempotencyKey, () => fingerprintOfPut(draft, ifVersion));
+    if (isImport && ifVersion === undefined) return void checkImport(store, space, id);
+    const draft = corrected ? correctionAsPut(store, given, corrected) : given;
+    const memory = draft && completeDraft(draft, turn.next, turn.atMs);
+    const mark = this.#mark(space, idempotencyKey, () => fingerprintOfPut(given, ifVersion));
     const earlier = this.#earlierAttempt(turn, mark);
     if (earlier?.fate === 'deleted' || (!earlier && retryAgeMs && deletions.isWithin(space, retryAgeMs())))
       throw deletedSince(space, slot);
+    if (memory === undefined) throw earlier ? replacedSince(space) : versionConflict(space, null);
     if (earlier === undefined) checkVersion(store, space, slot, ifVersion);
     else {
       const found = store.lookup(space, earlier.id);
@@ -105,7 +120,20 @@ export class KeyPlanner {
     return newWrite(store, operation, turn.locks);
   }
 
-  #turn(space: SpaceId, slot: MemoryId, idempotencyKey: string | undefined): Wait | Turn {
+  /** @throws EngramError `memory_not_found` for a version whose key has a later memory, which its forget would leave in place */
+  checkNotReplaced(space: SpaceId, id: MemoryId): void {
+    const { store, isConfirmed } = this.#parts;
+    const latest = isVersion(id) ? store.latestVersion(space, id) : undefined;
+    if (latest === undefined || !isLater(latest, id)) return;
+    if (!isConfirmed(space, latest)) throw earlierWriteUnconfirmed(space, slotOf(id));
+    if (store.lookup(space, latest).kind === 'forgotten') return;
+    throw new EngramError('memory_not_found', `That version was replaced; its key has ${latest} in space ${space}.`, {
+      hint: 'The key keeps its value. To remove that too, forget the present version.',
+      details: { space, id },
+    });
+  }
+
+  #turn(space: SpaceId, slot: MemoryId, idempotencyKey: string | undefined, imported?: MemoryId): Wait | Turn {
     const { store, clock, isConfirmed, wallClockMs } = this.#parts;
     const [log, partition] = [this.#parts.commitLog(), this.#parts.partitionOf(space)];
     log.checkWritable(partition);
@@ -119,7 +147,9 @@ export class KeyPlanner {
     if (until) return { kind: 'wait', until };
     if (latest !== undefined && !isConfirmed(space, latest)) throw earlierWriteUnconfirmed(space, slot);
     const epoch = log.progress?.(partition)?.primaryIn ?? 0;
-    return { kind: 'turn', space, latest, locks, next: nextVersion(slot, latest, epoch, clock.tick(wallClockMs())) };
+    const nowMs = wallClockMs();
+    const next = nextVersion(slot, latest, epoch, imported ? stampOf(imported) : clock.tick(nowMs));
+    return { kind: 'turn', space, latest, locks, next, atMs: storedAtOf(imported, nowMs) };
   }
 
   #mark(space: SpaceId, key: string | undefined, fingerprint: () => string): Mark {

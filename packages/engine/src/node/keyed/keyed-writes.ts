@@ -1,6 +1,15 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import type { LoggedOperation, MemoryDraft, Operation } from '@engram/memory';
-import { inGeneration, isLater, isVersion, keyOf, slotOf, spaceOfOperation } from '@engram/memory/internal/node';
+import {
+  correctedVersion,
+  inGeneration,
+  isLater,
+  isVersion,
+  keyOf,
+  slotOf,
+  slotOfKey,
+  spaceOfOperation,
+} from '@engram/memory/internal/node';
 import type { WriteOptions } from '../engine/engine-types.js';
 
 /** The format that came with keys. An earlier release would keep every version. */
@@ -15,11 +24,18 @@ export function versionIn(operation: Operation): MemoryId | undefined {
 export const writesKey = ({ operation }: { readonly operation: Operation | undefined }): boolean =>
   operation !== undefined && versionIn(operation) !== undefined;
 
-export const hasKey = (draft: MemoryDraft): boolean => keyOf(draft) !== undefined;
+export const hasKey = (draft: MemoryDraft): boolean =>
+  keyOf(draft) !== undefined || correctedVersion(draft) !== undefined;
+
+/** @throws EngramError `invalid_argument` unless the draft has a valid key, or corrects a version */
+export function slotWrittenBy(draft: MemoryDraft): MemoryId {
+  const corrected = correctedVersion(draft);
+  return corrected ? slotOf(corrected) : slotOfKey(keyOf(draft));
+}
 
 /** Without an idempotency key, each attempt of a put makes a version, and a late one could replace that of another client. */
-export const isRepeatable = (draft: MemoryDraft, { idempotencyKey }: WriteOptions): boolean =>
-  draft.id !== undefined || idempotencyKey !== undefined;
+export const isRepeatable = (draft: MemoryDraft, { idempotencyKey, ifVersion }: WriteOptions): boolean =>
+  (draft.id !== undefined && ifVersion === undefined) || idempotencyKey !== undefined;
 
 /** Puts the forget that a version implies before its entry, so that readers keep the earlier version until they see the new one. */
 export function withImpliedForgets(

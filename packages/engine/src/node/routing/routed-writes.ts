@@ -1,7 +1,15 @@
 /** Routes writes: to the primary, or to a node that accepts them provisionally while there is none. */
 import { EngramError, type MemoryId, type NodeId, type SpaceId } from '@engram/kernel';
 import type { MemoryDraft } from '@engram/memory';
-import { completeDraft, keyOf, noVersion, slotOfKey, versionZero } from '@engram/memory/internal/node';
+import {
+  checkCorrection,
+  completeDraft,
+  correctedVersion,
+  keyOf,
+  noVersion,
+  slotOfKey,
+  versionZero,
+} from '@engram/memory/internal/node';
 import { oncePerSpace } from '../engine/batch-parts.js';
 import { itemKey } from '../engine/idempotency-key.js';
 import type { BatchResult, Durability, StoreResult, WriteOptions } from '../engine/index.js';
@@ -161,7 +169,14 @@ async function forwardStore(
   const ifVersion = options.ifVersion === null ? noVersion : options.ifVersion;
   // Validates the draft like the engine does, with a placeholder id, so that an invalid one is refused without a request to
   // another node.
-  completeDraft(draft, hasKey(draft) ? versionZero(slotOfKey(keyOf(draft))) : (draft.id ?? ('unnamed' as MemoryId)), 0);
+  const corrected = correctedVersion(draft);
+  if (corrected) checkCorrection(draft, corrected, options);
+  else
+    completeDraft(
+      draft,
+      hasKey(draft) ? versionZero(slotOfKey(keyOf(draft))) : (draft.id ?? ('unnamed' as MemoryId)),
+      0,
+    );
   const request = { draft: draftMessage(draft), ack: ackMessage(ack), idempotencyKey, ifVersion };
   let call = context.writing(deadlineMs, isRepeatable(draft, options), isProvisional);
   if (retryAgeMs) {

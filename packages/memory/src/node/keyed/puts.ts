@@ -6,7 +6,7 @@ import { checkKey, supersededBy } from '../../core/metadata.js';
 import { metadataKeys } from '../../core/reserved-names.js';
 import type { MemoryStore } from '../store-contract.js';
 import { versionOfReceipt } from './receipts.js';
-import { isKeyed, isVersion, slotOf, slotOfKey } from './version-ids.js';
+import { isKeyed, isVersion, slotOf, slotOfKey, versionZero } from './version-ids.js';
 
 /** Makes a put conditional. */
 export interface IfVersion {
@@ -27,6 +27,8 @@ export function withCondition<Options extends object>(
 ): Options & IfVersion {
   return version === undefined ? options : { ...options, ifVersion: version === noVersion ? null : version };
 }
+
+export type KeyedStore = Pick<Required<MemoryStore>, 'latestVersion' | 'lookup'>;
 
 type WithMetadata = Pick<Memory, 'metadata'>;
 
@@ -50,7 +52,7 @@ export function metadataWithKey({ metadata = {} }: WithMetadata, key: string): N
 
 /**
  * @throws EngramError `invalid_argument` unless the memory has both a key and a version of it as its id, or neither.
- * A correction of a version is refused too, because it would outlive its key.
+ * No stored memory supersedes a version, because it would outlive its key: see `correctionAsPut`.
  */
 export function checkKeyedId(memory: Memory): void {
   const [key, { id }] = [keyOf(memory), memory];
@@ -69,12 +71,7 @@ export function checkKeyedId(memory: Memory): void {
 }
 
 /** @throws EngramError `version_conflict`, or `invalid_argument` for a condition that could never hold */
-export function checkVersion(
-  store: Pick<Required<MemoryStore>, 'latestVersion' | 'lookup'>,
-  space: SpaceId,
-  slot: MemoryId,
-  wanted: IfVersion['ifVersion'],
-): void {
+export function checkVersion(store: KeyedStore, space: SpaceId, slot: MemoryId, wanted: IfVersion['ifVersion']): void {
   if (wanted === undefined) return;
   if (wanted !== null && !(typeof wanted === 'string' && isVersion(wanted) && wanted.startsWith(slot)))
     throw invalid(
@@ -84,9 +81,13 @@ export function checkVersion(
     );
   const latest = store.latestVersion(space, slot);
   const present = latest === undefined || store.lookup(space, latest).kind === 'forgotten' ? null : latest;
-  if (present === wanted) return;
+  if (present === wanted || (latest === undefined && wanted === versionZero(slot))) return;
+  throw versionConflict(space, present);
+}
+
+export function versionConflict(space: SpaceId, present: MemoryId | null): EngramError {
   const has = present === null ? 'no memory' : `the version ${present}`;
-  throw new EngramError('version_conflict', `The key has ${has} in space ${space}.`, { details: { space } });
+  return new EngramError('version_conflict', `The key has ${has} in space ${space}.`, { details: { space } });
 }
 
 function invalid(field: string, complaint: string, hint: string): EngramError {

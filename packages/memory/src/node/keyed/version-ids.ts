@@ -9,7 +9,7 @@
  * Later versions sort first, so a reader who pages by id meets a key once, however often it is put meanwhile.
  */
 import { hash } from 'node:crypto';
-import { EngramError, type MemoryId } from '@engram/kernel';
+import { EngramError, type Hlc, type MemoryId } from '@engram/kernel';
 import { checkKey } from '../../core/metadata.js';
 
 export const keyedPrefix = ':key:' as MemoryId;
@@ -49,7 +49,10 @@ export const isLater = (version: MemoryId, than: MemoryId | undefined): boolean 
 
 export const epochOf = (version: MemoryId): number => numberAt(version, 1);
 
-/** Precedes every version that a put makes. */
+/** When the version was put, in whichever store that was. */
+export const stampOf = (version: MemoryId): Hlc => BigInt.asUintN(64, ~BigInt(`0x${version.slice(-16)}`)) as Hlc;
+
+/** Precedes every version that a put makes. As a condition, it requires a key that was never written. */
 export const versionZero = (slot: MemoryId): MemoryId => versionOf(slot, 0, 0, 0n);
 
 /** @throws EngramError `capacity_exhausted`, which only an imported id can cause */
