@@ -117,12 +117,19 @@ export class ApiClient {
 
   store(
     draft: Wire<'MemoryDraft'>,
-    options: { readonly idempotencyKey?: string | undefined } = {},
+    options: {
+      readonly idempotencyKey?: string | undefined;
+      readonly ifVersion?: string | undefined;
+      readonly retryAgeMs?: number | undefined;
+    } = {},
   ): Promise<Wire<'StoredMemory'>> {
-    const key = options.idempotencyKey;
-    return this.#json('POST', '/api/v1/memory', {
+    const { idempotencyKey, ifVersion, retryAgeMs } = options;
+    return this.#json('POST', `/api/v1/memory${query({ if_version: ifVersion })}`, {
       body: draft,
-      ...(key === undefined ? {} : { headers: { 'idempotency-key': key } }),
+      headers: {
+        ...(idempotencyKey !== undefined && { 'idempotency-key': idempotencyKey }),
+        ...retryHeader(retryAgeMs),
+      },
     });
   }
 
@@ -136,7 +143,7 @@ export class ApiClient {
       body: `${lines.join('\n')}\n`,
       headers: {
         'content-type': 'application/x-ndjson',
-        ...(retryAgeMs !== undefined && { 'x-engram-retry-age': String(Math.ceil(retryAgeMs)) }),
+        ...retryHeader(retryAgeMs),
       },
     });
     const results = text
@@ -390,6 +397,10 @@ export class ApiClient {
       cause: error,
     });
   }
+}
+
+function retryHeader(ageMs: number | undefined): Record<string, string> {
+  return ageMs === undefined ? {} : { 'x-engram-retry-age': String(Math.ceil(ageMs)) };
 }
 
 function describeTransportError(error: unknown): string {

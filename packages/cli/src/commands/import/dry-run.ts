@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { EngramError, parseMemoryId, parseSpaceId } from '@engram/kernel';
 import { checkMemory, searchableCharacters, type Memory } from '@engram/memory/core';
+import { checkKeyedId } from '@engram/memory/internal/node';
 import { readJson } from '@engram/api/http/json-body';
 import { parseTimestamp } from '@engram/api/http/rfc3339';
 import { MemoryDraft } from '@engram/api/http/memories/schemas';
@@ -13,10 +14,10 @@ import { defaultConfidence, recordIdOf } from './ids.js';
 import { saysForgotten } from './tombstones.js';
 
 /** A line that has passed the schema. */
-type Body = Partial<Wire<'Memory'>> & Pick<Wire<'Memory'>, 'id' | 'content'>;
+export type Body = Partial<Wire<'Memory'>> & Pick<Wire<'Memory'>, 'id' | 'content'>;
 
 /** What a second memory with the same id is compared with. A line without a time matches any time. */
-interface Fingerprint {
+export interface Fingerprint {
   readonly rest: string;
   readonly whenMs: number | undefined;
   readonly vector: string | undefined;
@@ -45,12 +46,11 @@ export class DryRun {
     for (const text of lines) {
       const line = results.length + 1;
       try {
-        const memory = await this.#check(text);
-        const searchable = searchableCharacters(memory.content);
+        const memory = await checkLine(text);
         results.push({
           line,
           outcome: await this.#plan(memory),
-          ...(searchable < memory.content.length && { searchable_characters: searchable }),
+          ...searchablePart(memory.content),
         });
       } catch (error) {
         if (!(error instanceof EngramError)) throw error;
@@ -61,24 +61,10 @@ export class DryRun {
     return results;
   }
 
-  async #check(text: string): Promise<Memory & { readonly body: Body }> {
-    const value = await readJson(Buffer.from(text));
-    if (!isDraft(value)) throw validationError(isDraft.errors, 'body');
-    const body = value as Body;
-    const { content, tags = [], confidence = defaultConfidence, embedding, when, metadata } = body;
-    const memory = {
-      space: parseSpaceId(body.memory_space ?? 'default'),
-      id: parseMemoryId(body.id),
-      content,
-      tags,
-      confidence,
-      whenMs: when === undefined ? 0 : parseTimestamp('when', when),
-      storedAtMs: 0,
-      ...(embedding !== undefined && { embedding: Float32Array.from(embedding) }),
-      ...(metadata !== undefined && { metadata: metadata as NonNullable<Memory['metadata']> }),
-    };
-    checkMemory(memory);
-    return { ...memory, body };
+  /** The result of a put whose condition holds. */
+  async put({ memory_space: space = 'default', content, embedding }: Body): Promise<BatchLine> {
+    fitDimension(space, this.#spaces.get(space) ?? (await this.#look(space)), embedding);
+    return { line: 1, outcome: 'stored', ...searchablePart(content) };
   }
 
   async #plan({ space, id, embedding, body }: Memory & { readonly body: Body }): Promise<'stored' | 'already_stored'> {
@@ -87,19 +73,10 @@ export class DryRun {
     const given = fingerprintOf(body);
     const earlier = this.#planned.get(key) ?? (state.exists ? await this.#stored(space, body) : undefined);
     if (earlier !== undefined) {
-      const isSame =
-        given.rest === earlier.rest &&
-        given.vector === earlier.vector &&
-        (given.whenMs === undefined || given.whenMs === earlier.whenMs);
-      if (isSame) return 'already_stored';
+      if (isSame(given, earlier)) return 'already_stored';
       throw new EngramError('id_conflict', `Space ${space} already holds another memory under the id ${id}.`);
     }
-    state.dimension ??= embedding?.length;
-    if (embedding !== undefined && embedding.length !== state.dimension)
-      throw new EngramError(
-        'embedding_dimension_mismatch',
-        `the embedding has ${embedding.length} dimensions, those of space ${space} have ${state.dimension}`,
-      );
+    fitDimension(space, state, embedding);
     if (this.#planned.size < trackedMax) this.#planned.set(key, given);
     else this.#remark(remark(`repetitions were only looked for among the first ${trackedMax} memories`));
     return 'stored';
@@ -108,8 +85,9 @@ export class DryRun {
   async #look(space: string): Promise<{ readonly exists: boolean; dimension: number | undefined }> {
     const summary = await this.#ask<Wire<'SpaceAnswer'>>(`spaces/${space}`);
     const state = { exists: summary !== undefined, dimension: summary?.dimension };
-    this.#spaces.set(space, state);
-    return state;
+    // Several puts may have looked at once.
+    if (!this.#spaces.has(space)) this.#spaces.set(space, state);
+    return this.#spaces.get(space)!;
   }
 
   /** The node may have added the vector of a line that has none. */
@@ -133,7 +111,55 @@ export class DryRun {
   }
 }
 
-function fingerprintOf({ content, tags = [], confidence, metadata, when, embedding }: Body): Fingerprint {
+/** @throws EngramError for a line that every node refuses */
+export async function checkLine(text: string): Promise<Memory & { readonly body: Body }> {
+  const value = await readJson(Buffer.from(text));
+  if (!isDraft(value)) throw validationError(isDraft.errors, 'body');
+  const body = value as Body;
+  const { content, tags = [], confidence = defaultConfidence, embedding, when, metadata } = body;
+  const memory = {
+    space: parseSpaceId(body.memory_space ?? 'default'),
+    id: parseMemoryId(body.id),
+    content,
+    tags,
+    confidence,
+    whenMs: when === undefined ? 0 : parseTimestamp('when', when),
+    storedAtMs: 0,
+    ...(embedding !== undefined && { embedding: Float32Array.from(embedding) }),
+    ...(metadata !== undefined && { metadata: metadata as NonNullable<Memory['metadata']> }),
+  };
+  checkMemory(memory);
+  checkKeyedId(memory);
+  return { ...memory, body };
+}
+
+function fitDimension(
+  space: string,
+  state: { dimension: number | undefined },
+  embedding: ArrayLike<number> | undefined,
+): void {
+  state.dimension ??= embedding?.length;
+  if (embedding !== undefined && embedding.length !== state.dimension)
+    throw new EngramError(
+      'embedding_dimension_mismatch',
+      `the embedding has ${embedding.length} dimensions, those of space ${space} have ${state.dimension}`,
+    );
+}
+
+function searchablePart(content: string): Pick<BatchLine, 'searchable_characters'> {
+  const searchable = searchableCharacters(content);
+  return searchable < content.length ? { searchable_characters: searchable } : {};
+}
+
+export function isSame(given: Fingerprint, earlier: Fingerprint): boolean {
+  return (
+    given.rest === earlier.rest &&
+    given.vector === earlier.vector &&
+    (given.whenMs === undefined || given.whenMs === earlier.whenMs)
+  );
+}
+
+export function fingerprintOf({ content, tags = [], confidence, metadata, when, embedding }: Body): Fingerprint {
   return {
     rest: recordIdOf({ content, tags: [...new Set(tags)].sort(), confidence, metadata }),
     whenMs: when === undefined ? undefined : parseTimestamp('when', when),

@@ -1,4 +1,5 @@
 /** What the reader of each form yields. */
+import { metadataKeys } from '@engram/memory/choices';
 import type { Project } from '@engram/api/origins';
 
 export type Fields = Readonly<Record<string, unknown>>;
@@ -97,6 +98,19 @@ export function remark(text: string, place?: string): Remark {
 
 export function isObject(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+/** Not checked yet. */
+export function keyIn({ key, metadata }: Fields): unknown {
+  return key !== undefined || !isObject(metadata) ? key : metadata[metadataKeys.key];
+}
+
+/** Whether a store of these fields would put a key. */
+export function writesKey(fields: Fields): boolean {
+  const corrected = isObject(fields['metadata']) && fields['metadata'][metadataKeys.supersedes];
+  return (
+    keyIn(fields) !== undefined || (typeof corrected === 'string' && /^:key:[\w-]{22}:[\da-f]{40}$/.test(corrected))
+  );
 }
 
 export function isText(value: unknown): value is string {

@@ -24,6 +24,7 @@ export interface ImportOptions extends RemoteOptions, ReadOptions {
   readonly dryRun?: boolean;
   readonly sync?: boolean;
   readonly restore?: boolean;
+  readonly overwrite?: boolean;
 }
 
 /** Lines that are not in a file. */
@@ -49,6 +50,7 @@ export function importCommand(program: Command, cli: Cli, exit: (code: number) =
       'with --sync: also empty a directory, remove notes whose origin is in doubt, and overrule a later checkout',
     )
     .option('--restore', 'store Markdown notes again that were forgotten on purpose')
+    .option('--overwrite', 'also put the keys that the node has put or forgotten itself, or has a newer value of')
     .option('--dry-run', 'change nothing; say what would be stored and removed, and show the first memories')
     .addHelpText(
       'after',

@@ -36,6 +36,8 @@ export async function* readCsv(text: Text, textColumns?: string): AsyncGenerator
   for (const [index, line] of lines.slice(0, header.line - 1).entries())
     if (/[\p{L}\d]/u.test(line) && !/^"?sep=/i.test(line))
       yield remark('a row above the header was left out', `line ${index + 1}`);
+  if (header.names.includes('key'))
+    yield remark('the column key replaces no earlier value; to update by key, import JSON Lines');
   // With one column, a comma is part of the text.
   const separator = header.names.length === 1 ? '\0' : header.separator;
   const rows = [...csvRows(lines.slice(header.line).join('\n'), separator, header.line + 1)];

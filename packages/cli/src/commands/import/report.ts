@@ -6,10 +6,24 @@ import type { ImportForm, ImportOptions } from './import.js';
 import { counted, firstOf } from '../output/missing.js';
 import { oneLine } from '../output/tables.js';
 import type { Chunk, Line } from './chunks.js';
-import { failure, remark, type Failure, type Remark } from './entries.js';
+import { failure, keyIn, remark, type Failure, type Remark } from './entries.js';
+
+const keptBecause = {
+  written: 'was put on this node',
+  forgotten: 'was forgotten on this node',
+  newer: 'has a value that is at least as new',
+} as const;
+
+export interface KeyResult extends BatchLine {
+  /** Why the key of the line stays as it is. */
+  readonly kept?: keyof typeof keptBecause;
+  /** The version that the line has replaced. */
+  readonly replaced?: string;
+}
 
 /** Further ones are only counted. */
 const failuresShown = 100;
+const keysShown = 100;
 const remarksShown = 30;
 const emptyFilesShown = 10;
 /** How many memories a dry run shows. */
@@ -27,11 +41,14 @@ export class Report {
   alreadyStored = 0;
   expired = 0;
   forgotten = 0;
-  /** Earlier readings of a transcript. */
+  /** Earlier readings of a transcript, and earlier values of keys. */
   replaced = 0;
   masked = 0;
   #removed = 0;
   #failed = 0;
+  #kept = 0;
+  readonly #keptKeys: object[] = [];
+  readonly #replacedKeys: object[] = [];
   #remarksNotShown = 0;
   readonly #remarks = new Map<string, { readonly place: string | undefined; count: number }>();
   readonly #emptyFiles: string[] = [];
@@ -59,11 +76,20 @@ export class Report {
   }
 
   /** Counts the result of a line, and returns whether the node has its memory. */
-  count(line: Line, { outcome, error, searchable_characters }: BatchLine): boolean {
+  count(line: Line, { outcome, error, searchable_characters, kept, replaced }: KeyResult): boolean {
+    if (kept !== undefined) {
+      this.#kept += 1;
+      this.#nameKey(this.#keptKeys, line, { reason: kept }, `${keptBecause[kept]}, and stays as it is`);
+      return false;
+    }
+    if (replaced !== undefined) {
+      this.replaced += 1;
+      this.#nameKey(this.#replacedKeys, line, { id: replaced }, `${this.#isDryRun ? 'would get' : 'has'} a new value`);
+    }
     if (searchable_characters !== undefined)
       this.#remark(remark('only the start of a very long memory is searchable; split it to find the rest', line.place));
     if (outcome === 'stored') {
-      if (++this.stored <= storesShown) this.#preview(line.json);
+      if (++this.stored <= storesShown) this.#preview(previewOf(line));
       this.#warnOfSecret(line);
     } else if (outcome === 'already_stored') this.alreadyStored += 1;
     else if (error?.code === 'id_conflict' && line.isDerived) {
@@ -82,13 +108,16 @@ export class Report {
     if (++this.#removed <= removalsShown) this.#preview(`remove from ${source}: ${text}`);
   }
 
-  counts(): string {
+  /** @param uncounted The results of a chunk that is under way. */
+  counts(uncounted: readonly BatchLine[] = []): string {
+    const more = (wanted: BatchLine['outcome']): number => uncounted.filter(({ outcome }) => outcome === wanted).length;
     const all = counted(this.lines, units[this.#form] ?? 'line');
     const counts = [
-      `${this.stored} ${this.#isDryRun ? 'to store' : 'stored'}`,
-      (this.alreadyStored > 0 || !this.#isDryRun) && `${this.alreadyStored} stored before`,
+      `${this.stored + more('stored')} ${this.#isDryRun ? 'to store' : 'stored'}`,
+      (this.alreadyStored > 0 || !this.#isDryRun) && `${this.alreadyStored + more('already_stored')} stored before`,
       this.#isSync && `${this.#removed} ${this.#isDryRun ? 'to remove' : 'removed'}`,
       this.replaced > 0 && `${this.replaced} ${this.#isDryRun ? 'to replace' : 'replaced'}`,
+      this.#kept > 0 && `${counted(this.#kept, 'key')} ${this.#isDryRun ? 'to keep' : 'kept'}`,
       this.forgotten > 0 && `${this.forgotten} forgotten before`,
       this.expired > 0 && `${this.expired} expired`,
       `${this.#failed} failed`,
@@ -112,6 +141,7 @@ export class Report {
       return oneLine(text + where, 600);
     });
     if (this.masked > 0) notes.unshift(`${counted(this.masked, 'secret')} masked; --keep-secrets stores them`);
+    if (this.#kept > 0) notes.push('--overwrite gives the kept keys the values of the file');
     if (this.#remarksNotShown > 0) notes.push(`… and ${counted(this.#remarksNotShown, 'more note')}`);
     if (this.#emptyFiles.length > 0)
       notes.push(oneLine(`there is no text to store in ${firstOf(this.#emptyFiles, emptyFilesShown)}`, 2_000));
@@ -123,6 +153,8 @@ export class Report {
       already_stored: this.alreadyStored,
       ...(this.#isSync && { [this.#isDryRun ? 'to_remove' : 'removed']: this.#removed }),
       ...(this.replaced > 0 && { [this.#isDryRun ? 'to_replace' : 'replaced']: this.replaced }),
+      ...(this.#replacedKeys.length > 0 && { replaced_keys: this.#replacedKeys }),
+      ...(this.#kept > 0 && { kept: this.#kept, kept_keys: this.#keptKeys }),
       ...(this.masked > 0 && { secrets_masked: this.masked }),
       ...(this.forgotten > 0 && { forgotten: this.forgotten }),
       expired: this.expired,
@@ -139,6 +171,13 @@ export class Report {
       this.#remark(remark(secretWarning, place));
   }
 
+  #nameKey(list: object[], { place, space, fields }: Line, details: object, fate: string): void {
+    if (list.length === keysShown) return this.#remark(remark(`only the first ${keysShown} keys are named`));
+    const key = String(keyIn(fields));
+    list.push({ space, key, ...details });
+    if (!this.#asJson) print(this.#cli.stderr, `${place}: the key ${oneLine(key, 200)} of ${space} ${fate}`);
+  }
+
   #fail({ place, reason }: Failure): void {
     if (++this.#failed <= failuresShown) print(this.#cli.stderr, `${oneLine(place, 300)}: ${oneLine(reason, 300)}`);
   }
@@ -153,4 +192,9 @@ export class Report {
   #preview(text: string): void {
     if (this.#isDryRun && !this.#asJson) print(this.#cli.stdout, oneLine(text, 300));
   }
+}
+
+/** The id of a put is not known beforehand. */
+function previewOf({ fields, json }: Line): string {
+  return keyIn(fields) === undefined ? json : JSON.stringify({ ...(JSON.parse(json) as object), id: undefined });
 }

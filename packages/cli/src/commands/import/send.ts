@@ -11,6 +11,14 @@ const firstLines = 16;
 /** The share of its timeout that a request should take. */
 const timeoutShare = 1 / 6;
 
+/** The size of a chunk that is being sent, and its results so far. */
+interface UnderWay {
+  readonly lines: number;
+  readonly results: ReadonlyMap<Line, BatchLine>;
+}
+
+const idle: UnderWay = { lines: 0, results: new Map() };
+
 /** Sends lines in requests of the size that the node answers in time. */
 export class Sender {
   readonly #cli: Cli;
@@ -18,6 +26,7 @@ export class Sender {
   /** The open lines that an attempt may have stored, and when the first such attempt began. */
   readonly #unsure = new Map<Line, { readonly ms: number; readonly wallClockMs: number }>();
   #linesMax = firstLines;
+  #underWay = idle;
 
   constructor(cli: Cli, destination: Destination) {
     this.#cli = cli;
@@ -29,20 +38,37 @@ export class Sender {
     return this.#unsure.size;
   }
 
+  get underWay(): UnderWay {
+    return this.#underWay;
+  }
+
+  /** Runs what sends a chunk. The parts of a chunk do not count by themselves. */
+  async track(chunk: UnderWay, send: () => Promise<void>): Promise<void> {
+    if (this.#underWay !== idle) return send();
+    this.#underWay = chunk;
+    await send().finally(() => (this.#underWay = idle));
+  }
+
   /**
    * Puts the final result of each line into `results`. Lines that are refused with a retryable error are sent again. Rejects if the node is
    * full, because it would refuse the following chunks too.
    */
-  async send(lines: readonly Line[], results: Map<Line, BatchLine>): Promise<void> {
+  async send(
+    lines: readonly Line[],
+    results: Map<Line, BatchLine>,
+    jsonOf = ({ json }: Line): string => json,
+  ): Promise<void> {
     const next = (): Line[] => lines.filter((line) => !results.has(line)).slice(0, this.#linesMax);
-    while (next().length > 0) await withRetries(this.#cli, () => this.#attempt(next(), results));
+    await this.track({ lines: lines.length, results }, async () => {
+      while (next().length > 0) await withRetries(this.#cli, () => this.#attempt(next(), results, jsonOf));
+    });
   }
 
-  async #attempt(lines: readonly Line[], results: Map<Line, BatchLine>): Promise<void> {
+  async #attempt(lines: readonly Line[], results: Map<Line, BatchLine>, jsonOf: (line: Line) => string): Promise<void> {
     const began = { ms: this.#cli.now(), wallClockMs: Date.now() };
     const doubt = (line: Line): void => void this.#unsure.set(line, this.#unsure.get(line) ?? began);
     const ages = lines.flatMap((line) => this.#unsure.get(line) ?? []).map(({ ms }) => began.ms - ms);
-    const texts = lines.map(({ json }) => json);
+    const texts = lines.map(jsonOf);
     const answers = await this.#destination
       .storeLines(texts, ages.length === 0 ? undefined : Math.max(...ages))
       .catch((error: unknown) => {

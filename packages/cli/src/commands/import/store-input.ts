@@ -2,16 +2,16 @@
 import type { ApiClient, BatchLine } from '../connection/api-client.js';
 import type { Cli } from '../cli.js';
 import type { ImportOptions } from './import.js';
-import { Progress } from '../output/progress.js';
-import { readableBytes } from '../output/tables.js';
 import { chunksOf, lineOf, type Chunk, type Line } from './chunks.js';
 import { EarlierIds } from './earlier-ids.js';
-import { remark } from './entries.js';
+import { remark, writesKey } from './entries.js';
+import { showProgress } from './import-progress.js';
 import type { Input } from './input.js';
 import { Lifetimes } from './lifetimes.js';
-import { Report } from './report.js';
+import { Report, type KeyResult } from './report.js';
 import { withRetries } from './retry.js';
-import { Sender, type Destination } from './send.js';
+import { Sender } from './send.js';
+import type { KeyImport } from './store-keys.js';
 import { requestsAtOnce } from './tombstones.js';
 
 /**
@@ -27,16 +27,20 @@ export async function storeInput(
 ): Promise<number> {
   const { space, dryRun = false } = options;
   const report = new Report(cli, input.form, options);
-  const destination: Destination =
-    node === undefined || dryRun ? new (await import('./dry-run.js')).DryRun(node, (one) => report.add(one)) : node;
-  const sender = new Sender(cli, destination);
+  const rehearsal =
+    node === undefined || dryRun
+      ? new (await import('./dry-run.js')).DryRun(node, (one) => report.add(one))
+      : undefined;
+  const sender = new Sender(cli, rehearsal ?? node!);
+  const wide = node?.with({ connections: requestsAtOnce });
+  let keys: KeyImport | undefined;
   const earlier = new EarlierIds({
     list: async (request) => (node === undefined ? { memories: [] } : withRetries(cli, () => node.list(request))),
   });
   const lifetimes = node && new Lifetimes(node);
 
-  async function count(line: Line, result: BatchLine): Promise<void> {
-    const isForgotten = result.error?.code === 'id_forgotten';
+  async function count(line: Line, result: KeyResult): Promise<void> {
+    const isForgotten = result.error?.code === 'id_forgotten' || result.kept === 'forgotten';
     if (isForgotten && (await lifetimes?.hasExpired(line, line.space, Date.now()))) report.expired += 1;
     else if (isForgotten && input.form === 'markdown') report.forgotten += 1;
     else report.count(line, result);
@@ -57,13 +61,25 @@ export async function storeInput(
     for (const { line, before } of pairs) results.set(line, answers.get(before)!);
   }
 
+  async function send(lines: readonly Line[], results: Map<Line, KeyResult>): Promise<void> {
+    await sender.send(
+      lines.filter(({ fields }) => !writesKey(fields)),
+      results,
+    );
+    await compareEarlier(results);
+    const keyed = lines.filter((line) => !results.has(line));
+    if (keyed.length === 0) return;
+    const parts = { cli, node: wide, sender, dryRun: rehearsal, overwrites: options.overwrite === true };
+    keys ??= new (await import('./store-keys.js')).KeyImport(parts);
+    await keys.store(keyed, results);
+  }
+
   async function store(chunk: Chunk): Promise<void> {
     const lines = chunk.filter((entry) => entry.kind === 'draft');
     report.lines += lines.length;
     const results = new Map<Line, BatchLine>();
     try {
-      await sender.send(lines, results);
-      await compareEarlier(results);
+      await sender.track({ lines: lines.length, results }, () => send(lines, results));
     } finally {
       for (const entry of chunk)
         if (entry.kind !== 'draft') report.add(entry);
@@ -71,15 +87,11 @@ export async function storeInput(
     }
   }
 
-  const progress = dryRun
-    ? undefined
-    : new Progress(cli, { label: 'importing', total: input.bytesTotal, format: readableBytes });
+  const progress = dryRun ? undefined : showProgress(cli, node!, input, report, sender);
   const onStep = (): void => {
-    progress?.update(input.bytesRead(), report.counts());
+    progress?.step();
     cli.interrupted.throwIfAborted();
   };
-  const isCompared = input.form === 'transcript' || input.trees.length > 0;
-  const wide = isCompared ? node?.with({ connections: requestsAtOnce }) : undefined;
   const compared = { cli, node: wide, sender, report, options, onStep };
   try {
     if (input.form === 'transcript') await (await import('./store-chats.js')).storeChats(compared, input.entries);

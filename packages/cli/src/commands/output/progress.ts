@@ -40,6 +40,11 @@ export class Progress {
     }
   }
 
+  /** The next update is printed at once. */
+  printNext(): void {
+    this.#lastLineMs = -Infinity;
+  }
+
   stop(): void {
     this.#bar?.stop();
   }

@@ -1,0 +1,48 @@
+/** Shows how far an import is, also while a chunk is under way. With a model, one chunk takes minutes. */
+import type { Cli } from '../cli.js';
+import type { ApiClient } from '../connection/api-client.js';
+import { Progress } from '../output/progress.js';
+import { readableBytes } from '../output/tables.js';
+import type { Input } from './input.js';
+import type { Report } from './report.js';
+import type { Sender } from './send.js';
+
+export interface ImportProgress {
+  /** Everything that was read so far is done. */
+  step(): void;
+  stop(): void;
+}
+
+const tickMs = 1_000;
+
+export function showProgress(cli: Cli, node: ApiClient, input: Input, report: Report, sender: Sender): ImportProgress {
+  // These are read at once, so their bytes say nothing about what is left.
+  const total = input.form === 'markdown' || input.form === 'csv' ? undefined : input.bytesTotal;
+  const progress = new Progress(cli, { label: 'importing', total, format: readableBytes });
+  let bytesDone = 0;
+  let isStopped = false;
+  const show = (): void => {
+    const { lines, results } = sender.underWay;
+    const share = lines === 0 ? 0 : results.size / lines;
+    const bytes = bytesDone + Math.floor((input.bytesRead() - bytesDone) * Math.min(1, share));
+    if (!isStopped) progress.update(bytes, report.counts([...results.values()]));
+  };
+  const beginEarly = async (): Promise<void> => {
+    const status = await node.status().catch(() => undefined);
+    if (status?.models?.some(({ role }) => role === 'embedder')) progress.printNext();
+    show();
+  };
+  let ticks = 0;
+  const timer = setInterval(() => (ticks++ === 0 ? void beginEarly() : show()), tickMs).unref();
+  return {
+    step() {
+      bytesDone = input.bytesRead();
+      show();
+    },
+    stop() {
+      isStopped = true;
+      clearInterval(timer);
+      progress.stop();
+    },
+  };
+}
