@@ -53,7 +53,7 @@ export class KnownPlaces {
       this.note(segment, place.lsn, place.offset);
   }
 
-  note({ firstLsn }: SegmentSummary, at: Lsn, offset: number): void {
+  note({ firstLsn }: Pick<SegmentSummary, 'firstLsn'>, at: Lsn, offset: number): void {
     const places = this.#places.get(firstLsn) ?? [];
     if (offset <= (places.at(-1)?.offset ?? 0)) return;
     // Replace the last offset until it is far enough from the one before it.

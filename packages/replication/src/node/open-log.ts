@@ -14,7 +14,7 @@ import {
 import { releaseSpace } from './end-marker.js';
 import { createWhole, ignoreMissing, withFile, writeFully, type LogFileSystem } from './file-system.js';
 import { attempt, checksum, damagedError, listLogDirectory, removeLeftovers } from './log-directory.js';
-import { KnownPlaces } from './log-reader.js';
+import type { KnownPlaces } from './log-reader.js';
 import { recoverDirectory } from './recover-directory.js';
 
 export interface OpenedLog {
@@ -45,9 +45,8 @@ export async function prepareDirectory(
     });
   }
   const found = await recoverDirectory(fileSystem, directory, listed, knownDurableLsn, skipsApplied);
-  const { outcome: recovered, newestBytes, unverifiedLsn } = found;
+  const { outcome: recovered, newestBytes, unverifiedLsn, places } = found;
   if (recovered.kind === 'damaged') throw damagedError(directory, recovered.damage);
-  const places = new KnownPlaces();
   const newest = recovered.segments.at(-1);
   if (newest) places.noteAll(newest, newestBytes, found.newestFrom);
   return attempt(

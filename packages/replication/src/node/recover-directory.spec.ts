@@ -6,6 +6,9 @@ import { faultyFileSystem } from '../../test/faulty-file-system.js';
 import { entryOf } from '../../test/log-fixtures.js';
 import { temporaryDirectory } from '../../test/temporary-directory.js';
 import { lsn } from '../core/index.js';
+import { nodeFileSystem } from './file-system.js';
+import { listLogDirectory } from './log-directory.js';
+import { recoverDirectory } from './recover-directory.js';
 import { openWriteAheadLog, type WalOptions, type WriteAheadLog } from './write-ahead-log.js';
 
 async function opened(directory: string, options: Partial<WalOptions> = {}): Promise<WriteAheadLog> {
@@ -122,6 +125,38 @@ test('damage in the newest segment is refused unless it is skipped, and then fou
 
   expect(await positionsIn(log, 381)).toHaveLength(20);
   await expect(positionsIn(log)).rejects.toMatchObject({ code: 'log_damaged' });
+});
+
+test('a large segment is not read as a whole, and its recovery finds the same as if it were', async () => {
+  const { directory, file } = await large();
+  const listed = await listLogDirectory(nodeFileSystem, directory);
+  const recover = (fileSystem) => recoverDirectory(fileSystem, directory, listed, undefined);
+  const expectSame = async (): Promise<void> =>
+    expect((await recover(nodeFileSystem)).outcome).toEqual(
+      (await recover({ ...nodeFileSystem, sizeOf: undefined })).outcome,
+    );
+
+  expect((await recover(nodeFileSystem)).newestFrom).toBeGreaterThan(7_000_000);
+  await expectSame();
+  for (const at of [8_020_000, 7_700_000, 4_000_000, 2 ** 20, 100, 20]) {
+    await flip(file, at);
+    await expectSame();
+    await truncate(file, Math.max(at - 30_000, 3_000_000));
+    await expectSame();
+  }
+});
+
+test('a group that is larger than the window of recovery does not end its progress', async () => {
+  const directory = await temporaryDirectory();
+  const log = await opened(directory);
+  for (const number of [1, 2, 3]) await log.append([{ ...entryOf(number), payload: new Uint8Array(1_200_000) }]);
+  await log.close();
+  const listed = await listLogDirectory(nodeFileSystem, directory);
+
+  const { outcome, newestFrom } = await recoverDirectory(nodeFileSystem, directory, listed, undefined);
+
+  expect(outcome).toMatchObject({ entries: 3 });
+  expect(newestFrom).toBeGreaterThan(2_400_000);
 });
 
 test('the last entries of a large segment are read without the others', async () => {

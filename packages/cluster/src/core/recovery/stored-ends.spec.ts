@@ -1,8 +1,20 @@
+import { LogReplay } from '@engram/replication/internal/core';
 import { expect, test } from 'vitest';
 import { storedEnds } from './stored-ends.js';
 
-const record = { partition: 0, promised: 2, seq: 4, lsn: 10, lineage: [{ epoch: 2, firstSeq: 1 }] };
-const logged = (lsn: number, epoch: number, seq: number) => ({ lsn, entry: { partition: 0, epoch, seq } });
+const record = {
+  partition: 0,
+  promised: 2,
+  seq: 4,
+  lsn: 10,
+  lineage: [{ epoch: 2, firstSeq: 1 }],
+  setAside: [],
+  takenUp: [],
+};
+const logged = (lsn: number, epoch: number, seq: number) => ({
+  lsn,
+  entry: { partition: 0, epoch, seq, hlc: 0n, payload: Uint8Array.of(0) },
+});
 const fifth = [logged(11, 2, 5)];
 
 test.each([
@@ -15,6 +27,8 @@ test.each([
   ['it awaits a further one', { awaited: { after: 4, to: 6 } }, fifth, { seq: 3 }],
   ['it has all', { awaited: { after: 4, to: 5 } }, fifth, { seq: 5 }],
 ])('the end of a stopped replica: %s', (_, more, entries, end) => {
-  const ends = storedEnds({ records: [{ ...record, ...more }], entries });
+  const replay = new LogReplay([{ ...record, ...more }]);
+  for (const entry of entries) replay.add(entry);
+  const ends = storedEnds(replay);
   expect(ends.get(0)).toEqual({ epoch: 2, seq: 4, promised: 2, ...end });
 });

@@ -3,7 +3,7 @@ import type { ClusterCoreStart } from '../../core/cluster-options.js';
 import type { JoinedHow } from '../../core/index.js';
 import type { ReplicatedNodeOptions } from '../driver-options.js';
 import type { ReplicatedParts } from '../replicas/replication-performer.js';
-import { recoverReplicas } from '../storage/recover-replicas.js';
+import { replayReplicas } from '../storage/recover-replicas.js';
 import type { StateStore } from '../storage/state-store.js';
 import type { PeerNetwork } from '../transport/peer-network.js';
 import { ClusterRumour } from './cluster-rumour.js';
@@ -55,7 +55,7 @@ export class ClusterAdmission {
       return {
         acceptor,
         fresh: this.#state.isNew,
-        replication: await recoverReplicas(log, this.#state, adopted),
+        replication: await replayReplicas(log, this.#state, adopted),
         hasUnsent: () => state.contents?.hasUnsent?.() === true,
       };
     } catch (error) {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import types from 'node:util/types';
 import { crc32 } from 'node:zlib';
 import { EngramError, type Hlc, type NodeId } from '@engram/kernel';
-import { createWhole, nodeFileSystem, type LogFileSystem, type WriteAheadLog } from '@engram/replication';
+import { createWhole, nodeFileSystem, type LogFileSystem, type Lsn, type WriteAheadLog } from '@engram/replication';
 import { readPayload, type AppliedEntry, type ReplicaRecord } from '@engram/replication/core';
 import { copyOf } from '../calls/payloads.js';
 import type { ReplicatedState, StateSnapshot, StateStorage } from '../replicas/replicated-state.js';
@@ -47,7 +47,7 @@ export class CheckpointedState implements ReplicatedState {
   /** The one that has left `#merged`, and is being written. */
   #savingMerged: number | undefined;
   readonly #checkpoints = new Map<number, { readonly lsn: number; readonly bytes: number }>();
-  /** For each partition without a checkpoint, the last run of consecutive entries that the log had at the start. */
+  /** For each partition without a checkpoint, the last run of consecutive entries that the start has replayed. */
   readonly #logged = new Map<number, LoggedRun>();
   /** By how much the log has grown since `durableLsn`. */
   #loggedBytes = 0;
@@ -216,8 +216,8 @@ export class CheckpointedState implements ReplicatedState {
   }
 
   async #replay(log: WriteAheadLog): Promise<void> {
-    const { firstLsn, nextLsn } = log.recovery;
-    for await (const { lsn, entry } of log.read(firstLsn)) {
+    const from = (this.#inventory.durableLsn + 1) as Lsn;
+    for await (const { lsn, entry } of log.read(from, new Uint8Array(2 ** 20))) {
       const { partition, seq, payload } = entry;
       if (!this.#checkpoints.has(partition)) {
         const run = this.#logged.get(partition);
@@ -241,7 +241,7 @@ export class CheckpointedState implements ReplicatedState {
         );
       }
     }
-    this.#applied = nextLsn - 1;
+    this.#applied = log.recovery.nextLsn - 1;
   }
 
   #applyNow(entries: readonly Entry[]): void {

@@ -35,6 +35,11 @@ export class Inventory {
     this.#path = join(directory, 'inventory');
   }
 
+  /** The checkpoints have all entries up to this one. */
+  get durableLsn(): number {
+    return this.#durableLsn;
+  }
+
   /** @throws EngramError `store_damaged` unless the checkpoints and the log together have every entry */
   async check(
     found: Checkpoints,

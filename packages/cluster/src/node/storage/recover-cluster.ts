@@ -19,7 +19,7 @@ import { storedEnds } from '../../core/recovery/stored-ends.js';
 import type { DataDirectory } from './data-directory.js';
 import { copyDurably, readText } from './durable-file.js';
 import { FormationFile } from './formation-file.js';
-import { recoverReplicas } from './recover-replicas.js';
+import { replayReplicas } from './recover-replicas.js';
 import { openStateStore, promisesIn, type StateStore } from './state-store.js';
 
 /** A node as it was found on its disk, and its cluster. */
@@ -47,7 +47,7 @@ export async function surveyNode(directory: DataDirectory, random: Random): Prom
         cluster,
         clusterId,
         accepted,
-        replicas: storedEnds(await recoverReplicas(log, state)),
+        replicas: storedEnds((await replayReplicas(log, state)).replay),
       };
     } finally {
       await log.close();

@@ -6,7 +6,7 @@ import { lsn, openWriteAheadLog, type LogEntry, type WriteAheadLog } from '@engr
 import { epochOpenPayload, reappendedPayload, type ReplicaRecord } from '@engram/replication/core';
 import { SimulatedFileSystem } from '@engram/replication/testing';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { recoverReplicas } from './recover-replicas.js';
+import { recoverReplicas, replayReplicas } from './recover-replicas.js';
 import { openStateStore, type StateStore } from './state-store.js';
 
 const origin = parseNodeId('a');
@@ -65,6 +65,21 @@ test('an empty disk has no entries, and later entries are found after a restart'
     [1, 7, 1],
     [2, 7, 2],
     [3, 9, 1],
+  ]);
+});
+
+test('a replay advances the replicas, and keeps no entry', async () => {
+  await replayReplicas(log, state);
+  await log.append([entry(7, 1, 1), entry(9, 1, 1), entry(7, 3, 2, epochOpenPayload)]);
+  await state.putReplicaRecord(record(7, 1, 1));
+  await restarted();
+
+  const { entries, replay } = await replayReplicas(log, state);
+
+  expect(entries).toEqual([]);
+  expect([...replay.replicas.values()].map((replica) => replica.record())).toMatchObject([
+    { partition: 7, promised: 3, seq: 2, lsn: 3 },
+    { partition: 9, promised: 1, seq: 1, lsn: 2 },
   ]);
 });
 

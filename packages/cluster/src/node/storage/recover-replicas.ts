@@ -2,6 +2,7 @@ import { EngramError } from '@engram/kernel';
 import type { StateStorage } from '../replicas/replicated-state.js';
 import type { LogEntry, Lsn, WriteAheadLog } from '@engram/replication';
 import { readPayload, type ReplicaRecord, type LoggedEntry, type ReplicationStart } from '@engram/replication/core';
+import { LogReplay } from '@engram/replication/internal/core';
 import { rebuildHint } from './replica-record-codec.js';
 import type { StateStore } from './state-store.js';
 
@@ -24,16 +25,17 @@ export interface RecoveredReplicas extends ReplicationStart {
 }
 
 /**
- * Reads the state of replication from this disk. The core needs the positions of the entries but not their content,
- * so each entry takes about 200 bytes until the core has read it, whatever its size.
+ * Reads the state of replication from this disk, as a stream. The result starts one core.
  *
+ * @param onEntry The payload is valid only during the call.
  * @throws EngramError `log_damaged` when the log does not continue where the records end.
  */
-export async function recoverReplicas(
+export async function replayReplicas(
   log: WriteAheadLog,
   state: StateStore,
   options: StartOptions = {},
-): Promise<RecoveredReplicas> {
+  onEntry?: (logged: LoggedEntry) => void,
+): Promise<RecoveredReplicas & { readonly replay: LogReplay }> {
   const { firstLsn, nextLsn } = log.recovery;
   const known = state.firstReplicatedLsn();
   // The log has no entries of this storage id yet. Entries are written only with the state that this start returns.
@@ -44,29 +46,27 @@ export async function recoverReplicas(
   // all entries of this storage id for those of another one.
   await state.putLogFirst(logFirst);
   const records = state.copyRecords();
-  const ends = new Map(
-    records.map(({ partition, seq, lsn, lineage }) => [partition, { seq, lsn, epoch: lineage.at(-1)?.epoch ?? 0 }]),
-  );
   for (const { partition, lsn } of records)
     if (lsn >= nextLsn) throw broken(`copy/${partition} has entry ${lsn}, and the log ends before entry ${nextLsn}`);
-  const entries: LoggedEntry[] = [];
-  for await (const { lsn, entry } of log.read(Math.max(logFirst, firstLsn) as Lsn)) {
-    const end = ends.get(entry.partition);
-    if (end === undefined || lsn > end.lsn) {
-      const expected = (end?.seq ?? 0) + 1;
-      if (entry.seq !== expected)
-        throw broken(
-          `entry ${lsn} is number ${entry.seq} of partition ${entry.partition}, where ${expected} should follow`,
-        );
-      if (entry.epoch < (end?.epoch ?? 0))
-        throw broken(
-          `entry ${lsn} is of epoch ${entry.epoch} of partition ${entry.partition}, after epoch ${end!.epoch} began`,
-        );
-      ends.set(entry.partition, { seq: entry.seq, lsn, epoch: entry.epoch });
-    }
-    entries.push({ lsn, entry: withoutContent(entry) });
+  const replay = new LogReplay(records);
+  for await (const logged of log.read(Math.max(logFirst, firstLsn) as Lsn, new Uint8Array(2 ** 20))) {
+    const misfit = replay.add(logged);
+    if (misfit) throw broken(misfit);
+    onEntry?.(logged);
   }
-  return { records, entries, nextLsn, storageId: state.storageId, logFirst };
+  return { records, entries: [], replay, nextLsn, storageId: state.storageId, logFirst };
+}
+
+/** Reads the state of replication from this disk, with a list of all entries. Each takes about 200 bytes, whatever its size. */
+export async function recoverReplicas(
+  log: WriteAheadLog,
+  state: StateStore,
+  options: StartOptions = {},
+): Promise<RecoveredReplicas> {
+  const entries: LoggedEntry[] = [];
+  const keep = ({ lsn, entry }: LoggedEntry): void => void entries.push({ lsn, entry: withoutContent(entry) });
+  const { records, nextLsn, storageId, logFirst } = await replayReplicas(log, state, options, keep);
+  return { records, entries, nextLsn, storageId, logFirst };
 }
 
 const nothing = Uint8Array.of(0);

@@ -24,6 +24,7 @@ import { Follower } from './follower.js';
 import { lagOf, watchLag, type PeerLag } from './lag.js';
 import { PrimaryRole } from './primary-role.js';
 import type { Position } from './epoch-history.js';
+import { LogReplay } from './log-replay.js';
 import { LogWriter } from './log-writer.js';
 import type {
   AppliedEntry,
@@ -37,7 +38,7 @@ import { messagesFirst } from './messages-first.js';
 import { DivergedEntryOffers } from './diverged-entry-offers.js';
 import { hasRecovered, noteEqualStores, noteProvisional } from './provisional-primary.js';
 import { resolveReplicationOptions, type ReplicationOptions } from './options.js';
-import { PartitionReplica } from './partition-replica.js';
+import type { PartitionReplica } from './partition-replica.js';
 import { Peers, type Peer } from './peers.js';
 import { RecentEntries } from './recent-entries.js';
 import { confirmAsFollower, progressOf, type ReplicaProgress } from './replica-progress.js';
@@ -59,8 +60,8 @@ export interface ReplicationStart {
   readonly entries: Iterable<LoggedEntry>;
   /** The log position of the next entry. */
   readonly nextLsn: Lsn;
-  /** A replica whose log the driver has replayed itself, so that its entries need not be in memory together. @internal */
-  readonly replayed?: PartitionReplica;
+  /** Takes the place of `records`, and has the entries before `entries`, which thus need not be in memory together. @internal */
+  readonly replay?: LogReplay;
 }
 
 /** The start state of a node with an empty disk. */
@@ -172,20 +173,20 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     this.#waiters = new PositionWaiters(this.#shared);
     this.#epochChecks = new EpochChecks(this.#shared, this.#peers);
     this.#nextLsn = start.nextLsn;
-    for (const record of start.records)
-      this.#shared.replicas.set(record.partition, new PartitionReplica(record.partition, record));
-    let first: Lsn | undefined;
-    for (const { lsn: at, entry } of start.entries) {
-      first ??= at;
-      replicaOf(this.#shared, entry.partition).replay(entry, at);
+    const replay = start.replay ?? new LogReplay(start.records);
+    for (const logged of start.entries) {
+      const misfit = replay.add(logged);
+      assert(misfit === undefined, 'entries of a partition go to the log in order', { misfit });
     }
-    for (const copy of this.#shared.replicas.values()) copy.endReplay();
-    this.#logTrimmed(first ?? start.nextLsn);
+    for (const copy of replay.replicas.values()) {
+      copy.endReplay();
+      this.#shared.replicas.set(copy.partition, copy);
+    }
+    this.#logTrimmed(replay.first ?? start.nextLsn);
     // A crash during a removal or a snapshot leaves partial data in the store. Remove it.
     for (const copy of this.#shared.replicas.values())
-      if (copy.isEmpty && copy.offeredAway.length === 0)
+      if (copy.hasStore && copy.isEmpty && copy.offeredAway.length === 0)
         copy.waiting.push({ kind: 'remove', stream: undefined, record: 0 });
-    if (start.replayed) this.#shared.replicas.set(start.replayed.partition, start.replayed);
   }
 
   handle(event: ReplicationEvent | Wake, now: Instant): readonly ReplicationEffect[] {

@@ -4,8 +4,9 @@ import type { CloseStack } from '@engram/kernel/node';
 import { lsn, parseSegmentFileName, plus, type LogEntry, type LoggedEntry, type Lsn } from '../../core/index.js';
 import { EntryPlaces, type EntryPlace } from '../../core/log/entry-places.js';
 import type { Admission } from '../../core/log/replica-set.js';
+import { LogReplay } from '../../core/shipping/log-replay.js';
 import { weightOf } from '../../core/shipping/log-writer.js';
-import { PartitionReplica } from '../../core/shipping/partition-replica.js';
+import type { PartitionReplica } from '../../core/shipping/partition-replica.js';
 import { ignoreMissing } from '../file-system.js';
 import { attempt, lockLog } from '../log-directory.js';
 import { openWriteAheadLog, type WriteAheadLog } from '../write-ahead-log.js';
@@ -19,6 +20,7 @@ const readBytesMax = 1024 * 1024;
 export class LogStorage {
   /** The shipping core advances it. */
   readonly replica: PartitionReplica;
+  readonly replay: LogReplay;
   readonly cursors: Map<string, number>;
   readonly wal: WriteAheadLog;
   logId: string | undefined;
@@ -65,9 +67,10 @@ export class LogStorage {
     const storage = new LogStorage(settings, file, wal, state);
     if (wal.recovery.gaps.length > 0 || wal.recovery.firstLsn > storage.first.lsn)
       throw damagedLog(`entries are missing in ${directory}`);
-    for await (const { lsn: at, entry } of wal.read(storage.first.lsn)) {
-      storage.replica.replay(entry, at);
-      storage.#places.add(entry.seq, at);
+    for await (const logged of wal.read(storage.first.lsn, new Uint8Array(readBytesMax))) {
+      const misfit = storage.replay.add(logged);
+      if (misfit) throw damagedLog(`the entries in ${directory} do not fit its file state: ${misfit}`);
+      storage.#places.add(logged.entry.seq, logged.lsn);
     }
     // With the committed position, readers need no primary after the next start.
     stack.defer(() => storage.logId && storage.save().catch(() => undefined));
@@ -78,7 +81,8 @@ export class LogStorage {
     this.#settings = settings;
     this.#file = file;
     this.wal = wal;
-    this.replica = new PartitionReplica(0, state?.record);
+    this.replay = new LogReplay(state ? [state.record] : []);
+    this.replica = this.replay.replicaOf(0);
     this.replica.hasStore = false;
     this.replica.committed = this.replica.confirmed = state?.committed ?? 0;
     this.cursors = new Map(state?.cursors);

@@ -51,9 +51,9 @@ export class ShippingDriver {
 
   start(): void {
     const { id, replicas, random, clock, tuning } = this.#settings;
-    const { replica, logId, wal } = this.#storage;
+    const { replica, replay, logId, wal } = this.#storage;
     const self = { clusterId: parseClusterId(logId!), nodeId: id, storageId };
-    const start = { records: [], entries: [], nextLsn: wal.recovery.nextLsn, replayed: replica };
+    const start = { records: [], entries: [], nextLsn: wal.recovery.nextLsn, replay };
     this.core = new ReplicationCore(self, random, checksum, start, { ...tuning.shipping, partitions: 1 });
     const shipping = new LogShipping(this.core, replica, replicas);
     this.#driver = new Driver(shipping, clock, (effect) => this.#perform(effect));
