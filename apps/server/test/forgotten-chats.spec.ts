@@ -1,4 +1,4 @@
-/** A forgotten fact does not live on in a captured conversation. */
+/** The exchange that dictated or stored a fact is forgotten with it. Those that mention it stay, and are named. */
 import { join } from 'node:path';
 import { EngramClient } from '@engram/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -28,18 +28,18 @@ async function newChat() {
     lab.engram([...argv, '--space', space], { env: { CLAUDE_PROJECT_DIR: join(lab.home, 'bakery') } });
   const texts = async () =>
     (await lab.list(space)).filter(({ id }) => id.startsWith('turn.')).map(({ content }) => content);
-  const capture = async (records: readonly object[]) => {
+  const capture = async (records: readonly object[], ...options: string[]) => {
     const lines = [...records, user(unrelated.slice(6))].map((record, at) =>
       JSON.stringify({ parentUuid: null, uuid: `u${at}`, cwd: join(lab.home, 'bakery'), ...record }),
     );
     lab.write('chat.jsonl', `${lines.join('\r\n')}\r\n`);
-    expect(await engram('import', join(lab.home, 'chat.jsonl'))).toMatchObject({ code: 0 });
+    expect(await engram('import', join(lab.home, 'chat.jsonl'), ...options)).toMatchObject({ code: 0 });
     return texts();
   };
   return { space, engram, texts, capture, tools: await lab.agent(space, 'bakery') };
 }
 
-const transcripts: Record<string, (id: string, list: string) => object[]> = {
+const transcripts: Record<string, (id: string) => object[]> = {
   'dictated in other words': (id) => [
     user('Merk dir die Miete: 12,5k'),
     ...tool('remember', { content: fact }, { id }),
@@ -50,8 +50,6 @@ const transcripts: Record<string, (id: string, list: string) => object[]> = {
     user('Note it'),
     ...tool('remember', { content: fact }, { id }),
   ],
-  recalled: (id) => [question, ...tool('recall', {}, { memories: [{ id, content: fact }] }), answer],
-  'read from the list': (_, list) => [{ type: 'attachment', attachment: { content: [list] } }, question, answer],
 };
 
 describe.each(Object.keys(transcripts))('an exchange in which a fact is %s', (kind) => {
@@ -63,23 +61,65 @@ describe.each(Object.keys(transcripts))('an exchange in which a fact is %s', (ki
   ])('is gone for good if that is forgotten %s the capture, by %s', async (time, door) => {
     const { engram, texts, capture, tools } = await newChat();
     const { id } = await tools.remember(fact, { tags: ['rent'] });
-    const records = transcripts[kind](id, (await engram('remind')).out);
+    const records = transcripts[kind](id);
     if (time === 'after') expect((await capture(records)).join()).toMatch(/12.5/);
     if (door === 'tool') await tools.call('forget', { id });
     else
       expect(await engram('forget', ...(door === 'id' ? [id] : ['--tag', 'rent', '--yes']))).toMatchObject({ code: 0 });
     expect(await texts()).toEqual(time === 'after' ? [unrelated] : []);
-    expect(await capture(records)).toEqual([unrelated]);
+    expect(await capture(records, '--restore')).toEqual([unrelated]);
   });
 });
 
-test.each(['the tool', 'a further import'])('%s reaches an exchange that is older than the fact', async (way) => {
-  const { engram, capture, tools } = await newChat();
-  await capture([question, answer]);
+test.each(['id', 'filter', 'tool', 'import'])(
+  'a forget by %s names an exchange that recalled the fact, and leaves it',
+  async (door) => {
+    const { space, engram, texts, capture, tools } = await newChat();
+    const { id } = await tools.remember(fact, { tags: ['rent'] });
+    const records = [question, ...tool('recall', {}, { memories: [{ id, content: fact }] }), answer];
+    await capture(records, ...(door === 'import' ? ['--dry-run'] : []));
+    let said =
+      door === 'tool'
+        ? (await tools.call('forget', { id })).warning!
+        : (await engram('forget', ...(door === 'filter' ? ['--tag', 'rent', '--yes'] : [id]))).err;
+    if (door === 'import') said = (await engram('import', join(lab.home, 'chat.jsonl'))).err;
+    expect(await capture(records)).toHaveLength(2);
+    expect(said).toContain((await lab.list(space))[0].id);
+    if (door === 'tool') return;
+    await lab.engram(/engram (forget [^`\n]+)/.exec(said)![1].split(' '));
+    expect(await texts()).toEqual([unrelated]);
+  },
+);
+
+test.each([
+  [`Remember that ${fact.toLowerCase()}.`, false],
+  [`Remember: ${fact}, so can we afford the oven?`, true],
+  [`Plan the budget. Remember: ${fact}`, true],
+  [fact, true],
+])('without the results of tools, "%s" outlasts the fact: %s', async (said, isKept) => {
+  const { engram, texts, capture, tools } = await newChat();
   const { id } = await tools.remember(fact);
-  if (way === 'the tool') expect(await tools.call('forget', { id })).toMatchObject({ copies: 1 });
-  else await capture([question, answer]).then(() => engram('forget', id));
+  await capture([user(said), agent('Yes.')]);
+  await engram('forget', id);
+  expect(await texts()).toHaveLength(isKept ? 2 : 1);
+});
+
+test('a link of release 0.5.0 removes nothing, and --restore brings back what that release has removed', async () => {
+  const [first, { space, engram, texts, capture, tools }] = [await newChat(), await newChat()];
+  const all = await first.capture([question, answer]);
+  const [{ id, content, metadata }] = await lab.list(first.space);
+  const similar = await tools.remember(fact);
+  await new EngramClient({ url: lab.url, space }).remember(content, {
+    id,
+    metadata: { ...metadata, engram_facts: [similar.id] },
+  });
+  await engram('forget', similar.id);
+  expect([await texts(), await capture([question, answer])]).toEqual([[content], all]);
+  await engram('forget', id);
+  expect(await capture([question, answer], '--restore', '--dry-run')).toEqual([unrelated]);
   expect(await capture([question, answer])).toEqual([unrelated]);
+  for (const options of [['--restore'], ['--restore'], []])
+    expect(await capture([question, answer], ...options)).toEqual(all);
 });
 
 test.each([
@@ -93,12 +133,12 @@ test.each([
   expect((await capture([user(`Remember: ${fact}`), agent('Yes.'), user(said)])).join().includes(fact)).toBe(isKept);
 });
 
-test.each(['recalled', 'read from the list'])(
+test.each(Object.keys(transcripts))(
   'an exchange in which a fact is %s outlasts its move, and goes with it',
   async (kind) => {
     const { space, engram, texts, capture, tools } = await newChat();
     const { id } = await tools.remember(fact, { tags: ['rent'] });
-    const records = transcripts[kind](id, (await engram('remind')).out);
+    const records = transcripts[kind](id);
     const before = await capture(records);
     lab.repository('cafe');
     const env = { CLAUDE_PROJECT_DIR: join(lab.home, 'cafe') };
@@ -117,7 +157,7 @@ test.each(['key', 'id', 'key before the capture'])(
     const { space, texts, capture } = await newChat();
     const client = new EngramClient({ url: lab.url, space });
     const first = await client.put('rent', fact);
-    const records = transcripts['recalled'](first.id, '');
+    const records = transcripts['dictated in other words'](first.id);
     const { id } = await client.put('rent', 'The rent has risen');
     if (door !== 'key before the capture') {
       await capture(records);
@@ -125,7 +165,7 @@ test.each(['key', 'id', 'key before the capture'])(
       expect(await texts()).toHaveLength(2);
     }
     await (door === 'id' ? client.forget(id) : client.forgetByKey('rent'));
-    expect((await texts()).join()).not.toContain('12,500');
+    expect((await texts()).join()).not.toContain('12,5');
     expect(await capture(records)).toEqual([unrelated]);
   },
 );
@@ -135,7 +175,7 @@ test('a repeated forget reaches an exchange that has arrived after the first', a
   const client = new EngramClient({ url: lab.url, space });
   const { id } = await client.remember(fact);
   await client.forget(id);
-  await client.remember(fact, { id: 'turn.late', metadata: { engram_facts: [id] } });
+  await client.remember(fact, { id: 'turn.late', metadata: { engram_stated: [id] } });
   await client.forget(id);
   expect(await texts()).toEqual([]);
 });

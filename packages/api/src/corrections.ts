@@ -12,6 +12,7 @@ const ofOneVersion: readonly string[] = [
   originKeys.checkout,
   originKeys.steps,
   originKeys.facts,
+  originKeys.similarFacts,
 ];
 
 /** A version names this many of those before it. */

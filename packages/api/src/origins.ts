@@ -21,8 +21,10 @@ export const originKeys = {
   clone: 'engram_clone',
   /** How many steps of an exchange in a chat were read. A reading with fewer does not replace it. */
   steps: 'engram_steps',
-  /** The ids of the facts that an exchange has stored or restates. A node forgets it with any of them. */
-  facts: 'engram_facts',
+  /** The ids of the facts that an exchange has dictated or stored. A node forgets it with any of them. */
+  facts: 'engram_stated',
+  /** The links of release 0.5.0, which include facts with similar words. They have no effect. */
+  similarFacts: 'engram_facts',
   /** From the third version of a memory on: the id of the first. A filter finds the later ones by it. */
   firstVersion: 'engram_first_version',
 } as const;
@@ -95,3 +97,11 @@ export const isStandIn = (id: string): boolean => id.endsWith(standInSuffix) && 
 
 /** Whether an import has stored the memory from a transcript. */
 export const isOfChat = (id: string): boolean => filePrefixIn(id)?.startsWith('turn.') === true;
+
+/** The id of a fact, or for a version of a key the id under which a node finds the key's present memory. */
+export const withoutVersion = (id: string): string => /^:key:[\w-]{22}(?=:[\da-f]{40}$)/.exec(id)?.[0] ?? id;
+
+/** The facts with which an exchange is forgotten, each without its version. */
+export function factsOf({ metadata }: Stored): string[] {
+  return [metadata?.[originKeys.facts]].flat().filter((id) => typeof id === 'string');
+}

@@ -48,7 +48,7 @@ export class Drafts {
         user,
         readers: [user, 'all'],
         ...(this.#count % 5 > 0 && { rank: this.#count % 5 }),
-        ...(quotes && { engram_facts: [earlierId] }),
+        ...(quotes && { engram_stated: [earlierId] }),
         ...(corrects && { 'engram.supersedes': earlierId }),
         ...(expiresAt && { 'engram.expires_at': expiresAt }),
       },

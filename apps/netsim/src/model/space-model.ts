@@ -65,7 +65,7 @@ function meets(value: unknown, { eq, in: oneOf, ne, nin = [], ...range }: Condit
 
 /** The ids of the facts with which a version is forgotten. */
 function factsOf({ id, draft }: Version): readonly string[] {
-  const named = id?.startsWith(exchangePrefix) ? (draft.metadata['engram_facts'] as string[] | undefined) : undefined;
+  const named = id?.startsWith(exchangePrefix) ? (draft.metadata['engram_stated'] as string[] | undefined) : undefined;
   return (named ?? []).filter((fact) => !fact.startsWith(exchangePrefix));
 }
 

@@ -5,31 +5,24 @@ import { turnForShortWork } from '@engram/kernel/node';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { McpServer } from '@modelcontextprotocol/server';
 import { z } from 'zod';
-import { earlierVersionsOf, inheritedMetadata } from '../corrections.js';
+import { inheritedMetadata } from '../corrections.js';
 import { dateAsTimestamp, parseTimestamp } from '../http/rfc3339.js';
-import { inBatches } from '../in-batches.js';
 import { originKeys, type Project } from '../origins.js';
 import { laterFirst } from '../repeats/close-texts.js';
 import { replacedAmong, type Copy } from '../repeats/copies.js';
 import { recallDistinct } from '../repeats/distinct.js';
 import { preferring, relationOf } from '../repeats/projects.js';
-import { callsAtOnce, copiesOf, latestVersionOf, remembering, type Search } from '../repeats/search.js';
+import { copiesOf, remembering, type Search } from '../repeats/search.js';
 import { taskWordsLabel } from '../repeats/task-words.js';
 import { maskSecretsInTurns } from '../secrets/index.js';
 import { version } from '../version.js';
 import { correctionTags, tagsMax } from './correction-tags.js';
 import { excerptStarts } from './excerpts.js';
+import { forgetWithCopies, presentVersion } from './forget-tool.js';
 import { lockedTo } from './locked-space.js';
 import { correctionOrigin, newOrigin } from './new-origin.js';
 import { listInOrder } from './ordered-list.js';
-import {
-  copiesToForget,
-  exchangesToForget,
-  knownCopies,
-  saysAll,
-  similarMemories,
-  targetOf,
-} from './repeated-writes.js';
+import { copiesReplaced, knownCopies, saysAll, similarMemories, targetOf } from './repeated-writes.js';
 import { count, text, texts, toolArguments } from './tool-arguments.js';
 import { resolveNames } from './tool-names.js';
 import {
@@ -46,7 +39,7 @@ import {
   type Reader,
 } from './tool-results.js';
 import { isUseful } from './useful-hits.js';
-import { foreignWarning, sentences, warningAbout, warningOfKept } from './write-warnings.js';
+import { aboutPresentVersion, foreignWarning, sentences, warningAbout } from './write-warnings.js';
 
 /** What the tools call. */
 export type ToolMemories = Pick<EngramClient, 'remember' | 'recall' | 'forget' | 'list' | 'get' | 'history'>;
@@ -132,15 +125,6 @@ export function memoryTools(
     (cue, limit) =>
       memories.recall(cue, { limit, ...where });
 
-  /** The version before a forgotten one, if no other replaces it. */
-  async function returnedVersion(forgotten: Copy, where: { readonly space?: string }): Promise<Copy | undefined> {
-    for (const id of earlierVersionsOf(forgotten.metadata)) {
-      const older = await memories.get(id, where);
-      if (older !== undefined) return (await latestVersionOf(searchIn(where), older)) === older ? older : undefined;
-    }
-    return undefined;
-  }
-
   server.registerTool(
     'remember',
     {
@@ -166,10 +150,12 @@ export function memoryTools(
       }),
       outputSchema: z.object({
         id: z.string(),
+        key: z.string().optional(),
         stored_at: z.string(),
         expires: z.string().optional(),
         known: z.boolean().optional().describe('The text was already remembered'),
         masked: z.number().optional(),
+        copies_replaced: z.number().optional(),
         similar: z.array(memory).optional().describe('If yours outdates one, remember yours again with supersedes'),
         warning: z.string().optional(),
       }),
@@ -191,8 +177,10 @@ export function memoryTools(
         const where = { ...(space !== undefined && { space }) };
         // An id that is mistyped would leave the old memory in place without a word.
         const named = supersedes === undefined ? undefined : await memories.get(idOf('supersedes', supersedes), where);
-        if (supersedes !== undefined && named === undefined) throw nothingToSupersede(supersedes);
-        const search = remembering(searchIn({ ...where, timeoutMs: copySearchMs }));
+        if (supersedes !== undefined && named === undefined)
+          throw nothingToSupersede(supersedes, await presentVersion(memories, supersedes, where));
+        const searchNow = searchIn({ ...where, timeoutMs: copySearchMs });
+        const search = remembering(searchNow);
         const reader = await findReader();
         const meant = named && (await targetOf(search, named, content, given.tags ?? []));
         const isForeign =
@@ -218,6 +206,7 @@ export function memoryTools(
           ...textsOf({
             [metadataKeys.writtenBy]: writer(),
             [metadataKeys.source]: source?.text,
+            [metadataKeys.key]: older?.metadata?.[metadataKeys.key],
             [metadataKeys.supersedes]: target?.id,
             [metadataKeys.expiresAt]: expires,
           }),
@@ -234,10 +223,13 @@ export function memoryTools(
         const stored =
           known.find((copy) => saysAll(copy, statement, Date.now())) ??
           (await memories.remember(content, { ...details, ...where }));
+        const replaced = older ? await copiesReplaced(searchNow, { older, newer: stored }, reader.project) : 0;
         return {
           id: stored.id,
+          ...textsOf({ key: fields(stored, reader, 0).key }),
           stored_at: timestamp(stored.storedAtMs),
           ...(known.length > 0 && { known: true }),
+          ...(replaced > 0 && { copies_replaced: replaced }),
           ...(secrets > 0 && { masked: secrets }),
           ...(similar.length > 0 && { similar: similar.map((each) => fields(each, reader, similarCharacters)) }),
           ...textsOf({
@@ -317,6 +309,7 @@ export function memoryTools(
       outputSchema: z.object({
         forgotten: z.boolean().describe('False if there was none'),
         copies: z.number().optional(),
+        exchanges: z.number().optional().describe('Of chats that stored it'),
         warning: z.string().optional(),
       }),
       annotations: { readOnlyHint: false, destructiveHint: true, idempotentHint: true, openWorldHint: false },
@@ -325,22 +318,9 @@ export function memoryTools(
       answered(async () => {
         const { space } = await resolveNames(memories, given);
         const where = { ...(space !== undefined && { space }) };
-        const target = await memories.get(idOf('id', id), where);
-        if (target === undefined) return { forgotten: await memories.forget(id, where) };
-        const { going, kept, isComplete } = await copiesToForget(searchIn(where), target, tags);
         const [{ project }, core] = await Promise.all([findReader(), loadCore()]);
-        const exchanges = await exchangesToForget(searchIn(where), target, project, (text) => core.analyse(text).terms);
-        const copies = [...going, ...exchanges];
-        // The named one goes last, so that a call that fails can be repeated.
-        await inBatches(copies, callsAtOnce, (copy) => memories.forget(copy.id, where));
-        const forgotten = await memories.forget(id, where);
-        // The memory is gone, whatever becomes of this advice.
-        const returned = await returnedVersion(target, where).catch(() => undefined);
-        return {
-          forgotten,
-          ...(copies.length > 0 && { copies: copies.length }),
-          ...textsOf({ warning: warningOfKept(kept, isComplete, returned) }),
-        };
+        const call = { id: idOf('id', id), tags, where, project };
+        return forgetWithCopies(memories, call, (text) => core.analyse(text).terms);
       }),
   );
 
@@ -474,7 +454,11 @@ function expiryOf(text: string, tags: readonly string[] = []): string {
   return timestamp(ms);
 }
 
-function nothingToSupersede(id: string): EngramError {
+function nothingToSupersede(id: string, present: Copy | undefined): EngramError {
+  if (present !== undefined)
+    return new EngramError('version_conflict', 'the memory to supersede was replaced; nothing was stored', {
+      hint: aboutPresentVersion(present),
+    });
   return new EngramError(
     'memory_not_found',
     `there is no memory ${describeValue(id)} to supersede; nothing was stored`,

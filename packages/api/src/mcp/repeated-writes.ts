@@ -10,18 +10,18 @@ import {
   dayMs,
   hasOnlyTags,
   holdsBeyond,
-  isPersonal,
   projectIdOf,
+  recordOf,
   statedMs,
   textKey,
   type Copy,
+  type Correction,
 } from '../repeats/copies.js';
-import { filePrefixIn, isOfChat, personal, type Project } from '../origins.js';
+import { personal, type Project } from '../origins.js';
 import { relationOf } from '../repeats/projects.js';
 import { recallDistinct } from '../repeats/distinct.js';
-import { copiesOf, cueCharactersMax, latestVersionOf, windows, type Search } from '../repeats/search.js';
-import { restating, wordingOf } from '../repeats/restated.js';
-import { statementOf, taskWordsOf } from '../repeats/task-words.js';
+import { copiesOf, cueCharactersMax, latestVersionOf, type Search } from '../repeats/search.js';
+import { taskWordsOf } from '../repeats/task-words.js';
 
 /** What an agent wants to have remembered. */
 export interface Statement {
@@ -43,6 +43,7 @@ export async function knownCopies(
   return (found?.copies ?? [])
     .filter(({ memory, correctedBy }) => correctedBy === undefined && memory.id !== metadata?.[metadataKeys.supersedes])
     .map(({ memory }) => memory)
+    .filter((memory) => recordOf(memory) === recordOf({ ...(metadata && { metadata }) }))
     .filter((memory) => !areOfTwoProjects(memory, { ...(metadata && { metadata }) }))
     .filter((memory) => whenMs === undefined || (statedMs(memory) ?? whenMs) === whenMs);
 }
@@ -90,7 +91,7 @@ export async function targetOf(search: Search, named: Copy, content: string, tag
   return { id: older.id, older, overtaken: latest };
 }
 
-function unlessBug(error: Error): undefined {
+export function unlessBug(error: Error): undefined {
   if (error.name !== 'EngramError') throw error;
 }
 
@@ -110,20 +111,17 @@ export function saysAll(copy: Copy, { content, tags = [], whenMs, metadata = {} 
   );
 }
 
-/** The exchanges of chats that restate a fact. A node knows only of those that were imported after the fact was stored. */
-export async function exchangesToForget(
+/** How many further copies of its text a correction replaces. 0 if the search fails. */
+export async function copiesReplaced(
   search: Search,
-  fact: Copy,
+  correction: Correction,
   project: Project | undefined,
-  termsOf: TermsOf,
-): Promise<Copy[]> {
-  const text = textStart(statementOf(fact.content).trim(), cueCharactersMax);
-  if (text === '' || filePrefixIn(fact.id) !== undefined) return [];
-  const wording = wordingOf(text, termsOf);
-  return (await search({ text, superseded: true }, windows[1])).memories
-    .map(({ memory }) => memory)
-    .filter((memory) => isOfChat(memory.id) && (isPersonal(fact) || !areOfTwoProjects(memory, fact, project)))
-    .filter(({ content }) => restating(content, termsOf)(wording));
+): Promise<number> {
+  const { older, newer } = correction;
+  const found = await copiesOf(search, older.content, older, project).catch(unlessBug);
+  return (found?.copies ?? []).filter(
+    ({ memory, isReplaced, correctedBy }) => isReplaced && correctedBy === newer.id && memory.id !== older.id,
+  ).length;
 }
 
 /** The copies that are forgotten with a memory, and those that stay because they have other tags or another project, or are personal. */
@@ -136,7 +134,9 @@ export async function copiesToForget(
   const isTarget = ({ memory }: { readonly memory: Copy }): boolean => memory.id === target.id;
   const isCorrected = copies.find(isTarget)!.correctedBy !== undefined;
   // A text that was stated again after its correction is another version than the corrected one.
-  const version = copies.filter(({ correctedBy }) => (correctedBy !== undefined) === isCorrected);
+  const version = copies.filter(
+    ({ memory, correctedBy }) => (correctedBy !== undefined) === isCorrected && recordOf(memory) === recordOf(target),
+  );
   const others = byEvent(version, ({ memory }) => memory)
     .find((event) => event.some(isTarget))!
     .filter((copy) => !isTarget(copy))

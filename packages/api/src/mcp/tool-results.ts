@@ -25,6 +25,7 @@ export interface Reader {
 
 export const memory = z.object({
   id: z.string(),
+  key: z.string().optional(),
   content: z.string(),
   characters: z.number().optional().describe('Length of a text that was cut; list_memories with the id has all of it'),
   when: z.string(),
@@ -40,6 +41,7 @@ export function fields(copy: Copy, reader: Reader, charactersMax = charactersSho
   const { project } = reader;
   const { id, content, whenMs, tags, metadata } = copy;
   const origin = textsOf({
+    key: metadata?.[metadataKeys.key],
     written_by: metadata?.[metadataKeys.writtenBy],
     source: metadata?.[metadataKeys.source],
     supersedes: metadata?.[metadataKeys.supersedes],

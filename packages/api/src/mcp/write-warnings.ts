@@ -59,6 +59,18 @@ export function warningOfKept(
   );
 }
 
+export function warningOfMentions(exchanges: readonly Copy[]): string | false {
+  const ids = exchanges.slice(0, namedMax).map(({ id }) => id);
+  const more = exchanges.length > namedMax ? ` and ${exchanges.length - namedMax} more` : '';
+  return (
+    ids.length > 0 &&
+    `Chats with similar words stay: ${ids.join(', ')}${more}. They may be about other things. If the user wants every mention gone, read each with list_memories, and forget it by its id.`
+  );
+}
+
+export const aboutPresentVersion = (present: Copy): string =>
+  `Its key has a later value, ${present.id}: ${quoted(present)}. Use that id if you mean this value too.`;
+
 const quoted = ({ content }: Copy): string => JSON.stringify(shorten(maskedPart(content, 0, 1_000), 300));
 
 export const sentences = (...all: readonly (string | false | undefined)[]): string | undefined =>

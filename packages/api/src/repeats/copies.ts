@@ -32,6 +32,22 @@ export function textKey(content: string): string {
 
 const indentOf = (blanks: string): string => blanks.slice(blanks.lastIndexOf('\n'));
 
+type Described = Pick<Copy, 'metadata'>;
+
+const ofEngram: readonly string[] = [...Object.values(metadataKeys), ...Object.values(originKeys)];
+
+/** What an application tells its records apart by: the key and its own metadata. Empty if a memory has neither. */
+export function recordOf({ metadata = {} }: Described): string {
+  const own = Object.entries(metadata).filter(
+    ([name]) => name === metadataKeys.key || !(ofEngram.includes(name) || name.startsWith('engram.')),
+  );
+  return own.length === 0 ? '' : JSON.stringify(own.sort(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+/** Equal for copies: one text in one record. */
+export const copyKey = (memory: Described & Pick<Copy, 'content'>): string =>
+  `${recordOf(memory)}\n${textKey(memory.content)}`;
+
 /**
  * The time of an event, if its writer stated one. An import keeps the times that a clock gave to the originals, so a
  * time that differs from that of storing is not enough: a clock also gives milliseconds.
@@ -101,6 +117,7 @@ export function standingOf(copy: Copy, corrections: readonly Correction[], proje
     ({ older, newer }) =>
       older.id === copy.id ||
       (isBefore(copy, newer) &&
+        recordOf(copy) === recordOf(older) &&
         !areOfTwoProjects(copy, older, project) &&
         (!holdsBeyond(copy, older) || isPersonal(newer))),
   );
@@ -114,7 +131,7 @@ export function standingOf(copy: Copy, corrections: readonly Correction[], proje
 
 /** The ids of those memories that a correction among them replaces, itself or as a copy. */
 export function replacedAmong(memories: readonly Copy[], project?: Project): string[] {
-  return groupBy(memories, ({ content }) => textKey(content)).flatMap((copies) => {
+  return groupBy(memories, copyKey).flatMap((copies) => {
     const corrections = copies.flatMap((older) =>
       memories
         .filter(({ metadata }) => earlierVersionsOf(metadata).includes(older.id))

@@ -2,7 +2,7 @@
 import type { Cue } from '@engram/client';
 import { textStart } from '@engram/kernel';
 import type { Project } from '../origins.js';
-import { byEvent, groupBy, projectIdOf, standingOf, textKey, type Copy, type Correction } from './copies.js';
+import { byEvent, copyKey, groupBy, projectIdOf, standingOf, textKey, type Copy, type Correction } from './copies.js';
 import { correctionFinder, cueCharactersMax, windows, type Found, type Hit, type Search } from './search.js';
 import { hasTaskWords, statementOf } from './task-words.js';
 
@@ -50,7 +50,7 @@ export async function recallDistinct<Answer extends Found>(
     );
     const last = found[limit - 1];
     const mayBeMore = last !== undefined && options.isWanted(last, hits, found);
-    const isShort = new Set(hits.map(({ memory }) => textKey(memory.content))).size < options.limit;
+    const isShort = new Set(hits.map(({ memory }) => copyKey(memory))).size < options.limit;
     const isCut = mayBeMore && (isShort || hits.some(({ copies }) => copies.length > (step === 0 ? 1 : limit / 4)));
     if (!isCut || step === limits.length - 1) return { hits, answer, isCrowded: isCut && isShort };
   }
@@ -123,7 +123,7 @@ async function choose(
 ): Promise<DistinctHit[]> {
   const chosen: DistinctHit[] = [];
   const spare: DistinctHit[] = [];
-  const texts = groupBy(found, ({ memory }) => textKey(memory.content));
+  const texts = groupBy(found, ({ memory }) => copyKey(memory));
   // Context comes last, because it depends on which matches have a place.
   for (const text of texts.toSorted(([a], [b]) => Number(a!.context ?? false) - Number(b!.context ?? false))) {
     if (chosen.length === limit && text[0]!.context !== true) continue;

@@ -1,6 +1,7 @@
 export { laterFirst } from './close-texts.js';
-export { groupBy, isPersonal, textKey, type Copy } from './copies.js';
+export { copyKey, groupBy, isPersonal, recordOf, textKey, type Copy } from './copies.js';
 export { beginnings, recallDistinct } from './distinct.js';
+export { exchangesMentioning } from './exchanges.js';
 export { firstMention, mentions } from './mentions.js';
 export { filtersOf, preferring, relationOf } from './projects.js';
 export { restating, wordingOf, type Wording } from './restated.js';

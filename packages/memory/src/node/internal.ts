@@ -3,6 +3,7 @@ export { cueOf, detailsOf } from './records/given.js';
 export { byScore } from './recall/recall-spaces.js';
 export { idConflict, idForgotten, memoryDamaged } from './store-errors.js';
 export { markedDimension, namingDimension } from './spaces/dimension-mark.js';
+export { passes } from '../core/filters.js';
 export { inGeneration, spaceOfOperation } from './records/operation.js';
 export { deletionOperation } from './erasure/space-deletions.js';
 export { formatOfEncoded } from './records/operation-codec.js';

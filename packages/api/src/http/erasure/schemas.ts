@@ -22,7 +22,9 @@ export const ForgetMatching = Type.Object(
 
 export const ForgottenStep = Type.Object(
   {
-    matched: Type.Integer({ description: 'Memories that matched in this step.' }),
+    matched: Type.Integer({
+      description: 'Memories that matched in this step, and the exchanges of chats that stored them.',
+    }),
     forgotten: Type.Integer({ description: 'The same with `confirm`, otherwise 0.' }),
     next: Type.Optional(Type.String({ description: 'The `cursor` of the next step. Absent after the last one.' })),
     missing_nodes: Type.Array(Type.String(), {

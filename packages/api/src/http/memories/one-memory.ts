@@ -39,8 +39,9 @@ export function forgetOne(
     const { headers, query } = request;
     const space = spaceOf({ header: headers['x-memory-space'], query: query.space });
     const memory = context.memoryFor(request);
-    const { durability } = await memory.forget(space, id(), writeOptionsOf(query.ack, idempotencyKey));
+    const { durability, exchanges } = await memory.forget(space, id(), writeOptionsOf(query.ack, idempotencyKey));
     tellSession(reply, memory);
+    if (exchanges !== undefined) reply.header('x-engram-exchanges', exchanges);
     reply.code(204).header('x-engram-durability', durabilityHeader(durability));
     return null;
   });

@@ -7,6 +7,7 @@ import {
   beginnings,
   callsAtOnce,
   copiesOf,
+  copyKey,
   filtersOf,
   groupBy,
   isPersonal,
@@ -126,5 +127,5 @@ async function stillHolding(search: Search, own: readonly Copy[], project: Proje
   });
 }
 
-const byText = (memories: readonly Copy[]): Copy[][] => groupBy(memories, ({ content }) => textKey(content));
+const byText = (memories: readonly Copy[]): Copy[][] => groupBy(memories, copyKey);
 const byDoubt = (a: Note, b: Note): number => Number(a.correctedBy !== undefined) - Number(b.correctedBy !== undefined);

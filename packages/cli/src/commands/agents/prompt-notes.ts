@@ -3,6 +3,7 @@ import { textStart } from '@engram/kernel';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { filePrefixIn, isOfChat, originKeys, type Project } from '@engram/api/origins';
 import {
+  copyKey,
   groupBy,
   laterFirst,
   preferring,
@@ -77,7 +78,7 @@ export async function notesFor(
     cues.map((cue) => recallDistinct(ranked, cue, { limit: notesMax, isWanted, project })),
   );
   const hits = recalls.flatMap((each) => each.hits).filter((hit) => hit.correctedBy === undefined && isWanted(hit));
-  return [...new Map(hits.map(({ memory }) => [memory.content, memory])).values()]
+  return [...new Map(hits.map(({ memory }) => [copyKey(memory), memory])).values()]
     .slice(0, notesMax)
     .filter(({ content }) => !isShown(content));
 }

@@ -210,8 +210,10 @@ export class ApiClient {
     return parseJson(text, this.url) as Wire<'History'>;
   }
 
-  async forget(id: string, space?: string): Promise<void> {
-    await this.#request('DELETE', `/api/v1/memory/${encodeURIComponent(id)}${query({ space })}`);
+  /** Returns how many exchanges of chats went with the memory. */
+  async forget(id: string, space?: string): Promise<number> {
+    const { exchanges } = await this.#request('DELETE', `/api/v1/memory/${encodeURIComponent(id)}${query({ space })}`);
+    return Number(exchanges ?? 0);
   }
 
   /** The spaces of the whole cluster. The list is partial when nodes cannot be reached. */
@@ -351,7 +353,7 @@ export class ApiClient {
     method: string,
     path: string,
     options: { body?: string | Buffer; headers?: Record<string, string> } = {},
-  ): Promise<{ bytes: Buffer; text: string; link: string | undefined; partial: string | undefined }> {
+  ): Promise<{ bytes: Buffer; text: string } & Record<'link' | 'partial' | 'exchanges', string | undefined>> {
     const timeout = AbortSignal.timeout(this.timeoutMs);
     const { token } = this.#session;
     const sent = {
@@ -372,7 +374,13 @@ export class ApiClient {
         typeof headers[name] === 'string' ? headers[name] : undefined;
       const text = header('content-type') === 'application/octet-stream' ? '' : bytes.toString('utf8');
       if (statusCode >= 400) throw errorOf(statusCode, text, header('retry-after'), this.url);
-      return { bytes, text, link: header('link'), partial: header(partialHeader) };
+      return {
+        bytes,
+        text,
+        link: header('link'),
+        partial: header(partialHeader),
+        exchanges: header('x-engram-exchanges'),
+      };
     } catch (error) {
       this.#signal?.throwIfAborted();
       throw error instanceof EngramError ? error : this.#transportError(error, timeout.aborted);

@@ -2,46 +2,44 @@
 import { isMemoryId } from '@engram/kernel';
 import { analyse } from '@engram/memory/core';
 import { filePrefixIn } from '@engram/api/origins';
-import { restating, wordingOf, type Wording } from '@engram/api/repeats';
-import { isObject, isText, type Exchange, type Fields, type QuotedFact } from './entries.js';
+import { restating, textKey, wordingOf, type Wording } from '@engram/api/repeats';
+import { isObject, isText, type Exchange, type Fields } from './entries.js';
 
-export interface SeenFact extends QuotedFact {
+export interface SeenFact {
   readonly kind: 'fact';
-  /** Whether the agent has remembered or forgotten it here. The user may have said it in any words. */
+  readonly id: string;
+  /** It may be cut. */
+  readonly text: string;
+  /** Whether the agent has remembered it here. The user may have said it in any words. */
   readonly isWritten: boolean;
 }
 
+export type UnlinkedExchange = Omit<Exchange, 'facts' | 'mentions'>;
+
 /** Of one conversation. */
 const factsMax = 5_000;
-const tool = /^mcp__.+__(remember|forget|recall|list_memories|memory_history)$/;
-/** See `hook-text.ts`. */
-const hookHeading = /^(?:Notes|Memories).* from earlier sessions/;
-const hookLine = /^- \d{4}-\d\d-\d\d(?: ([^\s(]\S*))?(?: \((.*?)\))?: (.+)$/gm;
-const importedSource = /^a chat|\.(?:md[cx]?|markdown)$/i;
-const dictation = /\bremember(?: that|:) (.+)/i;
+const tool = /^mcp__.+__(remember|recall|list_memories|memory_history)$/;
+const dictation = /^(?:please,? )?remember(?: that|:) (.+)$/i;
 /** "Forget the tests for now" withdraws nothing. */
 const withdrawal =
   /(?<!(?:n['’]t|not|never) )\bforget (?:about )?(?:(?:it|that|this)(?: again| now| please)?\s*(?:[.,;:!?]|$)|what I\b)/im;
 
 export const termsOf = (text: string): readonly string[] => analyse(text).terms;
 
-export function restatedBy({ parts }: Exchange): (fact: Wording) => boolean {
-  let restates: ReturnType<typeof restating> | undefined;
-  return (fact) => (restates ??= restating(parts.map(({ content }) => content).join('\n'), termsOf))(fact);
-}
+/** Equal for a fact and the words that dictate it. */
+export const spokenKey = (text: string): string => textKey(text).toLowerCase();
 
-/** Reads what Claude Code records of Engram's tools and hooks. */
+/** Reads what Claude Code records of Engram's tools. */
 export class FactReader {
   /** Those without a result so far. */
   readonly #calls = new Map<unknown, { readonly name: string; readonly input: Fields }>();
 
-  read({ message, attachment }: Fields): SeenFact[] {
-    const added = isObject(attachment) ? [attachment['content']].flat().filter(isText) : [];
+  read({ message }: Fields): SeenFact[] {
     const blocks = isObject(message) ? objectsIn(message['content']) : [];
     // A sync removes notes, which must not take chats along.
-    return [...added.flatMap(factsOfHook), ...blocks.flatMap((block) => this.#factsOf(block))].filter(
-      ({ id }) => id === undefined || (isMemoryId(id) && filePrefixIn(id) === undefined),
-    );
+    return blocks
+      .flatMap((block) => this.#factsOf(block))
+      .filter(({ id }) => isMemoryId(id) && filePrefixIn(id) === undefined);
   }
 
   #factsOf({ id, name: called, input, tool_use_id: answered, content }: Fields): SeenFact[] {
@@ -52,41 +50,55 @@ export class FactReader {
     this.#calls.delete(answered);
     const result = resultIn(content);
     const shown = objectsIn(result['memories'] ?? result['similar']).flatMap((memory) => factOf(memory, false));
-    return ['remember', 'forget'].includes(call.name)
-      ? [...factOf({ ...call.input, ...result }, true), ...shown]
+    return call.name === 'remember'
+      ? [...factOf({ id: result['id'], content: call.input['content'] }, true), ...shown]
       : shown;
   }
 }
 
-export class ConversationFacts {
-  readonly #seen = new Map<string, { readonly fact: QuotedFact; readonly wording: Wording }>();
-  #dictated: string | undefined;
+/** What one exchange has to do with facts. The following ones can add to it. */
+export interface Heard {
+  readonly facts: string[];
+  request?: string;
+  dictation?: { readonly text: string; isWithdrawn: boolean };
+}
 
-  add(fact: QuotedFact): void {
-    const key = fact.id ?? fact.text;
-    if (fact.text !== '' && !this.#seen.has(key) && this.#seen.size < factsMax)
-      this.#seen.set(key, { fact, wording: wordingOf(fact.text, termsOf) });
+export class ConversationFacts {
+  readonly #seen = new Map<string, Wording>();
+  #present: Heard = { facts: [] };
+  #previous: Heard | undefined;
+  #dictated: Heard['dictation'];
+
+  beginExchange(): Heard {
+    this.#previous = this.#present;
+    return (this.#present = { facts: [] });
+  }
+
+  add({ id, text, isWritten }: SeenFact): void {
+    if (!this.#seen.has(id) && this.#seen.size < factsMax) this.#seen.set(id, wordingOf(text, termsOf));
+    if (!isWritten) return;
+    this.#present.facts.push(id);
+    // The user has said just this, and then asked to note it.
+    if (this.#previous?.request === spokenKey(text)) this.#previous.facts.push(id);
   }
 
   /** Some transcripts lack the results of tools. They still show that the user dictates a fact and then withdraws it. */
   hear(said: string): void {
-    if (this.#dictated !== undefined && withdrawal.test(said)) this.add({ text: this.#dictated });
-    this.#dictated = dictation.exec(said)?.[1] ?? this.#dictated;
+    if (this.#dictated !== undefined && withdrawal.test(said)) this.#dictated.isWithdrawn = true;
+    if (this.#present.request !== undefined) return;
+    const text = dictation.exec(said.trim())?.[1];
+    this.#present.request = spokenKey(text ?? said);
+    if (text !== undefined) this.#dictated = this.#present.dictation = { text, isWithdrawn: false };
   }
 
-  linked(exchange: Exchange): Exchange {
-    const restates = restatedBy(exchange);
-    const restated = [...this.#seen.values()].flatMap(({ fact, wording }) => (restates(wording) ? fact : []));
-    return { ...exchange, facts: [...exchange.facts, ...restated] };
+  linked(exchange: UnlinkedExchange, { facts, dictation }: Heard): Exchange {
+    let restates: ReturnType<typeof restating> | undefined;
+    const mentions = [...this.#seen].flatMap(([id, wording]) => {
+      restates ??= restating(exchange.parts.map(({ content }) => content).join('\n'), termsOf);
+      return !facts.includes(id) && restates(wording) ? id : [];
+    });
+    return { ...exchange, facts, mentions, ...(facts.length === 0 && dictation && { dictation }) };
   }
-}
-
-function factsOfHook(added: string): SeenFact[] {
-  return [...(hookHeading.test(added) ? added.matchAll(hookLine) : [])].flatMap(([, id, source = '', text]) =>
-    id === undefined && importedSource.test(source)
-      ? []
-      : { kind: 'fact', id, text: text!.replace(/ \S*…"?$|\[secret\]/g, ''), isWritten: false },
-  );
 }
 
 function factOf({ id, content }: Fields, isWritten: boolean): SeenFact[] {

@@ -64,8 +64,12 @@ export interface Exchange {
   /** See `originKeys.steps`. */
   readonly steps: number;
   readonly project: Project | undefined;
-  /** The facts in its transcript that it has stored, forgotten or restated. */
-  readonly facts: readonly QuotedFact[];
+  /** The ids of the facts that it has dictated or stored, as the results of tools show them. */
+  readonly facts: readonly string[];
+  /** The ids of the other facts in its transcript that it seems to mention. */
+  readonly mentions: readonly string[];
+  /** Set if its request only dictates a fact, and no result of a tool shows what became of that. */
+  readonly dictation?: Dictation;
   /** How many were masked. */
   readonly secrets: number;
   /** The ids that release 0.3.0 gave its messages. */
@@ -74,10 +78,10 @@ export interface Exchange {
   readonly keptEarlierIds: readonly string[];
 }
 
-/** A fact as a transcript has it. The text may be cut or empty, and the list of a session has no ids. */
-export interface QuotedFact {
-  readonly id?: string | undefined;
+export interface Dictation {
   readonly text: string;
+  /** Whether the user has asked to forget it, before dictating another. */
+  readonly isWithdrawn: boolean;
 }
 
 /** A file of a folder that has no note. */

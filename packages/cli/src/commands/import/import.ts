@@ -49,7 +49,7 @@ export function importCommand(program: Command, cli: Cli, exit: (code: number) =
       '--force',
       'with --sync: also empty a directory, remove notes whose origin is in doubt, and overrule a later checkout',
     )
-    .option('--restore', 'store Markdown notes again that were forgotten on purpose')
+    .option('--restore', 'store notes and chats again that were forgotten on purpose')
     .option('--overwrite', 'also put the keys that the node has put or forgotten itself, or has a newer value of')
     .option('--dry-run', 'change nothing; say what would be stored and removed, and show the first memories')
     .addHelpText(
@@ -65,12 +65,15 @@ export function importCommand(program: Command, cli: Cli, exit: (code: number) =
       if (options.force === true && options.sync !== true)
         throw new UsageError('--force has no effect without --sync', 'Add --sync, or leave --force out.');
       const input = await openInput(cli, file, options);
-      if ((options.sync === true || options.restore === true) && input.trees.length === 0)
+      if (
+        (options.sync === true || (options.restore === true && input.form !== 'transcript')) &&
+        input.trees.length === 0
+      )
         throw new UsageError(
-          `${options.sync === true ? '--sync' : '--restore'} needs a Markdown file or a directory, and ${file === '-' ? 'standard input is neither' : `${file} is read as ${input.form}`}`,
+          `${options.sync === true ? '--sync needs' : '--restore needs a transcript,'} a Markdown file or a directory, and ${file === '-' ? 'standard input is neither' : `${file} is read as ${input.form}`}`,
           'Nothing was changed. For notes that are taken for another format, add --from markdown.',
         );
-      exit(await withNode(cli, options, input.form, (node) => storeInput(cli, node, input, options)));
+      exit(await withNode(cli, options, input.form, (node, used = options) => storeInput(cli, node, input, used)));
     });
 }
 

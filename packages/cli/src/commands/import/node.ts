@@ -8,7 +8,8 @@ import type { ImportForm, ImportOptions } from './import.js';
 import { userDirectory } from '../home-paths.js';
 import { defaultUrl, namesNode, withClient } from '../connection/remote.js';
 
-type Action = (node: ApiClient | undefined) => Promise<number>;
+/** `used` are the options that lead to the node. */
+type Action = (node: ApiClient | undefined, used?: ImportOptions) => Promise<number>;
 
 /**
  * Runs `action` with the node that other commands use. If none is named and none runs, notes and files of other
@@ -34,7 +35,7 @@ export async function withNode(cli: Cli, options: ImportOptions, form: ImportFor
           cli.stderr,
           `note: this goes to ${client.url}; for the memories of your agents, add --data-dir ${ofAgents}, and --space if they were set up with one`,
         );
-      return action(client);
+      return action(client, options);
     });
   } catch (error) {
     if (hasAnswered || !(error instanceof EngramError) || error.code === 'invalid_argument') throw error;

@@ -23,6 +23,10 @@ export interface NewNote {
   readonly formerWhen: string | undefined;
   /** The note that it is an edit of, if that was corrected or overrules a correction. */
   readonly predecessor: StoredNote | undefined;
+  /** Whether it only resembles its predecessor, which is no reason to hide a correction. */
+  readonly isGuessed: boolean;
+  /** The id of the correction that it is the first to supersede. */
+  readonly hides?: string;
 }
 
 /** What becomes of a stored note that the files do not have in this form. */
@@ -125,7 +129,7 @@ export class NotesPlan {
       ({ note, metadata, earlierIds, here, elsewhere, corrected, overruling, same, isEarlier }, index) => {
         for (const stored of [...here, ...elsewhere]) this.#recognised.add(stored);
         const position = positions[index]!;
-        const predecessor = overruling ?? predecessors.get(note);
+        const predecessor = overruling ?? predecessors.get(note)?.note;
         // The file has gone back to a corrected text, after an edit to which the correction had yielded.
         const hasReturned =
           this.#isSync && corrected !== undefined && predecessor !== undefined && overruled(predecessor);
@@ -153,6 +157,7 @@ export class NotesPlan {
           formerIds: before === undefined ? formerIds : [],
           formerWhen: hasReturned ? undefined : before?.when,
           predecessor,
+          isGuessed: predecessors.get(note)?.hasSameSubject === false,
         };
       },
     );

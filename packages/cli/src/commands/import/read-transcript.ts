@@ -6,8 +6,8 @@ import { originKeys, projectMetadata, type Project } from '@engram/api/origins';
 import { maskSecrets } from '@engram/api/secrets';
 import { projectOf } from '../agents/project.js';
 import { chatEventsOf, type ChatEvent } from './chat-events.js';
-import { ConversationFacts } from './chat-facts.js';
-import { isText, remark, type Entry, type Exchange, type QuotedFact } from './entries.js';
+import { ConversationFacts, type Heard, type UnlinkedExchange } from './chat-facts.js';
+import { isText, remark, type Entry } from './entries.js';
 import { exchangeIdOf, turnIdOf } from './ids.js';
 import { split } from './split-text.js';
 import type { Text } from './text.js';
@@ -26,25 +26,24 @@ interface OpenExchange {
   readonly first: ChatEvent;
   readonly turn: Turn;
   readonly earlierIds: string[];
-  readonly facts: QuotedFact[];
+  readonly heard: Heard;
 }
 
 const leftOut =
   'each request was read with its outcome, without tool calls, thinking and what the agent said on the way';
 /** Each further part of a long exchange begins with this much of the request. */
 const requestCharacters = 120;
-/** A fact may be remembered some requests after it was said, so this many exchanges wait for what follows. */
+/** A fact may be remembered or withdrawn some requests after it was said, so this many exchanges wait for what follows. */
 const heldMax = 200;
 
 export async function* readTranscript(text: Text, options: TranscriptOptions): AsyncGenerator<Entry> {
   const conversation = new Conversation(options);
   const facts = new ConversationFacts();
-  const held: Exchange[] = [];
+  const held: [UnlinkedExchange, Heard][] = [];
   let open: OpenExchange | undefined;
   for await (const event of chatEventsOf(text, options.shown === undefined ? '' : `${options.shown}, `)) {
     if (event.kind === 'fact') {
       facts.add(event);
-      if (event.isWritten) open?.facts.push(event);
       continue;
     }
     if (event.kind !== 'event') {
@@ -52,9 +51,9 @@ export async function* readTranscript(text: Text, options: TranscriptOptions): A
       continue;
     }
     if (open === undefined || event.steps[0]?.kind === 'request') {
-      if (open !== undefined) held.push(await conversation.close(open));
-      if (held.length > heldMax) yield facts.linked(held.shift()!);
-      open = { first: event, turn: new Turn(), earlierIds: [], facts: [] };
+      if (open !== undefined) held.push([await conversation.close(open), open.heard]);
+      if (held.length > heldMax) yield facts.linked(...held.shift()!);
+      open = { first: event, turn: new Turn(), earlierIds: [], heard: facts.beginExchange() };
     }
     const earlierIds = conversation.earlierIdsOf(event);
     open.earlierIds.push(...earlierIds);
@@ -63,8 +62,8 @@ export async function* readTranscript(text: Text, options: TranscriptOptions): A
       if (step.kind === 'request' || step.kind === 'interjection') facts.hear(step.text);
     }
   }
-  if (open !== undefined) held.push(await conversation.close(open));
-  for (const exchange of held) yield facts.linked(exchange);
+  if (open !== undefined) held.push([await conversation.close(open), open.heard]);
+  for (const exchange of held) yield facts.linked(...exchange);
   yield remark(leftOut);
 }
 
@@ -90,7 +89,7 @@ class Conversation {
     );
   }
 
-  async close({ first, turn, earlierIds, facts }: OpenExchange): Promise<Exchange> {
+  async close({ first, turn, earlierIds }: OpenExchange): Promise<UnlinkedExchange> {
     const { file, keepsSecrets } = this.#options;
     if (this.#identity === undefined) await this.#begin(first);
     const sayings = turn.sayings();
@@ -118,7 +117,6 @@ class Conversation {
       parts,
       steps: turn.steps,
       project: this.#project,
-      facts,
       secrets: masked.reduce((sum, { count }) => sum + count, 0),
       earlierIds,
       keptEarlierIds: sayings.flatMap((saying) => saying.earlierIds),

@@ -44,6 +44,8 @@ export class Report {
   /** Earlier readings of a transcript, and earlier values of keys. */
   replaced = 0;
   masked = 0;
+  /** Corrections of notes whose value has changed in the file since. */
+  superseded = 0;
   #removed = 0;
   #failed = 0;
   #kept = 0;
@@ -115,7 +117,9 @@ export class Report {
     const counts = [
       `${this.stored + more('stored')} ${this.#isDryRun ? 'to store' : 'stored'}`,
       (this.alreadyStored > 0 || !this.#isDryRun) && `${this.alreadyStored + more('already_stored')} stored before`,
-      this.#isSync && `${this.#removed} ${this.#isDryRun ? 'to remove' : 'removed'}`,
+      this.superseded > 0 &&
+        `${counted(this.superseded, 'correction')} ${this.#isDryRun ? 'to supersede' : 'superseded'}`,
+      (this.#isSync || this.#removed > 0) && `${this.#removed} ${this.#isDryRun ? 'to remove' : 'removed'}`,
       this.replaced > 0 && `${this.replaced} ${this.#isDryRun ? 'to replace' : 'replaced'}`,
       this.#kept > 0 && `${counted(this.#kept, 'key')} ${this.#isDryRun ? 'to keep' : 'kept'}`,
       this.forgotten > 0 && `${this.forgotten} forgotten before`,
@@ -151,7 +155,8 @@ export class Report {
       lines: this.lines,
       [this.#isDryRun ? 'to_store' : 'stored']: this.stored,
       already_stored: this.alreadyStored,
-      ...(this.#isSync && { [this.#isDryRun ? 'to_remove' : 'removed']: this.#removed }),
+      ...(this.superseded > 0 && { [this.#isDryRun ? 'to_supersede' : 'superseded']: this.superseded }),
+      ...((this.#isSync || this.#removed > 0) && { [this.#isDryRun ? 'to_remove' : 'removed']: this.#removed }),
       ...(this.replaced > 0 && { [this.#isDryRun ? 'to_replace' : 'replaced']: this.replaced }),
       ...(this.#replacedKeys.length > 0 && { replaced_keys: this.#replacedKeys }),
       ...(this.#kept > 0 && { kept: this.#kept, kept_keys: this.#keptKeys }),

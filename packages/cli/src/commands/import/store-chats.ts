@@ -4,10 +4,11 @@
  */
 import type { Wire } from '@engram/api/http/types';
 import { inBatches } from '@engram/api/in-batches';
-import { filePrefixIn, originKeys } from '@engram/api/origins';
+import { factsOf, filePrefixIn, originKeys } from '@engram/api/origins';
 import type { BatchLine } from '../connection/api-client.js';
+import { forgetCommandFor } from '../memories/mentions.js';
 import { Chunker, lineOf, type Line } from './chunks.js';
-import { isText, type Entry, type Exchange, type Fields } from './entries.js';
+import { remark, type Entry, type Exchange, type Fields } from './entries.js';
 import { FactLinks } from './fact-links.js';
 import { exchangePartIdOf, withGeneration } from './ids.js';
 import { eachWithPrefix } from './prefix-list.js';
@@ -23,17 +24,22 @@ interface Part {
   /** Without the generation. */
   readonly id: string;
   readonly generation: number;
+  readonly mentionsForgotten: boolean;
 }
 
 /** `outdated` are removed once all `parts` are stored. */
 interface Change {
   readonly parts: readonly Part[];
   readonly outdated: readonly string[];
+  /** They go with a fact, and nothing replaces them. */
+  readonly removed?: readonly Stored[];
 }
 
 const projectKeys: readonly string[] = [originKeys.project, originKeys.projectName, originKeys.clone];
 
-const linksOf = ({ metadata }: Stored): string[] => [metadata?.[originKeys.facts]].flat().filter(isText);
+const forgottenRemark = 'an exchange that was forgotten or has expired is not stored again; --restore brings it back';
+const statingRemark = 'an exchange that stored a fact is left out, because that fact was forgotten or has expired';
+
 const hasProject = ({ metadata = {} }: Stored): boolean => originKeys.project in metadata;
 
 export function storeChats(given: NotesImport, entries: AsyncIterable<Entry> | Iterable<Entry>): Promise<void> {
@@ -76,7 +82,7 @@ class ChatImport {
       onStep();
     }
     await this.#apply(this.#chunker.take());
-    if (this.#import.options.dryRun !== true) await this.#links?.forgetMissed();
+    if (this.#import.options.dryRun !== true) await this.#links?.forgetMissed((id) => report.removed('a chat', id));
   }
 
   /** The next file may continue the same conversation, so the node has to have this one first. */
@@ -101,14 +107,15 @@ class ChatImport {
   }
 
   async #changeFor(exchange: Exchange): Promise<Change> {
-    const { report } = this.#import;
+    const { report, options } = this.#import;
     const { id, place, steps, earlierIds, keptEarlierIds } = exchange;
     const own = this.#stored.get(id) ?? [];
     const messages = earlierIds.flatMap((earlier) => this.#stored.get(earlier) ?? []);
-    const facts = (await this.#links?.of(exchange, own.flatMap(linksOf))) ?? [];
+    const facts = (await this.#links?.of(exchange, own.flatMap(factsOf))) ?? [];
     if (facts === 'forgotten') {
       report.forgotten += exchange.parts.length;
-      return { parts: [], outdated: [...own, ...messages].map((memory) => memory.id) };
+      report.add(remark(statingRemark, place));
+      return { parts: [], outdated: [], removed: [...own, ...messages] };
     }
     const isLagging = own.some(({ metadata }) => Number(metadata?.[originKeys.steps]) > steps);
     const isCorrected = [...own, ...messages].some(({ superseded }) => superseded === true);
@@ -116,13 +123,20 @@ class ChatImport {
       report.alreadyStored += exchange.parts.length;
       return { parts: [], outdated: [] };
     }
-    if (own.length === 0 && (await this.#hasForgottenMessage(exchange))) {
+    const mayStayOut = own.length === 0 && options.restore !== true;
+    if (mayStayOut && (await this.#links?.isWithdrawn(exchange))) {
+      report.forgotten += exchange.parts.length;
+      report.add(remark(forgottenRemark, place));
+      return { parts: [], outdated: [] };
+    }
+    if (mayStayOut && (await this.#hasForgottenMessage(exchange))) {
       report.forgotten += exchange.parts.length;
       return { parts: [], outdated: messages.flatMap(({ id: each }) => (keptEarlierIds.includes(each) ? [] : each)) };
     }
     const origin = { ...this.#project, ...(facts.length > 0 && { [originKeys.facts]: facts }) };
     const hasOrigin = (memory: Stored): boolean =>
-      facts.every((fact) => linksOf(memory).includes(fact)) && (hasProject(memory) || exchange.project === undefined);
+      facts.every((fact) => factsOf(memory).includes(fact)) && (hasProject(memory) || exchange.project === undefined);
+    const mentionsForgotten = (await this.#links?.mentionsForgotten(exchange)) === true;
     const outdated = new Set([...own, ...messages]);
     const parts = exchange.parts.flatMap((part, index) => {
       const partId = exchangePartIdOf(id, index);
@@ -135,7 +149,7 @@ class ChatImport {
       }
       const generation = Math.max(0, ...readings.map((memory) => Number(memory.id.slice(partId.length + 1)) + 1));
       const metadata = { ...(part['metadata'] as Fields), ...origin };
-      return { place, fields: { ...part, metadata }, id: partId, generation };
+      return { place, fields: { ...part, metadata }, id: partId, generation, mentionsForgotten };
     });
     return { parts, outdated: [...outdated].map((memory) => memory.id) };
   }
@@ -168,10 +182,23 @@ class ChatImport {
             failed.add(open[lines.indexOf(line)]!.id);
       }
       const next = await inBatches(open, requestsAtOnce, async (part, at) => {
-        if (results.get(lines[at]!)!.error?.code !== 'id_forgotten') return [];
+        const [{ error }, id] = [results.get(lines[at]!)!, withGeneration(part.id, part.generation)];
+        if (error === undefined && part.mentionsForgotten)
+          report.add(
+            remark(
+              `an exchange may mention a forgotten fact; \`${forgetCommandFor([id], options)}\` removes it`,
+              part.place,
+            ),
+          );
+        if (error?.code !== 'id_forgotten') return [];
         const generation = await this.#tombstones.openGeneration(part.id, part.generation);
         if (generation !== part.generation) return [{ ...part, generation }];
+        if (options.restore === true) {
+          await this.#tombstones.remove([id]);
+          return [{ ...part, generation: generation + 1 }];
+        }
         report.forgotten += 1;
+        report.add(remark(forgottenRemark, part.place));
         return [];
       });
       open = next.flat();
@@ -180,5 +207,9 @@ class ChatImport {
     for (let at = 0; at < going.length; at += removalsAtOnce)
       await this.#tombstones.remove(going.slice(at, at + removalsAtOnce));
     report.replaced += going.length;
+    for (const { id, content } of changes.flatMap(({ removed = [] }) => removed)) {
+      await this.#tombstones.remove([id]);
+      report.removed('a chat', content);
+    }
   }
 }

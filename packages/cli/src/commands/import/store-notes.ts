@@ -9,6 +9,7 @@ import { filePrefixIn, originKeys } from '@engram/api/origins';
 import type { ApiClient, BatchLine } from '../connection/api-client.js';
 import type { Cli } from '../cli.js';
 import type { ImportOptions } from './import.js';
+import { forgetCommandFor } from '../memories/mentions.js';
 import { Chunker, lineOf, type Line } from './chunks.js';
 import { Deletions } from './deletions.js';
 import { remark, type Fields, type FileNote } from './entries.js';
@@ -140,16 +141,29 @@ class TreeImport {
   async #dated(note: NewNote, changedMs: number): Promise<NewNote> {
     const { fields, formerWhen, predecessor } = note;
     const whenMs = Math.min(changedMs, formerWhen === undefined ? Infinity : Date.parse(formerWhen));
-    const overruled = predecessor?.isCorrected
-      ? await this.#correctionBefore(predecessor, changedMs)
-      : predecessor?.overrules;
+    const correction = predecessor?.isCorrected ? await this.#correctionBefore(predecessor, changedMs) : undefined;
+    const hides = note.isGuessed ? undefined : correction;
+    if (correction !== undefined && note.isGuessed) {
+      const command = forgetCommandFor([predecessor!.id, correction], this.#import.options);
+      this.#import.report.add(
+        remark(
+          `a new note resembles a corrected one, whose correction still holds; if that is outdated, run \`${command}\``,
+          note.place,
+        ),
+      );
+    }
+    const overruled = predecessor?.isCorrected ? hides : predecessor?.overrules;
     const metadata = {
       ...(fields['metadata'] as Fields),
       [originKeys.changed]: changedMs,
       ...(this.#tree.checkout && { [originKeys.checkout]: this.#tree.checkout.id }),
       ...(overruled !== undefined && { [metadataKeys.supersedes]: overruled }),
     };
-    return { ...note, fields: { when: new Date(whenMs).toISOString(), ...fields, metadata } };
+    return {
+      ...note,
+      ...(hides !== undefined && { hides }),
+      fields: { when: new Date(whenMs).toISOString(), ...fields, metadata },
+    };
   }
 
   /** The id of the correction that holds for a note, unless it is later than the edit. A commit has whole seconds. */
@@ -201,6 +215,10 @@ class TreeImport {
         for (const [line, result] of results) {
           if (result.outcome === 'stored') this.#changes.stored += 1;
           const note = lines.get(line)!;
+          if (result.outcome === 'stored' && note.hides !== undefined) {
+            report.superseded += 1;
+            report.add(remark(`an edited note supersedes its correction ${note.hides}`, note.place));
+          }
           if (result.error?.code === 'id_forgotten') taken.push(note);
           else if (report.count(line, result)) this.#counts.get(note.name)!.newIds.push(line.id as string);
           else plan.fail(note.name);

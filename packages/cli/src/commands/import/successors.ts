@@ -5,6 +5,12 @@ import type { StoredNote } from './stored-notes.js';
 /** Of the words of both texts together. The headings are left out, because all notes of a section share them. */
 const sharedShareMin = 0.4;
 
+export interface Predecessor {
+  readonly note: StoredNote;
+  /** False if the two texts merely share words. */
+  readonly hasSameSubject: boolean;
+}
+
 /**
  * For each candidate that is an edit of a lost note, that note. The earlier of the lost notes choose first.
  *
@@ -14,16 +20,17 @@ export function predecessorsOf(
   candidates: readonly FileNote[],
   lost: readonly StoredNote[],
   others: readonly StoredNote[],
-): Map<FileNote, StoredNote> {
-  const found = new Map<FileNote, StoredNote>();
+): Map<FileNote, Predecessor> {
+  const found = new Map<FileNote, Predecessor>();
   for (const stored of lost) {
     let [best, bestShare]: [FileNote | undefined, number] = [undefined, sharedShareMin];
     for (const note of candidates) {
       const share = sharedShare(stored.text, textOf(note));
       if (share >= bestShare) [best, bestShare] = [note, share];
     }
-    best ??= withOtherValue(stored, candidates, others);
-    if (best !== undefined && !found.has(best)) found.set(best, stored);
+    const edited = withOtherValue(stored, candidates, others);
+    best = edited ?? best;
+    if (best !== undefined && !found.has(best)) found.set(best, { note: stored, hasSameSubject: best === edited });
   }
   return found;
 }

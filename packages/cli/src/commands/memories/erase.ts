@@ -5,6 +5,7 @@ import type { ApiClient } from '../connection/api-client.js';
 import { ask, exitCodes, harmless, jsonText, print, type Cli } from '../cli.js';
 import { UsageError } from '../output/failures.js';
 import { metadataFields, type FilterOptions } from './filters.js';
+import { mentionFields, mentionsOf, printMentions } from './mentions.js';
 import { withRetries } from '../import/retry.js';
 import { Progress } from '../output/progress.js';
 import type { RemoteOptions } from '../connection/remote.js';
@@ -33,6 +34,8 @@ export async function forgetMatching(cli: Cli, client: ApiClient, options: Forge
   let found = await inSteps(cli, client, space, filter, new Progress(cli, { label: 'counting', format: String }));
   const total = found.matched;
   if (total === 0) refuseComparisons(fields);
+  const listed = { space, tag, after, before, metadata: fields, match, limit: 1_000 };
+  const mentions = total === 0 ? [] : await mentionsOf(client, space, async () => (await client.list(listed)).memories);
   let forgotten = 0;
   if (dryRun !== true) {
     if (total > 0 && !(await isConfirmed(cli, options, `Forget ${memories(total)} of space ${space} permanently?`)))
@@ -47,7 +50,11 @@ export async function forgetMatching(cli: Cli, client: ApiClient, options: Forge
   const { matched, missing } = found;
   const words =
     dryRun === true ? `would forget ${memories(matched)} of ${space}` : `forgot ${memories(forgotten)} of ${space}`;
-  print(cli.stdout, json === true ? jsonText({ space, matched, forgotten, missing_nodes: missing }) : words);
+  print(
+    cli.stdout,
+    json === true ? jsonText({ space, matched, forgotten, missing_nodes: missing, ...mentionFields(mentions) }) : words,
+  );
+  printMentions(cli, mentions, options);
   if (missing.length === 0) return exitCodes.ok;
   print(
     cli.stderr,

@@ -3,6 +3,7 @@ import type { ApiClient } from '../connection/api-client.js';
 import { exitCodes, jsonText, print, type Cli } from '../cli.js';
 import type { ForgetMatchingOptions } from './erase.js';
 import { reportFailure, UsageError } from '../output/failures.js';
+import { counted } from '../output/missing.js';
 import { withFilterOptions } from './filters.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
 
@@ -62,13 +63,19 @@ export async function forget(
   cli: Cli,
   client: ApiClient,
   ids: readonly string[],
-  { space, json }: ForgetOptions,
+  options: ForgetOptions,
 ): Promise<number> {
+  const { space, json } = options;
+  const { mentionFields, mentionsOf, printMentions } = await import('./mentions.js');
   let code: number = exitCodes.ok;
   for (const id of ids) {
     try {
-      await client.forget(id, space);
-      print(cli.stdout, json === true ? jsonText({ id, forgotten: true }) : `forgot ${id}`);
+      const mentions = await mentionsOf(client, space, async () => [await client.get(id, space)]);
+      const exchanges = await client.forget(id, space);
+      const fields = { id, forgotten: true, ...(exchanges > 0 && { exchanges }), ...mentionFields(mentions) };
+      const along = exchanges > 0 ? ` and ${counted(exchanges, 'exchange')} that stored it` : '';
+      print(cli.stdout, json === true ? jsonText(fields) : `forgot ${id}${along}`);
+      printMentions(cli, mentions, options);
     } catch (error) {
       code = reportFailure(cli, error, json === true);
     }

@@ -153,3 +153,10 @@ export interface EngineHealth {
   readonly status: 'healthy' | 'degraded' | 'failed';
   readonly reasons: readonly string[];
 }
+
+/** The result of a forget. */
+export interface ForgetResult {
+  readonly durability: Durability;
+  /** How many exchanges of chats went with the memory, because they had dictated or stored it. Absent if none did. */
+  readonly exchanges?: number;
+}

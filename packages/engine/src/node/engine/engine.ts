@@ -58,6 +58,7 @@ import type {
   ConflictList,
   ConflictsRequest,
   Durability,
+  ForgetResult,
   EngineHealth,
   EngineLog,
   EngineOptions,
@@ -437,7 +438,7 @@ export class Engine {
    *
    * @throws EngramError `space_not_found`, `memory_not_found`, and the errors of a write (see `store`).
    */
-  forget(space: SpaceId, id: MemoryId, options: WriteOptions = {}): Promise<{ readonly durability: Durability }> {
+  forget(space: SpaceId, id: MemoryId, options: WriteOptions = {}): Promise<ForgetResult> {
     return this.disk.wayOut(() => this.#writes.forget(space, id, options));
   }
 

@@ -4,13 +4,14 @@ import type { LoggedOperation, MemoryDraft, StoreOperation } from '@engram/memor
 import { spaceOfOperation } from '@engram/memory/internal/node';
 import type { CompleteStore } from '@engram/memory/internal/store';
 import { otherIdsOf } from '../erasure/other-attempts.js';
+import { exchangesAmong } from '../erasure/quoting-exchanges.js';
 import type { RecentDeletions } from '../erasure/recent-deletions.js';
 import { HandOver } from '../provisional/hand-over.js';
 import type { HeardListings } from '../provisional/heard-listings.js';
 import type { LeavingMark } from '../provisional/leaving-mark.js';
 import { ProvisionalCluster } from '../provisional/provisional-cluster.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
-import type { AckLevel, Durability, EngineLog, StoreResult, WriteOptions } from './engine-types.js';
+import type { AckLevel, Durability, ForgetResult, EngineLog, StoreResult, WriteOptions } from './engine-types.js';
 import { idempotencyMs } from './idempotency-key.js';
 import { idLock, type KeyLocks } from './key-locks.js';
 import { PendingWrites } from './pending-writes.js';
@@ -195,11 +196,11 @@ export class WithoutPrimary {
    *
    * @throws EngramError as `Engine.forget`, and `unavailable` if the policy of the space does not allow it
    */
-  forget(space: SpaceId, id: MemoryId): Promise<{ readonly durability: Durability }> {
+  forget(space: SpaceId, id: MemoryId): Promise<ForgetResult> {
     return this.#pending.track(space, this.#forget(space, id));
   }
 
-  async #forget(space: SpaceId, id: MemoryId): Promise<{ readonly durability: Durability }> {
+  async #forget(space: SpaceId, id: MemoryId): Promise<ForgetResult> {
     const { store, locks, checkOpen, isInLogTail, wallClockMs } = this.#parts;
     this.#check(space);
     checkOpen();
@@ -218,14 +219,15 @@ export class WithoutPrimary {
     // The store is not handed over, so the forget carries its key.
     const key = waiting?.idempotency && { idempotency: waiting.idempotency };
     const write = newWrite(store, { ...forget, ...key }, [idLock(id)]);
-    const others = otherIdsOf(store, space, id, true).map((other) => newWrite(store, { ...forget, id: other }, []));
+    const otherIds = otherIdsOf(store, space, id, true);
+    const others = otherIds.map((other) => newWrite(store, { ...forget, id: other }, []));
     // In a later generation, the id may belong to another memory.
     const durability = await this.#keep(write, forget.id === id ? undefined : nowMs(this.#parts.clock));
     // If the store cannot be taken back, it is handed over, and its tombstone keeps it out.
     if (waiting) await this.#handOver.remove([waiting]).catch(() => undefined);
     // The forget has taken effect, even if no room is left for these.
     for (const other of others) await this.#keep(other, undefined).catch(() => undefined);
-    return { durability };
+    return { durability, ...exchangesAmong(otherIds) };
   }
 
   #waitingStore(space: SpaceId, id: MemoryId): StoreOperation | undefined {

@@ -7,7 +7,7 @@ import { checkRestorable } from '../backup/backup-source.js';
 import { isIntent, withoutEffect } from '../erasure/deletion-intent.js';
 import { deletionFormat, checkFormat } from '../erasure/erasure.js';
 import { otherIdsOf } from '../erasure/other-attempts.js';
-import { exchangesQuoting, missedExchanges } from '../erasure/quoting-exchanges.js';
+import { exchangesAmong, exchangesQuoting, missedExchanges } from '../erasure/quoting-exchanges.js';
 import type { UnfinishedDeletions } from '../erasure/unfinished-deletions.js';
 import type { KeyPlanner } from '../keyed/key-planner.js';
 import { hasKey, keyedFormat, versionIn, writesKey } from '../keyed/keyed-writes.js';
@@ -15,7 +15,15 @@ import type { SpaceTerms } from '../provisional/space-terms.js';
 import { BatchParts, oncePerSpace } from './batch-parts.js';
 import type { CommitLog, LogWrite } from './commit-log.js';
 import { noConflict, operationsOf, type Resolution } from './conflict-resolution.js';
-import type { AckLevel, BatchResult, Durability, EngineLog, StoreResult, WriteOptions } from './engine-types.js';
+import type {
+  AckLevel,
+  BatchResult,
+  Durability,
+  ForgetResult,
+  EngineLog,
+  StoreResult,
+  WriteOptions,
+} from './engine-types.js';
 import { checkLifetime, type ExpiryReason } from './expiry.js';
 import { itemKey } from './idempotency-key.js';
 import { idLock, type KeyLocks, lockOf, policyLock } from './key-locks.js';
@@ -172,10 +180,9 @@ export class WritePath {
     return done;
   }
 
-  async forget(space: SpaceId, id: MemoryId, options: WriteOptions = {}): Promise<{ readonly durability: Durability }> {
+  async forget(space: SpaceId, id: MemoryId, options: WriteOptions = {}): Promise<ForgetResult> {
     const level = this.levelOf(space, options.ack);
-    if (isSlot(id))
-      return { durability: await this.#forgetKey(space, id, lastingLevel(this.#commitLog, level), options) };
+    if (isSlot(id)) return this.#forgetKey(space, id, lastingLevel(this.#commitLog, level), options);
     for (;;) {
       this.#parts.checkOpen();
       const ids = [...otherIdsOf(this.#store, space, id), id];
@@ -196,26 +203,29 @@ export class WritePath {
       // store.
       const atMs = found.kind === 'forgotten' ? found.atMs : this.#parts.wallClockMs();
       const writes = ids.map((id) => newWrite(this.#store, { kind: 'forget', space, id, atMs }, []));
-      return { durability: await this.commit(writes, level, this.#locks.acquire(locks)) };
+      const durability = await this.commit(writes, level, this.#locks.acquire(locks));
+      return { durability, ...exchangesAmong(ids.slice(0, -1)) };
     }
   }
 
-  async #forgetKey(space: SpaceId, slot: MemoryId, level: AckLevel, options: WriteOptions): Promise<Durability> {
+  async #forgetKey(space: SpaceId, slot: MemoryId, level: AckLevel, options: WriteOptions): Promise<ForgetResult> {
     for (;;) {
       this.#parts.checkOpen();
       const plan = this.#parts.keyPlanner.forget(space, slot, options);
-      if (plan === undefined) return this.confirm(space, level);
+      if (plan === undefined) return { durability: await this.confirm(space, level) };
       if (!('operation' in plan)) {
         await plan.until;
         continue;
       }
-      const exchanges = exchangesQuoting(this.#store, space, slot).map((id) =>
+      const ids = exchangesQuoting(this.#store, space, slot);
+      const exchanges = ids.map((id) =>
         newWrite(this.#store, { kind: 'forget', space, id, atMs: this.#parts.wallClockMs() }, [idLock(id)]),
       );
       const writes = [...exchanges, plan];
       const locks = writes.flatMap((write) => write.locks);
       const pending = this.#locks.firstHeld(locks);
-      if (!pending) return this.commit(writes, level, this.#locks.acquire(locks));
+      if (!pending)
+        return { durability: await this.commit(writes, level, this.#locks.acquire(locks)), ...exchangesAmong(ids) };
       await pending;
     }
   }

@@ -14,7 +14,7 @@ export interface ForgetMatchingRequest extends MemoryFilter {
 
 /** What one step has found. */
 export interface ForgottenStep {
-  /** Number of memories that matched. They are forgotten if the request confirmed it. */
+  /** Number of memories that matched, and of the exchanges of chats that stored them. They are forgotten if the request confirmed it. */
   readonly matched: number;
   /** The cursor of the next step. Absent after the last one. */
   readonly next?: MemoryId;

@@ -20,6 +20,7 @@ import {
 } from './erasure-operations.js';
 import { nextMatching } from './matching.js';
 import { otherIdsOf } from './other-attempts.js';
+import { isCountedElsewhere } from './quoting-exchanges.js';
 import type { UnfinishedDeletions } from './unfinished-deletions.js';
 
 export interface ErasureParts {
@@ -30,6 +31,7 @@ export interface ErasureParts {
     | 'held'
     | 'idempotencyMarkOf'
     | 'integrity'
+    | 'latestVersion'
     | 'list'
     | 'lookup'
     | 'space'
@@ -78,16 +80,18 @@ export class Erasure implements ErasureOperations {
     }
     if (this.#parts.hasDoubts(space)) throw inDoubt(space);
     if (store.space(space) === undefined) throw spaceNotFound(space);
-    const { ids, next } = nextMatching(store, space, {
-      ...filter,
-      limit: stepMax,
-      ...(cursor !== undefined && { after: cursor }),
-    });
-    const step = { matched: ids.length, ...(next !== undefined && { next }), missingNodes: [] };
+    const range = { ...filter, ...(cursor !== undefined && { after: cursor }) };
+    const { ids, next } = nextMatching(store, space, { ...range, limit: stepMax });
+    const forgotten = new Set(ids.flatMap((id) => [...otherIdsOf(store, space, id), id]));
+    const counted = [...forgotten].filter(
+      (id) =>
+        ids.includes(id) ||
+        (confirm === true ? store.lookup(space, id).kind === 'memory' : !isCountedElsewhere(store, space, id, range)),
+    );
+    const step = { matched: counted.length, ...(next !== undefined && { next }), missingNodes: [] };
     if (confirm !== true) return step;
     const [level, atMs] = [levelOf(space), wallClockMs()];
     if (level !== 'local' && this.#parts.hasWaitingForgets(space)) throw inDoubt(space);
-    const forgotten = new Set(ids.flatMap((id) => [...otherIdsOf(store, space, id), id]));
     const writes = [...forgotten].map((id) => newWrite(store, { kind: 'forget', space, id, atMs }, [idLock(id)]));
     const locks = writes.flatMap((write) => write.locks);
     const pending = this.#parts.locks.firstHeld(locks);

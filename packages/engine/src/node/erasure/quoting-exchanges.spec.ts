@@ -4,7 +4,7 @@ import { expect, test, vi } from 'vitest';
 import { engineWithReplicas, notes } from '../../../test/scripted-replicas.js';
 import { encodeChunk } from '../engine/snapshot-chunk.js';
 
-const quoting = (...facts: string[]) => ({ metadata: { engram_facts: facts } });
+const quoting = (...facts: string[]) => ({ metadata: { engram_stated: facts } });
 const handOver = ({ parts }) =>
   parts.state.contents.append(0, encodeChunk([{ kind: 'forget', space: notes, id: 'rent', atMs: 1 }]));
 
@@ -24,6 +24,22 @@ test.each([
     'rent',
   ]);
   expect(node.ids()).toEqual(['summary', 'turn.2', 'turnip']);
+});
+
+test('a filter and its dry run count each exchange once, whichever steps meet it', async () => {
+  const node = await engineWithReplicas();
+  const tags = ['private'];
+  for (let at = 100; at < 210; at++) await node.store(`fact${at}`, { tags });
+  await node.store('fact0');
+  await node.store('turn.1', quoting('fact100', 'fact101', 'fact209'));
+  await node.store('turn.2', { ...quoting('fact100'), tags });
+  await node.store('turn.3', quoting('fact0', 'fact209'));
+  for (const confirm of [false, true]) {
+    const step = (more = {}) => node.engine.erasure.forgetMatching(notes, { tag: 'private', confirm, ...more });
+    const first = await step();
+    expect(first.matched + (await step({ cursor: first.next })).matched).toBe(113);
+  }
+  expect(node.ids()).toEqual(['fact0']);
 });
 
 const slot = slotOfKey('city');

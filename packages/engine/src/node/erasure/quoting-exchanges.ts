@@ -1,12 +1,12 @@
-/** An import of chats names the facts that each exchange contains. Whoever forgets a fact also forgets these copies of it. */
-import type { MemoryId, SpaceId } from '@engram/kernel';
-import type { Operation } from '@engram/memory';
-import { inGeneration, isLater, isVersion, slotOf } from '@engram/memory/internal/node';
+/** An import of chats names the facts that each exchange has dictated or stored. Whoever forgets a fact also forgets that exchange. */
+import { isMemoryId, type MemoryId, type SpaceId } from '@engram/kernel';
+import type { ListOptions, Operation } from '@engram/memory';
+import { inGeneration, isLater, isSlot, isVersion, passes, slotOf } from '@engram/memory/internal/node';
 import type { CompleteStore } from '@engram/memory/internal/store';
 
 /** Both are stored data, which `origins.ts` of `@engram/api` describes. */
 const idPrefix = 'turn.' as MemoryId;
-const factsKey = 'engram_facts';
+const factsKey = 'engram_stated';
 const pageSize = 100;
 
 const isExchange = (id: MemoryId | undefined): id is MemoryId => id?.startsWith(idPrefix) === true;
@@ -27,6 +27,34 @@ export function exchangesQuoting(store: Store, space: SpaceId, fact: MemoryId): 
     after = page.next;
   }
   return [...new Set(ids.filter(isExchange))];
+}
+
+/** The part of a forget's result that counts the exchanges among the ids that went with its memory. */
+export function exchangesAmong(others: readonly MemoryId[]): { readonly exchanges?: number } {
+  const exchanges = others.filter(isExchange).length;
+  return exchanges === 0 ? {} : { exchanges };
+}
+
+/** A dry run removes nothing, so several of its steps can meet one exchange. It counts as a match, or else with its first fact. */
+export function isCountedElsewhere(
+  store: Pick<CompleteStore, 'latestVersion' | 'lookup'>,
+  space: SpaceId,
+  exchange: MemoryId,
+  { tag, after, ...filter }: Omit<ListOptions, 'limit'>,
+): boolean {
+  const matches = (id: MemoryId): boolean => {
+    const found = store.lookup(space, id);
+    return (
+      found.kind === 'memory' && (tag === undefined || found.memory.tags.includes(tag)) && passes(filter, found.memory)
+    );
+  };
+  const found = store.lookup(space, exchange);
+  if (found.kind !== 'memory' || matches(exchange)) return true;
+  return [found.memory.metadata?.[factsKey]].flat().some((link) => {
+    if (after === undefined || typeof link !== 'string' || !isMemoryId(link) || link.startsWith(idPrefix)) return false;
+    const fact = isSlot(link) ? store.latestVersion(space, link) : link;
+    return fact !== undefined && fact <= after && matches(fact);
+  });
 }
 
 /** A node that forgot a fact while it was cut off has missed the exchanges that were stored meanwhile. Returns their forgets. */

@@ -100,13 +100,13 @@ export function memoryCalls({
 
     async forget(request, call) {
       const operations = operationsFor(call);
-      const { durability } = await operations.forget(
+      const { durability, exchanges } = await operations.forget(
         spaceOf(request.memorySpace),
         targetOf(request),
         writeOptionsOf(request),
       );
       tellSession(call, operations);
-      return { durability: durabilityMessage(durability) };
+      return { durability: durabilityMessage(durability), exchanges };
     },
 
     async forgetMatching({ memorySpace, tag, whenAfter, whenBefore, metadata, match, confirm, cursor }, call) {

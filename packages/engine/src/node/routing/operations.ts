@@ -2,6 +2,7 @@
 import type { MemoryId, NodeId, SpaceId } from '@engram/kernel';
 import type { Conflict, Memory, SpacePolicy, SpaceSummary, MemoryDraft } from '@engram/memory';
 import type { AgedPattern } from '../../core/patterns/consolidation-record.js';
+import type { ForgetResult } from '../engine/engine-types.js';
 import type {
   BatchResult,
   ConflictList,
@@ -78,7 +79,7 @@ export interface MemoryOperations {
   /** Stores many memories. Each has its own result. */
   storeBatch(drafts: readonly MemoryDraft[], options?: WriteOptions): Promise<readonly BatchResult[]>;
   /** Deletes a memory permanently. */
-  forget(space: SpaceId, id: MemoryId, options?: WriteOptions): Promise<{ readonly durability: Durability }>;
+  forget(space: SpaceId, id: MemoryId, options?: WriteOptions): Promise<ForgetResult>;
   /** Returns one memory by its id. */
   get(space: SpaceId, id: MemoryId): Memory | Promise<Memory>;
   /** Returns one page of a space, by id. */

@@ -10,6 +10,7 @@ import {
 } from '@engram/memory';
 import { isKeyed, isSlot } from '@engram/memory/internal/node';
 import type { AgedPattern } from '../../core/patterns/consolidation-record.js';
+import type { ForgetResult } from '../engine/engine-types.js';
 import type {
   BatchResult,
   ConflictList,
@@ -54,23 +55,23 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
     return storeBatch(this, drafts, options);
   }
 
-  forget(space: SpaceId, id: MemoryId, options: WriteOptions = {}): Promise<{ readonly durability: Durability }> {
+  forget(space: SpaceId, id: MemoryId, options: WriteOptions = {}): Promise<ForgetResult> {
     const { engine, requests } = this.parts;
     const { idempotencyKey } = options;
     // A forgotten memory stays forgotten, but a key can be put again.
     const idempotent = !isSlot(id) || idempotencyKey !== undefined;
-    const forget = (): Promise<{ readonly durability: Durability }> =>
+    const forget = (): Promise<ForgetResult> =>
       write(this, { operation: 'forget', kind: 'write', space, idempotent }, options, {
         local: async () => this.wrote(await engine.forget(space, id, options)),
         provisional: isKeyed(id) ? undefined : (replica) => replica.forget(space, id),
         remote: async (node, deadlineMs, isProvisional) => {
-          const { durability } = await requests.forward(
+          const { durability, exchanges } = await requests.forward(
             node,
             'forget',
             { memorySpace: space, id, ack: ackMessage(options.ack), idempotencyKey },
             this.writing(deadlineMs, idempotent, isProvisional),
           );
-          return { durability: durabilityOf(durability) };
+          return { durability: durabilityOf(durability), ...(exchanges !== undefined && { exchanges }) };
         },
       });
     return isKeyed(id) ? forget() : erasing(this, space, forget);

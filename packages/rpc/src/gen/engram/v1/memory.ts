@@ -309,7 +309,11 @@ export interface ForgetRequest {
 /** ForgetResponse says how durably the memory is forgotten. */
 export interface ForgetResponse {
   /** What the write was promised and what it reached. */
-  durability: Durability | undefined;
+  durability:
+    | Durability
+    | undefined;
+  /** How many exchanges of chats went with the memory, because they had dictated or stored it. Absent if none did. */
+  exchanges?: number | undefined;
 }
 
 /** ListRequest asks for a page of a space. */
@@ -599,7 +603,7 @@ export interface ForgetMatchingRequest_MetadataEntry {
 
 /** ForgetMatchingResponse says what one step has found. */
 export interface ForgetMatchingResponse {
-  /** Number of memories that matched in this step. */
+  /** Number of memories that matched in this step, and of the exchanges of chats that stored them. */
   matched: number;
   /** Where the next step begins: pass it as `cursor`. Absent when this step is the last. */
   next?:
@@ -2177,13 +2181,16 @@ export const ForgetRequest: MessageFns<ForgetRequest> = {
 };
 
 function createBaseForgetResponse(): ForgetResponse {
-  return { durability: undefined };
+  return { durability: undefined, exchanges: undefined };
 }
 
 export const ForgetResponse: MessageFns<ForgetResponse> = {
   encode(message: ForgetResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.durability !== undefined) {
       Durability.encode(message.durability, writer.uint32(10).fork()).join();
+    }
+    if (message.exchanges !== undefined) {
+      writer.uint32(16).uint32(message.exchanges);
     }
     return writer;
   },
@@ -2209,6 +2216,14 @@ export const ForgetResponse: MessageFns<ForgetResponse> = {
             message.durability = Durability.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.exchanges = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2229,6 +2244,7 @@ export const ForgetResponse: MessageFns<ForgetResponse> = {
     message.durability = (object.durability !== undefined && object.durability !== null)
       ? Durability.fromPartial(object.durability)
       : undefined;
+    message.exchanges = object.exchanges ?? undefined;
     return message;
   },
 };
