@@ -1,3 +1,9 @@
 import { library } from '../../tsup.library.mjs';
 
-export default library(['src/index.ts', 'src/core/index.ts', 'src/testing/index.ts', 'src/socket-io.ts']);
+export default library([
+  'src/index.ts',
+  'src/core/index.ts',
+  'src/testing/index.ts',
+  'src/socket-io.ts',
+  'src/node/known-peers-file.ts',
+]);

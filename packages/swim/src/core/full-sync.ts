@@ -1,7 +1,7 @@
 import { instant, plusMs, type Instant, type NodeId } from '@engram/kernel';
 import { claimOf } from './claims.js';
 import { encodeMessage } from './codec.js';
-import type { ReconnectTargets } from './reconnect-targets.js';
+import type { SeedContacts } from './seed-contacts.js';
 import { bucketCount, bucketOf, compareClaims } from './digest.js';
 import type { Joining } from './joining.js';
 import type { Address, Identity } from './member.js';
@@ -23,7 +23,7 @@ export interface FullSyncParts {
   readonly roster: VersionedMembers;
   readonly writer: PacketWriter;
   readonly streams: OpenStreams;
-  readonly contacts: ReconnectTargets;
+  readonly seeds: SeedContacts;
   readonly joining: Joining;
   readonly own: LocalMember;
 }
@@ -127,9 +127,9 @@ export class FullSync {
     digest: Extract<WireMessage, { kind: 'sync-digest' }>,
     now: Instant,
   ): void {
-    const { contacts, roster, writer } = this.#parts;
+    const { seeds, roster, writer } = this.#parts;
     const self = roster.self.member.id;
-    contacts.answered(conversation.to, peer.id);
+    seeds.answered(conversation.to, peer);
     if (peer.id === self && peer.generation === roster.self.member.generation)
       return this.#metOurselves(stream, conversation);
     conversation.more = digest.more;
@@ -149,27 +149,20 @@ export class FullSync {
     this.#parts.streams.end(stream);
     // Each round resolves at least one bucket, so the number of rounds is limited.
     if (more && round < bucketCount) return this.#beginRound(to, joining, round + 1, now);
-    if (joining)
-      this.#parts.joining.contacted(
-        to,
-        peer === this.#parts.roster.self.member.id
-          ? 'another process runs there under the name of this node'
-          : undefined,
-      );
+    this.#parts.joining.contacted(
+      to,
+      peer === this.#parts.roster.self.member.id ? 'another process runs there under the name of this node' : undefined,
+    );
   }
 
-  #metOurselves(stream: StreamId, { to, joining }: SyncPurpose): void {
+  #metOurselves(stream: StreamId, { to }: SyncPurpose): void {
     this.#parts.streams.end(stream);
-    if (joining) this.#parts.joining.isOurselves(to);
+    this.#parts.joining.isOurselves(to);
   }
 
   #beginRound(to: Address, joining: boolean, round: number, now: Instant): void {
     const { context, joining: attempt, roster, streams } = this.#parts;
-    const other = streams.syncWith(to);
-    if (other)
-      return joining && !other.joining
-        ? attempt.contacted(to, 'a full sync with this address is in progress already')
-        : undefined;
+    if (streams.syncWith(to)) return;
     context.stats.syncs++;
     this.#comparedAt = now;
     const buckets = encodeMessage({ kind: 'sync-buckets', fingerprints: roster.table.fingerprints });
@@ -178,7 +171,7 @@ export class FullSync {
       [this.#ownClaim(now), buckets],
       now,
     );
-    if (!opened && joining) attempt.contacted(to, 'too many streams are open');
+    if (!opened) attempt.contacted(to, 'too many streams are open');
   }
 
   /**

@@ -11,30 +11,32 @@ interface Attempt {
   isSeed: boolean;
 }
 
-/** The join in progress: which seeds were asked, and the result of each. */
+/** The joins in progress: which seeds were asked, and the result of each. Joins that ask the same seed share one full sync. */
 export class Joining {
   readonly #context: SwimContext;
-  #attempt: Attempt | undefined;
+  readonly #attempts = new Set<Attempt>();
 
   constructor(context: SwimContext) {
     this.#context = context;
   }
 
   get isUnderWay(): boolean {
-    return this.#attempt !== undefined;
+    return this.#attempts.size > 0;
   }
 
   /** `contact` may report the result of a seed synchronously. */
   begin(request: RequestId, seeds: readonly Address[], contact: (seed: Address) => void): void {
-    this.#attempt = { request, waiting: new Set(seeds), contacted: [], failed: [], isSeed: false };
+    this.#attempts.add({ request, waiting: new Set(seeds), contacted: [], failed: [], isSeed: false });
     for (const seed of seeds) contact(seed);
     this.#endWhenDone();
   }
 
   contacted(address: Address, failure: string | undefined): void {
-    if (!this.#attempt?.waiting.delete(address)) return;
-    if (failure === undefined) this.#attempt.contacted.push(address);
-    else this.#attempt.failed.push({ address, reason: failure });
+    for (const { waiting, contacted, failed } of this.#attempts) {
+      if (!waiting.delete(address)) continue;
+      if (failure === undefined) contacted.push(address);
+      else failed.push({ address, reason: failure });
+    }
     this.#endWhenDone();
   }
 
@@ -43,22 +45,21 @@ export class Joining {
    * failed.
    */
   isOurselves(address: Address): void {
-    if (!this.#attempt?.waiting.delete(address)) return;
-    this.#attempt.isSeed = true;
+    for (const attempt of this.#attempts) if (attempt.waiting.delete(address)) attempt.isSeed = true;
     this.#endWhenDone();
   }
 
   abandon(code: RefusalCode, reason: string): void {
-    if (!this.#attempt) return;
-    const { request } = this.#attempt;
-    this.#attempt = undefined;
-    this.#context.refuse(request, code, reason);
+    for (const { request } of this.#attempts) this.#context.refuse(request, code, reason);
+    this.#attempts.clear();
   }
 
   #endWhenDone(): void {
-    if (!this.#attempt || this.#attempt.waiting.size > 0) return;
-    const { request, contacted, failed, isSeed } = this.#attempt;
-    this.#attempt = undefined;
-    this.#context.emit({ kind: 'join-finished', request, contacted, failed, ...(isSeed && { isSeed }) });
+    for (const attempt of this.#attempts) {
+      const { request, waiting, contacted, failed, isSeed } = attempt;
+      if (waiting.size > 0) continue;
+      this.#attempts.delete(attempt);
+      this.#context.emit({ kind: 'join-finished', request, contacted, failed, ...(isSeed && { isSeed }) });
+    }
   }
 }

@@ -27,7 +27,14 @@ export type SwimEvent =
   /** The peer closed the stream, it broke, or it could not be opened. Not sent for streams that the core closed. */
   | { readonly kind: 'stream-closed'; readonly stream: StreamId; readonly reason: string }
   /** Join, or join again after leaving. Allowed at any time: a node that has joined contacts the seeds again. */
-  | { readonly kind: 'join'; readonly request: RequestId }
+  | {
+      readonly kind: 'join';
+      readonly request: RequestId;
+      /** The addresses to contact. @default some of the resolved seeds */
+      readonly seeds?: readonly Address[];
+      /** Peers from before a restart. They are tried now and then, like dead members. */
+      readonly knownPeers?: readonly Address[];
+    }
   | { readonly kind: 'leave'; readonly request: RequestId }
   /**
    * Ask the seeds whether another process uses this node's id, without joining. For a node that has not joined; a
@@ -80,7 +87,7 @@ export type SwimEffect =
   | { readonly kind: 'send-stream'; readonly stream: StreamId; readonly bytes: Uint8Array }
   /** Close the stream after everything sent before. Allowed for streams that are closed already. */
   | { readonly kind: 'close-stream'; readonly stream: StreamId }
-  /** A seed is unreachable. If seeds are configured by name, look the names up again and send `seeds-resolved`. */
+  /** Emitted at intervals. If seeds are configured by name, look the names up again and send `seeds-resolved`. */
   | { readonly kind: 'resolve-seeds' }
   /**
    * Persist before the next start, whose generation must be higher. Emitted when the core had to raise its own

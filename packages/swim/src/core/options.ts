@@ -51,8 +51,8 @@ export interface SwimOptions {
    */
   readonly syncMs?: number;
   /**
-   * Interval at which this node tries to reach a dead member, a forgotten one or an unreachable seed. It never gives
-   * up. The interval varies from half to one and a half times this value.
+   * Interval at which this node resolves its seeds again, and tries to reach missing seeds and a dead or forgotten member.
+   * It never gives up. The interval varies from half to one and a half times this value.
    * @default 10_000
    */
   readonly reconnectMs?: number;

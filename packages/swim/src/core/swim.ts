@@ -34,6 +34,7 @@ import { PacketWriter } from './packet-writer.js';
 import { Prober } from './prober.js';
 import { RefusalCheck } from './refusal-check.js';
 import { Relays } from './relays.js';
+import { SeedContacts, seedsPerJoin } from './seed-contacts.js';
 import { VersionedMembers } from './versioned-members.js';
 import type { SwimStats } from './stats.js';
 import { decodeShortProbe, offersShortProbes, shortName, type ShortProbe } from './short-probe.js';
@@ -44,8 +45,6 @@ import { checkSelf, type SwimSelf } from './swim-self.js';
 import { UserMessages } from './user-messages.js';
 import type { Channel, Claim, Packet, WireMessage } from './wire.js';
 
-/** How many seeds one join contacts, chosen at random. Periodic contact attempts reach the rest of a long list. */
-const seedsPerJoin = 16;
 /** Limit of received datagrams. Other nodes may be configured to send larger datagrams than this one. */
 const datagramAcceptedBytesMax = 8_192;
 
@@ -71,7 +70,7 @@ const datagramAcceptedBytesMax = 8_192;
  *     versioned-members  the view itself                       gossip-queue   gossip, sent or piggybacked
  *     packet-writer      creates packets                       open-streams   streams for the parts below
  *     full-sync, metadata-pulls, user-messages, id-conflict-check
- *     joining, leaving, reconnect-targets, cluster-identity, stall-guard, refusal-check
+ *     joining, leaving, seed-contacts, reconnect-targets, cluster-identity, stall-guard, refusal-check
  */
 export class SwimCore implements Core<SwimEvent, SwimEffect> {
   readonly #context: SwimContext;
@@ -93,6 +92,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
   readonly #inquiry: IdConflictCheck;
   readonly #joining: Joining;
   readonly #contacts: ReconnectTargets;
+  readonly #seeds: SeedContacts;
   readonly #sync: FullSync;
   readonly #userMessages: UserMessages;
   readonly #stalls: StallGuard;
@@ -119,6 +119,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     this.#id = self.id;
     this.#roster = rosterOf(context, self, identity);
     this.#contacts = new ReconnectTargets(self.address, resolved.addressesMax);
+    this.#seeds = new SeedContacts(self.address, this.#roster.table, resolved, random.fork('seeds'));
     this.#stalls = new StallGuard(resolved.stallGraceMs);
     this.#joining = new Joining(context);
     this.#news = new GossipQueue(context, this.#roster, random.fork('gossip'));
@@ -154,7 +155,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
       roster: this.#roster,
       writer: this.#writer,
       streams: this.#streams,
-      contacts: this.#contacts,
+      seeds: this.#seeds,
       joining: this.#joining,
       own: this.#own,
     });
@@ -216,6 +217,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
       this.#refusals.nextDeadline,
       this.#syncAt,
       this.#contactAt,
+      this.#seeds.roundAt,
       this.#news.gossipAt,
       this.#suspicions.nextDeadline,
       this.#relays.nextDeadline,
@@ -237,7 +239,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
       case 'stream-closed':
         return this.#streamOver(event.stream, event.reason, now);
       case 'join':
-        return this.#join(event.request, now);
+        return this.#join(event, now);
       case 'leave':
         return this.#leave(event.request, now);
       case 'check-id-conflict':
@@ -246,7 +248,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
       case 'supersede':
         return this.#supersede(event.request, event.generation, now);
       case 'seeds-resolved':
-        return this.#contacts.setSeeds(event.addresses);
+        return this.#contactSeeds(this.#seeds.replace(event.addresses, now), now);
       case 'set-metadata':
         return this.#own.setMetadata(event.request, event.bytes, now);
       case 'broadcast':
@@ -287,6 +289,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     if (this.#news.gossipAt !== undefined && this.#news.gossipAt <= now) this.#gossip(now);
     if (this.#syncAt <= now) this.#syncWithSomebody(now);
     if (this.#contactAt <= now) this.#contactTheMissing(now);
+    if ((this.#seeds.roundAt ?? Infinity) <= now) this.#nextSeedRound(now);
   }
 
   #nextPeriod(now: Instant): void {
@@ -316,7 +319,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
 
   // ── Joining and leaving ──────────────────────────────────────────────────────────────────────────────────────────
 
-  #join(request: RequestId, now: Instant): void {
+  #join({ request, seeds, knownPeers = [] }: Extract<SwimEvent, { kind: 'join' }>, now: Instant): void {
     const context = this.#context;
     if (context.phase === 'superseded')
       return context.refuse(
@@ -326,14 +329,13 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
       );
     if (context.phase === 'leaving')
       return context.refuse(request, 'not_ready', 'the node is leaving; join once it has left');
-    if (this.#joining.isUnderWay) return context.refuse(request, 'overloaded', 'the node is joining already');
+    if (this.#joining.isUnderWay && !seeds) return context.refuse(request, 'overloaded', 'the node is joining already');
     this.#inquiry.abandon('not_ready', 'the node is joining, which ends the id conflict check');
     if (context.phase !== 'joined') this.#start(now);
-    this.#joining.begin(request, this.#someSeeds(), (seed) => this.#sync.begin(seed, true, now));
-  }
-
-  #someSeeds(): readonly Address[] {
-    return this.#context.random.shuffle(this.#contacts.seeds).slice(0, seedsPerJoin);
+    for (const address of knownPeers) this.#contacts.remember(address, false);
+    // What a node learns is no news to the cluster that it enters, but it is to members that it has already.
+    const isEntering = this.#roster.table.reachable.size === 0;
+    this.#joining.begin(request, seeds ?? this.#seeds.forJoin(), (seed) => this.#sync.begin(seed, isEntering, now));
   }
 
   #inquire(request: RequestId, now: Instant): void {
@@ -342,7 +344,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
       return context.refuse(request, 'not_ready', 'an id conflict can only be checked before joining or after leaving');
     if (this.#inquiry.isUnderWay)
       return context.refuse(request, 'overloaded', 'an id conflict check is in progress already');
-    this.#inquiry.begin(request, this.#someSeeds(), now);
+    this.#inquiry.begin(request, this.#seeds.forJoin(), now);
   }
 
   #supersede(request: RequestId, generation: number, now: Instant): void {
@@ -366,6 +368,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     if (this.#context.phase === 'left') this.#own.raiseIncarnation(now);
     this.#context.phase = 'joined';
     this.#prober.start(now);
+    this.#seeds.start(now);
     this.#syncAt = plusMs(now, (0.5 + random.float()) * syncMs);
     this.#contactAt = plusMs(now, (0.5 + random.float()) * contactMs);
     this.#judgement.restartSuspicions(now);
@@ -716,7 +719,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
       case undefined:
         return;
       case 'sync':
-        return conversation.joining ? this.#joining.contacted(conversation.to, reason) : undefined;
+        return this.#joining.contacted(conversation.to, reason);
       case 'verify':
         return this.#own.raiseIncarnationAbove(conversation.claim, now);
       case 'message':
@@ -746,9 +749,19 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     } = this.#context;
     this.#contactAt = plusMs(now, (0.5 + random.float()) * (this.#isolated ? contactMs / 2 : contactMs));
     if (phase !== 'joined') return;
-    if (this.#contacts.unreachableSeeds(this.#roster.table).length > 0) this.#context.emit({ kind: 'resolve-seeds' });
     const address = this.#contacts.choose(this.#roster.table, random);
     if (address !== undefined) this.#sync.begin(address, false, now);
+  }
+
+  #nextSeedRound(now: Instant): void {
+    this.#contactSeeds(this.#seeds.nextRound(now), now);
+    if (this.#context.phase === 'joined') this.#context.emit({ kind: 'resolve-seeds' });
+  }
+
+  /** However fast the seeds change, they leave streams for the probes. */
+  #contactSeeds(seeds: readonly Address[], now: Instant): void {
+    if (this.#context.phase !== 'joined') return;
+    for (const seed of seeds) if (this.#streams.count('sync') < 2 * seedsPerJoin) this.#sync.begin(seed, false, now);
   }
 
   #noticeIsolation(): void {
@@ -758,8 +771,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     // A node that is alone from the start, without seeds to look for, is not isolated.
     if (
       alone &&
-      (this.#joining.isUnderWay ||
-        (this.#contacts.unreachableSeeds(this.#roster.table).length === 0 && this.#roster.table.tombstones.size === 0))
+      (this.#joining.isUnderWay || (this.#seeds.missing.length === 0 && this.#roster.table.tombstones.size === 0))
     )
       return;
     this.#isolated = alone;

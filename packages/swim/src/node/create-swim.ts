@@ -1,4 +1,4 @@
-import { networkInterfaces } from 'node:os';
+import { resolve } from 'node:path';
 import {
   checkOptions,
   describeValue,
@@ -7,6 +7,7 @@ import {
   OptionsError,
   parseClusterId,
   parseNodeId,
+  type Clock,
   type ClusterId,
   type Random,
   type TimerClock,
@@ -32,14 +33,17 @@ import { addressOf, familyOf, parseEndpoint, type Endpoint } from './endpoint.js
 import { GenerationFile } from './generation-file.js';
 import type { StallOptions } from './event-loop-stalls.js';
 import { HostResolver } from './host-resolver.js';
+import { KnownPeersFile } from './known-peers-file.js';
 import { lookupWithin, machineLookup, type Lookup } from './lookup.js';
 import { NonceSource } from './nonce-source.js';
 import { bytesMetadata, type MetadataCodec } from './member-view.js';
+import { outwardHost } from './outward-host.js';
 import { Seal, sealOverheadBytes } from './seal.js';
 import { checkSeeds, Seeds, type SeedSource } from './seeds.js';
 import { SwimDriver } from './swim-driver.js';
-import type { SwimNode } from './swim-node.js';
+import type { Joined, SwimNode, Waiting } from './swim-node.js';
 import type { SwimRequests } from './swim-requests.js';
+import type { TextFiles } from './text-files.js';
 
 /** Identity, addresses, seeds and protocol options of a node. */
 export interface CreateSwimOptions<M = Uint8Array> {
@@ -63,7 +67,7 @@ export interface CreateSwimOptions<M = Uint8Array> {
   readonly bind: string;
   /**
    * Where other nodes reach this one: an IP address or a name, with the bound port if it has none.
-   * @default the bound address; for a wildcard this machine's first non-loopback address
+   * @default the bound address; for a wildcard, that of the default route's interface
    */
   readonly advertise?: string;
   /**
@@ -88,7 +92,8 @@ export interface CreateSwimOptions<M = Uint8Array> {
    */
   readonly security?: 'none' | 'encrypted';
   /**
-   * Counts this node's starts in this directory, so that a restart counts as newer even if the clock was set back.
+   * Where the node keeps up to 32 addresses of its peers, which it contacts after a restart even if no seed answers. It also
+   * counts its starts there, so that a restart counts as newer even if the clock was set back.
    * @default none
    */
   readonly dataDirectory?: string;
@@ -113,6 +118,12 @@ export interface CreateSwimOptions<M = Uint8Array> {
   readonly machine?: SwimMachine;
   /** Lets another protocol share the TCP port. @internal */
   readonly divert?: TransportOptions['divert'];
+  /**
+   * For `@engram/cluster`, which remembers the peers itself. Its joins wait for every seed, because a silent one may have the
+   * cluster's data.
+   * @internal
+   */
+  readonly isClusterNode?: boolean;
 }
 
 /** What a node takes from its machine in addition to the clock. */
@@ -128,6 +139,8 @@ export interface SwimMachine {
   readonly bind: (options: TransportOptions) => Promise<Transports>;
   /** Replaces the file in `dataDirectory`. @internal */
   readonly generationFile: Pick<GenerationFile, 'next' | 'raise'>;
+  /** Holds the known peers. Without it, none are remembered. @internal */
+  readonly files?: TextFiles;
   /** How stalls of the event loop are measured. @internal */
   readonly stalls: Pick<StallOptions, 'loopDelay' | 'afterPoll'>;
   /** Gets what a handler has thrown, of which its caller gets only the message. @internal */
@@ -141,6 +154,10 @@ export interface SwimHandle<M = Uint8Array>
     Required<DeprecatedNodeMethods> {
   /** The machine that this node runs on. A shared map over the node uses it too. */
   readonly host: ServiceHost;
+  /** Joins through these seeds as well as those of the options. They stay seeds until another call gives a list. */
+  join(seeds: readonly string[], options?: Waiting): Promise<Joined>;
+  /** See {@link SwimNode.join}. */
+  join(options?: Waiting): Promise<Joined>;
 }
 
 /**
@@ -172,6 +189,7 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
     clock: true,
     machine: true,
     divert: true,
+    isClusterNode: true,
   });
   const parts = partsOf<{ swim: SwimMachine }>(options.host);
   const { signal, lookup = machineLookup, resolveTimeoutMs = 5_000, machine = parts.swim } = options;
@@ -212,6 +230,10 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
     (options.dataDirectory === undefined ? undefined : new GenerationFile(options.dataDirectory));
   const floor = Math.floor((machine?.wallClockMs ?? wallClockMs)() / 1_000);
   const generation = generationFile ? await generationFile.next(floor) : floor;
+  const peersFile = peersFileOf(options, machine, clock);
+  const knownPeers = ((await peersFile?.read()) ?? []) as readonly Address[];
+  const advertise = options.advertise ?? machine?.outwardHost;
+  const ownHost = advertise === undefined && isUnspecified(bind.host) ? await outwardHost(bind.host) : bind.host;
 
   const guards = guardsOf(options.keyring, cluster, machine?.randomBytes);
   // The sockets are bound first, because the node needs to know its port. Input that arrives before the node exists
@@ -232,7 +254,7 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
   try {
     signal?.throwIfAborted();
     const { udp, tcp } = transports;
-    const address = advertisedAddress(options.advertise ?? machine?.outwardHost, { host: bind.host, port: udp.port });
+    const address = advertisedAddress(advertise, { host: ownHost, port: udp.port });
     const reaches = (family: 4 | 6): boolean => udp.reaches(family);
     const seeds = new Seeds(options.seeds ?? [], {
       lookup,
@@ -258,6 +280,9 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
       hosts,
       seeds,
       generationFile,
+      peersFile,
+      knownPeers,
+      isClusterNode: options.isClusterNode === true,
       options: protocol,
       random: (machine?.random ?? systemRandom()).fork('swim'),
       stalls: machine?.stalls ?? {},
@@ -336,17 +361,17 @@ function advertisedAddress(advertise: string | undefined, bound: Endpoint): Addr
       throw new EngramError('invalid_argument', `advertise must be an address that others can reach, not ${host}`);
     return addressOf(host, port === 0 ? bound.port : port);
   }
-  return addressOf(isUnspecified(bound.host) ? outwardHost(bound.host) : bound.host, bound.port);
+  return addressOf(bound.host, bound.port);
 }
 
-/** The first external address of this machine, IPv4 before IPv6. The loopback address if there is none. */
-function outwardHost(wildcard: string): string {
-  const outward = Object.values(networkInterfaces())
-    .flatMap((addresses) => addresses ?? [])
-    .filter(({ internal, address }) => !internal && !address.startsWith('fe80'));
-  const v4 = outward.find(({ family }) => family === 'IPv4')?.address ?? '127.0.0.1';
-  const v6 = outward.find(({ family }) => family === 'IPv6')?.address;
-  return wildcard === '0.0.0.0' || v4 !== '127.0.0.1' ? v4 : (v6 ?? v4);
+function peersFileOf(
+  { dataDirectory, isClusterNode }: Pick<CreateSwimOptions, 'dataDirectory' | 'isClusterNode'>,
+  machine: SwimMachine | undefined,
+  clock: Clock,
+): KnownPeersFile | undefined {
+  if (dataDirectory === undefined || isClusterNode === true || (machine && !machine.files)) return undefined;
+  const log = { warn: (_details: object, message: string) => process.emitWarning(message) };
+  return new KnownPeersFile(machine ? dataDirectory : resolve(dataDirectory), log, { files: machine?.files, clock });
 }
 
 async function closeAll({ udp, tcp }: Transports): Promise<void> {

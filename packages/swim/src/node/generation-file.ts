@@ -1,8 +1,8 @@
-import { mkdir, open, readFile } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { EngramError } from '@engram/kernel';
-import { replaceFile, syncDirectory, syncFile } from '@engram/kernel/internal/node';
 import { generationMax, generationStepMax } from '../core/index.js';
+import { machineFiles } from './text-files.js';
 import { codeOf } from './udp-transport.js';
 
 /**
@@ -53,10 +53,7 @@ export class GenerationFile {
   }
 
   async #read(): Promise<number> {
-    const text = await readFile(this.#path, 'utf8').catch((error: unknown) => {
-      if (codeOf(error) === 'ENOENT') return '0\n';
-      throw error;
-    });
+    const text = (await machineFiles.read(this.#path)) ?? '0\n';
     if (/^\d{1,16}\n$/.test(text) && Number(text) <= generationMax) return Number(text);
     throw new EngramError('store_damaged', `${this.#path} does not hold a generation`, {
       hint: 'Delete the file; the clock gives the next generation. Make sure that the clock is right.',
@@ -64,16 +61,7 @@ export class GenerationFile {
   }
 
   async #write(generation: number): Promise<void> {
-    const beside = `${this.#path}.new`;
-    const file = await open(beside, 'w', 0o600);
-    try {
-      await file.writeFile(`${generation}\n`);
-      await syncFile(file);
-    } finally {
-      await file.close();
-    }
-    await replaceFile(beside, this.#path);
-    await syncDirectory(this.#directory);
+    await machineFiles.write(this.#path, `${generation}\n`);
     this.#written = generation;
   }
 }

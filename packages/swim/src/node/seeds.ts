@@ -6,8 +6,8 @@ import { addressOf, canonicalHost, familyOf, parseEndpoint, type Endpoint } from
 import { lookupWithin, type Lookup } from './lookup.js';
 
 /**
- * The first peers to contact: `host:port` each, with 7946 as default port. A function is called each time the seeds
- * are needed. An async iterable replaces the previous set with each new one.
+ * The first peers to contact: `host:port` each, with 7946 as default port. Names are looked up, and a function is called,
+ * at each join and then about once per `reconnectMs`. An async iterable replaces the previous set with each new one.
  */
 export type SeedSource =
   readonly string[] | (() => readonly string[] | Promise<readonly string[]>) | AsyncIterable<readonly string[]>;
@@ -26,6 +26,16 @@ export interface ResolvedSeeds {
   readonly isSeed: boolean;
 }
 
+/** Follows a resolution seed by seed, so that a slow name delays no other. */
+export interface SeedProgress {
+  /** The order in which seeds, and the addresses of each, are taken. */
+  order<Item>(items: readonly Item[]): readonly Item[];
+  lookingUp(seed: string): void;
+  /** `addresses` does not contain this node's own. */
+  found(seed: string, addresses: readonly Address[]): void;
+  failed(failure: FailedSeed): void;
+}
+
 export interface SeedsOptions {
   readonly lookup: Lookup;
   /** Timeout of the source and of each name lookup. */
@@ -41,7 +51,7 @@ export interface SeedsOptions {
 
 /** Further seeds are not looked up; a few that answer are enough. */
 const seedsMax = 256;
-const sourceName = '(seed source)';
+export const sourceName = '(seed source)';
 
 /**
  * Checks a list of seeds. The results of functions and iterables are checked when they arrive.
@@ -71,6 +81,7 @@ export class Seeds {
   readonly #source: SeedSource;
   readonly #options: SeedsOptions;
   readonly #stopping = new AbortController();
+  #further: readonly string[] = [];
   #latest: Promise<readonly string[]> | undefined;
   #iterator: AsyncIterator<readonly string[]> | undefined;
 
@@ -79,23 +90,37 @@ export class Seeds {
     this.#options = options;
   }
 
-  async resolve(signal?: AbortSignal): Promise<ResolvedSeeds> {
+  /** Sets the seeds that count besides those of the source. */
+  setFurther(seeds: readonly string[]): void {
+    this.#further = [...seeds];
+  }
+
+  async resolve(signal?: AbortSignal, progress?: SeedProgress): Promise<ResolvedSeeds> {
     const addresses = new Set<Address>();
     const failed: FailedSeed[] = [];
     const fail = (seed: string, error: unknown): void => {
       signal?.throwIfAborted();
-      failed.push({ seed, reason: isError(error) ? error.message : String(error) });
+      const failure = { seed, reason: isError(error) ? error.message : String(error) };
+      failed.push(failure);
+      progress?.failed(failure);
     };
-    const seeds = await this.#ask(signal).catch((error: unknown) => (fail(sourceName, error), []));
-    await Promise.all(
-      seeds.slice(0, seedsMax).map(async (seed) => {
-        try {
-          for (const address of await this.#resolveOne(parseEndpoint(seed, 'seed'), signal)) addresses.add(address);
-        } catch (error) {
-          fail(seed, error);
-        }
-      }),
-    );
+    const resolveSeed = async (seed: string): Promise<void> => {
+      try {
+        const endpoint = parseEndpoint(seed, 'seed');
+        if (familyOf(endpoint.host) === 0) progress?.lookingUp(seed);
+        const found = await this.#resolveOne(endpoint, signal);
+        for (const address of found) addresses.add(address);
+        progress?.found(seed, progress.order(found.filter((address) => address !== this.#options.self)));
+      } catch (error) {
+        fail(seed, error);
+      }
+    };
+    const resolveList = (seeds: readonly string[]): Promise<unknown> =>
+      Promise.all((progress?.order(seeds) ?? seeds).slice(0, seedsMax).map(resolveSeed));
+    await Promise.all([
+      resolveList(this.#further),
+      this.#ask(signal).then(resolveList, (error: unknown) => fail(sourceName, error)),
+    ]);
     const isSeed = addresses.delete(this.#options.self);
     return { addresses: [...addresses], failed, isSeed };
   }
@@ -125,6 +150,7 @@ export class Seeds {
             lookupWithin(lookup, host, limitMs, any, this.#options.clock),
           )
         : [host];
+    if (literals.length === 0) throw new EngramError('unavailable', `${host} cannot be resolved: it has no address`);
     const reachable = literals.map(canonicalHost).filter((literal) => reaches(familyOf(literal) as 4 | 6));
     if (reachable.length > 0) return reachable.map((literal) => addressOf(literal, port));
     throw new EngramError('unavailable', `${host} has no address of the family that this node is bound to`, {

@@ -1,5 +1,4 @@
 import {
-  after,
   Driver,
   EngramError,
   nearest,
@@ -37,12 +36,14 @@ import type { GenerationFile } from './generation-file.js';
 import { EventLoopStalls, type StallOptions } from './event-loop-stalls.js';
 import { Histogram } from './histogram.js';
 import type { HostResolver } from './host-resolver.js';
+import type { KnownPeersFile } from './known-peers-file.js';
 import { MemberViews, type MetadataCodec, type SwimMember, type SwimMembers } from './member-view.js';
 import { callIsolated, EventDispatcher } from './event-dispatcher.js';
 import { OutgoingMessages } from './outgoing-messages.js';
 import { RejectionLog, type RejectionReason } from './rejection-log.js';
 import { RoundTrips } from './round-trips.js';
-import type { ResolvedSeeds, Seeds } from './seeds.js';
+import { SeedDriver } from './seed-driver.js';
+import { checkSeeds, type Seeds } from './seeds.js';
 import {
   swimEventTypes,
   type Change,
@@ -85,6 +86,9 @@ export interface SwimParts<M> {
   readonly datagrams: DatagramGuard;
   readonly hosts: HostResolver;
   readonly seeds: Seeds;
+  readonly peersFile: KnownPeersFile | undefined;
+  readonly knownPeers: readonly Address[];
+  readonly isClusterNode: boolean;
   readonly generationFile: Pick<GenerationFile, 'raise'> | undefined;
   /** How stalls of the event loop are measured. */
   readonly stalls: Pick<StallOptions, 'loopDelay' | 'afterPoll'>;
@@ -98,12 +102,6 @@ interface Request {
   readonly resolve: (value: never) => void;
   readonly reject: (error: unknown) => void;
 }
-
-/** Limit of streams that wait for a name lookup. */
-const openingMax = 64;
-/** Errors of a seed that is not running yet. Any other error comes from a running process that refuses this node. */
-const notThere =
-  /^(ECONNREFUSED|EHOSTUNREACH|EHOSTDOWN|ENETUNREACH|ETIMEDOUT)$|^no response within|cannot be resolved|was not resolved within/;
 
 /**
  * Runs a core on real sockets. In addition to `SwimNode`, it has the methods that the transports and the seeds call.
@@ -125,7 +123,9 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
   readonly #listeners = new Map<SwimEventType, Set<(event: never) => void>>();
   readonly #feeds = new Set<ChangeFeed<Change<M>>>();
   readonly #requests = new Map<RequestId, Request>();
-  readonly #opening = new Set<StreamId>();
+  readonly #seeds: SeedDriver;
+  /** Cancels each stream that waits for a name lookup. */
+  readonly #opening = new Map<StreamId, () => void>();
   readonly #rejections: RejectionLog;
   readonly #rejected = new Map<string, number>();
   readonly #probes: Record<ProbeOutcome, number> = { acked: 0, 'acked-by-relay': 0, 'acked-by-stream': 0, failed: 0 };
@@ -133,9 +133,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
   #nextRequest: RequestId = 1;
   #isolated = false;
   #resyncs = 0;
-  #cancelSeedRetry: () => void = () => undefined;
-  #isResolving = false;
-  #isResolvingAgain = false;
+  #savedVersion = 0;
   #leaving: Promise<{ readonly confirmed: number }> | undefined;
   #closing: Promise<void> | undefined;
   readonly #onAbort = (): void => void this.close();
@@ -187,6 +185,20 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
       clock: parts.clock,
       request: (eventOf) => this.#request(eventOf, undefined),
     });
+    this.#seeds = new SeedDriver({
+      cluster,
+      core: this.#core,
+      seeds: parts.seeds,
+      knownPeers: parts.knownPeers,
+      isStrict: parts.isClusterNode,
+      clock: parts.clock,
+      random: random.fork('joins'),
+      isAlone: () => this.members.reachable.length <= 1,
+      dispatch: (event) => this.#dispatch(event),
+      request: (eventOf) => this.#request(eventOf, undefined),
+      onFailed: (failure) => this.#outbox.put('seed-failed', failure),
+    });
+    if (parts.peersFile) this.on('change', () => this.#savePeers());
     parts.signal?.addEventListener('abort', this.#onAbort, { once: true });
     this.#driver = new Driver(
       this.#core,
@@ -213,7 +225,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
 
   async findIdConflict({ signal }: Waiting = {}): Promise<IdConflict<M | undefined> | undefined> {
     this.#checkOpen(signal);
-    await this.#resolveSeeds(signal);
+    await this.#seeds.resolve(signal);
     const found = await this.#request<IdConflict | undefined>(
       (request) => ({ kind: 'check-id-conflict', request }),
       signal,
@@ -231,32 +243,17 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
     return this.#request((request) => ({ kind: 'supersede', request, generation }), signal);
   }
 
-  async join({ signal }: Waiting = {}): Promise<Joined> {
+  async join(first: readonly string[] | Waiting = {}, second: Waiting = {}): Promise<Joined> {
+    if (typeof first === 'string')
+      throw wrongArgument(`join takes a list of seeds; write join([${describeValue(first)}])`);
+    const [seeds, { signal }] = Array.isArray(first) ? [first, second] : [undefined, first as Waiting];
     this.#checkOpen(signal);
-    const resolved = await this.#resolveSeeds(signal);
-    const answer = await this.#request<Extract<SwimEffect, { kind: 'join-finished' }>>(
-      (request) => ({ kind: 'join', request }),
-      signal,
-    );
-    const { contacted } = answer;
-    const failed = [...resolved.failed, ...answer.failed.map(({ address, reason }) => ({ seed: address, reason }))];
-    const isSeed = resolved.isSeed || answer.isSeed === true;
-    if (contacted.length > 0 || failed.length === 0 || this.members.reachable.length > 1) return { contacted, failed };
-    // All nodes of a cluster share one list of seeds, and the first node to start reaches none of the others.
-    if (isSeed && failed.every(({ reason }) => notThere.test(reason))) return { contacted, failed };
-    throw new EngramError(
-      'unavailable',
-      `${this.name} joined ${this.cluster} alone, because no seed responded: ${failed.map(({ seed, reason }) => `${seed} (${reason})`).join(', ')}`,
-      {
-        hint: 'The node keeps trying. Check the seeds, and that their nodes have the same cluster name and keys. A node that may be the first of its cluster must be in its own list of seeds.',
-        details: { failed },
-      },
-    );
+    if (seeds) checkSeeds(seeds);
+    return unlessAborted(this.#seeds.join(seeds), signal);
   }
 
   async leave({ signal }: Waiting = {}): Promise<{ readonly confirmed: number }> {
     this.#checkOpen(signal);
-    this.#stopSeedRetry();
     this.#leaving ??= this.#leave().finally(() => {
       this.#leaving = undefined;
       if (!this.#closing) this.#calls.resume();
@@ -429,14 +426,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
 
   /** Called when the seed source has a new set. */
   seedsChanged(): void {
-    // Only one resolution runs at a time, because the source may be slow.
-    this.#isResolvingAgain = this.#isResolving;
-    if (this.#isResolving) return;
-    this.#isResolving = true;
-    void this.#resolveSeeds().finally(() => {
-      this.#isResolving = false;
-      if (this.#isResolvingAgain && !this.#closing) this.seedsChanged();
-    });
+    this.#seeds.refresh();
   }
 
   #perform(effect: SwimEffect): void {
@@ -505,6 +495,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
 
   #memberChanged(change: CoreMemberChange): void {
     const { kind, member, version } = change;
+    if (kind === 'member-joined' || kind === 'member-restarted') this.#parts.hosts.started(member.address);
     this.#roundTrips.memberChanged(change);
     // The calls of a node that is leaving end once it has left.
     if (member.id !== this.name) this.#calls.memberChanged(member);
@@ -530,27 +521,25 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
   }
 
   #sendDatagram(to: Address, bytes: Uint8Array): void {
-    const endpoint = this.#parts.hosts.cached(to);
-    if (endpoint) this.#parts.udp.send(endpoint.host, endpoint.port, this.#parts.datagrams.seal(bytes));
-    else this.#parts.udp.countUnresolved();
+    const { hosts, udp, datagrams } = this.#parts;
+    hosts.forDatagram(to, (endpoint) =>
+      endpoint ? udp.send(endpoint.host, endpoint.port, datagrams.seal(bytes)) : udp.countUnresolved(),
+    );
     this.#outgoing.datagramSent();
   }
 
   #openStream(stream: StreamId, to: Address, bytes: Uint8Array): void {
     const { hosts, tcp } = this.#parts;
-    const known = hosts.cached(to);
-    if (known) return tcp.open(stream, to, known.host, known.port, bytes);
-    if (this.#opening.size >= openingMax) return this.streamClosed(stream, 'too many names are being looked up');
-    this.#opening.add(stream);
-    void hosts.refresh(to).then((endpoint) => {
-      // The core may have closed the stream during the lookup.
-      if (!this.#opening.delete(stream)) return;
+    const cancel = hosts.forStream(to, (endpoint) => {
+      this.#opening.delete(stream);
       if (endpoint) tcp.open(stream, to, endpoint.host, endpoint.port, bytes);
       else this.streamClosed(stream, `${to} cannot be resolved`);
     });
+    if (cancel) this.#opening.set(stream, cancel);
   }
 
   #closeStream(stream: StreamId): void {
+    this.#opening.get(stream)?.();
     if (!this.#opening.delete(stream)) this.#parts.tcp.end(stream);
   }
 
@@ -573,21 +562,11 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
     });
   }
 
-  /** Resolves the seeds and passes their addresses to the core. Failed seeds are retried after a while. */
-  async #resolveSeeds(signal?: AbortSignal): Promise<ResolvedSeeds> {
-    const resolved = await this.#parts.seeds.resolve(signal);
-    if (this.#closing) return resolved;
-    this.#dispatch({ kind: 'seeds-resolved', addresses: resolved.addresses });
-    for (const failure of resolved.failed) this.#outbox.put('seed-failed', failure);
-    this.#stopSeedRetry();
-    // The core requests seeds again only if it knows the address of one that does not answer.
-    if (resolved.failed.length > 0)
-      this.#cancelSeedRetry = after(this.#parts.clock, this.#core.options.reconnectMs, () => this.seedsChanged());
-    return resolved;
-  }
-
-  #stopSeedRetry(): void {
-    this.#cancelSeedRetry();
+  #savePeers(): void {
+    if (!this.#parts.peersFile) return;
+    const { version, members } = this.#core.view();
+    if (version !== this.#savedVersion) this.#parts.peersFile.saveMembers(members.filter(({ id }) => id !== this.name));
+    this.#savedVersion = version;
   }
 
   #checkOpen(signal: AbortSignal | undefined, details?: EngramError['details']): void {
@@ -638,14 +617,15 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
     this.#parts.signal?.removeEventListener('abort', this.#onAbort);
     this.#driver.stop();
     this.#stalls.stop();
-    this.#stopSeedRetry();
-    this.#parts.seeds.stop();
+    this.#seeds.stop();
+    this.#parts.hosts.stop();
+    this.#savePeers();
     this.#opening.clear();
     this.#calls.close(closedError(this.name));
     this.#outgoing.rejectAll(closedError(this.name));
     for (const id of [...this.#requests.keys()]) this.#settle(id)?.reject(closedError(this.name));
     if (this.#outbox.isEmpty) for (const feed of this.#feeds) feed.end();
-    await Promise.all([this.#parts.udp.close(), this.#parts.tcp.close()]);
+    await Promise.all([this.#parts.udp.close(), this.#parts.tcp.close(), this.#parts.peersFile?.flush()]);
   }
 
   /** Events from before the closing are still delivered. */

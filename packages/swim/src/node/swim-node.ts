@@ -64,13 +64,12 @@ export interface SwimNode<M = Uint8Array> extends AsyncDisposable, DeprecatedNod
   supersede(conflict: Pick<IdConflict, 'generation'>, options?: Waiting): Promise<void>;
 
   /**
-   * Joins the cluster and contacts the seeds. Resolves when each of them has answered or failed; without seeds, at
-   * once.
+   * Joins the cluster and contacts the seeds. Resolves shortly after the first has answered, or when all have failed;
+   * without seeds, at once.
    *
-   * If no seed answered, the result depends on whether this node is a seed itself. A seed may be the first node of
-   * its cluster, so its join resolves with an empty `contacted`, provided that the other seeds are merely not
-   * running. Any other node rejects with `unavailable`. In both cases the node has joined and keeps trying. Allowed
-   * again after `leave`.
+   * If no seed answered, the join resolves with an empty `contacted` only if this node may be the first of its cluster:
+   * it is a seed itself and the others are merely not running, or no seed name has an address yet. Any other node rejects
+   * with `unavailable`. In both cases the node has joined and keeps trying. Allowed again after `leave`.
    */
   join(options?: Waiting): Promise<Joined>;
 

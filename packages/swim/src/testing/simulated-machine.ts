@@ -35,6 +35,16 @@ export function simulatedMachine(env: SimEnv, streams: SimStreams = env.streams)
       },
       raise: async (generation) => storeGeneration(env, generation),
     },
+    files: {
+      async read(path) {
+        const stored = env.storage.get(path);
+        return stored && new TextDecoder().decode(stored);
+      },
+      async write(path, text) {
+        env.storage.set(path, new TextEncoder().encode(text));
+        env.storage.sync();
+      },
+    },
     stalls: {
       loopDelay: noLoopDelay,
       afterPoll: (run) => void env.clock.schedule(plusMs(env.clock.now(), turnMs), run),

@@ -10,6 +10,7 @@ import { EngramError, nowMs, type Clock, type ClusterId, type Log, type NodeId, 
 import { abortAfter, CloseStack, sleep } from '@engram/kernel/node';
 import type { PeerKeys } from '@engram/peers';
 import { createSwim, Keyring, type Joined, type SwimMember, type SwimNode } from '@engram/swim';
+import { KnownPeersFile } from '@engram/swim/internal/known-peers-file';
 import { leaveMaxMs } from '../../core/stepping-down.js';
 import type { FormationRecord, JoinedHow } from '../../core/index.js';
 import type { ClusterDriver } from '../cluster-driver.js';
@@ -18,12 +19,13 @@ import type { Host } from '../host.js';
 import { findNamesake } from './id-conflict.js';
 import { memberMetadata, type MemberMetadata, type NodeServices } from './member-metadata.js';
 import type { MembershipSettings } from '../node-settings.js';
+import { readText, writeDurably } from '../storage/durable-file.js';
 import { FormationFile } from '../storage/formation-file.js';
 import { checkClusterIsNamed } from '../storage/missing-files.js';
 import { ConditionWatch } from './condition-watch.js';
 import { DiscoveryLog } from './discovery-log.js';
 import { KeyRefusals } from './key-refusals.js';
-import { KnownPeersFile, withKnownPeers } from './known-peers-file.js';
+import { withKnownPeers } from './known-peers.js';
 import { checkIsNoSecondCluster, foundsUnasked, guardLoneFounder } from './lone-founder.js';
 
 export interface MembershipParts {
@@ -108,7 +110,7 @@ export class NodeMembership {
       if (record.drew !== undefined) await checkIsNoSecondCluster(parts);
       if (record.clusterId === undefined && driver.recovery?.storedVote())
         await checkClusterIsNamed(directory, host.files);
-      const peers = settings.remembersPeers ? new KnownPeersFile(directory, log, host) : undefined;
+      const peers = settings.remembersPeers ? knownPeersFileOf(parts) : undefined;
       const known = (await peers?.read()) ?? [];
       if (known.length > 0) log.info({ known }, 'the nodes that this node knew before its restart are contacted too');
       const discovery = openDiscovery(settings, parts);
@@ -133,6 +135,7 @@ export class NodeMembership {
         clock: host.clock,
         ...(host.swim && { machine: host.swim }),
         divert: host.divert,
+        isClusterNode: true,
       }).catch((error: unknown) => Promise.reject(reword(error)));
       const membership = new NodeMembership(settings, parts, { swim, keys, discovery, peers, file, record });
       if (foundsUnasked(settings)) guardLoneFounder(membership, parts);
@@ -186,7 +189,7 @@ export class NodeMembership {
         void this.#register();
       },
       onMembers: (others) => {
-        this.#saveAddresses(others);
+        this.#peers?.saveMembers(others);
         for (const observer of this.#observers) observer.onMembers?.(others);
       },
     });
@@ -330,12 +333,13 @@ export class NodeMembership {
         'could not deregister this node from every discovery source; its registration expires there',
       );
   }
+}
 
-  #saveAddresses(others: readonly SwimMember<MemberMetadata>[]): void {
-    const isGone = ({ state }: SwimMember<MemberMetadata>): number => Number(state === 'dead' || state === 'left');
-    // Nodes that left are saved as well: when the whole cluster is stopped, every node leaves.
-    this.#peers?.save(others.toSorted((a, b) => isGone(a) - isGone(b)).map(({ address }) => address));
-  }
+function knownPeersFileOf({ directory, log, host: { files, clock } }: MembershipParts): KnownPeersFile {
+  return new KnownPeersFile(directory, log, {
+    clock,
+    files: { read: (path) => readText(path, files), write: (path, text) => writeDurably(path, text, files) },
+  });
 }
 
 function failedSeedsOf(error: unknown): Joined['failed'] {

@@ -1,12 +1,12 @@
 /**
- * `swim-peers.json` in the data directory: the last known addresses of other nodes, for a start at which no source
- * of discovery answers.
+ * `swim-peers.json` in the data directory: the last known addresses of other nodes, for a start at which no seed
+ * answers.
  */
 import { join } from 'node:path';
 import { after, parseAddress, type Clock, type Log } from '@engram/kernel';
-import { backgroundClock, sleep } from '@engram/kernel/node';
-import type { LogFileSystem } from '@engram/replication';
-import { readText, writeDurably } from '../storage/durable-file.js';
+import { backgroundClock } from '@engram/kernel/node';
+import type { Member } from '../core/index.js';
+import { machineFiles, type TextFiles } from './text-files.js';
 
 const FORMAT_VERSION = 1;
 /** Maximum number of addresses in the file. A few that answer lead to all others. */
@@ -20,8 +20,8 @@ const writeAfterMs = 1_000;
  */
 export class KnownPeersFile {
   readonly #path: string;
-  readonly #log: Log;
-  readonly #files: LogFileSystem | undefined;
+  readonly #log: Pick<Log, 'warn'>;
+  readonly #files: TextFiles;
   readonly #clock: Clock;
   #written = '';
   #wanted = '';
@@ -31,11 +31,11 @@ export class KnownPeersFile {
   /** @param ports The file system that holds the file, and the clock. @default the machine's */
   constructor(
     dataDirectory: string,
-    log: Log,
+    log: Pick<Log, 'warn'>,
     {
-      files,
+      files = machineFiles,
       clock = backgroundClock,
-    }: { readonly files?: LogFileSystem | undefined; readonly clock?: Clock | undefined } = {},
+    }: { readonly files?: TextFiles | undefined; readonly clock?: Clock | undefined } = {},
   ) {
     this.#path = join(dataDirectory, 'swim-peers.json');
     this.#log = log;
@@ -46,7 +46,7 @@ export class KnownPeersFile {
   /** Returns at most 32 addresses. Empty if there is no file or no usable address. */
   async read(): Promise<readonly string[]> {
     try {
-      const text = await readText(this.#path, this.#files);
+      const text = await this.#files.read(this.#path);
       if (text === undefined) return [];
       const peers = peersIn(text);
       this.#written = this.#wanted = text;
@@ -71,6 +71,12 @@ export class KnownPeersFile {
     if (this.#wanted !== this.#written) this.#cancelTimer ??= after(this.#clock, writeAfterMs, () => void this.flush());
   }
 
+  /** Members that are gone come last. They are saved as well: when the whole cluster is stopped, every node leaves. */
+  saveMembers(others: readonly Pick<Member, 'address' | 'state'>[]): void {
+    const isGone = ({ state }: Pick<Member, 'state'>): number => Number(state === 'dead' || state === 'left');
+    this.save([...new Set(others.toSorted((a, b) => isGone(a) - isGone(b)).map(({ address }) => address))]);
+  }
+
   /** Writes pending changes at once. Never rejects. */
   flush(): Promise<void> {
     this.#cancelTimer?.();
@@ -83,7 +89,7 @@ export class KnownPeersFile {
     const text = this.#wanted;
     if (text === this.#written) return;
     try {
-      await writeDurably(this.#path, text, this.#files);
+      await this.#files.write(this.#path, text);
       this.#written = text;
     } catch (error) {
       this.#log.warn(
@@ -101,32 +107,4 @@ function peersIn(text: string): readonly string[] {
   return peers
     .filter((peer): peer is string => typeof peer === 'string' && parseAddress(peer) !== undefined)
     .slice(0, peersMax);
-}
-
-/**
- * Yields the addresses from discovery together with the known ones. If discovery has returned nothing after `waitMs`,
- * the known addresses are yielded alone, so that a source that hangs does not delay the contact to known peers.
- */
-export async function* withKnownPeers(
-  known: readonly string[],
-  found: AsyncIterable<readonly string[]> | undefined,
-  waitMs: number,
-  clock: Clock = backgroundClock,
-): AsyncGenerator<readonly string[]> {
-  if (!found) {
-    yield known;
-    return;
-  }
-  const sets = found[Symbol.asyncIterator]();
-  try {
-    let next = sets.next();
-    const isEarly = await Promise.race([next.then(() => true), sleep(clock, waitMs).then(() => false)]);
-    if (!isEarly) yield known;
-    for (let set = await next; !set.done; set = await next) {
-      yield [...new Set([...set.value, ...known])];
-      next = sets.next();
-    }
-  } finally {
-    await sets.return?.();
-  }
 }

@@ -1,0 +1,108 @@
+import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { createServer, type AddressInfo, type Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { ManualClock } from '@engram/kernel';
+import { expect, onTestFinished, test } from 'vitest';
+import { createSwim, type CreateSwimOptions, type SwimHandle } from '../index.js';
+
+/** No timeout ends within a test. */
+const patient = { resolveTimeoutMs: 600_000, protocol: { streamTimeoutMs: 600_000 } };
+const never = () => new Promise<never>(() => undefined);
+const failing = (code: string) => () => Promise.reject(Object.assign(new Error(code), { code }));
+const namesOf = (node: SwimHandle) => node.members.reachable.map(({ name }) => name).sort();
+
+async function start(name: string, options: Partial<CreateSwimOptions> = {}): Promise<SwimHandle> {
+  const node = await createSwim({ cluster: 'test', name, bind: '127.0.0.1:0', ...patient, ...options });
+  onTestFinished(() => node.close());
+  return node;
+}
+
+async function joined(name: string, options?: Partial<CreateSwimOptions>): Promise<SwimHandle> {
+  const node = await start(name, options);
+  await node.join();
+  return node;
+}
+
+async function silentSeed() {
+  const server = createServer().listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, called: once(server, 'connection') };
+}
+
+test('a join waits neither for a silent seed nor for a lookup that hangs', async () => {
+  const [a, silent] = [await joined('a'), await silentSeed()];
+  const b = await start('b', { seeds: [silent.address, 'slow.test', a.address], lookup: never });
+  const { contacted, failed } = await b.join();
+  expect([contacted, failed.map(({ seed, reason }) => `${seed}: ${reason}`).sort()]).toEqual([
+    [a.address],
+    [`${silent.address}: no response yet`, 'slow.test: no response yet'],
+  ]);
+});
+
+test('the join of a cluster node waits for every seed', async () => {
+  const [a, silent, clock] = [await joined('a'), await silentSeed(), new ManualClock()];
+  const b = await start('b', { seeds: [silent.address, a.address], isClusterNode: true, clock });
+  const joining = b.join();
+  const [socket] = (await silent.called) as [Socket];
+  await expect.poll(() => namesOf(b).length === 2 && b.metrics().streams.open, { timeout: 15_000 }).toBe(1);
+  clock.advance(400);
+  socket.destroy();
+  expect((await joining).failed).toEqual([{ seed: silent.address, reason: expect.not.stringContaining('yet') }]);
+});
+
+test.each([
+  ['a name without a record', { seeds: ['api.test'], lookup: failing('ENOTFOUND') }],
+  ['a name without an address', { seeds: ['api.test'], lookup: async () => [] }],
+  ['a function that finds no record', { seeds: failing('ENOTFOUND') }],
+])('a first node starts with %s, and reports it', async (_what, options) => {
+  expect(await (await start('a', options)).join()).toMatchObject({ contacted: [], failed: { length: 1 } });
+});
+
+test('a function that fails otherwise fails the join', async () => {
+  await expect(joined('a', { seeds: failing('EACCES') })).rejects.toMatchObject({ code: 'unavailable' });
+});
+
+test('a node takes in others while its own lookup runs', async () => {
+  const a = await start('a', { seeds: never });
+  a.join().catch(() => undefined);
+  expect(namesOf(await joined('b', { seeds: [a.address] }))).toEqual(['a', 'b']);
+});
+
+test('a lookup that ends after a leave does not bring the node back', async () => {
+  const a = await joined('a');
+  const b: SwimHandle = await start('b', { seeds: () => b.leave().then(() => [a.address]) });
+  await expect(b.join()).rejects.toMatchObject({ code: 'shutting_down' });
+  expect([b.self.state, namesOf(a)]).toEqual(['left', ['a']]);
+});
+
+test('join takes a list of seeds, also twice at the same time', async () => {
+  const [a, b, c] = [await joined('a'), await joined('b'), await start('c')];
+  const joins = await Promise.all([c.join([a.address]), c.join([b.address])]);
+  expect(joins.map(({ contacted }) => contacted)).toEqual([[a.address], [b.address]]);
+  expect(namesOf(c)).toEqual(['a', 'b', 'c']);
+});
+
+test.each([
+  [['a b'], 'seeds[0] must be'],
+  [[7], 'seeds[0] must be'],
+  ['127.0.0.1:1', 'write join(["127.0.0.1:1"])'],
+])('join(%j) is refused', async (seeds, message) => {
+  await expect((await start('a')).join(seeds as string[])).rejects.toThrow(message);
+});
+
+test('a node with a data directory finds its peers without seeds, and starts alone if they are gone', async () => {
+  const dataDirectory = await mkdtemp(join(tmpdir(), 'engram-swim-'));
+  onTestFinished(() => rm(dataDirectory, { recursive: true }));
+  const a = await joined('a');
+  await (await joined('b', { dataDirectory, seeds: [a.address] })).close();
+
+  const b = await joined('b', { dataDirectory });
+  await expect.poll(() => namesOf(b), { timeout: 15_000 }).toEqual(['a', 'b']);
+
+  await a.leave();
+  await b.close();
+  expect(await (await start('b', { dataDirectory })).join()).toEqual({ contacted: [], failed: [] });
+});
