@@ -1,4 +1,5 @@
 import { readWhole } from '../text/analysis.js';
+import { unescaped } from '../text/json-escapes.js';
 import { smallTalk } from './small-talk.js';
 
 /** Letters only, so that numbers, dates and code are no topics. Not Chinese or Japanese, where a run of letters is a clause. */
@@ -20,7 +21,7 @@ const [joined, apart] = ['+'.charCodeAt(0), ' '.charCodeAt(0)];
  * @returns for each word that was taken, `+` if only a space or a hyphen is between it and the one before
  */
 export function offerWords(content: string, take: (word: string) => boolean): string {
-  const text = content.slice(0, charactersMax);
+  const text = unescaped(content.slice(0, charactersMax));
   const joints: number[] = [];
   let end = -2;
   written.lastIndex = 0;

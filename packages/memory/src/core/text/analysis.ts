@@ -2,6 +2,7 @@ import type { Vocabulary } from '../postings/vocabulary.js';
 import { atOnce, type Steps } from '../steps.js';
 import { connectors } from './compounds.js';
 import { folded } from './folding.js';
+import { mayHaveEscapes, unescape, unescaped } from './json-escapes.js';
 import { KnownWords } from './known-words.js';
 import { plainWord, Tokens } from './tokens.js';
 import { takeSyllablePairs } from './unspaced.js';
@@ -49,15 +50,17 @@ export function analyse(text: string): Analysis {
  * Like `analyse`, but passes each word, stop words included, to `visit` in reading order instead of building a list.
  * Returns whether the text ends in a question mark.
  */
-export function readText(text: string, visit: VisitWord): boolean {
+export function readText(written: string, visit: VisitWord): boolean {
+  const text = unescaped(written);
   const reading = new Reading(visit);
   reading.read(text, 0, text.length);
   takeSyllablePairs(text, (term, parts) => reading.take(words.readTerm(term), parts));
-  return endsInQuestion(text);
+  return endsInQuestion(written);
 }
 
 /** Reads the same words as `readText`. Its result is that of `searchableCharacters`. */
-export function* readInSteps(text: string, visit: VisitWord): Steps<number> {
+export function* readInSteps(written: string, visit: VisitWord): Steps<number> {
+  const { text, writtenAt } = yield* unescape(written);
   const reading = new Reading(visit);
   const searchable = yield* reading.inSteps(text);
   const pairs: (readonly [term: string, parts: number | undefined])[] = [];
@@ -66,7 +69,7 @@ export function* readInSteps(text: string, visit: VisitWord): Steps<number> {
     if (place % stepLength === 0) yield;
     reading.take(words.readTerm(term), parts);
   }
-  return searchable;
+  return writtenAt(searchable);
 }
 
 /** A shorter text is within `analysisLimits`: folding can turn one character into several words, but not into sixteen. */
@@ -77,8 +80,9 @@ export function searchableCharacters(text: string): number {
   return text.length < cutTextCharactersMin ? text.length : atOnce(searchableInSteps(text));
 }
 
-export function searchableInSteps(text: string): Steps<number> {
-  return new Reading(() => {}).inSteps(text);
+export function* searchableInSteps(written: string): Steps<number> {
+  const { text, writtenAt } = yield* unescape(written);
+  return writtenAt(yield* new Reading(() => {}).inSteps(text));
 }
 
 /** Receives the words of a text in no particular order, most of them as numbers. */
@@ -90,7 +94,7 @@ export interface WordCounter {
 
 /** Reads the same words as `readText`, several times as fast if most were read before. */
 export function countWords(text: string, vocabulary: Vocabulary, counter: WordCounter): boolean {
-  if (!known.find(text, vocabulary.edition)) return readText(text, counter.add);
+  if (mayHaveEscapes(text) || !known.find(text, vocabulary.edition)) return readText(text, counter.add);
   // No vocabulary has this edition, so each word is looked up.
   if (!vocabulary.hasAll(known.terms, known.termsEnd)) known.find(text, -1);
   counter.addKnown(known);

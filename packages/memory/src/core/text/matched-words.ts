@@ -4,6 +4,7 @@
  */
 import { atOnce, type Steps } from '../steps.js';
 import { analyse, cutTextCharactersMin, readInSteps, searchableInSteps } from './analysis.js';
+import { unescape } from './json-escapes.js';
 
 /** A part of a text that matched a cue. */
 export interface MatchedWord {
@@ -70,13 +71,17 @@ export function* matchedWordsInSteps(...[{ content, tags }, terms]: Parameters<t
   const termsIn = termsAmong(wanted, known);
   const words: MatchedWord[] = [];
   const searchable = content.length < cutTextCharactersMin ? content.length : yield* searchableInSteps(content);
-  for (const { 0: piece, 1: run, index } of content.slice(0, searchable).matchAll(patternsOnce().piece)) {
+  const { text, writtenAt } = yield* unescape(content.slice(0, searchable));
+  for (const { 0: piece, 1: run, index } of text.matchAll(patternsOnce().piece)) {
     yield;
     if (piece.length > compoundCharactersMax) known.set(piece, yield* termsOfLongPiece(piece, wanted));
     if (termsIn(piece).length === 0) continue;
     const spans = run === undefined ? inCompound(piece, termsIn) : yield* inRun(piece, termsIn);
     for (const [start, end] of merged(spans).slice(0, wordsMax - words.length))
-      words.push({ text: piece.slice(start, end), start: index + start });
+      words.push({
+        text: content.slice(writtenAt(index + start), writtenAt(index + end)),
+        start: writtenAt(index + start),
+      });
     if (words.length === wordsMax) break;
   }
   return { words, tags: tags.filter((tag) => termsIn(tag).length > 0) };
