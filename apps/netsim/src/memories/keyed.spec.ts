@@ -1,6 +1,6 @@
 import { ClusterDriver } from '@engram/cluster/node';
 import { patched } from '@engram/cluster/testing';
-import { slotOfKey } from '@engram/memory/internal/node';
+import { nextVersion, slotOfKey, versionZero } from '@engram/memory/internal/node';
 import { expect, onTestFinished, test } from 'vitest';
 import { answer, formed } from './asking.js';
 
@@ -12,7 +12,7 @@ const put =
 const texts = async (memory) =>
   (await memory.list(space, { limit: 9, consistency: 'any' })).memories.map(({ content }) => content).sort();
 
-test('keys need format 5 and a majority, and a diverged put is hidden, and loses against later writes', async () => {
+test('keys need format 5 and a majority, and a diverged put or import is hidden, and loses against later writes', async () => {
   const { cluster, primary, follower } = await formed();
   const ask = (machine, request) => answer(cluster, machine, request);
   await ask(primary, (memory) => memory.setSpacePolicy(space, { partitionPolicy: 'available', ack: 'local' }));
@@ -23,18 +23,23 @@ test('keys need format 5 and a majority, and a diverged put is hidden, and loses
   const failing = ['city', 'city', 'plan'].map((key) =>
     primary.process.request(3_000, put(key, 'diverged')).catch(({ details }) => details.indeterminate === true),
   );
+  const slot = slotOfKey('diet');
+  const id = [1n, 2n, 3n].reduce((latest, stamp) => nextVersion(slot, latest, 99, stamp), undefined);
+  const exported = { space, id, content: 'imported', tags: [], metadata: { 'engram.key': 'diet' } };
+  const importing = (memory) => memory.store(exported, { ifVersion: versionZero(slot) });
+  failing.push(primary.process.request(3_000, importing).catch(({ details }) => details.indeterminate));
   await cluster.run(100, () => false);
   expect(await ask(primary, texts)).toEqual(['old city', 'old plan']);
   expect((await ask(primary, (memory) => memory.get(space, slotOfKey('city')))).content).toBe('old city');
-  expect(await cluster.settle(Promise.all(failing))).toEqual([true, false, true]);
+  expect(await cluster.settle(Promise.all(failing))).toEqual([true, false, true, true]);
   await expect(ask(primary, put('other', 'alone'))).rejects.toMatchObject({ code: 'unavailable' });
 
-  await ask(follower, put('city', 'new city'));
+  for (const key of ['city', 'diet']) await ask(follower, put(key, `new ${key}`));
   await ask(follower, (memory) => memory.forget(space, slotOfKey('plan')));
   cluster.world.network.heal();
   await cluster.run(3_000, () => false);
   expect(await cluster.run(30_000, () => cluster.isSettled)).toBe(true);
-  for (const machine of cluster.machines) expect(await ask(machine, texts)).toEqual(['new city']);
+  for (const machine of cluster.machines) expect(await ask(machine, texts)).toEqual(['new city', 'new diet']);
 
   onTestFinished(patched(ClusterDriver.prototype, 'mayWrite', () => (format) => format < 5));
   await expect(ask(follower, put('city', 'early'))).rejects.toMatchObject({

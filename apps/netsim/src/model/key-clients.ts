@@ -1,5 +1,6 @@
-/** The moves of clients that put, get and forget a few keys. */
-import type { Consistency, Outcome, Shown, Written, WriteTerms } from './api.js';
+/** The moves of clients that put, correct, import, get and forget a few keys. */
+import { nextVersion, slotOfKey } from '@engram/memory/internal/node';
+import type { Consistency, Draft, Outcome, Shown, Written, WriteTerms } from './api.js';
 import type { ClientsOptions } from './clients.js';
 import type { Drafts } from './drafts.js';
 import type { KeyWrite } from './journal.js';
@@ -11,6 +12,7 @@ export class KeyClients {
   readonly #options: ClientsOptions;
   readonly #drafts: Drafts;
   #requests = 0;
+  #conditionalPuts = 0;
 
   constructor(options: ClientsOptions, drafts: Drafts) {
     this.#options = options;
@@ -52,9 +54,10 @@ export class KeyClients {
     const terms = { ...level, ...(random.chance(0.6) && { idempotencyKey: `put-${++this.#requests}` }) };
     const call: KeyWrite = journal.begin([draft ? 'put' : 'forget-key'], node, what);
     journal.of(space).keyWrites.push(call);
+    const put = draft && this.#spell(key, draft, expected);
     const send = (to: string): Promise<Outcome<Written>> =>
-      draft
-        ? target.api(to).store(space, draft, { ...terms, ifVersion: expected && expected.id })
+      put
+        ? target.api(to).store(space, put.draft, { ...terms, ifVersion: put.ifVersion })
         : target.api(to).forgetKey(space, key, terms);
     let sent = await send(node);
     for (let tries = 1; terms.idempotencyKey && sent.outcome === 'unknown' && tries < triesMax; tries++) {
@@ -64,6 +67,21 @@ export class KeyClients {
     }
     if (sent.outcome === 'ok') call.reached = sent.result.reached;
     journal.end(call, sent);
+  }
+
+  /** Corrections and imports are conditional puts too, so the three forms take turns. */
+  #spell(key: string, draft: Draft, expected: KeyWrite['expected']): { readonly draft: Draft } & WriteTerms {
+    if (expected === undefined) return { draft };
+    const number = ++this.#conditionalPuts;
+    const ifVersion = expected && expected.id;
+    // The source of an import has counted its own epochs, and has its own clock.
+    if (number % 3 === 0)
+      return { draft: { ...draft, id: nextVersion(slotOfKey(key), undefined, 99, BigInt(number)) }, ifVersion };
+    if (number % 3 === 1 || ifVersion === null) return { draft, ifVersion };
+    const { 'engram.key': _, ...metadata } = draft.metadata;
+    // With an id, a node repeats the request by itself.
+    const id = number % 2 === 0 && { id: `correction-${number}` };
+    return { draft: { ...draft, ...id, metadata: { ...metadata, 'engram.supersedes': ifVersion } } };
   }
 
   async #get(
