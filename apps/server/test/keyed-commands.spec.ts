@@ -103,3 +103,16 @@ test('a bad line with a key fails alone', async () => {
   expect(await importing(file)).toEqual({ ...nothing, stored: 1, failed: bad.length });
   expect(await values()).toEqual({ own: 'stays', good: 'text' });
 });
+
+test('the commands put, correct and show a key, and do not call a replaced version forgotten', async () => {
+  const { engram, memory, values } = begin();
+  expect((await engram(['store', 'Porto', '--key', 'ada/city'])).out).toContain('under the key ada/city');
+  const first = await memory.getByKey('ada/city');
+  await engram(['store', 'Graz', '--supersedes', first.id]);
+  const { id } = await memory.getByKey('ada/city');
+  for (const argv of [['list'], ['recall', 'Graz'], ['history', id]])
+    expect((await engram(argv)).out).toContain('ada/city');
+  expect(await engram(['forget', first.id])).toMatchObject({ code: 1, out: '', err: expect.stringContaining(id) });
+  expect((await engram(['store', 'Rome', '--supersedes', id, '--id', 'rome'])).code).toBe(2);
+  expect(await values()).toEqual({ 'ada/city': 'Graz' });
+});

@@ -6,11 +6,12 @@ import { Moment, Problem, sentence } from './common.js';
 import { memory as node } from './node.js';
 import { useLoaded } from './state.js';
 
-/** The author and the source, as the writer gave them. A source is never a link: nobody has checked it. */
+/** The key, the author and the source, as the writer gave them. A source is never a link: nobody has checked it. */
 export function Origin({ memory: { metadata = {} } }: { readonly memory: Memory }) {
-  const { [metadataKeys.writtenBy]: author, [metadataKeys.source]: source } = metadata;
+  const { [metadataKeys.key]: key, [metadataKeys.writtenBy]: author, [metadataKeys.source]: source } = metadata;
   return (
     <>
+      {typeof key === 'string' && <span class="memory-key">key {key}</span>}
       {typeof author === 'string' && <span class="origin">by {author}</span>}
       {typeof source === 'string' && <span class="origin">from {source}</span>}
     </>

@@ -1,5 +1,5 @@
 /** A memory never changes, so pinning or unpinning it stores a version with the same text. */
-import type { Memory } from '@engram/client';
+import { EngramError, type Memory } from '@engram/client';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { expiryOf } from '@engram/memory/core';
 import { earlierVersionsOf, inheritedMetadata } from '../src/corrections.js';
@@ -27,7 +27,8 @@ export async function togglePin({ id, space, content, tags, whenMs, metadata = {
     metadata: { ...inheritedMetadata(metadata), ...Object.fromEntries(kept), [metadataKeys.supersedes]: id },
   });
   // It would outlive the new version, and come back.
-  if (wasPinned && (expires || policy.ttl !== undefined)) await node.forget(id, { space });
+  if (wasPinned && !(metadataKeys.key in metadata) && (expires || policy.ttl !== undefined))
+    await node.forget(id, { space });
 }
 
 /** Whether its own time of expiry has passed, so that only a pin keeps it. */
@@ -44,5 +45,9 @@ export async function forgetWithTwins({ id, space, content, metadata }: Memory):
     if (version.content !== content) break;
     going.unshift(earlier);
   }
-  for (const each of going) await node.forget(each, { space });
+  for (const each of going)
+    if (!(await node.forget(each, { space })) && metadata?.[metadataKeys.key])
+      throw new EngramError('version_conflict', 'Its key has changed meanwhile, and was not forgotten.', {
+        hint: 'Load the page again to see its value.',
+      });
 }

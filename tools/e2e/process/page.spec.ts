@@ -383,3 +383,39 @@ inBrowser('every control works through engram page', { meta: { skipReason: missi
   await click(/Next spaces/, /^space-200/, /Previous spaces/, /^space-100/);
   await page.close();
 });
+
+inBrowser(
+  'a memory shows its key, is corrected and pinned under it, and a value that was put meanwhile stays',
+  { meta: { skipReason: missingBrowser } },
+  async () => {
+    const put = (user: string, content: string) => store(open, { key: `<${user}>/city`, content, metadata: { user } });
+    const get = async (user: string) => (await fetch(`${open.url}/api/v1/keyed-memory?key=<${user}>/city`)).json();
+    for (const user of ['u1', 'u2']) await put(user, 'Lisbon');
+    const page = await visit(open);
+    const hitOf = (user: string) => page.locator('.hits > li', { hasText: `key <${user}>/city` });
+    const button = (user: string, name: string) => hitOf(user).getByRole('button', { name, exact: true });
+    async function correct(user: string) {
+      await button(user, 'Correct').click();
+      await hitOf(user).getByRole('textbox').fill('Graz');
+      await button(user, 'Store the correction').click();
+    }
+    await correct('u1');
+    await hitOf('u1').locator('.content', { hasText: 'Graz' }).waitFor();
+    await button('u1', 'Pin').click();
+    await button('u1', 'Unpin').waitFor();
+    expect(await get('u1')).toMatchObject({ content: 'Graz', tags: ['pinned'], metadata: { user: 'u1' } });
+    for (const name of ['Forget', 'Forget it']) await button('u1', name).click();
+    await hitOf('u1').waitFor({ state: 'detached' });
+
+    // The page goes on showing what it has loaded.
+    await page.route('**/api/v1/recall*', () => {});
+    await put('u2', 'Turin');
+    await correct('u2');
+    await hitOf('u2').getByText('The key has the version').waitFor();
+    for (const name of ['Forget', 'Forget it']) await button('u2', name).click();
+    await hitOf('u2').getByText('was not forgotten').waitFor();
+    expect(await get('u2')).toMatchObject({ content: 'Turin' });
+    expect(complaints.splice(0)).toEqual([expect.stringContaining('409'), expect.stringContaining('404')]);
+    await page.close();
+  },
+);

@@ -48,6 +48,18 @@ const refuse =
       .writeHead(status)
       .end(JSON.stringify({ error: { code, message: `${code}!`, hint: 'wait', retryable: true, ...extra } }));
 
+test('progress is shown while the first chunk is under way', async () => {
+  let cli;
+  const slowly: Answer = async (lines, response) => {
+    cli.advance(5_000);
+    while (cli.printed.err === '') await new Promise((resolve) => setTimeout(resolve, 50));
+    storeAll(lines, response);
+  };
+  const stdin = drafts(...Array.from({ length: 20 }, (_, at) => `note ${at}`));
+  const { err } = await importInto([storeAll, slowly], stdin, { onStart: (given) => (cli = given) });
+  expect(err).toMatch(/^importing: .*, 20 lines: 16 stored/);
+});
+
 test('a request to an overloaded node is retried after the delay that it names, or after a growing one', async () => {
   let pauses: readonly number[] = [];
   const answers = [

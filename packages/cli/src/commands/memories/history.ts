@@ -29,8 +29,11 @@ async function history(cli: Cli, client: ApiClient, id: string, { space, json }:
 
 function describeVersion({ id, stored_at, content, metadata = {} }: Wire<'Memory'>): string {
   const { writtenBy, source, supersedes } = metadataKeys;
-  const facts = Object.entries({ [writtenBy]: 'by', [source]: 'from', [supersedes]: 'supersedes' }).flatMap(
-    ([key, label]) => (typeof metadata[key] === 'string' ? [`${label} ${oneLine(metadata[key], 80)}`] : []),
-  );
+  const facts = Object.entries({
+    [metadataKeys.key]: 'key',
+    [writtenBy]: 'by',
+    [source]: 'from',
+    [supersedes]: 'supersedes',
+  }).flatMap(([key, label]) => (typeof metadata[key] === 'string' ? [`${label} ${oneLine(metadata[key], 80)}`] : []));
   return `${[id, stored_at, ...facts].join('  ')}\n  ${oneLine(content, 200)}`;
 }

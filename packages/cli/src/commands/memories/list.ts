@@ -3,6 +3,7 @@ import type { ApiClient, ListPage } from '../connection/api-client.js';
 import { exitCodes, jsonText, print, type Cli } from '../cli.js';
 import { metadataFields, withFilterOptions, type FilterOptions } from './filters.js';
 import { readCount, withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
+import { shownKey } from './shown-key.js';
 import { oneLine } from '../output/tables.js';
 
 interface ListOptions extends RemoteOptions, FilterOptions {
@@ -45,11 +46,17 @@ export async function list(cli: Cli, client: ApiClient, options: ListOptions): P
 async function printPage(cli: Cli, { memories, next }: ListPage): Promise<void> {
   if (memories.length === 0)
     return print(cli.stdout, next === undefined ? 'no memories' : `none so far; more: --cursor ${next}`);
-  const rows = memories.map(({ id, when, tags, content, superseded }) => ({
+  const hasKeys = memories.some(shownKey);
+  const rows = memories.map(({ id, when, tags, content, superseded, ...memory }) => ({
     text: superseded === true ? `(superseded) ${content}` : content,
-    cells: [oneLine(tags.join(', '), 30), when.slice(0, 16).replace('T', ' '), id],
+    cells: [
+      ...(hasKeys ? [shownKey(memory)] : []),
+      oneLine(tags.join(', '), 30),
+      when.slice(0, 16).replace('T', ' '),
+      id,
+    ],
   }));
   const { fittedTable } = await import('../output/fitted-table.js');
-  print(cli.stdout, fittedTable(cli, ['content', 'tags', 'when', 'id'], rows));
+  print(cli.stdout, fittedTable(cli, ['content', ...(hasKeys ? ['key'] : []), 'tags', 'when', 'id'], rows));
   if (next !== undefined) print(cli.stdout, `more: --cursor ${next}`);
 }

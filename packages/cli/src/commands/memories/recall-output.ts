@@ -2,6 +2,7 @@
 import type { Wire } from '@engram/api/http/types';
 import type { Cli } from '../cli.js';
 import { excerpt } from './excerpt.js';
+import { shownKey } from './shown-key.js';
 import { fittedTable, windowColumns } from '../output/fitted-table.js';
 import { readableDuration } from '../output/tables.js';
 
@@ -14,6 +15,7 @@ const topicColumnsMax = 200;
 export function renderAnswer(cli: Cli, { memories, confidence, took_ms }: Answer, explain: boolean): string {
   if (memories.length === 0) return 'no memories found';
   const columns = Object.entries<(hit: Hit) => string>({
+    ...(memories.some(shownKey) && { key: shownKey }),
     // A node of an earlier release says nothing about matches.
     ...(memories.some((hit) => matchesOf(hit) !== '') && { matched: matchesOf }),
     score: (hit) => hit.score.toFixed(3),

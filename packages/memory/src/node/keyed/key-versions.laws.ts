@@ -100,6 +100,9 @@ test('keys outlast a restart from a segment, and a full store still replaces the
   await expect(memories.put('k1', 'text', { ifVersion: null })).rejects.toMatchObject({ code: 'version_conflict' });
   await memories.put('k0', 'again', { ifVersion: null });
   await memories.put('k1', 'changed', { ifVersion: memories.getByKey('k1').id });
+  const correction = { metadata: { 'engram.supersedes': memories.getByKey('k1').id } };
+  expect(await memories.remember('changed', correction)).toEqual(memories.getByKey('k1'));
+  await expect(memories.remember('late', correction)).rejects.toMatchObject({ code: 'version_conflict' });
   memories = await memories.close().then(open);
   expect(['k0', 'k1', 'k2'].map((key) => memories.getByKey(key).content)).toEqual(['again', 'changed', 'value 602']);
   expect(memories.list({ limit: 1_000 }).memories).toHaveLength(600);

@@ -1,0 +1,9 @@
+import { metadataKeys } from '@engram/memory/choices';
+import type { Wire } from '@engram/api/http/types';
+import { oneLine } from '../output/tables.js';
+
+/** The key of a memory as a cell of a table. Empty if it has none. */
+export function shownKey({ metadata }: Pick<Wire<'Memory'>, 'metadata'>): string {
+  const key = metadata?.[metadataKeys.key];
+  return typeof key === 'string' ? oneLine(key, 200) : '';
+}
