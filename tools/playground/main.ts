@@ -5,11 +5,11 @@
  */
 import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { EngramClient } from '@engram/client';
 import { Control } from './control.js';
 import { PlayNode } from './play-node.js';
+import { followStartUp } from './start-up.js';
 import { Writer } from './writer.js';
 
 const usage = 'usage: npm run cluster -- [--nodes N] [--port P] [--data-dir D]';
@@ -30,6 +30,9 @@ const env = {
   ENGRAM_CLUSTER_DISCOVERY_STATIC_SEEDS: numbers.map((at) => `127.0.0.1:${portsOf(at).swim}`).join(','),
   ENGRAM_LOG_FORMAT: 'json',
 };
+/** The last lines of the nodes' logs during the start. They are shown only if it fails. */
+let heldBack: string[] | undefined = [];
+console.log(`Starting ${count === 1 ? 'one node' : `${count} nodes`} …`);
 const nodes = numbers.map((at) => {
   const name = `node-${at + 1}`;
   const onOutput = (text: string): void => tell(name, text);
@@ -46,35 +49,14 @@ setInterval(() => void (process.ppid !== parent && stop()), 500).unref();
 
 try {
   await control.listen();
-  await formed();
+  await followStartUp(nodes, (name, words) => console.log(`${name}  ${words}`));
+  heldBack = undefined;
   if (!isStopping) greet();
 } catch (error) {
-  console.error((error as Error).message);
-  process.exitCode = 1;
+  if (!isStopping) {
+console.error([...(heldBack ?? []), (error as Error).message].join('\n'));
+  process.exitCode = 1;}
   await stop();
-}
-
-/** Resolves when each node has replicas. */
-async function formed(): Promise<void> {
-  const deadline = Date.now() + 120_000;
-  while (!isStopping) {
-    if (nodes.some(({ state }) => state === 'stopped')) throw new Error('A node has stopped; see what it says above.');
-    const have = await Promise.all(urls.map(replicasOn));
-    if (have.every((replicas) => replicas > 0)) return;
-    if (Date.now() > deadline)
-      throw new Error('The nodes have not formed a cluster within two minutes; see what they say above.');
-    await pause(250);
-  }
-}
-
-async function replicasOn(url: string): Promise<number> {
-  try {
-    const answer = await fetch(`${url}/api/v1/cluster/replication/status`, { signal: AbortSignal.timeout(2_000) });
-    const { leading, following } = (await answer.json()) as { readonly leading: number; readonly following: number };
-    return leading + following;
-  } catch {
-    return 0;
-  }
 }
 
 function greet(): void {
@@ -117,7 +99,8 @@ function tell(name: string, text: string): void {
     } catch {
       // The line is not from the log, so it is printed unchanged.
     }
-    console.log(`${name}  ${said}`);
+    if (heldBack === undefined) console.log(`${name}  ${said}`);
+    else if (heldBack.push(`${name}  ${said}`) > 500) heldBack.shift();
   }
 }
 

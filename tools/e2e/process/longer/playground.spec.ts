@@ -41,6 +41,7 @@ beforeAll(async () => {
     });
     playground.once('exit', () => fail(new Error(`the playground has ended:\n${output}`)));
   });
+  expect(output.slice(0, output.indexOf(address)).split('\n').length).toBeLessThan(15);
   browser = await startBrowser();
   page = await browser.newPage({ viewport: { width: 1120, height: 800 } });
   page.setDefaultTimeout(120_000);
