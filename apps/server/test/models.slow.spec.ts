@@ -65,6 +65,15 @@ test('a folder that does not exist ends the start, however short the wait', asyn
   await expect(start(settings)).rejects.toThrow(/"minlm" is neither a known model/);
 });
 
+test('a model that the hub does not have ends the start, and a hub that fails does not', async () => {
+  let status = 401;
+  await hubThat((_, answer) => answer.writeHead(status).end());
+  const settings = { ENGRAM_MEMORY_EMBEDDER: 'acme/tiny' };
+  await expect(start(settings)).rejects.toThrow('acme/tiny cannot be used: it is neither an existing directory nor');
+  status = 500;
+  await (await start(settings)).close('done');
+});
+
 test('engram fetch-models says what it could not fetch, and where the files belong', async () => {
   await hubThat((_, answer) => answer.writeHead(404).end());
   const failed = await run(['fetch-models', '--data-dir', dataDirectory, '--reranker', 'ms-marco']);

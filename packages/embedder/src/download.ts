@@ -9,6 +9,11 @@ const attemptMsMax = 60 * 60_000;
 /** The largest known model has 449 MiB. */
 const bytesMax = 512 * 2 ** 20;
 const busyStatuses = [429, 502, 503, 504];
+/** Hugging Face answers 401 for a repository that does not exist. */
+const refusingStatuses = [401, 403, 404];
+
+/** The file is absent, private or too large. */
+export class DownloadRefused extends Error {}
 
 interface Route {
   fetch(url: string, init: { readonly signal: AbortSignal }): Promise<Response>;
@@ -26,6 +31,7 @@ export async function download(url: string, silenceMs = 30_000): Promise<Buffer>
       const outcome = await tryOnce(route, url, silenceMs);
       if (Buffer.isBuffer(outcome)) return outcome;
       const { status, headers } = outcome;
+      if (refusingStatuses.includes(status)) throw new DownloadRefused(`the response is ${status}`);
       const waitMs = retryAfterMs(headers.get('retry-after')) ?? attempt * 1_000;
       if (!busyStatuses.includes(status) || attempt === attemptsMax) throw new Error(`the response is ${status}`);
       if (waitMs > waitMsMax) throw new Error(`the response is ${status}: try again in ${Math.ceil(waitMs / 1_000)} s`);
@@ -69,11 +75,13 @@ async function tryOnce(route: Route, url: string, silenceMs: number): Promise<Bu
     const response = await route.fetch(url, { signal: ended.signal });
     if (!response.ok) return response;
     const chunks: Uint8Array[] = [];
+    const announced = Number(response.headers.get('content-length')) || 0;
     let bytes = 0;
     for await (const chunk of (response.body ?? []) as AsyncIterable<Uint8Array>) {
       silent.refresh();
       bytes += chunk.length;
-      if (bytes > bytesMax) throw new Error('it is larger than any known model');
+      if (Math.max(bytes, announced) > bytesMax)
+        throw new DownloadRefused(`it is larger than ${bytesMax / 2 ** 20} MiB`);
       chunks.push(chunk);
     }
     return Buffer.concat(chunks);

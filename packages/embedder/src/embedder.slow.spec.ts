@@ -145,6 +145,19 @@ test('multilingual finds an answer across languages, with vectors that fit no sp
   expect(model.dimension).toBe(392);
 }, 600_000);
 
+test('a model that is named by its repository agrees with its ONNX export, and has a length of its own', async (context) => {
+  if (embedder === undefined) return context.skip('the model minilm cannot be fetched');
+  const [exported, named] = await Promise.all(
+    ['minilm', 'sentence-transformers/all-MiniLM-L6-v2'].map(async (name) => {
+      const model = await openEmbedder({ model: name, cacheDirectory });
+      context.onTestFinished(() => model.close());
+      return (await model.embed(['The ferry to Bergen leaves at nine']))[0]!;
+    }),
+  );
+  expect(exported!.reduce((sum, x, i) => sum + x * named![i]!, 0)).toBeGreaterThan(0.97);
+  expect(named!.length).toBeGreaterThan(392);
+}, 600_000);
+
 test('a model that was changed on its way is not used', async () => {
   const server = createServer((_, answer) => answer.end('{}')).listen(0, '127.0.0.1');
   await new Promise((listening) => server.once('listening', listening));

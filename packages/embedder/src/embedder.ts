@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import type { Worker } from 'node:worker_threads';
 import { checkOptions, describeValue, EngramError, OptionsError } from '@engram/kernel';
 import { checkedTexts } from './check-texts.js';
+import { isHubModel, provideHubModel } from './hub-model.js';
 import { checkFolder, fileNames, isKnownModel, knownModels, provideModel, type SentenceModel } from './model-files.js';
 import { startWorker } from './start-worker.js';
 
@@ -9,7 +10,7 @@ import { startWorker } from './start-worker.js';
 export interface EmbedderOptions {
   /**
    * `minilm` (23 MB), `e5` (134 MB; trained with questions and answers, half as fast) or `multilingual` (480 MB), which are
-   * fetched at their first use, or a folder with a
+   * fetched at their first use, a BERT model on Hugging Face such as `intfloat/e5-base-v2`, or a folder with a
    * sentence model in the ONNX format: `tokenizer.json`, `tokenizer_config.json` and `onnx/model_quantized.onnx`. @default 'minilm'
    */
   readonly model?: string;
@@ -52,12 +53,30 @@ export async function openEmbedder(options: EmbedderOptions): Promise<Required<E
   const { model = 'minilm', cacheDirectory, hub } = options;
   if (typeof cacheDirectory !== 'string' || cacheDirectory === '')
     throw new OptionsError('cacheDirectory', 'must name a directory');
-  const folder = isKnownModel(model) ? join(cacheDirectory, model) : model;
-  if (isKnownModel(model)) await provideModel(knownModels[model], folder, hub);
-  else await checkFolder(folder, Object.keys(knownModels), fileNames);
-  const kind: SentenceModel = isKnownModel(model) ? knownModels[model] : { files: fileNames };
+  const [folder, kind] = await provide(model, cacheDirectory, hub);
   const { worker, ready } = await startWorker<{ readonly dimension: number }>('worker.mjs', folder, kind);
   return new Running(worker, ready.dimension);
+}
+
+async function provide(
+  model: string,
+  cache: string,
+  hub: string | undefined,
+): Promise<[folder: string, SentenceModel]> {
+  if (isKnownModel(model)) {
+    await provideModel(knownModels[model], join(cache, model), hub);
+    return [join(cache, model), knownModels[model]];
+  }
+  if (!isHubModel(model)) {
+    await checkFolder(model, Object.keys(knownModels), fileNames);
+    return [model, { files: fileNames }];
+  }
+  const known = Object.entries(knownModels).find(
+    ([, { repository }]) => repository.toLowerCase() === model.toLowerCase(),
+  );
+  if (known) return provide(known[0], cache, hub);
+  const folder = join(cache, model.replace('/', '--'));
+  return [folder, await provideHubModel(model, folder, hub)];
 }
 
 /** Undefined stands for a text that was skipped. */

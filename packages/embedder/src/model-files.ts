@@ -22,7 +22,7 @@ export const bertFileNames = {
   weights: 'model.safetensors',
 } as const;
 
-interface KnownModel {
+export interface KnownModel {
   readonly repository: string;
   /** A commit, so that the files never change. */
   readonly revision: string;
@@ -35,6 +35,10 @@ export interface SentenceModel {
   readonly files: Readonly<Record<string, string>>;
   /** What stood before each text when it was trained. */
   readonly prefixes?: { readonly text: string; readonly question: string };
+  /** `cls` takes the vector of the first token. @default 'mean' */
+  readonly pooling?: 'mean' | 'cls';
+  readonly lowerCases?: boolean;
+  readonly tokensMax?: number;
   /** How many zeros are appended to each vector. */
   readonly zeros?: number;
 }
@@ -82,7 +86,7 @@ export const knownModels = {
   },
 } as const satisfies Record<string, KnownModel & SentenceModel>;
 
-/** Whether a model is fetched by its name. Any other name is a folder. */
+/** Whether this is the short name of a built-in model. */
 export function isKnownModel(model: string): model is keyof typeof knownModels {
   return Object.hasOwn(knownModels, model);
 }
@@ -160,34 +164,44 @@ export async function provideModel(
   folder: string,
   hub: string | undefined,
 ): Promise<void> {
-  const base = (hub ?? (process.env['HF_ENDPOINT']?.trim() || 'https://huggingface.co')).replace(/\/+$/, '');
   const hint = `Set HTTPS_PROXY for a proxy or HF_ENDPOINT for a mirror, or copy its files to ${folder}: ${Object.keys(sha256).join(', ')}.`;
   for (const [path, hash] of Object.entries(sha256)) {
     const target = join(folder, path);
     if ((await hashOf(target).catch(() => undefined)) === hash) continue;
-    const url = `${base}/${repository}/resolve/${revision}/${path}`;
-    const bytes = await download(url).catch((error: Error) => {
-      throw notThere(url, hint, reasonOf(error), error);
-    });
-    await mkdir(dirname(target), { recursive: true });
-    // Another process may fetch the same file.
-    const written = `${target}.${randomUUID()}`;
-    try {
-      await writeFile(written, bytes);
-      if ((await hashOf(written)) !== hash) throw notThere(url, hint, 'its checksum does not match');
-      await replaceFile(written, target);
-    } finally {
-      await removePath(written, { force: true });
-    }
+    const url = `${hubUrl(hub)}/${repository}/resolve/${revision}/${path}`;
+    await download(url)
+      .then((bytes) => saveFile(target, bytes, hash))
+      .catch((error: Error) => {
+        throw notThere(url, hint, reasonOf(error), error);
+      });
+  }
+}
+
+export function hubUrl(hub: string | undefined): string {
+  return (hub ?? (process.env['HF_ENDPOINT']?.trim() || 'https://huggingface.co')).replace(/\/+$/, '');
+}
+
+/** Replaces a file in one step, because another process may fetch the same one. Resolves with its hash. */
+export async function saveFile(target: string, bytes: Uint8Array, expectedHash?: string): Promise<string> {
+  await mkdir(dirname(target), { recursive: true });
+  const written = `${target}.${randomUUID()}`;
+  try {
+    await writeFile(written, bytes);
+    const hash = await hashOf(written);
+    if (hash !== (expectedHash ?? hash)) throw new Error('its checksum does not match');
+    await replaceFile(written, target);
+    return hash;
+  } finally {
+    await removePath(written, { force: true });
   }
 }
 
 /** `fetch` only says that it failed. The reason is its innermost cause. */
-function reasonOf({ message, cause, code }: NodeJS.ErrnoException): string {
+export function reasonOf({ message, cause, code }: NodeJS.ErrnoException): string {
   return isError(cause) ? reasonOf(cause) : message || String(code);
 }
 
-function notThere(url: string, hint: string, why: string, cause?: unknown): EngramError {
+export function notThere(url: string, hint: string, why: string, cause?: unknown): EngramError {
   return new EngramError('unavailable', `the model cannot be fetched from ${url}: ${why}`, { hint, cause });
 }
 

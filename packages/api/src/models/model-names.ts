@@ -14,12 +14,17 @@ export const knownModels: Readonly<Record<ModelRole, readonly string[]>> = {
   reranker: ['ms-marco', 'mxbai'],
 };
 
+/** Whether that package takes the name of an embedder for a repository on Hugging Face. */
+export function isHubModel(name: string): boolean {
+  return /^\w[\w.-]*\/\w[\w.-]*$/.test(name) && !existsSync(name);
+}
+
 /** Agents name it to do without a model that was named before. */
 export const noModel = 'none';
 
 /** Whether a name is that of a model, or `none`. Any other one is a folder. */
 export function isKnownName(role: ModelRole, name: string): boolean {
-  return name === noModel || knownModels[role].includes(name);
+  return name === noModel || knownModels[role].includes(name) || (role === 'embedder' && isHubModel(name));
 }
 
 /** The same names for any working directory: a folder gets its full path. */

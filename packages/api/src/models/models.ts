@@ -9,7 +9,7 @@ import { within } from '@engram/kernel/node';
 import type { LateVectors } from '@engram/memory';
 import { withVectors } from './embedded-operations.js';
 import { LateModel, type Closable, type ModelState } from './late-model.js';
-import type { ModelRole } from './model-names.js';
+import { isHubModel, type ModelRole } from './model-names.js';
 import { withReranker } from './reranked-operations.js';
 import { keepFilling, type Filling } from './keep-filling.js';
 
@@ -80,10 +80,13 @@ export async function openModels(
       onReady: () => log.info({ model: name }, `the ${role} is ready`),
       onFailed: (err) => isKnown(name) && log.warn({ err }, `${without[role]}, until the ${role} can be fetched`),
     });
-    all.push({ role, name: basename(name), model });
-    // A folder does not come by waiting.
+    all.push({ role, name: isKnown(name) ? name : basename(name), model });
+    // A folder does not come by waiting, nor does a model that is refused.
     if (!isKnown(name)) await model.firstTry;
-    else await within(waitMs, model.firstTry).catch(() => undefined);
+    else
+      await within(waitMs, model.firstTry).catch((error: Partial<EngramError>) => {
+        if (error.details?.['refused'] === true) throw error;
+      });
     return model;
   }
 
@@ -94,7 +97,10 @@ export async function openModels(
     await filling?.purge();
   });
   try {
-    const embedder = await begin('embedder', settings.embedder_wait_ms, (of) => [of.isKnownModel, of.openEmbedder]);
+    const embedder = await begin('embedder', settings.embedder_wait_ms, (of) => [
+      (name) => of.isKnownModel(name) || isHubModel(name),
+      of.openEmbedder,
+    ]);
     const file = join(node.dataDirectory, 'late-vectors');
     if (embedder)
       filling = await keepFilling(embedder, { vectors: node.lateVectors, model: settings.embedder!, file, leads }, log);

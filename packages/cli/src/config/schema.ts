@@ -211,7 +211,7 @@ const memory = z.object({
   embedder: optionalText({
     isPath: true,
     description:
-      'Embedding model for recall by meaning: `minilm` (23 MB), `e5` (134 MB, half as fast) or `multilingual` (480 MB), fetched at the first start, or a model directory. Needs `@engram/embedder`. Each replica embeds existing memories in the background. A space holds vectors of one model; `engram reembed` copies it after a change.',
+      'Embedding model for recall by meaning: `minilm` (23 MB), `e5` (134 MB, half as fast) or `multilingual` (480 MB), a BERT model on Hugging Face such as `intfloat/e5-base-v2`, or a model directory. Models are fetched at the first start. Needs `@engram/embedder`. Each replica embeds existing memories in the background. A space holds vectors of one model; `engram reembed` copies it after a change.',
   }),
   embedder_wait_ms: duration({
     default: '10m',

@@ -22,7 +22,8 @@ export function withModelOptions(command: Command): Command {
 }
 
 export function choicesFor(role: ModelRole): string {
-  return `${knownModels[role].join(', ')}, or a directory with a model`;
+  const onHub = role === 'embedder' ? ' OWNER/NAME on Hugging Face,' : '';
+  return `${knownModels[role].join(', ')},${onHub} or a directory with a model`;
 }
 
 async function fetchModels(cli: Cli, { dataDir, ...names }: FetchModelsOptions): Promise<void> {
