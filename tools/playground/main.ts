@@ -54,8 +54,9 @@ try {
   if (!isStopping) greet();
 } catch (error) {
   if (!isStopping) {
-console.error([...(heldBack ?? []), (error as Error).message].join('\n'));
-  process.exitCode = 1;}
+    console.error([...(heldBack ?? []), (error as Error).message].join('\n'));
+    process.exitCode = 1;
+  }
   await stop();
 }
 

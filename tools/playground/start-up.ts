@@ -14,7 +14,10 @@ const steps: readonly (readonly [words: string, isDone: (node: Node) => boolean 
 const standstillMinutesMax = 5;
 
 /** Reports each step of each node, and resolves when all take writes. */
-export async function followStartUp(nodes: readonly Node[], report: (name: string, words: string) => void): Promise<void> {
+export async function followStartUp(
+  nodes: readonly Node[],
+  report: (name: string, words: string) => void,
+): Promise<void> {
   const remaining = new Map(nodes.map((node) => [node, [...steps]]));
   for (let steppedAt = performance.now(); remaining.size > 0; await pause(250)) {
     const stopped = nodes.find(({ state }) => state === 'stopped');
