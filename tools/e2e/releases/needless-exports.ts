@@ -12,12 +12,12 @@ export interface DocumentedEntryPoint extends Pick<EntryPoint, 'name' | 'source'
 /**
  * An export is needed if a release has it, if the README names it as code, or if the signature of a needed export uses it.
  *
- * @param records The text that `declarationsOf()` returned for each release.
+ * @param record The text that `declarationsOf()` returned for the last release.
  * @returns The others, one line each, sorted.
  */
-export function needlessExports(records: readonly string[], today: readonly DocumentedEntryPoint[]): string[] {
+export function needlessExports(record: string, today: readonly DocumentedEntryPoint[]): string[] {
   const program = programOf(
-    records.map((text, index) => text.replaceAll(`'${releasedPrefix}`, `'${index}-${releasedPrefix}`)),
+    record,
     today.map(({ source }) => source),
   );
   const checker = program.getTypeChecker();

@@ -14,9 +14,10 @@ import type * as Replication from '@engram/replication';
 import { ClusterProcesses, whenSettled, type ClusterNodeProcess } from '../harness/cluster-processes.js';
 import { freePorts } from '../harness/free-ports.js';
 import { engramCommand, startServerProcess } from '../harness/server-process.js';
+import { writeClusterDirectories } from './stored-cluster-data.js';
 import { writeDurableLog, writeLibraryNode, writeMapOfSets, writeStoreNode } from './stored-library-data.js';
 
-const spaces = ['travel', 'code', 'planned', 'dated', 'large', 'reused'];
+const spaces = ['travel', 'code', 'planned', 'dated', 'large', 'reused', 'keyed'];
 const clusterNames = ['one', 'two', 'three'] as const;
 
 /** Writes each kind of data into a directory, and what the release reads from it into `contents.json`. */
@@ -43,6 +44,11 @@ export async function writeStoredData(checkout: string, directory: string): Prom
       (await load(checkout, 'cluster', './schedule')) as typeof Schedules,
       join(directory, 'shop'),
     ),
+    ...(await writeClusterDirectories(
+      ((await load(checkout, 'cluster')) as typeof Cluster).openCluster,
+      checkout,
+      directory,
+    )),
   };
   writeFileSync(join(directory, 'contents.json'), JSON.stringify(contents));
 }
@@ -140,6 +146,10 @@ async function fill(url: string): Promise<void> {
   await call(url, 'PUT', '/spaces/planned', { ack: 'local' });
   await call(url, 'PUT', '/spaces/dated', { ttl: '36500d' });
   await call(url, 'POST', '/memory?space=dated', { content: 'Stored with a key' }, { 'idempotency-key': 'once' });
+  await call(url, 'POST', '/memory?space=large', {
+    id: 'escaped',
+    content: JSON.stringify({ diet: 'Avoid:\npeanuts' }),
+  });
   // From 512 memories on, a space keeps its index in a segment.
   for (let index = 0; index < 600; index++)
     await call(url, 'POST', '/memory?space=large', { id: `page-${index}`, content: `Page ${index} of the atlas` });
@@ -147,6 +157,10 @@ async function fill(url: string): Promise<void> {
   await call(url, 'DELETE', '/spaces/deleted');
   await call(url, 'POST', '/memory?space=reused', { id: 'again', content: 'Written before the deletion' });
   await deleteAndReuse(url, 'Written after the deletion');
+  for (const content of ['Porto', 'Graz', 'Lisbon'])
+    for (const key of ['ada/city', 'bob/city', 'forgotten'])
+      await call(url, 'POST', '/memory?space=keyed', { key, content });
+  await call(url, 'DELETE', '/keyed-memory?space=keyed&key=forgotten');
 }
 
 /** Deletes `reused` with a ttl and two memories, and uses the id of one of them again. */

@@ -1,5 +1,5 @@
 /** Has a release write the files of `openLog`, of a shared map in its format 2, and of library nodes. */
-import { cpSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, lstatSync, renameSync, rmSync } from 'node:fs';
 import { promisify } from 'node:util';
 import type * as Cluster from '@engram/cluster';
 import type * as Sessions from '@engram/cluster/express-session';
@@ -9,9 +9,9 @@ import type * as Gossip from '@engram/gossip';
 import type * as Replication from '@engram/replication';
 
 /** Copies the files of an open store, which are then what a crash would leave. */
-async function asAfterCrash(directory: string, close: () => Promise<void>): Promise<void> {
+export async function asAfterCrash(directory: string, close: () => Promise<void>): Promise<void> {
   const copy = `${directory}.copy`;
-  cpSync(directory, copy, { recursive: true });
+  cpSync(directory, copy, { recursive: true, filter: (file) => !lstatSync(file).isSocket() });
   await close();
   rmSync(directory, { recursive: true });
   renameSync(copy, directory);
@@ -96,7 +96,7 @@ export const storedValues: Readonly<Record<string, unknown>> = {
 };
 
 /** Outlasts the record, whose node counts the time that it was down. */
-const centuryMs = 100 * 365 * 86_400_000;
+export const centuryMs: number = 100 * 365 * 86_400_000;
 
 export async function startStoreNode(
   startClusterNode: typeof Cluster.startClusterNode,
