@@ -15,6 +15,10 @@ const value =
 
 const labelled = (link: RegExp) => new RegExp(`(?:${passwordName.source})${link.source}${value.source}`, 'dgi');
 
+/** As in "use … as the API key" and "… is the admin password". The name ends its phrase, unlike in "the password policy". */
+const namedAfter =
+  /(?<![^\s"'`(])(?<value>[^\s"'`(]{12,200})["'`]? (?:as|is) (?:the|my|our|your|an?) (?:[\w-]{1,20} ){0,2}(?:pass(?:word|phrase)|secret(?: key)?|(?:api|access|auth|bearer|license|private|signing|encryption)[ _-]?(?:key|token))(?![\w'’-]| (?!(?:for|of|to|on|in|and|when|now)\b)\w)/dgi;
+
 type Test = (value: string, match: RegExpExecArray) => boolean;
 
 const labels: readonly (readonly [kind: string, pattern: RegExp, isSecret: Test])[] = [
@@ -32,6 +36,8 @@ const labels: readonly (readonly [kind: string, pattern: RegExp, isSecret: Test]
     /\b(?:[Bb]earer|Authorization: (?:Basic|[Tt]oken)) (?<value>[\w.~+/=-]{12,})/dg,
     (text) => /\d|=$|(?:[a-z][A-Z].*?){4}/.test(text),
   ],
+  ['token', /[?&]appid=(?<value>\w{16,200})/dgi, looksRandom],
+  ['token', namedAfter, looksRandom],
   ['password', labelled(assigned), isAssignedPassword],
   ['password', labelled(told), isToldPassword],
   ['password', labelled(adjacent), (text) => looksChosen(text) && /\d/.test(text) && !dateOrVersion.test(text)],
