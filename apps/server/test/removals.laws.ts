@@ -1,0 +1,229 @@
+/**
+ * Takes the paths that remove, replace or hide a memory in a random order, among bystanders with equal and similar texts.
+ * What disappears must be meant, and be what the response and the dry run report.
+ */
+import { join } from 'node:path';
+import { EngramClient } from '@engram/client';
+import { Random } from '@engram/kernel';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { nightly, seeds, someOf } from '../../../test-tier.js';
+import { startNotesLab, type NotesLab } from './notes-lab.js';
+
+let lab: NotesLab;
+beforeAll(async () => void (lab = await startNotesLab()));
+afterAll(() => lab.close());
+
+type Listed = Awaited<ReturnType<NotesLab['list']>>[number];
+type World = Awaited<ReturnType<typeof newWorld>>;
+
+interface Removal {
+  /** The ids that have to disappear, by the test's own records. */
+  readonly meant: readonly string[];
+  /** Returns how many the response reports. */
+  readonly run: () => Promise<number>;
+  readonly dryRun?: () => Promise<number>;
+}
+
+const rules = ['Run the tests before committing', 'Do not create a PR', 'The staging database listens on port 5432'];
+const sum = (...counts: unknown[]): number => counts.reduce<number>((all, count) => all + Number(count ?? 0), 0);
+
+async function newWorld(seed: number) {
+  const [random, space] = [Random.fromSeed(seed), `removals-${seed}`];
+  const at = (path: string) => join(lab.home, space, path);
+  for (const name of ['shop', 'mill']) lab.repository(`${space}/${name}`, `git@git.example:acme/${name}`);
+  const client = new EngramClient({ url: lab.url, space });
+  const [tools, neighbour] = [await lab.agent(space, `${space}/shop`), await lab.agent(space, `${space}/mill`)];
+  let count = 0;
+
+  async function engram(...argv: string[]) {
+    const where = argv[0] === 'spaces' ? [] : ['--space', space];
+    const { out, err } = await lab.engram([...argv, ...where, '--json'], { env: { CLAUDE_PROJECT_DIR: at('mill') } });
+    return out === '' ? expect.fail(err) : JSON.parse(out);
+  }
+  const find = async (is: (memory: Listed) => boolean) => (await lab.list(space)).filter(is).map(({ id }) => id);
+
+  /** Writes the transcript of one exchange, which may store a fact. */
+  function chat(name: string, reply: string, fact?: { id: string; content: string }): string {
+    const call = [
+      [
+        'assistant',
+        [{ type: 'tool_use', id: 'call', name: 'mcp__engram__remember', input: { content: fact?.content } }],
+      ],
+      ['user', [{ type: 'tool_result', tool_use_id: 'call', content: JSON.stringify({ id: fact?.id }) }]],
+    ];
+    const lines = [['user', `About ${name}`], ...(fact ? call : []), ['assistant', reply]].map(([type, content], n) =>
+      JSON.stringify({ parentUuid: null, uuid: `${name}-${n}`, cwd: at('shop'), type, message: { content } }),
+    );
+    lab.write(`${space}/${name}.jsonl`, `${lines.join('\n')}\n`);
+    return at(`${name}.jsonl`);
+  }
+  async function captured(...given: Parameters<typeof chat>): Promise<string[]> {
+    const file = chat(...given);
+    await engram('import', file);
+    return find(({ metadata }) => metadata?.['source'] === file);
+  }
+
+  /** Stores a memory, maybe a copy and an exchange that stored it, and bystanders. */
+  async function newTarget(kind = random.pick(['fact', 'key', 'record'])) {
+    const name = `n${++count}`;
+    const content = `${random.pick(rules)} for ${name}`;
+    const details = { tags: [name], ...(kind === 'record' && { metadata: { user: 'ada' } }) };
+    const store = (more = {}) => (kind === 'fact' ? tools : client).remember(content, { ...details, ...more });
+    const { id } = await (kind === 'key' ? client.put(name, content, details) : store());
+    const copies =
+      kind !== 'key' && random.chance(0.5) ? [(await store(kind === 'fact' ? { source: 'wiki' } : {})).id] : [];
+    await Promise.all([
+      client.put(`${name}/bo`, content),
+      client.remember(content, { metadata: { user: 'bo' } }),
+      client.remember(content, { id: `turn.${name}`, metadata: { user: 'cy', engram_facts: [id] } }),
+      neighbour.remember(content),
+      tools.remember(`${content}, except on Fridays`),
+    ]);
+    await captured(`${name}-aside`, `${random.pick(['No longer true:', 'The font was missing.'])} ${content}`);
+    const exchanges = random.chance(0.7) ? await captured(name, 'Noted.', { id, content }) : [];
+    return { id, name, content, copies, exchanges };
+  }
+
+  function importing(meant: readonly string[], ...argv: string[]): Removal {
+    const counted = async (fields: string[], ...more: string[]) => {
+      const summary = await engram('import', ...argv, ...more);
+      return sum(...fields.map((field) => summary[field]));
+    };
+    return {
+      meant,
+      dryRun: () => counted(['to_remove', 'to_replace', 'to_supersede'], '--dry-run'),
+      run: () => counted(['removed', 'replaced', 'superseded']),
+    };
+  }
+
+  /** By id, whether a memory still counts for an agent. */
+  async function state(): Promise<Map<string, boolean>> {
+    const memories = new Map((await lab.list(space)).map(({ id, superseded }) => [id, superseded !== true]));
+    // A list marks the replaced copies on its page, so the latest memories share one.
+    for (const { id, superseded } of (await tools.call('list_memories', { order: 'newest', limit: 50 })).memories)
+      if (superseded) memories.set(id, false);
+    return memories;
+  }
+  return { random, space, at, client, tools, engram, find, chat, captured, newTarget, importing, state };
+}
+
+async function byRoute({ space }: World, path: string): Promise<number> {
+  const { ok, headers } = await fetch(`${lab.url}/api/v1/${path}space=${space}`, { method: 'DELETE' });
+  return sum(ok, headers.get('x-engram-exchanges'));
+}
+
+const paths: Record<string, (world: World) => Promise<Removal>> = {
+  async 'forget by id'(world) {
+    const { id, exchanges } = await world.newTarget();
+    const run = () => world.engram('forget', id).then((said) => sum(said.forgotten, said.exchanges));
+    return { meant: [id, ...exchanges], run };
+  },
+  async 'forget by key'(world) {
+    const { id, name, exchanges } = await world.newTarget('key');
+    return { meant: [id, ...exchanges], run: () => byRoute(world, `keyed-memory?key=${name}&`) };
+  },
+  async 'forget by filter'({ newTarget, engram }) {
+    const { id, name, copies, exchanges } = await newTarget();
+    return {
+      meant: [id, ...copies, ...exchanges],
+      dryRun: async () => (await engram('forget', '--tag', name, '--dry-run')).matched,
+      run: async () => (await engram('forget', '--tag', name, '--yes')).forgotten,
+    };
+  },
+  async "an agent's forget"({ newTarget, tools }) {
+    const { id, copies, exchanges } = await newTarget();
+    const run = () => tools.call('forget', { id }).then((said) => sum(said.forgotten, said.copies, said.exchanges));
+    return { meant: [id, ...copies, ...exchanges], run };
+  },
+  async 'forget of a replaced version'({ newTarget, tools, client }) {
+    const { id, name, content } = await newTarget('key');
+    await client.put(name, content);
+    return { meant: [], run: async () => sum((await tools.call('forget', { id })).forgotten) };
+  },
+  async "an agent's correction"({ newTarget, tools }) {
+    const { id, name, copies } = await newTarget();
+    const run = async () => sum(1, (await tools.remember(`Ask about ${name}`, { supersedes: id })).copies_replaced);
+    return { meant: [id, ...copies], run };
+  },
+  async put({ newTarget, client }) {
+    const { id, name } = await newTarget('key');
+    return { meant: [id], run: () => client.put(name, rules[0], { ifVersion: id }).then(() => 1) };
+  },
+  async sync({ random, space, at, engram, find, tools, importing }) {
+    const write = (file: string, ...lines: string[]) => lab.write(`${space}/${file}.md`, `- ${lines.join('\n- ')}`);
+    const lines = [rules[0], 'The cache has 4 shards', 'Backups of staging go to the cellar'];
+    for (const file of ['mill/a', 'shop/a', 'shop/b']) write(file, ...lines);
+    for (const project of ['mill', 'shop']) await engram('import', at(project), '--sync');
+    const ids: string[] = [];
+    for (const line of lines) {
+      const [id] = await find(
+        ({ content, metadata }) => content.endsWith(line) && metadata?.['source'] === 'shop/a.md',
+      );
+      ids.push(line === rules[0] ? id : (await tools.remember(`Not so: ${line}`, { supersedes: id })).id);
+    }
+    const shards = random.pick([4, 8, 16]);
+    write('shop/a', `The cache has ${shards} shards`, 'Backups of production go to the cellar');
+    return importing(ids.slice(0, shards === 4 ? 1 : 2), at('shop'), '--sync');
+  },
+  async 'import of a chat that has grown'({ captured, chat, importing }) {
+    await captured('twin', rules[1]);
+    return importing(await captured('growing', rules[1]), chat('growing', `${rules[1]}, but push`));
+  },
+  async 'import of a chat that stored a forgotten fact'({ newTarget, captured, chat, client, importing }) {
+    const fact = await newTarget('fact');
+    const meant = await captured('late', 'Wait.');
+    await client.forget(fact.id);
+    return importing(meant, chat('late', 'Noted.', fact));
+  },
+  async 'import of keys'({ space, at, client, newTarget, engram, importing }) {
+    const { name, content } = await newTarget('key');
+    const source = new EngramClient({ url: lab.url, space: `${space}-source` });
+    const exported = async (...keys: string[]) => {
+      for (const [n, key] of keys.entries()) await source.put(key, `${content} ${n}`);
+      lab.write(`${space}/keys.jsonl`, (await lab.engram(['export', '--space', `${space}-source`])).out);
+      return at('keys.jsonl');
+    };
+    await engram('import', await exported('imported'));
+    return importing([(await client.getByKey('imported'))!.id], await exported(name, name, 'imported'));
+  },
+  async 'merge and split of projects'({ newTarget, engram, find }) {
+    const { id, name, exchanges } = await newTarget('fact');
+    const run = async () => {
+      await engram('projects', 'merge', 'shop');
+      const { moved } = await engram('projects', 'split', 'shop', '--take', id);
+      // The exchange moves with its fact, to another id.
+      return sum(moved, (await find(({ content }) => content.startsWith(`User: About ${name}\n`))).length);
+    };
+    return { meant: [id, ...exchanges], run };
+  },
+  async consolidation({ client, engram }) {
+    for (const day of [1, 2, 3]) await client.remember(rules[2], { whenMs: day * 86_400_000 });
+    return { meant: [], run: () => engram('patterns').then(() => 0) };
+  },
+  async 'deletion of the space'({ newTarget, space, engram, find }) {
+    await newTarget();
+    const counted = (flag: string) => async () => (await engram('spaces', 'delete', space, flag)).memories;
+    return { meant: await find(() => true), dryRun: counted('--dry-run'), run: counted('--yes') };
+  },
+};
+
+test.each(seeds(...someOf([1, 2]), ...nightly(3, 4, 5, 6)))(
+  'what disappears is what was meant and reported (seed %i)',
+  async (seed) => {
+    const world = await newWorld(seed);
+    for (const path of world.random.shuffle(Object.keys(paths))) {
+      const { meant, run, dryRun } = await paths[path](world);
+      const before = await world.state();
+      const announced = await dryRun?.();
+      if (dryRun) expect.soft(await world.state(), `the dry run of ${path}`).toEqual(before);
+      const reported = await run().catch(String);
+      const after = await world.state();
+      const gone = [...before].flatMap(([id, counts]) => (!after.has(id) || (counts && !after.get(id)) ? id : []));
+      expect.soft({ gone: gone.sort(), reported, announced }, path).toEqual({
+        gone: meant.toSorted(),
+        reported: gone.length,
+        announced: dryRun && gone.length,
+      });
+    }
+  },
+);
