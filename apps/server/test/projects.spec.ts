@@ -1,6 +1,7 @@
 /** What crosses between checkouts that are copied, cloned, moved, merged and split. */
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { projectMetadata } from '@engram/api/origins';
 import { projectOfAgent } from '@engram/cli/agents';
 import { EngramClient } from '@engram/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -152,4 +153,80 @@ test('a clone at the former path of a checkout has nothing of that, until a merg
   await engram('mill', 'projects', 'merge', projectId);
   expect(await facts('mill')).toEqual(['Grind at dawn']);
   expect([(await engram('mill', 'projects', 'split', projectId)).code, await facts('mill')]).toEqual([0, []]);
+});
+
+test("a submodule and a subfolder get their parent's facts, and another repository inside does not", async () => {
+  const { space, remote, remember, facts, id } = await newMill();
+  for (const name of ['web', 'scratch']) remote(`mill/vendor/${name}`, name);
+  lab.write(`${space}/mill/.gitmodules`, '[submodule "web"]\r\n\tpath = vendor/web\r\n');
+  await remember('mill/vendor/web', 'Serve over TLS');
+  await remember('mill/vendor/web', 'Grind at noon', { supersedes: id });
+  await remember('thesis', 'Cite in APA style');
+  await remember('thesis/two', 'Add a figure');
+  expect(await Promise.all(['mill', 'mill/vendor/web', 'mill/vendor/scratch', 'thesis/one/draft'].map(facts))).toEqual([
+    ['Grind at noon'],
+    ['Grind at noon', 'Serve over TLS'],
+    [],
+    ['Cite in APA style'],
+  ]);
+});
+
+test.each([true, false])(
+  'a project that opts out is neither captured nor seen elsewhere (in Git: %s)',
+  async (isGit) => {
+    const { space, at, engram, remote, remember } = await newMill();
+    for (const path of ['bank', 'bank/old']) if (isGit) remote(path, path);
+    lab.write(`${space}/bank/old/file`, '');
+    const { id } = await remember('bank', 'The merger is at dawn');
+    // As release 0.5.0 stored them, and enough to fill a recall.
+    const { engram_within: _, ...metadata } = projectMetadata(
+      await projectOfAgent({ HOME: lab.home, CLAUDE_PROJECT_DIR: at('bank/old') }, async () => []),
+    );
+    const client = new EngramClient({ url: lab.url, space });
+    await Promise.all(Array.from({ length: 30 }, (_, n) => client.remember(`merger at dawn ${n}`, { metadata })));
+    expect(await engram('bank', 'projects', 'opt-out')).toMatchObject({ code: 0 });
+    remote('bank/new', 'new');
+    await remember('bank/new', 'The merger is secret');
+    const captured = async (path: string) => {
+      const record = { parentUuid: null, uuid: path, cwd: at(path), type: 'user', message: { content: 'Hello' } };
+      lab.write(`${space}/chat.jsonl`, `${JSON.stringify(record)}\n`);
+      return JSON.parse((await engram('mill', 'import', at('chat.jsonl'), '--json')).out).stored;
+    };
+    expect([await captured('bank'), await captured('bank/new'), await captured('mill')]).toEqual([0, 0, 1]);
+    for (const other of [await lab.agent(space, `${space}/mill`), await lab.agent(space, '.')]) {
+      expect(await other.texts('merger at dawn')).toEqual(['Grind at dawn']);
+      expect((await other.call('list_memories', {})).memories).toHaveLength(3);
+      for (const tool of ['list_memories', 'memory_history'])
+        expect((await other.call(tool, { id })).memories).toEqual([]);
+      expect(await other.call('forget', { id })).toEqual({ forgotten: false });
+    }
+    const own = await lab.agent(space, `${space}/bank`);
+    expect(await own.texts('merger')).toContain('The merger is at dawn');
+    await expect(own.call('forget', { id: (await own.recall('opted out'))[0].id })).rejects.toThrow('opt-in');
+    expect((await engram('bank/new', 'projects', 'opt-in')).code).toBe(2);
+    await engram('bank', 'projects', 'opt-in');
+    expect(await captured('bank')).toBe(1);
+    expect(await (await lab.agent(space, `${space}/mill`)).texts('secret')).toEqual(['The merger is secret']);
+  },
+);
+
+test('the tools and hooks show keys, change one at a time, and refuse a version that was replaced', async () => {
+  const { space, engram, remote, projectId } = await newMill();
+  const [client, tools] = [new EngramClient({ url: lab.url, space }), await lab.agent(space, `${space}/mill`)];
+  const put = (key: string) =>
+    client.put(key, 'Eats no meat', { tags: ['pinned'], metadata: { engram_project: projectId } });
+  const [{ id }] = [await put('ada'), await put('bo')];
+  const values = async () => (await tools.recall('eats')).map(({ key, content }) => `${key}: ${content}`).sort();
+  expect(await values()).toEqual(['ada: Eats no meat', 'bo: Eats no meat']);
+  expect((await engram('mill', 'remind')).out.match(/\(key "\w+"\): Eats/g)).toHaveLength(2);
+  const corrected = await tools.remember('Eats fish', { supersedes: id });
+  expect(corrected).toMatchObject({ key: 'ada' });
+  await expect(tools.remember('Eats eggs', { supersedes: id })).rejects.toThrow(corrected.id);
+  expect(await tools.call('forget', { id })).toEqual({
+    forgotten: false,
+    warning: expect.stringContaining(corrected.id),
+  });
+  remote('kiln', 'kiln');
+  expect(await engram('kiln', 'projects', 'split', projectId, '--take', corrected.id)).toMatchObject({ code: 0 });
+  expect(await values()).toEqual(['ada: Eats fish', 'bo: Eats no meat']);
 });

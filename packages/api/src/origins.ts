@@ -19,6 +19,10 @@ export const originKeys = {
   checkout: 'engram_checkout',
   /** The id of the `Clone` in which it was stored. */
   clone: 'engram_clone',
+  /** See `Project.within`. */
+  within: 'engram_within',
+  /** Of an opt-out: the ids of the projects and clones that it covers. */
+  optedOut: 'engram_opted_out',
   /** How many steps of an exchange in a chat were read. A reading with fewer does not replace it. */
   steps: 'engram_steps',
   /** The ids of the facts that an exchange has dictated or stored. A node forgets it with any of them. */
@@ -44,6 +48,10 @@ export interface Project {
   /** The one of `ids` that a checkout has from its path, where another repository may have been before. */
   readonly pathId?: string;
   readonly clone?: Clone;
+  /** The projects whose memories hold here too: those around a submodule, or around a folder without Git. */
+  readonly parents?: readonly Project[];
+  /** The ids of all folders and repositories around it. The opt-out of any of them covers it. */
+  readonly within?: readonly string[];
 }
 
 /** A repository on one disk, with its worktrees. It stays the same when it moves, and a copy is another one. */
@@ -58,11 +66,16 @@ interface Stored {
 }
 
 /** The metadata that makes a memory one of the project. */
-export function projectMetadata(project: Project | undefined): Record<string, string> {
+export function projectMetadata(project: Project | undefined): Record<string, string | string[]> {
   const id = project?.ids[0];
   if (id === undefined) return {};
-  const { name, clone } = project!;
-  return { [originKeys.project]: id, [originKeys.projectName]: name, ...(clone && { [originKeys.clone]: clone.id }) };
+  const { name, clone, within = [] } = project!;
+  return {
+    [originKeys.project]: id,
+    [originKeys.projectName]: name,
+    ...(clone && { [originKeys.clone]: clone.id }),
+    ...(within.length > 0 && { [originKeys.within]: [...within] }),
+  };
 }
 
 /** Whether the recorded origin of a memory is this project. */

@@ -22,8 +22,10 @@ interface ForgetCall {
   readonly project: Project | undefined;
 }
 
+/** @param unfiltered It also lists the exchanges that the agent may not read, which count too. */
 export async function forgetWithCopies(
   memories: ToolMemories,
+  unfiltered: Pick<ToolMemories, 'list'>,
   { id, tags, where, project }: ForgetCall,
   termsOf: TermsOf,
 ): Promise<Forgotten> {
@@ -31,7 +33,7 @@ export async function forgetWithCopies(
   const target = await memories.get(id, where);
   const copies = target && (await copiesToForget(search, target, tags));
   const going = copies?.going.map((copy) => copy.id) ?? [];
-  const exchanges = await exchangesStating(memories, [id, ...going], where);
+  const exchanges = await exchangesStating(unfiltered, [id, ...going], where);
   // The named one goes last, so that a call that fails can be repeated.
   await inBatches(going, callsAtOnce, (copy) => memories.forget(copy, where));
   const forgotten = await memories.forget(id, where);

@@ -39,6 +39,7 @@ import {
   type Reader,
 } from './tool-results.js';
 import { isUseful } from './useful-hits.js';
+import { withoutOptedOut } from './without-opted-out.js';
 import { aboutPresentVersion, foreignWarning, sentences, warningAbout } from './write-warnings.js';
 
 /** What the tools call. */
@@ -89,7 +90,8 @@ export function memoryTools(
   all: ToolMemories,
   { author, project: findProject, lockedSpace, keepsSecrets = false }: Caller = {},
 ): McpServer {
-  const memories = lockedSpace === undefined ? all : lockedTo(lockedSpace, all);
+  const allowed = lockedSpace === undefined ? all : lockedTo(lockedSpace, all);
+  const memories = withoutOptedOut(allowed, async () => (await findReader()).project);
   const space = text()
     .optional()
     .describe(lockedSpace === undefined ? 'Default: the usual space' : 'Leave it out');
@@ -320,7 +322,7 @@ export function memoryTools(
         const where = { ...(space !== undefined && { space }) };
         const [{ project }, core] = await Promise.all([findReader(), loadCore()]);
         const call = { id: idOf('id', id), tags, where, project };
-        return forgetWithCopies(memories, call, (text) => core.analyse(text).terms);
+        return forgetWithCopies(memories, allowed, call, (text) => core.analyse(text).terms);
       }),
   );
 

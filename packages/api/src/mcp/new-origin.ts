@@ -5,7 +5,7 @@ const forEveryProject =
   /^\s*(?:in|for|across) (?:every|all|any)(?: of)?(?: my| our)? (?:projects?|repos?|repositor(?:y|ies))\s?[,:]/i;
 
 /** What a correction does not inherit: its clone, and an id that the checkout has left. */
-export function correctionOrigin(older: Copy, project: Project | undefined): Record<string, string> {
+export function correctionOrigin(older: Copy, project: Project | undefined): Record<string, string | string[]> {
   if (project?.clone === undefined || !isStoredIn(project, older)) return {};
   return project.ids.includes(projectIdOf(older) as string)
     ? { [originKeys.clone]: project.clone.id }
@@ -17,7 +17,7 @@ export function newOrigin(
   content: string,
   tags: readonly string[],
   project: Project | undefined,
-): Record<string, string> {
+): Record<string, string | string[]> {
   const isPersonal = tags.includes(personal) || (project !== undefined && forEveryProject.test(content.slice(0, 64)));
   return projectMetadata(isPersonal ? { name: personal, ids: [personal] } : project);
 }

@@ -35,11 +35,14 @@ const indentOf = (blanks: string): string => blanks.slice(blanks.lastIndexOf('\n
 type Described = Pick<Copy, 'metadata'>;
 
 const ofEngram: readonly string[] = [...Object.values(metadataKeys), ...Object.values(originKeys)];
+const ofNotes = [...ofEngram, 'headings'];
 
 /** What an application tells its records apart by: the key and its own metadata. Empty if a memory has neither. */
 export function recordOf({ metadata = {} }: Described): string {
+  // An import writes the headings of a note, and its corrections inherit them.
+  const names = originKeys.project in metadata || originKeys.import in metadata ? ofNotes : ofEngram;
   const own = Object.entries(metadata).filter(
-    ([name]) => name === metadataKeys.key || !(ofEngram.includes(name) || name.startsWith('engram.')),
+    ([name]) => name === metadataKeys.key || !(names.includes(name) || name.startsWith('engram.')),
   );
   return own.length === 0 ? '' : JSON.stringify(own.sort(([a], [b]) => (a < b ? -1 : 1)));
 }

@@ -17,6 +17,7 @@ export function relationOf(memory: Copy, project: Project | undefined): Relation
   if (project !== undefined) {
     const isName = (text: unknown): boolean => typeof text === 'string' && folded(text) === folded(project.name);
     if (id === undefined ? memory.tags.some(isName) : isStoredIn(project, memory)) return 'own';
+    if (id !== personal && project.parents?.some((parent) => isStoredIn(parent, memory))) return 'own';
     if (project.ids.length === 0 && isName(memory.metadata?.[originKeys.projectName])) return 'own';
   }
   return isPersonal(memory) ? 'personal' : id === undefined ? 'unknown' : 'other';
@@ -24,11 +25,11 @@ export function relationOf(memory: Copy, project: Project | undefined): Relation
 
 const folded = (text: string): string => text.normalize().toLowerCase();
 
-/** The filters of metadata that together find what was stored in the project. */
-export function filtersOf({ name, ids, earlierIds = [] }: Project): Record<string, string>[] {
+/** The filters of metadata that together find what was stored in the project and its parents. */
+export function filtersOf({ name, ids, earlierIds = [], parents = [] }: Project): Record<string, string>[] {
   return ids.length === 0
     ? [{ [originKeys.projectName]: name }]
-    : [...ids, ...earlierIds].map((id) => ({ [originKeys.project]: id }));
+    : [...[...ids, ...earlierIds].map((id) => ({ [originKeys.project]: id })), ...parents.flatMap(filtersOf)];
 }
 
 /** Lowers the scores of imported texts, and of what is not of the project. Confidences stay. */

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { marksOfProject } from '@engram/api/opt-outs';
 import { personal, type Clone, type Project } from '@engram/api/origins';
 import type { Cli } from '../cli.js';
 import { openRecord, type CheckoutPlace } from './checkout-record.js';
@@ -20,6 +21,8 @@ export interface Repository extends Project {
 
 /** A clone of a clone on this machine is followed this far. */
 const clonesMax = 4;
+/** Each one around a folder without Git costs every session two recalls. */
+const foldersMax = 16;
 
 /**
  * The directory that a client says it works in. Cursor starts its servers and hooks elsewhere, and joins the folders of a
@@ -48,7 +51,35 @@ export async function projectOf(given: string, givenHome: string): Promise<Proje
   const [begin, home] = [await withoutLinks(given), await withoutLinks(givenHome)];
   const repository = await repositoryOf(begin, home);
   if (repository !== undefined || !isPlace(begin, home)) return repository;
-  return { name: basename(begin, '.git'), ids: [await idOfDirectory(begin)] };
+  const parents = foldersAround(begin, home).map(folderProject);
+  return { ...folderProject(begin), parents, within: parents.flatMap(({ ids }) => ids) };
+}
+
+const folderProject = (folder: string): Project => ({ name: basename(folder, '.git'), ids: [idOf(folder)] });
+
+/** The nearest first. */
+function foldersAround(directory: string, home: string): string[] {
+  const folders: string[] = [];
+  for (let at = dirname(directory); isPlace(at, home) && folders.length < foldersMax; at = dirname(at))
+    folders.push(at);
+  return folders;
+}
+
+async function surroundingsOf(
+  root: string,
+  pathId: string,
+  home: string,
+): Promise<Pick<Project, 'parents' | 'within'>> {
+  // A repository is usable also if the one around it is not.
+  const outer = await repositoryOf(dirname(root), home).catch(() => undefined);
+  const within = [...new Set([pathId, ...foldersAround(root, home).map(idOf), ...marksOfProject(outer)])];
+  if (outer === undefined) return { within };
+  const modules = await readFile(join(outer.root, '.gitmodules'), 'utf8').catch(() => '');
+  const paths = [...modules.matchAll(/^\s*path\s*=\s*"?(.+?)"?\s*$/gm)].map(([, path]) =>
+    resolve(outer.root, path!).normalize(),
+  );
+  const { parents = [], ...parent } = outer;
+  return { within, ...(paths.includes(root.normalize()) && { parents: [parent, ...parents] }) };
 }
 
 /** The repository that a directory is in. Its worktrees have the same name and ids, and each its own root. */
@@ -66,7 +97,8 @@ export async function repositoryOf(begin: string, home: string): Promise<Reposit
     const ids = [...new Set([...merged.filter((id) => id === personal), ...present, ...merged])];
     const earlierIds = recorded.filter((id) => id !== personal && !ids.includes(id));
     const ownsPath = pathId === first || merged.includes(pathId);
-    return { name, root, gitDirectory, ids, earlierIds, clone, ...(!ownsPath && { pathId }) };
+    const surroundings = await surroundingsOf(root, pathId, home);
+    return { name, root, gitDirectory, ids, earlierIds, clone, ...surroundings, ...(!ownsPath && { pathId }) };
   }
   return undefined;
 }

@@ -29,7 +29,7 @@ interface Listed {
 export function projectsCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
   const command = program
     .command('projects')
-    .description('list the projects that have memories, merge two, or split them');
+    .description('list the projects that have memories, merge or split them, or opt one out');
   const subcommand = (one: Command) =>
     withRemoteOptions(one).option('-s, --space <space>', 'only this space (default: all)');
   subcommand(defaultCommand(command, 'list'))
@@ -48,6 +48,13 @@ export function projectsCommand(program: Command, cli: Cli, exit: (code: number)
     .action((named: string, options: ProjectsOptions) =>
       withClient(cli, options, async (client) => exit(await split(cli, client, named, options))),
     );
+  const setOptedOut = (isOut: boolean) => async (options: ProjectsOptions) =>
+    exit(await (await import('./opt-out.js')).setOptedOut(cli, options, isOut));
+  withRemoteOptions(command.command('opt-out'))
+    .description('capture no chat of this project, and hide its memories from other projects')
+    .option('-s, --space <space>', 'that of its agents (default: default, and all with its memories)')
+    .action(setOptedOut(true));
+  subcommand(command.command('opt-in')).description('undo opt-out').action(setOptedOut(false));
 }
 
 const projectHere = ({ env }: Cli) => projectOf(directoryOfClient(env) ?? process.cwd(), homeOf(env));
@@ -159,19 +166,26 @@ async function split(
       `${named} is the project of this checkout's own remote or directory`,
       'Run this in the copy, after giving that a remote of its own.',
     );
-  await takeFacts(cli, client, taken, here);
+  const exchanges = await takeFacts(cli, client, taken, here);
   const facts = doubtful.map((fact) => ({ id: fact.id, when: fact.when, content: maskedPart(fact.content, 0, 1_000) }));
   const rows = facts.map((fact) => [fact.id, fact.when.slice(0, 10), oneLine(fact.content, 80)]);
   const offer = `These facts of ${named} may have been stored here. To move some, repeat this with --take and their ids.`;
   const lines = [
     `From the next session on, ${here.name} is apart from ${named}. Facts moved: ${taken.length}.`,
+    ...(exchanges === 0 ? [] : [`Corrected exchanges that had stored them, and were forgotten: ${exchanges}.`]),
     ...(rows.length === 0 ? [] : [offer, renderTable(['id', 'when', 'content'], rows)]),
     'next: import the notes of both projects again with --sync, if they have any',
   ];
   print(
     cli.stdout,
     json === true
-      ? jsonText({ project: here.name, split: id, moved: taken.length, doubtful: facts })
+      ? jsonText({
+          project: here.name,
+          split: id,
+          moved: taken.length,
+          ...(exchanges > 0 && { exchanges }),
+          doubtful: facts,
+        })
       : lines.join('\n'),
   );
   return code;

@@ -1,7 +1,7 @@
 /** Moves facts from one project to another. Release 0.4.0 filed a correction under the project of what it corrected. */
 import { metadataKeys } from '@engram/memory/choices';
 import type { Wire } from '@engram/api/http/types';
-import { originKeys, projectMetadata, type Project } from '@engram/api/origins';
+import { factsOf, originKeys, projectMetadata, type Project } from '@engram/api/origins';
 import type { Cli } from '../cli.js';
 import type { ApiClient } from '../connection/api-client.js';
 import { movedIdOf, withGeneration } from '../import/ids.js';
@@ -10,16 +10,21 @@ import { Tombstones } from '../import/tombstones.js';
 
 const chainKeys: readonly string[] = [metadataKeys.supersedes, metadataKeys.earlierVersions, originKeys.firstVersion];
 
-/** All are stored before any is forgotten, under ids that a repetition finds. What they have corrected counts again. */
+/**
+ * All are stored before any is forgotten, under ids that a repetition finds. What they have corrected counts again.
+ *
+ * @returns how many exchanges could not follow their facts, and were forgotten
+ */
 export async function takeFacts(
   cli: Cli,
   client: ApiClient,
   facts: readonly Wire<'Memory'>[],
   project: Project,
-): Promise<void> {
+): Promise<number> {
   const newIds = new Map<unknown, string>(facts.map(({ id }) => [id, movedIdOf(id)]));
   for (const { id, memory_space, content, tags, when, confidence, metadata: before = {} } of facts) {
-    const older = newIds.get(before[metadataKeys.supersedes]);
+    // Superseding the version of a key puts that key.
+    const older = metadataKeys.key in before ? id : newIds.get(before[metadataKeys.supersedes]);
     const metadata = {
       ...Object.fromEntries(Object.entries(before).filter(([key]) => !chainKeys.includes(key))),
       ...projectMetadata(project),
@@ -29,7 +34,10 @@ export async function takeFacts(
   }
   for (const space of new Set(facts.map((fact) => fact.memory_space)))
     await relinkExchanges(cli, client, space, newIds);
-  for (const { id, memory_space: space } of facts) await client.forget(id, space);
+  let exchanges = 0;
+  for (const { id, memory_space: space, metadata = {} } of facts)
+    if (!(metadataKeys.key in metadata)) exchanges += await client.forget(id, space);
+  return exchanges;
 }
 
 /** A node would forget them with the earlier ids. So each is replaced by its next generation, as an import does it. */
@@ -39,11 +47,10 @@ async function relinkExchanges(
   space: string,
   newIds: ReadonlyMap<unknown, string>,
 ): Promise<void> {
-  const linksOf = ({ metadata }: Wire<'ListedMemory'>) => [metadata?.[originKeys.facts] ?? []].flat();
   const exchanges: Wire<'ListedMemory'>[] = [];
   await eachWithPrefix(client, { space, prefix: 'turn.' }, (memory) => {
     // Under a new id, a corrected exchange would count again.
-    if (memory.superseded !== true && linksOf(memory).some((link) => newIds.has(link))) exchanges.push(memory);
+    if (memory.superseded !== true && factsOf(memory).some((link) => newIds.has(link))) exchanges.push(memory);
   });
   const tombstones = new Tombstones(cli, client, space, false);
   for (const exchange of exchanges) {
@@ -52,7 +59,7 @@ async function relinkExchanges(
     const next = withGeneration(part!, Number(generation) + 1);
     const metadata = {
       ...exchange.metadata,
-      [originKeys.facts]: linksOf(exchange).map((link) => newIds.get(link) ?? link),
+      [originKeys.facts]: factsOf(exchange).map((link) => newIds.get(link) ?? link),
     };
     await client.store({ id: next, memory_space: space, content, tags, when, confidence, metadata }, {});
     await tombstones.remove([id]);

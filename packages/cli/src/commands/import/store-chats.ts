@@ -2,8 +2,10 @@
  * Stores the exchanges of conversations. A transcript grows, so an exchange replaces an earlier reading of itself, and the
  * single messages that release 0.3.0 stored of it. It is stored before those are removed.
  */
+import { EngramError } from '@engram/kernel';
 import type { Wire } from '@engram/api/http/types';
 import { inBatches } from '@engram/api/in-batches';
+import { covers, marksOfMemory, marksOfProject, optOutPrefix } from '@engram/api/opt-outs';
 import { factsOf, filePrefixIn, originKeys } from '@engram/api/origins';
 import type { BatchLine } from '../connection/api-client.js';
 import { forgetCommandFor } from '../memories/mentions.js';
@@ -35,7 +37,12 @@ interface Change {
   readonly removed?: readonly Stored[];
 }
 
-const projectKeys: readonly string[] = [originKeys.project, originKeys.projectName, originKeys.clone];
+const projectKeys: readonly string[] = [
+  originKeys.project,
+  originKeys.projectName,
+  originKeys.clone,
+  originKeys.within,
+];
 
 const forgottenRemark = 'an exchange that was forgotten or has expired is not stored again; --restore brings it back';
 const statingRemark = 'an exchange that stored a fact is left out, because that fact was forgotten or has expired';
@@ -69,11 +76,18 @@ class ChatImport {
 
   async run(entries: AsyncIterable<Entry> | Iterable<Entry>): Promise<void> {
     const { report, onStep } = this.#import;
+    const optOuts: Stored[] = [];
+    await this.#each(optOutPrefix, (optOut) => optOuts.push(optOut));
     for await (const entry of entries) {
       if (entry.kind === 'failure' || entry.kind === 'remark') report.add(entry);
       if (entry.kind !== 'exchange') continue;
       if (entry.isFirst) await this.#beginConversation();
       for (const id of [entry.id, ...entry.earlierIds.slice(0, 1)]) await this.#list(filePrefixIn(id)!);
+      const marks = [...marksOfProject(entry.project), ...marksOfMemory({ metadata: this.#project })];
+      if (optOuts.some((optOut) => covers(optOut, marks))) {
+        if (entry.isFirst) report.add(remark('a chat is left out, because its project has opted out', entry.place));
+        continue;
+      }
       const change = await this.#changeFor(entry);
       report.lines += entry.parts.length;
       report.masked += entry.secrets;
@@ -93,12 +107,24 @@ class ChatImport {
     this.#hasMessages = this.#project = undefined;
   }
 
-  async #list(prefix: string): Promise<void> {
+  async #each(prefix: string, visit: (memory: Stored) => void): Promise<void> {
     const { cli, node } = this.#import;
-    if (node === undefined || this.#listed.has(prefix)) return;
-    this.#listed.add(prefix);
+    if (node === undefined) return;
     const client = { list: (page: Parameters<typeof node.list>[0]) => withRetries(cli, () => node.list(page)) };
-    await eachWithPrefix(client, { space: this.#space, prefix }, (memory) => {
+    if (await eachWithPrefix(client, { space: this.#space, prefix }, visit)) return;
+    throw new EngramError(
+      'forbidden',
+      `the key may not read space ${this.#space}, which says what must not be captured`,
+      {
+        hint: 'Use a key that reads and writes this space.',
+      },
+    );
+  }
+
+  async #list(prefix: string): Promise<void> {
+    if (this.#listed.has(prefix)) return;
+    this.#listed.add(prefix);
+    await this.#each(prefix, (memory) => {
       if (hasProject(memory))
         this.#project ??= Object.fromEntries(projectKeys.map((key) => [key, memory.metadata![key]]));
       const key = memory.id.split('-')[0]!;

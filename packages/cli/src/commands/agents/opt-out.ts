@@ -1,0 +1,110 @@
+/** `engram projects opt-out` and `opt-in`. */
+import { randomUUID } from 'node:crypto';
+import { readdir } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { pinnedTag } from '@engram/memory/choices';
+import type { Wire } from '@engram/api/http/types';
+import { covers, marksOfMemory, marksOfProject, optOutPrefix, ownMarksOf } from '@engram/api/opt-outs';
+import { originKeys, personal, projectMetadata, type Project } from '@engram/api/origins';
+import { exitCodes, harmless, jsonText, print, type Cli } from '../cli.js';
+import type { ApiClient } from '../connection/api-client.js';
+import type { RemoteOptions } from '../connection/remote.js';
+import { homeOf } from '../home-paths.js';
+import { withNode } from '../import/node.js';
+import { isAbsent } from '../import/tombstones.js';
+import { UsageError } from '../output/failures.js';
+import { eachMemory } from './each-memory.js';
+import { directoryOfClient, projectOf, type Repository } from './project.js';
+
+type Options = RemoteOptions & { readonly space?: string };
+
+const content = 'This project has opted out: its chats are not captured, and other projects do not see its memories.';
+const foldersMax = 50_000;
+
+/** Like an import of chats, it goes to the node of the agents unless another is named or runs. Returns the exit code. */
+export async function setOptedOut(cli: Cli, options: Options, isOut: boolean): Promise<number> {
+  const directory = directoryOfClient(cli.env) ?? process.cwd();
+  const project = await projectOf(directory, homeOf(cli.env));
+  if (project === undefined)
+    throw new UsageError('this directory is no project', 'Run this in the checkout or folder of the project.');
+  if (isOut && project.ids.includes(personal))
+    throw new UsageError(
+      'what is stored in this checkout holds in every project',
+      'Run `engram projects split personal` first.',
+    );
+  return withNode(cli, options, 'transcript', async (node) => {
+    const stored = await survey(cli, node!, options.space);
+    const root = (project as Partial<Repository>).root ?? directory;
+    const marks = isOut ? [...ownMarksOf(project), ...(await marksBelow(cli, root, stored.names))] : [];
+    const own = stored.optOuts.filter(({ metadata = {} }) =>
+      ownMarksOf(project).some((mark) => mark === metadata[originKeys.project] || mark === metadata[originKeys.clone]),
+    );
+    const outer = stored.optOuts.find((optOut) => !own.includes(optOut) && covers(optOut, marksOfProject(project)));
+    if (!isOut && outer !== undefined)
+      throw new UsageError(
+        `${project.name} is part of ${JSON.stringify(outer.metadata?.[originKeys.projectName])}, which has opted out`,
+        'Nothing was changed. Run this there.',
+      );
+    const used = [...stored.marks].flatMap(([space, present]) =>
+      marks.some((mark) => present.has(mark)) ? space : [],
+    );
+    const spaces = [...new Set([options.space ?? 'default', ...used, ...own.map((optOut) => optOut.memory_space)])];
+    if (isOut) for (const space of spaces) await storeOptOut(node!, space, project, marks, own);
+    else for (const { id, memory_space: space } of own) await node!.forget(id, space);
+    const effect = isOut
+      ? 'its chats are not captured, and agents in other projects do not see its memories'
+      : 'its chats can be captured, and agents in other projects can recall its memories';
+    const said = `${project.name} has opted ${isOut ? 'out' : 'in'} (space ${spaces.join(', ')}): ${effect}.`;
+    print(
+      cli.stdout,
+      options.json === true ? jsonText({ project: project.name, opted_out: isOut, spaces }) : harmless(said),
+    );
+    return stored.code;
+  });
+}
+
+async function storeOptOut(
+  node: ApiClient,
+  space: string,
+  project: Project,
+  marks: readonly string[],
+  earlier: readonly Wire<'Memory'>[],
+): Promise<void> {
+  if (marks.every((mark) => earlier.some((each) => each.memory_space === space && covers(each, [mark])))) return;
+  const metadata = { ...projectMetadata(project), [originKeys.optedOut]: [...new Set(marks)] };
+  // The pin keeps it from expiring, and tells each session in the project.
+  await node.store({ id: optOutPrefix + randomUUID(), memory_space: space, content, tags: [pinnedTag], metadata }, {});
+}
+
+/** The opt-outs, the names of all projects, and the marks that each space has. */
+async function survey(cli: Cli, node: ApiClient, space: string | undefined) {
+  const optOuts: Wire<'Memory'>[] = [];
+  const [names, marks] = [new Set<unknown>(), new Map<string, Set<unknown>>()];
+  const code = await eachMemory(cli, node, space, (memory) => {
+    if (memory.id.startsWith(optOutPrefix)) optOuts.push(memory);
+    names.add(memory.metadata?.[originKeys.projectName]);
+    for (const mark of marksOfMemory(memory))
+      marks.set(memory.memory_space, (marks.get(memory.memory_space) ?? new Set()).add(mark));
+  }).catch((error: unknown) => {
+    if (isAbsent(error)) return exitCodes.ok;
+    throw error;
+  });
+  return { optOuts, names, marks, code };
+}
+
+/** The marks of the projects inside a folder. Their memories from before release 0.6.0 do not say what is around them. */
+async function marksBelow(cli: Cli, root: string, names: ReadonlySet<unknown>): Promise<string[]> {
+  const [folders, marks]: [string[], string[]] = [[root], []];
+  for (const folder of folders) {
+    const inner = names.has(basename(folder)) ? await projectOf(folder, homeOf(cli.env)) : undefined;
+    // Other clones of a submodule are no part of this project.
+    if (inner !== undefined) marks.push(inner.clone?.id ?? inner.ids[0]!);
+    if (folders.length < foldersMax)
+      for (const child of await readdir(folder, { withFileTypes: true }).catch(() => []))
+        if (child.isDirectory() && !['.git', 'node_modules'].includes(child.name))
+          folders.push(join(folder, child.name));
+  }
+  if (folders.length >= foldersMax)
+    print(cli.stderr, `note: only ${folders.length} folders were searched; run this also in projects that lie deeper`);
+  return marks;
+}
