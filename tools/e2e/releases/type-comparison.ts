@@ -237,7 +237,7 @@ export class TypeComparison {
 const membersOf = (type: ts.Type): readonly ts.Type[] => (type.isUnion() ? type.types : [type]);
 const isNothing = (type: ts.Type): boolean => (type.flags & ts.TypeFlags.Undefined) !== 0;
 const isObject = (type: ts.Type): boolean => (primitiveOf(type).flags & ts.TypeFlags.StructuredType) !== 0;
-const isRecorded = (node: ts.Node): boolean => /\/record-\d+\.d\.ts$/.test(node.getSourceFile().fileName);
+const isRecorded = (node: ts.Node): boolean => /\/record\.d\.ts$/.test(node.getSourceFile().fileName);
 
 /** The string or number below a brand. */
 function primitiveOf(type: ts.Type): ts.Type {
