@@ -64,7 +64,7 @@ export function Hit({
         >
           Correct
         </button>
-        <Forget memory={memory} onForgotten={() => onChanged('Forgotten.')} />
+        <Forget memory={memory} onForgotten={onChanged} />
       </div>
       {isCorrecting && (
         <Correct
@@ -79,14 +79,18 @@ export function Hit({
   );
 }
 
-function Forget({ memory, onForgotten }: { readonly memory: Memory; readonly onForgotten: () => void }) {
+function withExchanges(news: string, count: number): string {
+  if (count === 0) return news;
+  return `${news} The ${count === 1 ? 'chat exchange that stored it is' : `${count} chat exchanges that stored it are`} gone.`;
+}
+
+function Forget({ memory, onForgotten }: { readonly memory: Memory; readonly onForgotten: (news: string) => void }) {
   const [step, setStep] = useState<'rest' | 'sure' | 'busy'>('rest');
   const [problem, setProblem] = useState<ReturnType<typeof errorOf>>();
   const forget = async (): Promise<void> => {
     setStep('busy');
     try {
-      await forgetWithTwins(memory);
-      onForgotten();
+      onForgotten(withExchanges('Forgotten.', await forgetWithTwins(memory)));
     } catch (error) {
       setProblem(errorOf(error));
       setStep('rest');
@@ -121,7 +125,7 @@ function Pin({ memory, onChanged }: { readonly memory: Memory; readonly onChange
   const toggle = (): void => {
     setBusy(true);
     togglePin(memory).then(
-      () => onChanged(isPinned ? 'Unpinned.' : 'Pinned.'),
+      (exchanges) => onChanged(withExchanges(isPinned ? 'Unpinned.' : 'Pinned.', exchanges)),
       (error: unknown) => (setProblem(errorOf(error)), setBusy(false)),
     );
   };
