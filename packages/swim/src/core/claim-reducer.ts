@@ -245,7 +245,7 @@ export class ClaimReducer {
     const { news, prober, pulls, roster, suspicions } = this.#parts;
     const before = known?.member;
     const { metadata, metadataHash } =
-      claim.state === 'alive' ? heardMetadata(claim.metadata, known) : metadataUnder(claim, known);
+      claim.state === 'alive' ? heardMetadata(claim, known) : metadataUnder(claim, known);
     const member: Member = {
       id: claim.id,
       generation: claim.generation,
@@ -268,10 +268,11 @@ export class ClaimReducer {
    * before the member's own claim, or another node forged the metadata. The higher version wins, so that all members
    * agree. The owner receives a forged claim too, and refutes it.
    */
-  #mergeMetadata({ id, metadata: claimed }: Claim, known: MemberRecord, now: Instant): void {
+  #mergeMetadata(claim: Claim, known: MemberRecord, now: Instant): void {
+    const { id, metadata: claimed } = claim;
     const { news, pulls, roster } = this.#parts;
     if (!claimed || claimed.version <= known.member.metadata.version || !isReachable(known.member)) return;
-    const { metadata, metadataHash } = heardMetadata(claimed, known);
+    const { metadata, metadataHash } = heardMetadata(claim, known);
     roster.put('member-updated', { ...known, member: { ...known.member, metadata }, metadataHash });
     if (!metadata.bytes) pulls.soon(id, now);
     if (known.member.state === 'alive') news.enqueue(id, now);

@@ -25,6 +25,11 @@ export class Deadlines<Key> {
     if (this.#next === undefined || at < this.#next) this.#next = at;
   }
 
+  /** Like `set`, but never postpones. */
+  setIfEarlier(key: Key, at: Instant): void {
+    if (at < (this.#at.get(key) ?? Infinity)) this.set(key, at);
+  }
+
   delete(key: Key): void {
     this.#at.delete(key);
     if (this.#at.size === 0) this.#next = undefined;

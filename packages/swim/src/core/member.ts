@@ -96,6 +96,8 @@ export interface Metadata {
   readonly version: number;
   readonly bytesLength: number;
   readonly bytes?: Uint8Array;
+  /** While `bytes` is absent: the value that this node last received in this generation, if any. */
+  readonly last?: Metadata;
 }
 
 /**

@@ -2,7 +2,7 @@ import { plusMs, type Instant, type NodeId } from '@engram/kernel';
 import { isReachable } from './claims.js';
 import { encodeMessage } from './codec.js';
 import { Deadlines } from './deadlines.js';
-import type { Identity } from './member.js';
+import type { Identity, Metadata } from './member.js';
 import type { MemberRecord } from './member-table.js';
 import { isMetadataOf } from './metadata.js';
 import type { StreamId } from './messages.js';
@@ -35,10 +35,10 @@ export class MetadataPulls {
 
   /**
    * All members learn of new metadata at the same time. Random delays spread the pulls, so that the owner can serve
-   * them.
+   * them. A further update does not postpone the pull.
    */
   soon(id: NodeId, now: Instant): void {
-    this.#wanted.set(
+    this.#wanted.setIfEarlier(
       id,
       plusMs(
         now,
@@ -59,22 +59,20 @@ export class MetadataPulls {
     this.#wanted.clear();
   }
 
-  /** Handles the owner's answer. Only the announced version is accepted; gossip will announce a newer one. */
+  /**
+   * Handles the owner's answer. An owner that updates faster than gossip spreads never returns the announced version,
+   * so another one is shown while the pulls go on.
+   */
   pulled(id: NodeId, from: Identity, { generation, version, bytes }: Extract<WireMessage, { kind: 'metadata' }>): void {
     const record = this.#roster.get(id);
-    if (
-      !isWanted(record) ||
-      from.id !== id ||
-      generation !== record.member.generation ||
-      version !== record.member.metadata.version
-    )
-      return;
+    if (!isWanted(record) || from.id !== id || generation !== record.member.generation) return;
+    const { metadata: announced } = record.member;
+    const value = { version, bytesLength: bytes.length, bytes };
+    if (version <= (announced.last?.version ?? 0) && version !== announced.version) return;
+    if (version !== announced.version) return this.#update(record, { ...announced, last: value });
     if (!isMetadataOf(bytes, record.metadataHash)) return;
     this.#wanted.delete(id);
-    this.#roster.put('member-updated', {
-      ...record,
-      member: { ...record.member, metadata: { version, bytesLength: bytes.length, bytes } },
-    });
+    this.#update(record, value);
   }
 
   /** Sends this node's own metadata to a member that asks for it. */
@@ -85,6 +83,10 @@ export class MetadataPulls {
     this.#writer.sendFrame(stream, [
       encodeMessage({ kind: 'metadata', generation, version: metadata.version, bytes: metadata.bytes }),
     ]);
+  }
+
+  #update(record: MemberRecord, metadata: Metadata): void {
+    this.#roster.put('member-updated', { ...record, member: { ...record.member, metadata } });
   }
 
   #pull(id: NodeId, now: Instant): void {

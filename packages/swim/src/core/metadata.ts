@@ -2,7 +2,7 @@ import { EngramError, hash64 } from '@engram/kernel';
 import { isSameIdentity, noMetadata, type Identity, type Metadata } from './member.js';
 import type { MemberRecord } from './member-table.js';
 import type { ResolvedSwimOptions } from './options.js';
-import type { ClaimedMetadata } from './wire.js';
+import type { Claim, ClaimedMetadata } from './wire.js';
 
 /** The metadata of one member, as stored in its record. */
 export interface HeldMetadata {
@@ -40,11 +40,20 @@ export function ownMetadata(version: number, bytes: Uint8Array): Metadata & { re
 }
 
 /** Converts the metadata of a claim for the record. Reuses a value that was pulled before. */
-export function heardMetadata(claimed: ClaimedMetadata | undefined, known: MemberRecord | undefined): HeldMetadata {
+export function heardMetadata({ metadata: claimed, generation }: Claim, known: MemberRecord | undefined): HeldMetadata {
   if (!claimed) return nothingHeld;
   const { version, bytesLength, hash } = claimed;
   const bytes = claimed.bytes ?? (isEqual(hash, known?.metadataHash) ? known?.member.metadata.bytes : undefined);
-  return { metadata: bytes ? { version, bytesLength, bytes } : { version, bytesLength }, metadataHash: hash };
+  if (bytes) return { metadata: { version, bytesLength, bytes }, metadataHash: hash };
+  const last = lastValue(generation, known);
+  return { metadata: { version, bytesLength, ...(last && last.bytesLength > 0 && { last }) }, metadataHash: hash };
+}
+
+/** Another generation is another process, which may have another role. */
+function lastValue(generation: number, known: MemberRecord | undefined): Metadata | undefined {
+  if (known?.member.generation !== generation) return undefined;
+  const { metadata } = known.member;
+  return metadata.bytes ? metadata : metadata.last;
 }
 
 /**
@@ -62,10 +71,13 @@ export function formerMetadata(
   { generation }: Pick<Identity, 'generation'>,
   known: MemberRecord | undefined,
 ): HeldMetadata {
-  const { metadata, generation: knownGeneration } = known?.member ?? {};
-  return metadata?.bytes && knownGeneration === generation
-    ? { metadata: { ...metadata, version: 0 }, metadataHash: known?.metadataHash }
-    : nothingHeld;
+  const last = lastValue(generation, known);
+  if (!last) return nothingHeld;
+  // The hash is that of the announced value, which may not have arrived.
+  return {
+    metadata: { ...last, version: 0 },
+    metadataHash: last === known?.member.metadata ? known.metadataHash : undefined,
+  };
 }
 
 /** Detects mixed-up versions, not forgery. Encryption keeps forgers out. */

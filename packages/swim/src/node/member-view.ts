@@ -42,7 +42,10 @@ export interface SwimMember<M = Uint8Array> extends Partial<HasEpoch> {
   readonly incarnation: number;
   /** What the member publishes about itself; present if `metadataState` is `known`. */
   readonly metadata: M | undefined;
-  /** `pending`: it is too large for gossip and still being pulled. `unreadable`: the codec refused it. */
+  /**
+   * `pending`: the first value of this process is too large for gossip and still being pulled. While a later one is
+   * pulled, the last value stays `known`. `unreadable`: the codec refused it.
+   */
   readonly metadataState: 'none' | 'pending' | 'known' | 'unreadable';
   readonly metadataVersion: number;
 }
@@ -108,7 +111,8 @@ export class MemberViews<M> {
 
   member(member: CoreMember): SwimMember<M> {
     return remember(this.#members, member, () => {
-      const { id, address, state, generation, incarnation, metadata } = member;
+      const { id, address, state, generation, incarnation } = member;
+      const metadata = member.metadata.last ?? member.metadata;
       return Object.freeze(
         withEpoch({
           name: id,
