@@ -136,30 +136,6 @@ test('a member without kept connections gets every message, rejects nothing, and
   expect(earlier.process!.core.stats().rejectedTotal).toBe(0);
 });
 
-test('broadcasts wait for room in the queue', async () => {
-  const { nodes, a, run, settled } = await simulate(['a', 'b']);
-  const heard = new Set<string>();
-  nodes['b']!.on('broadcast', ({ bytes }) => heard.add(text(bytes)));
-  await settled(Promise.all(range(500).map((number) => a.broadcast('t', number))));
-  await run(3_000);
-  expect(heard.size).toBe(500);
-});
-
-test('waiting broadcasts are limited in number and time, and end with their signal or the node', async () => {
-  const { a, failure } = await simulate(['a']);
-  const stop = new AbortController();
-  const outcomes = range(256 + 4_096 + 1).map((number) =>
-    a.broadcast('t', '', number === '256' ? { signal: stop.signal } : {}).catch((error: unknown) => error),
-  );
-  stop.abort('enough');
-  expect(await Promise.all([outcomes[255], outcomes[256]])).toEqual([undefined, 'enough']);
-  expect((await failure(outcomes.at(-1)!)).message).toBe('4096 broadcasts are waiting already');
-  expect((await failure(outcomes[257]!)).message).toBe('earlier broadcasts left no room within 60000 ms');
-  const last = a.broadcast('t', '');
-  void a.close();
-  expect(await failure(last)).toMatchObject({ code: 'shutting_down' });
-});
-
 async function underFaults(worldSeed: number): Promise<string> {
   const { world, a, runs, run } = await simulate(['a', 'b', 'c'], worldSeed);
   const random = world.random('test');

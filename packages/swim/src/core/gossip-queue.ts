@@ -6,6 +6,10 @@ import type { VersionedMembers } from './versioned-members.js';
 import { ProbeOrder } from './probe-order.js';
 import type { SwimContext } from './swim-context.js';
 
+/** For each of this many queued broadcasts, an interval has `gossipTo` further targets. */
+const broadcastsPerFanOut = 16;
+const furtherFanOutsMax = 15;
+
 /**
  * Claims about members and broadcasts that must spread to all members. They are piggybacked on probes and answers,
  * and sent in datagrams of their own every `gossipMs` while the queue is not empty.
@@ -64,6 +68,10 @@ export class GossipQueue implements PiggybackSource {
     this.#gossipSoon(now);
   }
 
+  hasBroadcast(key: string): boolean {
+    return this.#broadcasts.has(key);
+  }
+
   dropMostTravelledBroadcast(): void {
     this.#broadcasts.dropMostTransmitted();
   }
@@ -102,6 +110,18 @@ export class GossipQueue implements PiggybackSource {
     return listeners;
   }
 
+  /**
+   * Further datagrams of this interval, so that a backlog of broadcasts is sent faster. They carry no claims, whose
+   * transmissions must stay spread over time.
+   */
+  takeBacklog(room: number): readonly { readonly to: NodeId; readonly messages: readonly Uint8Array[] }[] {
+    const fanOuts = Math.min(furtherFanOutsMax, Math.floor(this.#broadcasts.size / broadcastsPerFanOut));
+    return Array.from({ length: this.#rounds.size > 0 ? fanOuts * this.#context.options.gossipTo : 0 }, () => ({
+      to: this.#rounds.next() as NodeId,
+      messages: this.#takeBroadcasts(room),
+    }));
+  }
+
   /** Must be called after sending to the targets. */
   planNextGossip(now: Instant): void {
     const isMore = !this.isEmpty && this.#roster.table.reachable.size > 0;
@@ -110,10 +130,17 @@ export class GossipQueue implements PiggybackSource {
 
   /** Claims come first, but waiting broadcasts always get a quarter of the room, so that neither starves the other. */
   take(room: number): Uint8Array[] {
-    const rides = retransmitLimit(this.#roster.reachableCount, this.#context.options.retransmitMult);
-    const claims = this.#claims.take(this.#broadcasts.size > 0 ? Math.floor(room * 0.75) : room, rides);
-    // Full syncs repair missed claims, but nothing repairs a missed broadcast, so it is transmitted twice as often.
-    return [...claims, ...this.#broadcasts.take(room - bytesOf(claims), 2 * rides)];
+    const claims = this.#claims.take(this.#broadcasts.size > 0 ? Math.floor(room * 0.75) : room, this.#rides);
+    return [...claims, ...this.#takeBroadcasts(room - bytesOf(claims))];
+  }
+
+  /** Full syncs repair missed claims, but nothing repairs a missed broadcast, so it is transmitted twice as often. */
+  #takeBroadcasts(room: number): Uint8Array[] {
+    return this.#broadcasts.take(room, 2 * this.#rides);
+  }
+
+  get #rides(): number {
+    return retransmitLimit(this.#roster.reachableCount, this.#context.options.retransmitMult);
   }
 
   #gossipSoon(now: Instant): void {

@@ -21,6 +21,8 @@ export class LocalMember {
   /** The greatest claim against this node that is not refuted yet, and the earliest time of the next refutation. */
   #accusation: Claim | undefined;
   #refuteAt = instant(0);
+  /** The longest recent stall, and until when a suspicion may stem from it. */
+  #stall = { ms: 0, until: instant(0) };
 
   constructor(
     context: SwimContext,
@@ -73,6 +75,12 @@ export class LocalMember {
    */
   refuteWhenDue(now: Instant): void {
     if (this.#accusation && this.#refuteAt <= now) this.#refute(this.#accusation, now);
+  }
+
+  /** A probe that a stall made fail ends within a period, and gossip needs less than two more to bring the suspicion. */
+  stalled(ms: number, now: Instant): void {
+    if (ms < this.#stall.ms && now < this.#stall.until) return;
+    this.#stall = { ms: Math.floor(ms), until: plusMs(now, 3 * this.#context.options.periodMs) };
   }
 
   /** Drops the pending refutation. */
@@ -140,7 +148,13 @@ export class LocalMember {
         now,
       );
     else this.#become(nextIdentity(accusation), now);
-    this.#context.emit({ kind: 'refuted', incarnation: this.#self.incarnation, by: accusation.by });
+    const followsStall = accusation.state !== 'alive' && now < this.#stall.until;
+    this.#context.emit({
+      kind: 'refuted',
+      incarnation: this.#self.incarnation,
+      by: accusation.by,
+      ...(followsStall && { stalledMs: this.#stall.ms }),
+    });
     this.announce(now);
   }
 

@@ -50,9 +50,16 @@ export type SwimEvent =
   | { readonly kind: 'set-metadata'; readonly request: RequestId; readonly bytes: Uint8Array }
   /**
    * Sent to all members. Each member receives it with high probability, and each application at most once. Small
-   * payloads.
+   * payloads. `isCopy` marks what `createSwim` has also sent over its connections; other drivers leave it out, and
+   * deliver a received copy like any broadcast.
    */
-  | { readonly kind: 'broadcast'; readonly request: RequestId; readonly topic: string; readonly bytes: Uint8Array }
+  | {
+      readonly kind: 'broadcast';
+      readonly request: RequestId;
+      readonly topic: string;
+      readonly bytes: Uint8Array;
+      readonly isCopy?: boolean;
+    }
   /** Sent to one member. A reliable message goes by stream and completes when the peer has received it. */
   | {
       readonly kind: 'send-message';
@@ -107,14 +114,26 @@ export type SwimEffect =
   | { readonly kind: 'isolated' }
   | { readonly kind: 'rejoined' }
   /** Another member claimed that this node is suspect or dead, and this node refuted with a higher incarnation. */
-  | { readonly kind: 'refuted'; readonly incarnation: number; readonly by: NodeId | undefined }
+  | {
+      readonly kind: 'refuted';
+      readonly incarnation: number;
+      readonly by: NodeId | undefined;
+      /** This process could not run for at least this long just before. */
+      readonly stalledMs?: number;
+    }
   /**
    * A newer process with this node's id answers at `address`. The core stops taking part. Either an operator
    * restarted the node elsewhere, or two nodes have the same id.
    */
   | ({ readonly kind: 'superseded'; readonly generation: number; readonly address: Address } & Partial<HasEpoch>)
   | { readonly kind: 'health-changed'; readonly score: number }
-  | { readonly kind: 'broadcast-received'; readonly from: NodeId; readonly topic: string; readonly bytes: Uint8Array }
+  | {
+      readonly kind: 'broadcast-received';
+      readonly from: NodeId;
+      readonly topic: string;
+      readonly bytes: Uint8Array;
+      readonly isCopy?: boolean;
+    }
   | { readonly kind: 'message-received'; readonly from: NodeId; readonly bytes: Uint8Array; readonly reliable: boolean }
   | { readonly kind: 'probe-finished'; readonly member: NodeId; readonly outcome: ProbeOutcome; readonly rttMs: number }
   /** Input that was dropped as a whole. It is counted, never answered, and never causes an exception. */

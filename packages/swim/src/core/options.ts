@@ -62,7 +62,7 @@ export interface SwimOptions {
   readonly streamTimeoutMs?: number;
   /** Leaving waits until this many peers have acknowledged it. @default 3 */
   readonly leaveConfirmations?: number;
-  /** How long leaving waits for running handlers, and then again for acknowledgements. @default 5_000 */
+  /** How long leaving waits for running handlers and broadcasts, and then again for acknowledgements. @default 5_000 */
   readonly leaveTimeoutMs?: number;
   /**
    * How long members that left are remembered, so that a stale claim does not bring them back. At least ten times
@@ -97,12 +97,12 @@ export interface SwimOptions {
   /** The largest payload of a broadcast. It must fit into a datagram together with the topic. @default 512 */
   readonly broadcastBytesMax?: number;
   /**
-   * How many broadcasts may wait for transmission. If the queue is full, a new broadcast of this node waits (a
+   * How many broadcasts may wait for gossip. If the queue is full, a new broadcast of this node waits (a
    * core alone refuses it), and a received one replaces the broadcast that was transmitted most often.
    * @default 256
    */
   readonly broadcastsMax?: number;
-  /** How many broadcasts are remembered, so that each is delivered once. @default 4_096 */
+  /** How many gossiped broadcasts are remembered, so that each is delivered once. @default 4_096 */
   readonly broadcastsRememberedMax?: number;
   /** The largest message, request or answer, sent by stream. @default 262_144 */
   readonly messageBytesMax?: number;

@@ -102,6 +102,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
   #syncAt = instant(0);
   #contactAt = instant(0);
   #lastHandled = instant(0);
+  #joinedAt = instant(0);
 
   constructor(given: SwimSelf | ByEpoch<SwimSelf>, random: Random, options: SwimOptions = {}) {
     const self = withGeneration<SwimSelf>(given);
@@ -182,6 +183,14 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
   }
   get options(): ResolvedSwimOptions {
     return this.#context.options;
+  }
+  /** When this node last began to take part. @internal */
+  get joinedAt(): Instant {
+    return this.#joinedAt;
+  }
+  /** Whether a broadcast of this node has transmissions left, and a member to go to. @internal */
+  get isGossipingOwnBroadcasts(): boolean {
+    return this.#userMessages.isGossipingOwn;
   }
 
   /** A snapshot of the counters and the current values. */
@@ -306,6 +315,8 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
   #gossip(now: Instant): void {
     for (const id of this.#news.nextTargets(now))
       this.#writer.send(this.#roster.known(id).member.address, this.#news.take(this.#writer.room));
+    for (const { to, messages } of this.#news.takeBacklog(this.#writer.room))
+      this.#writer.send(this.#roster.known(to).member.address, messages);
     this.#news.planNextGossip(now);
   }
 
@@ -367,6 +378,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     // A node that joins again needs a higher incarnation, which beats its own `left` claim.
     if (this.#context.phase === 'left') this.#own.raiseIncarnation(now);
     this.#context.phase = 'joined';
+    this.#joinedAt = now;
     this.#prober.start(now);
     this.#seeds.start(now);
     this.#syncAt = plusMs(now, (0.5 + random.float()) * syncMs);
@@ -804,6 +816,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     this.#context.stats.stalls++;
     this.#context.adjustHealth(stallWeight(ms, this.#context.options.timeoutMs));
     this.#stalls.stalled(ms, now);
+    this.#own.stalled(ms, now);
   }
 
   /** The sockets are drained. The time in which this node could not receive is added to all deadlines. */

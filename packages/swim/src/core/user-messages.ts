@@ -14,7 +14,10 @@ import type { BroadcastMessage, WireMessage } from './wire.js';
 
 type UserMessage = Extract<WireMessage, { kind: 'message' }>;
 
-/** Broadcasts and messages of the application. */
+/** The high half of the id of a copy. Earlier releases take it for a random number. */
+const copyMark = 0x63_6f_70_79;
+
+/** Gossiped broadcasts and messages of the application. */
 export class UserMessages {
   readonly #context: SwimContext;
   readonly #roster: VersionedMembers;
@@ -24,6 +27,10 @@ export class UserMessages {
   readonly #self: NodeId;
   /** Ensures that each broadcast is delivered once. */
   readonly #heard: RecentIds;
+  /** The keys of this node's broadcasts that were queued at the last look. */
+  #own: readonly string[] = [];
+  /** Copies are counted from a random start, because half an id is too short to be drawn each time. */
+  #lastCopy: number | undefined;
 
   constructor(
     context: SwimContext,
@@ -42,7 +49,11 @@ export class UserMessages {
     this.#heard = new RecentIds(context.options.broadcastsRememberedMax);
   }
 
-  broadcast({ request, topic, bytes }: Extract<SwimEvent, { kind: 'broadcast' }>, now: Instant): void {
+  get isGossipingOwn(): boolean {
+    return this.#roster.reachableCount > 1 && this.#own.some((key) => this.#news.hasBroadcast(key));
+  }
+
+  broadcast({ request, topic, bytes, isCopy }: Extract<SwimEvent, { kind: 'broadcast' }>, now: Instant): void {
     const context = this.#context;
     const { broadcastBytesMax, broadcastsMax } = context.options;
     if (context.phase !== 'joined') return context.refuse(request, 'not_ready', 'join before broadcasting');
@@ -50,18 +61,22 @@ export class UserMessages {
       return context.refuse(request, 'invalid_argument', `a topic has 1 to ${topicBytesMax} bytes of UTF-8`);
     if (bytes.length > broadcastBytesMax)
       return context.refuse(request, 'payload_too_large', tooLarge('a broadcast', bytes.length, broadcastBytesMax));
+    // The queue of a node that is alone never empties.
+    if (this.#news.broadcastsQueued >= broadcastsMax && this.#roster.reachableCount === 1)
+      this.#news.dropMostTravelledBroadcast();
     if (this.#news.broadcastsQueued >= broadcastsMax)
       return context.refuse(request, 'overloaded', `${broadcastsMax} broadcasts are waiting for transmission already`);
     const message: BroadcastMessage = {
       kind: 'broadcast',
       origin: this.#self,
-      high: context.random.uint32(),
-      low: context.random.uint32(),
+      high: isCopy ? copyMark : context.random.uint32(),
+      low: isCopy ? this.#nextCopy() : context.random.uint32(),
       topic,
       bytes,
     };
     this.#heard.add(keyOf(message));
     this.#news.broadcast(keyOf(message), encodeMessage(message), now);
+    this.#own = [...this.#own.filter((key) => this.#news.hasBroadcast(key)), keyOf(message)];
     context.complete(request);
   }
 
@@ -74,6 +89,7 @@ export class UserMessages {
       from: message.origin,
       topic: message.topic,
       bytes: message.bytes,
+      ...(message.high === copyMark && { isCopy: true }),
     });
     const encoded = encodeMessage(message);
     // A broadcast that does not fit into this node's packets would never leave the queue.
@@ -118,6 +134,11 @@ export class UserMessages {
     }
     this.#deliver(sender, bytes, true);
     this.#writer.sendFrame(stream, [encodeMessage({ kind: 'received' })]);
+  }
+
+  #nextCopy(): number {
+    this.#lastCopy = ((this.#lastCopy ?? this.#context.random.uint32()) + 1) >>> 0;
+    return this.#lastCopy;
   }
 
   #deliver(from: Identity, bytes: Uint8Array, reliable: boolean): void {

@@ -105,7 +105,9 @@ export class CallDriver {
       this.#dispatch({ kind: 'stream-received', stream, bytes });
       return true;
     }
-    const caller = stream < 0 && this.#parts.membership.phase === 'joined' && this.#core.helloFrom(bytes);
+    const { phase } = this.#parts.membership;
+    // The membership core would respond to a hello as an earlier release does.
+    const caller = stream < 0 && (phase === 'joined' || phase === 'leaving') && this.#core.helloFrom(bytes);
     if (!caller) return false;
     this.#accepted.add(stream);
     this.#parts.keep(stream);

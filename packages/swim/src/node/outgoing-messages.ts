@@ -1,14 +1,13 @@
 import { msBetween, type Clock, type Instant, type NodeId } from '@engram/kernel';
 import { unlessAborted } from '@engram/kernel/node';
 import { callLimits } from '../core/calls/call-context.js';
-import { isTopic } from '../core/codec.js';
 import type { RequestId, SwimCore, SwimEvent } from '../core/index.js';
 import { defaultTimeoutMs } from './call-arguments.js';
 import type { CallDriver } from './call-driver.js';
 import { WaitingLine } from './waiting-line.js';
 
 export interface MessageParts {
-  readonly core: Pick<SwimCore, 'options' | 'phase' | 'stats' | 'member'>;
+  readonly core: Pick<SwimCore, 'options' | 'member'>;
   readonly calls: Pick<CallDriver, 'call' | 'isConnected'>;
   readonly clock: Clock;
   /** Passes a request to the core, and settles with its answer. */
@@ -18,13 +17,11 @@ export interface MessageParts {
 /** A member that gets more messages than this within a second gets a kept connection. Fewer are not worth a socket. */
 const rareMessagesMax = 8;
 const waitMsMax = 60_000;
-const broadcastsWaitingMax = 4_096;
 
-/** Chooses the way of each reliable message, and lets messages and broadcasts wait for room in the core. */
+/** Chooses the way of each reliable message, and lets messages wait for room in the core. */
 export class OutgoingMessages {
   readonly #parts: MessageParts;
   readonly #messages: WaitingLine;
-  readonly #broadcasts: WaitingLine;
   /** Messages to each member since `#countedSince`. */
   readonly #recent = new Map<NodeId, number>();
   #countedSince: Instant | undefined;
@@ -34,19 +31,14 @@ export class OutgoingMessages {
     const { core, clock } = parts;
     // The rest is left to probes and full syncs.
     const streamsMax = Math.ceil(0.75 * core.options.streamsMax);
-    const limits = { clock, waitMsMax, bytesMax: callLimits.bytesPerMemberMax };
     this.#parts = parts;
     this.#messages = new WaitingLine({
-      ...limits,
+      clock,
+      waitMsMax,
+      bytesMax: callLimits.bytesPerMemberMax,
       what: 'messages',
       lengthMax: callLimits.callsPerMemberMax,
       hasRoom: () => this.#streams < streamsMax,
-    });
-    this.#broadcasts = new WaitingLine({
-      ...limits,
-      what: 'broadcasts',
-      lengthMax: broadcastsWaitingMax,
-      hasRoom: () => core.stats().broadcastsQueued < core.options.broadcastsMax,
     });
   }
 
@@ -71,22 +63,8 @@ export class OutgoingMessages {
     });
   }
 
-  broadcast(topic: string, bytes: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
-    const { core, request: ask } = this.#parts;
-    const queue = (): Promise<void> => ask((request) => ({ kind: 'broadcast', request, topic, bytes }));
-    // The core refuses an invalid broadcast at once, so it need not wait for that.
-    const isValid = core.phase === 'joined' && isTopic(topic) && bytes.length <= core.options.broadcastBytesMax;
-    return isValid ? this.#broadcasts.run(bytes.length, signal, queue) : queue();
-  }
-
-  /** Gossip makes room for broadcasts. */
-  datagramSent(): void {
-    this.#broadcasts.advance();
-  }
-
   rejectAll(error: Error): void {
     this.#messages.rejectAll(error);
-    this.#broadcasts.rejectAll(error);
   }
 
   #isRare(to: NodeId): boolean {

@@ -3,6 +3,7 @@ import {
   EngramError,
   nearest,
   parseNodeId,
+  plusMs,
   describeValue,
   unreachable,
   wrongArgument,
@@ -28,6 +29,7 @@ import {
   type SwimEvent,
   type SwimOptions,
 } from '../core/index.js';
+import { BroadcastDriver } from './broadcast-driver.js';
 import { bytesOf, callOptionsOf, nameOf, wellFormed } from './call-arguments.js';
 import { CallDriver } from './call-driver.js';
 import { ChangeFeed } from './change-feed.js';
@@ -44,6 +46,7 @@ import { RejectionLog, type RejectionReason } from './rejection-log.js';
 import { RoundTrips } from './round-trips.js';
 import { SeedDriver } from './seed-driver.js';
 import { checkSeeds, type Seeds } from './seeds.js';
+import { stallWarning, StallWarnings } from './stall-warning.js';
 import {
   swimEventTypes,
   type Change,
@@ -116,6 +119,8 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
   readonly #driver: Driver<SwimEvent, SwimEffect>;
   readonly #calls: CallDriver;
   readonly #outgoing: OutgoingMessages;
+  readonly #broadcasts: BroadcastDriver;
+  readonly #stallWarnings = new StallWarnings();
   readonly #roundTrips = new RoundTrips();
   readonly #stalls: EventLoopStalls;
   readonly #views: MemberViews<M>;
@@ -199,6 +204,17 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
       onFailed: (failure) => this.#outbox.put('seed-failed', failure),
     });
     if (parts.peersFile) this.on('change', () => this.#savePeers());
+    this.#broadcasts = new BroadcastDriver({
+      membership: this.#core,
+      calls: this.#calls,
+      clock: catching(parts.clock, (error) => this.#fail(error)),
+      // Two nodes that one simulated process creates in turn have the same `random`.
+      random: random.fork(`broadcasts ${generation}`),
+      request: (eventOf) => this.#request(eventOf, undefined),
+      onBroadcast: (event) => this.#tell('broadcast', event),
+      onMissed: (from) => this.#tell('broadcasts-missed', { from }),
+      onError: (error) => this.#fail(error),
+    });
     parts.signal?.addEventListener('abort', this.#onAbort, { once: true });
     this.#driver = new Driver(
       this.#core,
@@ -261,11 +277,14 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
     return unlessAborted(this.#leaving, signal);
   }
 
-  /** Handlers finish before the announcement, because they may need requests of their own. */
+  /** Handlers finish before the announcement, because they may need requests and broadcasts of their own. */
   #leave(): Promise<{ readonly confirmed: number }> {
     const announce = (): Promise<{ readonly confirmed: number }> =>
       this.#request((request) => ({ kind: 'leave', request }), undefined);
-    return this.#calls.drain(this.#core.options.leaveTimeoutMs)?.then(announce) ?? announce();
+    const { leaveTimeoutMs } = this.#core.options;
+    const deadline = plusMs(this.#parts.clock.now(), leaveTimeoutMs);
+    const flush = (): ReturnType<typeof announce> => this.#broadcasts.drain(deadline)?.then(announce) ?? announce();
+    return this.#calls.drain(leaveTimeoutMs)?.then(flush) ?? flush();
   }
 
   close(): Promise<void> {
@@ -331,7 +350,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
 
   async broadcast(topic: string, payload: Payload, { signal }: Waiting = {}): Promise<void> {
     this.#checkOpen(signal);
-    return this.#outgoing.broadcast(wellFormed('topic', topic), bytesOf(payload), signal);
+    return this.#broadcasts.broadcast(wellFormed('topic', topic), bytesOf(payload), signal);
   }
 
   async send(
@@ -386,16 +405,20 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
   }
 
   metrics(): SwimMetrics {
-    return swimMetrics(this.#core.stats(), {
-      viewVersion: this.#core.view().version,
-      isolated: this.#isolated,
-      probes: { ...this.#probes },
-      rttSeconds: this.#rttSeconds.snapshot(),
-      datagrams: this.#parts.udp.counters(),
-      streams: this.#parts.tcp.counters(),
-      rejected: this.#rejected,
-      resyncs: this.#resyncs,
-    });
+    return swimMetrics(
+      this.#core.stats(),
+      {
+        viewVersion: this.#core.view().version,
+        isolated: this.#isolated,
+        probes: { ...this.#probes },
+        rttSeconds: this.#rttSeconds.snapshot(),
+        datagrams: this.#parts.udp.counters(),
+        streams: this.#parts.tcp.counters(),
+        rejected: this.#rejected,
+        resyncs: this.#resyncs,
+      },
+      this.#broadcasts.queued,
+    );
   }
 
   /** Called by the transport when a datagram arrives. */
@@ -449,13 +472,15 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
       case 'rejoined':
         return this.#setIsolated(effect.kind);
       case 'refuted':
-        return this.#outbox.put('refuted', { incarnation: effect.incarnation, by: effect.by });
+        return this.#refuted(effect);
       case 'superseded':
         this.#stopCalls(`a newer process runs as ${this.name}`);
         return this.#outbox.put('superseded', withEpoch({ generation: effect.generation, address: effect.address }));
       case 'health-changed':
         return this.#outbox.put('health', { score: effect.score });
       case 'broadcast-received':
+        // The original comes in a batch.
+        if (effect.isCopy) return;
         return this.#outbox.put('broadcast', { from: effect.from, topic: effect.topic, bytes: effect.bytes });
       case 'message-received':
         return this.#outbox.put('message', { from: effect.from, bytes: effect.bytes, reliable: effect.reliable });
@@ -488,7 +513,16 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
     }
   }
 
+  #refuted({ incarnation, by, stalledMs: ms }: Extract<SwimEffect, { kind: 'refuted' }>): void {
+    if (ms === undefined) return this.#outbox.put('refuted', { incarnation, by });
+    const stall = { ms, message: stallWarning(this.name, ms, this.#core.options) };
+    // The stalls of a simulated machine, which brings its own measurement, are not those of this process.
+    if (!this.#listeners.get('refuted')?.size && !this.#parts.stalls.loopDelay) this.#stallWarnings.warn(stall);
+    this.#outbox.put('refuted', { incarnation, by, stall });
+  }
+
   #stopCalls(reason: string): void {
+    this.#broadcasts.stop(new EngramError('shutting_down', reason));
     this.#calls.stop(reason);
     this.#outgoing.rejectAll(new EngramError('shutting_down', reason));
   }
@@ -499,6 +533,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
     this.#roundTrips.memberChanged(change);
     // The calls of a node that is leaving end once it has left.
     if (member.id !== this.name) this.#calls.memberChanged(member);
+    this.#broadcasts.memberChanged(change);
     const type = kind.slice('member-'.length) as MemberChangeType;
     this.#outbox.put('change', { type, member: this.#views.member(member), version });
   }
@@ -525,7 +560,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
     hosts.forDatagram(to, (endpoint) =>
       endpoint ? udp.send(endpoint.host, endpoint.port, datagrams.seal(bytes)) : udp.countUnresolved(),
     );
-    this.#outgoing.datagramSent();
+    this.#broadcasts.advance();
   }
 
   #openStream(stream: StreamId, to: Address, bytes: Uint8Array): void {
@@ -621,6 +656,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
     this.#parts.hosts.stop();
     this.#savePeers();
     this.#opening.clear();
+    this.#broadcasts.close(closedError(this.name));
     this.#calls.close(closedError(this.name));
     this.#outgoing.rejectAll(closedError(this.name));
     for (const id of [...this.#requests.keys()]) this.#settle(id)?.reject(closedError(this.name));

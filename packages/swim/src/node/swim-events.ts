@@ -64,12 +64,22 @@ export interface SwimEvents<M = Uint8Array> extends Record<MemberChangeType, Mem
   isolated: object;
   rejoined: object;
   /** Another member considered this node suspect or dead, and this node refuted it. */
-  refuted: { readonly incarnation: number; readonly by: NodeId | undefined };
+  refuted: {
+    readonly incarnation: number;
+    readonly by: NodeId | undefined;
+    /**
+     * Present if the event loop was blocked just before, for at least `ms`. `message` says what to change. Without a
+     * listener, it becomes a warning of the process.
+     */
+    readonly stall?: { readonly ms: number; readonly message: string };
+  };
   /** A newer process uses this node's name. This node has stopped taking part, and can only be closed. */
   superseded: { readonly generation: number; readonly address: Address } & HasEpoch;
   /** How slow this node itself is: from 0 (healthy) to 8. Its timeouts grow with the score. */
   health: { readonly score: number };
   broadcast: BroadcastEvent;
+  /** This node was so far behind that `from` has dropped broadcasts for it. Clear what they would have invalidated. */
+  'broadcasts-missed': { readonly from: NodeId };
   message: MessageEvent;
   /** Input was dropped. At most one event per second for each reason. */
   rejected: RejectedEvent;
@@ -98,6 +108,7 @@ export const swimEventTypes: Readonly<Record<SwimEventType, true>> = {
   forgotten: true,
   change: true,
   broadcast: true,
+  'broadcasts-missed': true,
   message: true,
   'cluster-id': true,
   isolated: true,

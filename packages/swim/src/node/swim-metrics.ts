@@ -26,7 +26,7 @@ export interface SwimMetrics {
   readonly syncs: number;
   /** How often this process could not run for longer than `stallMs`. */
   readonly stalls: number;
-  /** Claims and broadcasts that are still waiting to be sent. */
+  /** Claims and broadcasts that are still waiting to be sent, or for a reachable member to acknowledge them. */
   readonly queued: { readonly news: number; readonly broadcasts: number };
   /** Payload only. UDP and IP add 28 bytes to each packet on IPv4, 48 on IPv6. */
   readonly datagrams: UdpCounters;
@@ -49,7 +49,7 @@ export interface DriverCounts {
   readonly resyncs: number;
 }
 
-export function swimMetrics(stats: SwimStats, counts: DriverCounts): SwimMetrics {
+export function swimMetrics(stats: SwimStats, counts: DriverCounts, broadcastsUnacknowledged: number): SwimMetrics {
   const {
     alive,
     suspect,
@@ -76,6 +76,6 @@ export function swimMetrics(stats: SwimStats, counts: DriverCounts): SwimMetrics
     stalls,
     members: { alive, suspect, dead, left },
     deathsDeclared: deaths,
-    queued: { news: newsQueued, broadcasts: broadcastsQueued },
+    queued: { news: newsQueued, broadcasts: broadcastsQueued + broadcastsUnacknowledged },
   };
 }

@@ -74,8 +74,8 @@ export interface SwimNode<M = Uint8Array> extends AsyncDisposable, DeprecatedNod
   join(options?: Waiting): Promise<Joined>;
 
   /**
-   * Refuses new requests, and gives running handlers up to `leaveTimeoutMs` to answer. Then announces that this node leaves,
-   * and waits until a few members have acknowledged it or `leaveTimeoutMs` has
+   * Refuses new requests, and gives running handlers and queued broadcasts up to `leaveTimeoutMs` to finish. Then
+   * announces that this node leaves, and waits until a few members have acknowledged it or `leaveTimeoutMs` has
    * passed. Resolves with the number of acknowledgements.
    */
   leave(options?: Waiting): Promise<{ readonly confirmed: number }>;
@@ -116,10 +116,12 @@ export interface SwimNode<M = Uint8Array> extends AsyncDisposable, DeprecatedNod
   setClusterId(clusterId: string, options?: Waiting): Promise<void>;
 
   /**
-   * Sends a message to all other members. Each receives it with high probability, and never twice, as a `broadcast`
-   * event with `{from, topic, bytes}`. Resolves when the message is queued, and waits while `broadcastsMax` are.
-   * Rejects with `payload_too_large` beyond `broadcastBytesMax`, and with `overloaded` after a minute or if 4096 wait
-   * already.
+   * Sends a message to all other members, which get it at most once, as a `broadcast` event with `{from, topic,
+   * bytes}`. Up to 256 members get it over kept connections, in order, even after a minute without a network. Larger
+   * clusters get it by gossip, with high probability.
+   *
+   * Resolves when the message is queued, and waits while most members are far behind. Rejects with
+   * `payload_too_large` beyond `broadcastBytesMax`, and with `overloaded` after a minute or if 4096 wait already.
    */
   broadcast(topic: string, bytes: Payload, options?: Waiting): Promise<void>;
 

@@ -28,6 +28,10 @@ export class WaitingLine {
     this.#options = options;
   }
 
+  get isEmpty(): boolean {
+    return this.#waiters.size === 0;
+  }
+
   /** `work` must take its room before it returns, and must not throw. */
   run(bytes: number, signal: AbortSignal | undefined, work: () => Promise<void>): Promise<void> {
     const { what, clock, hasRoom, lengthMax, bytesMax, waitMsMax } = this.#options;

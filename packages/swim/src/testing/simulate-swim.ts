@@ -173,7 +173,7 @@ export class SimulatedSwim {
   pause(which: string | number, ms: number): void {
     this.#machine(which).pause(ms);
   }
-  /** Nodes reach each other only within a group. A node that is in no group is isolated. */
+  /** Nodes reach each other only within a group. A node that is in no group reaches all. */
   partition(...groups: readonly (readonly string[])[]): void {
     this.world.network.partition(groups);
   }

@@ -203,8 +203,11 @@ export class ReportedMembership implements MembershipLifecycle {
     swim.on('change', (change) => this.#changed(change));
     swim.on('isolated', () => this.#ownChange('isolated', 'no other node is known to be alive; retrying'));
     swim.on('rejoined', () => this.#ownChange('rejoined', 'other nodes are alive again'));
-    swim.on('refuted', ({ by, incarnation }) =>
-      this.#log.info({ by, incarnation }, 'this node refuted a false claim about itself, such as that it is dead'),
+    swim.on('refuted', ({ by, incarnation, stall }) =>
+      this.#log.info(
+        { by, incarnation, ...(stall && { stalledMs: stall.ms }) },
+        'this node refuted a false claim about itself, such as that it is dead',
+      ),
     );
     this.#foreign.listen((detail) => this.recordEvent('foreign-cluster', detail));
     swim.on('rejected', ({ reason, meaning, from, count }) => {

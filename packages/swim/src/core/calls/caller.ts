@@ -1,4 +1,5 @@
 import { msBetween, plusMs, type Instant, type NodeId } from '@engram/kernel';
+import { batchTopic } from '../broadcasts/batch.js';
 import { isReachable } from '../claims.js';
 import { Deadlines } from '../deadlines.js';
 import type { Member } from '../member.js';
@@ -160,7 +161,7 @@ export class Caller {
     if (!isLocal && membership.phase !== 'joined') return { code: 'not_ready', message: 'join before sending' };
     if (!member) return unavailable(`${to} is not a member`);
     if (!isLocal && !isReachable(member)) return unavailable(`${to} is not alive`);
-    if (bytes.length > messageBytesMax) {
+    if (bytes.length > messageBytesMax && topic !== batchTopic) {
       const what = topic === undefined ? 'a message' : 'a request';
       return { code: 'payload_too_large', message: tooLarge(what, bytes.length, messageBytesMax) };
     }

@@ -1,4 +1,5 @@
 import { plusMs, type Instant } from '@engram/kernel';
+import { batchTopic } from '../broadcasts/batch.js';
 import { Deadlines } from '../deadlines.js';
 import type { Address, Identity, Member } from '../member.js';
 import type { Rejection, StreamId } from '../messages.js';
@@ -24,6 +25,7 @@ interface Run {
   readonly client: Client;
   readonly id: number;
   readonly bytesLength: number;
+  readonly isBatch: boolean;
 }
 
 const nothing = new Uint8Array(0);
@@ -48,8 +50,10 @@ export class Responder {
     return this.#deadlines.next;
   }
 
+  /** Batches of broadcasts do not count, because they keep coming while this node leaves. */
   get owesReplies(): boolean {
-    return this.#runs.size > 0 || [...this.#clients.values()].some(({ replies }) => replies.size > 0);
+    for (const run of this.#runs.values()) if (!run.isBatch) return true;
+    return [...this.#clients.values()].some(({ replies }) => replies.size > 0);
   }
 
   accept(stream: StreamId, from: Address, caller: Identity, now: Instant): void {
@@ -82,7 +86,7 @@ export class Responder {
     if (!run) return;
     const { membership, limits } = this.#context;
     const { messageBytesMax } = membership.options;
-    if (bytes.length > messageBytesMax)
+    if (bytes.length > messageBytesMax && !run.isBatch)
       return this.failed(id, 'answer-too-large', tooLarge('an answer', bytes.length, messageBytesMax), now);
     if (!run.client.connection.hasRoom && this.#heldBytes - run.bytesLength + bytes.length > limits.bytesMax)
       return this.failed(id, 'answer-dropped', '', now);
@@ -136,10 +140,18 @@ export class Responder {
       this.#context.emit({ kind: 'message-received', from, bytes });
       return void this.#queue(client, { kind: 'answer', id, bytes: nothing });
     }
-    if (this.isLeaving) return void this.#queue(client, { kind: 'failure', id, failure: 'busy', text: leavingText });
+    // Members that leave together would otherwise wait for each other to take their last broadcasts.
+    if (this.isLeaving && message.topic !== batchTopic)
+      return void this.#queue(client, { kind: 'failure', id, failure: 'busy', text: leavingText });
     if (this.#runs.size >= limits.callsMax || this.#heldBytes + bytes.length > limits.bytesMax)
       return void this.#queue(client, { kind: 'failure', id, failure: 'busy', text: '' });
-    const run: Run = { run: this.#nextRun++, client, id, bytesLength: bytes.length };
+    const run: Run = {
+      run: this.#nextRun++,
+      client,
+      id,
+      bytesLength: bytes.length,
+      isBatch: message.topic === batchTopic,
+    };
     this.#runs.set(run.run, run);
     client.runs.set(id, run);
     this.#heldBytes += bytes.length;

@@ -1,0 +1,163 @@
+import { describe, expect, test } from 'vitest';
+import { batchTopic, decodeReceipt } from '../src/core/broadcasts/batch.js';
+import { broadcastLimits } from '../src/core/broadcasts/broadcast-core.js';
+import type { SimulatedProcess } from '../src/testing/simulated-process.js';
+import { broadcastTrial } from './broadcast-trial.js';
+import { BroadcastWorld, type Node } from './broadcast-world.js';
+
+const range = (length: number): string[] => Array.from({ length }, (_, index) => String(index));
+
+async function broadcastAll(node: Node, texts: readonly string[]): Promise<void> {
+  for (const text of texts) await node.broadcast('t', text);
+}
+
+describe('a broadcast', () => {
+  test('takes one trip over a kept connection, which is closed when it is idle', async () => {
+    const sim = await BroadcastWorld.start(3, { link: { delay: 5 } });
+    await sim.node('n0').broadcast('t', 'first');
+    await sim.run(100);
+    await sim.node('n0').broadcast('t', 'second');
+    await sim.run(6);
+    expect(sim.names.map((name) => sim.texts(name))).toEqual([[], ['first', 'second'], ['first', 'second']]);
+    await sim.run(31_000);
+    expect(sim.node('n0').metrics()).toMatchObject({ streams: { open: 0 }, queued: { broadcasts: 0 } });
+  });
+
+  test.each([
+    [3_000, ['before', 'during']],
+    [40_000, ['before', 'during']],
+    [90_000, ['before', undefined]],
+  ])('during a cut of %i ms arrives once, or is reported as missed', async (ms, expected) => {
+    const sim = await BroadcastWorld.start(3);
+    await sim.node('n0').broadcast('t', 'before');
+    await sim.run(100);
+    sim.cutOff('n2');
+    await sim.run(ms / 4);
+    await sim.node('n0').broadcast('t', 'during');
+    await sim.run((3 * ms) / 4);
+    sim.world.network.heal();
+    await sim.run(30_000);
+    expect(sim.texts('n2')).toEqual(expected);
+  });
+
+  test('goes through a relay to a member that only others can reach', async () => {
+    const sim = await BroadcastWorld.start(3);
+    sim.world.network.block(['n0'], ['n2']);
+    await sim.node('n0').broadcast('t', 'first');
+    await sim.run(1_100);
+    await sim.node('n0').broadcast('t', 'second');
+    await sim.run(50);
+    expect(sim.texts('n2')).toEqual(['first', 'second']);
+    sim.world.network.heal();
+    await sim.run(20_000);
+    expect(sim.texts('n2')).toEqual(['first', 'second']);
+  });
+
+  test('reaches a newcomer that the sender does not know yet, but none that joins later', async () => {
+    const sim = await BroadcastWorld.start(3);
+    await sim.node('n2').broadcast('t', 'old');
+    await sim.run(100);
+    const newcomer = sim.add();
+    await sim.run(1);
+    expect(sim.node('n2').members.get(newcomer)).toBeUndefined();
+    await sim.node('n2').broadcast('t', 'new');
+    await sim.run(2_000);
+    expect(sim.texts(newcomer)).toEqual(['new']);
+  });
+
+  test('is sent before a leave, also by members that leave together, and again after the next join', async () => {
+    const sim = await BroadcastWorld.start(4);
+    for (const name of ['n2', 'n3']) {
+      await sim.node(name).broadcast('t', name);
+      void sim.node(name).leave();
+    }
+    await sim.run(500);
+    expect(sim.texts('n0').sort()).toEqual(['n2', 'n3']);
+    expect(sim.node('n0').members.in('left')).toHaveLength(2);
+    await sim.run(6_000);
+    await sim.node('n0').broadcast('t', 'meanwhile');
+    await sim.run(100);
+    void sim.node('n2').join();
+    await sim.run(100);
+    await sim.node('n2').broadcast('t', 'back');
+    await sim.run(2_000);
+    expect(sim.texts('n0').slice(2)).toEqual(['back']);
+    expect(sim.texts('n2')).not.toContain('meanwhile');
+  });
+
+  test('is not limited by the size of messages', async () => {
+    const sim = await BroadcastWorld.start(2, { protocol: { messageBytesMax: 1 } });
+    await sim.node('n0').broadcast('t', 'long');
+    await sim.run(100);
+    expect(sim.texts('n1')).toEqual(['long']);
+  });
+
+  test('travels to and from a member that only gossips, and reaches no member twice', async () => {
+    const sim = await BroadcastWorld.start(3);
+    const core = sim.add('core');
+    await sim.run(3_000);
+    const bytes = new TextEncoder().encode('gossip');
+    sim.world.node<SimulatedProcess>(core).process!.dispatch({ kind: 'broadcast', request: 1, topic: 't', bytes });
+    await sim.run(2_000);
+    await broadcastAll(sim.node('n0'), range(500));
+    void sim.node('n0').leave();
+    await sim.run(6_000);
+    expect(sim.texts('n1')).toEqual(['gossip', ...range(500)]);
+    expect(sim.texts(core).sort()).toEqual(range(500).sort());
+  });
+
+  test('in a malformed batch is not delivered', async () => {
+    const sim = await BroadcastWorld.start(2);
+    const answer = sim.node('n0').request('n1', Uint8Array.of(0x93, 1), { topic: batchTopic });
+    await sim.run(100);
+    expect([decodeReceipt(await answer), sim.texts('n1')]).toEqual(['failed', []]);
+  });
+});
+
+describe('a flood', () => {
+  const { keptMax, aheadMax } = broadcastLimits;
+
+  test('of a process that is alone never waits', async () => {
+    const sim = await BroadcastWorld.start(1);
+    const sent = Promise.all(range(3 * aheadMax).map((text) => sim.node('n0').broadcast('t', text)));
+    await sim.run(1);
+    expect(await sent).toHaveLength(3 * aheadMax);
+  });
+
+  test('does not wait for a stalled member, which is told what did not fit into the log', async () => {
+    const sim = await BroadcastWorld.start(3);
+    const texts = range(keptMax + 10);
+    sim.world.node('n2').pause(2_000);
+    void broadcastAll(sim.node('n0'), texts);
+    await sim.run(500);
+    expect(sim.texts('n1').join()).toBe(texts.join());
+    await sim.run(3_000);
+    expect(sim.texts('n2').join()).toBe([undefined, ...texts.slice(10)].join());
+  });
+
+  test('waits while no member keeps up, within limits of number and time, until its signal or the end of the node', async () => {
+    const sim = await BroadcastWorld.start(2, { protocol: { suspicionMult: 100 } });
+    const node = sim.node('n0');
+    const stop = new AbortController();
+    sim.cutOff('n1');
+    const outcomes = range(aheadMax + 4_096 + 1).map((_, index) =>
+      node.broadcast('t', '', index === aheadMax ? { signal: stop.signal } : {}).catch((error: unknown) => error),
+    );
+    stop.abort('enough');
+    expect(await Promise.all(outcomes.slice(aheadMax - 1, aheadMax + 1))).toEqual([undefined, 'enough']);
+    expect(await outcomes.at(-1)).toMatchObject({ message: '4096 broadcasts are waiting already' });
+    await sim.run(59_000);
+    const last = node.broadcast('t', '').catch((error: unknown) => error);
+    await sim.run(1_000.5);
+    expect(await outcomes[aheadMax + 1]).toMatchObject({ message: 'earlier broadcasts left no room within 60000 ms' });
+    void node.close();
+    expect(await last).toMatchObject({ code: 'shutting_down' });
+  });
+});
+
+test('under faults, broadcasts arrive once and in order, and the run replays from its seed', async () => {
+  const result = await broadcastTrial(20);
+  expect(result.violations).toEqual([]);
+  expect(result.deliveries).toBeGreaterThan(100);
+  expect(await broadcastTrial(20)).toEqual(result);
+});
