@@ -407,8 +407,6 @@ inBrowser(
     for (const name of ['Forget', 'Forget it']) await button('u1', name).click();
     await hitOf('u1').waitFor({ state: 'detached' });
 
-    // The page goes on showing what it has loaded.
-    await page.route('**/api/v1/recall*', () => {});
     await put('u2', 'Turin');
     await correct('u2');
     await hitOf('u2').getByText('The key has the version').waitFor();
