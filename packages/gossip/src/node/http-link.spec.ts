@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { ManualClock } from '@engram/kernel';
 import { expect, onTestFinished, test } from 'vitest';
 import { HttpLink } from './http-link.js';
 
@@ -31,4 +32,36 @@ test.each(['café', '50% a/b', 'a\tb', '\xa0', ''])('the name %j is sent as rele
   await once(peer.listen(0, '127.0.0.1'), 'listening');
   const link = await linkOf(name);
   expect(await link.send(`127.0.0.1:${(peer.address() as AddressInfo).port}`, message)).toBe(true);
+});
+
+test('the addresses of a name become peers when it gets several, and stay while it fails', async () => {
+  const clock = new ManualClock();
+  const answers = [['127.0.0.1', '::1'], ['127.0.0.2', '127.0.0.1'], undefined, ['127.0.0.2', '127.0.0.3']];
+  const lookup = async () => answers.shift() ?? Promise.reject(new Error('no answer'));
+  const link = await HttpLink.open('map', { peers: ['api:1'] }, clock, lookup);
+  onTestFinished(() => link.close());
+  const lists: string[] = [];
+  link.start({ received() {}, maySend: () => true, peersChanged: (peers) => lists.push(peers.join()), refused() {} });
+  for (let round = 0; round < 3; round++) {
+    clock.advance(10_000);
+    await new Promise(setImmediate);
+  }
+  expect(lists).toEqual(['api:1', 'api:1,127.0.0.1:1,127.0.0.2:1', 'api:1,127.0.0.2:1,127.0.0.3:1']);
+});
+
+test('a connection is replaced after ten seconds, so that a balanced address can lead elsewhere', async () => {
+  let connections = 0;
+  const peer = createServer((_request, response) => response.end()).on('connection', () => connections++);
+  onTestFinished(() => void peer.close());
+  await once(peer.listen(0, '127.0.0.1'), 'listening');
+  const clock = new ManualClock();
+  const link = await HttpLink.open('map', {}, clock);
+  onTestFinished(() => link.close());
+  link.start({ received() {}, maySend: () => true, peersChanged() {}, refused() {} });
+  for (let sent = 0; sent < 4; sent++) {
+    expect(await link.send(`127.0.0.1:${(peer.address() as AddressInfo).port}`, message)).toBe(true);
+    await new Promise(setImmediate);
+    clock.advance(5_000);
+  }
+  expect(connections).toBe(2);
 });

@@ -1,10 +1,12 @@
 import { Agent, createServer, request, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { describeValue, EngramError, OptionsError } from '@engram/kernel';
+import { after, describeValue, EngramError, every, OptionsError, type Clock } from '@engram/kernel';
 import { keyringOf, partsOf, type Keyring } from '@engram/kernel/internal/node';
 import { isError } from '@engram/kernel/internal/realms';
+import { backgroundClock } from '@engram/kernel/node';
 import { messageBytesMax, requestMs, type Link, type LinkListener } from './link.js';
 import { sealOf, unsealed, type Seal } from './message-seal.js';
+import { machineLookup, PeerNames, type Lookup } from './peer-names.js';
 import { TurnBudget } from './turn-budget.js';
 
 const path = '/gossip';
@@ -12,6 +14,9 @@ const fromHeader = 'x-gossip-from';
 const nameHeader = 'x-gossip-map';
 /** For a name that HTTP would refuse or trim. In `nameHeader`, its encoding could be the name of another map. */
 const encodedNameHeader = 'x-gossip-map-encoded';
+const refreshMs = 10_000;
+/** How long an opening map waits for the addresses behind its peers' names. */
+const firstLookupMs = 1_000;
 
 interface HttpLinkOptions {
   readonly listen?: string;
@@ -29,26 +34,39 @@ export class HttpLink implements Link {
   readonly #server: Server = createServer((incoming, response) => void this.#answer(incoming, response));
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 4 });
   readonly #budget = new TurnBudget(partsOf(undefined));
-  #peers: readonly string[];
+  readonly #names: PeerNames;
+  #peers: readonly string[] = [];
+  #stopRefreshing: (() => void) | undefined;
   #listener: LinkListener | undefined;
   /** The request that is being answered: messages for its sender are the answer. */
   #answering: { readonly to: string; readonly replies: Uint8Array[] } | undefined;
 
-  private constructor(name: string, seal: Seal, peers: readonly string[]) {
+  private constructor(name: string, seal: Seal, lookup: Lookup) {
     this.#name = name;
     this.#seal = seal;
-    this.#peers = peers;
+    this.#names = new PeerNames(lookup, () => this.#reportPeers());
     this.#server.requestTimeout = requestMs;
   }
 
-  static async open(name: string, options: HttpLinkOptions): Promise<HttpLink> {
+  static async open(
+    name: string,
+    options: HttpLinkOptions,
+    clock: Clock = backgroundClock,
+    lookup: Lookup = machineLookup,
+  ): Promise<HttpLink> {
     const { listen = '127.0.0.1:0', peers = [], allowUnauthenticated = false } = options;
     const { host } = addressOf('listen', listen);
     const keyring = keyringOf(options);
     if (!keyring && !allowUnauthenticated && !isLoopback(host))
       throw new OptionsError('key', `is needed, because ${listen} can be reached from other machines`);
-    const link = new HttpLink(name, keyring ? sealOf(keyring, name) : unsealed, checked(peers));
+    checked(peers);
+    const link = new HttpLink(name, keyring ? sealOf(keyring, name) : unsealed, lookup);
+    await new Promise<void>((resolve) => {
+      const cancel = after(clock, firstLookupMs, resolve);
+      void link.#names.replace(peers).then(cancel).then(resolve);
+    });
     await link.#listen(listen);
+    link.#stopRefreshing = every(clock, refreshMs, () => link.#refresh());
     return link;
   }
 
@@ -58,12 +76,12 @@ export class HttpLink implements Link {
 
   start(listener: LinkListener): void {
     this.#listener = listener;
-    this.setPeers(this.#peers);
+    this.#reportPeers();
   }
 
   setPeers(peers: readonly string[]): void {
-    this.#peers = checked(peers).filter((peer) => peer !== this.address);
-    this.#listener?.peersChanged(this.#peers, this.#peers);
+    void this.#names.replace(checked(peers));
+    this.#reportPeers();
   }
 
   send(to: string, message: Uint8Array): Promise<boolean> {
@@ -74,9 +92,21 @@ export class HttpLink implements Link {
 
   async close(): Promise<void> {
     this.#listener = undefined;
+    this.#stopRefreshing?.();
     this.#agent.destroy();
     this.#server.closeAllConnections();
     await new Promise<void>((resolve) => this.#server.close(() => resolve()));
+  }
+
+  #reportPeers(): void {
+    this.#peers = this.#names.all.filter((peer) => peer !== this.address);
+    this.#listener?.peersChanged(this.#peers, this.#peers);
+  }
+
+  /** A kept connection would tie a name or a balanced address to the process that it first led to. */
+  #refresh(): void {
+    this.#names.refresh();
+    for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
   }
 
   #listen(listen: string): Promise<void> {

@@ -10,7 +10,7 @@ export interface SharedMapOptions extends GossipOptions {
   readonly name?: string;
   /** `host:port` for the other processes. Port 0 takes any free port. @default '127.0.0.1:0' */
   readonly listen?: string;
-  /** `host:port` of other processes. It may contain the own address. Two processes that reach each other indirectly are kept equal, too. @default [] */
+  /** `host:port` of other processes. It may contain the own address. A name stands for up to 16 of its addresses, and is looked up every 10 s. Two processes that reach each other indirectly are kept equal, too. @default [] */
   readonly peers?: readonly string[];
   /** 32 random bytes in base64. Messages are encrypted with it, and those without it are refused. @default none */
   readonly key?: string;
