@@ -167,6 +167,8 @@ export function createMemoryClient(options: MemoryClientOptions): MemoryClientHa
     // By default gRPC waits up to two minutes after a long outage, even if the server is back long before.
     'grpc.initial_reconnect_backoff_ms': 250,
     'grpc.max_reconnect_backoff_ms': 2_000,
+    // It would also keep trying the old address of a name for 30 s.
+    'grpc.dns_min_time_between_resolutions_ms': 1_000,
   });
 
   const session = new SessionTracker(options.session);
