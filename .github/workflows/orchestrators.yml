@@ -1,4 +1,4 @@
-# Every night, the recipe of docs/deploy.md, diskless nodes and the server's chart, under Kubernetes' controllers.
+# Every night, the deploy recipes, diskless nodes and the server's chart, under Kubernetes' controllers.
 name: Orchestrators
 on:
   schedule:
@@ -11,7 +11,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        case: [clients, defaults, deployment, chart]
+        case: [clients, defaults, deployment, chart, swim]
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:

@@ -1,4 +1,5 @@
 /** Kubernetes' own API server and controllers, with etcd and CoreDNS. The ports are fixed, so it needs a network namespace. */
+import type { ChildProcess } from 'node:child_process';
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
@@ -9,10 +10,14 @@ import { isOk, until, type Programs } from './programs.js';
 const proxy = 'http://127.0.0.1:8001';
 export const core = '/api/v1/namespaces/default';
 
-export async function startControlPlane(programs: Programs, nameserver: string): Promise<void> {
+export async function startControlPlane(
+  programs: Programs,
+  nameserver: string,
+  { dnsCacheSeconds }: { readonly dnsCacheSeconds?: number } = {},
+): Promise<{ readonly coreDns: ChildProcess }> {
   const { home } = programs;
   const write = (name: string, text: string | Buffer): void => writeFileSync(join(home, name), text, { mode: 0o600 });
-  const start = (line: string): unknown => programs.start(line.split(' ')[0]!, line.split(/\s+/));
+  const start = (line: string): ChildProcess => programs.start(line.split(' ')[0]!, line.split(/\s+/));
   const [token, certificate] = [randomUUID(), join(home, 'apiserver.crt')];
   const [own, services] = nameserver.includes(':') ? ['::1', 'fd00:96::/112'] : ['127.0.0.1', '10.96.0.0/24'];
   mkdirSync(join(home, '.kube'));
@@ -46,7 +51,9 @@ export async function startControlPlane(programs: Programs, nameserver: string):
     `cluster.local {
       kubernetes {
         kubeconfig .kube/config test
+        ${dnsCacheSeconds ? `ttl ${dnsCacheSeconds}` : ''}
       }
+      ${dnsCacheSeconds ? `cache ${dnsCacheSeconds}` : ''}
     }
     . {
       template ANY ANY {
@@ -70,8 +77,9 @@ export async function startControlPlane(programs: Programs, nameserver: string):
   await until('the API server', () => isOk(`${proxy}/readyz`), 120);
   start(`kube-controller-manager --kubeconfig=.kube/config --leader-elect=false --secure-port=0 --flex-volume-plugin-dir=plugins
     --controllers=deployment,replicaset,statefulset,job,cronjob,disruption,endpointslice,serviceaccount`);
-  start('coredns');
+  const coreDns = start('coredns');
   await until('the controllers', () => isOk(`${proxy}${core}/serviceaccounts/default`), 120);
+  return { coreDns };
 }
 
 /** Resolves with undefined if the object does not exist, or has been replaced. */

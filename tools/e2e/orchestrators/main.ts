@@ -17,6 +17,7 @@ It needs Linux, root, iproute2, and micromamba or conda. Without a case, it runs
   deployment   pods of startClusterNode without lasting disks, with 100 MB
   defaults     the same with Kubernetes' default strategy, grace period and probe, and 0.1 MB
   chart        the server's Helm chart on IPv6, with its guards and its backup
+  swim         the recipe of packages/swim/DEPLOY.md, with cached DNS answers and an outage of DNS
 
 --steps and --megabytes apply to deployment and defaults. They begin with three pods, and a number in --steps scales to it.`;
 
@@ -32,7 +33,7 @@ async function main(): Promise<void> {
   });
   if (values.help) return console.log(usage);
   const { steps, megabytes } = values;
-  const all = ['clients', 'deployment', 'defaults', 'chart'];
+  const all = ['clients', 'deployment', 'defaults', 'chart', 'swim'];
   const names = positionals.length > 0 ? positionals : all;
   const known = /^(?:rollout|drain|[1-9]\d?)$/;
   for (const name of names) if (!all.includes(name)) throw new Error(`There is no case "${name}".\n\n${usage}`);

@@ -4,6 +4,7 @@ import { checkClients } from './clients.js';
 import { bundleService, takeSteps } from './diskless/blob-service.js';
 import { underKubernetes } from './diskless/under-kubernetes.js';
 import { Programs } from './programs.js';
+import { checkSwim } from './swim.js';
 
 if (process.pid !== 1) throw new Error('This changes mounts and networks. Start it with `npm run orchestrators`.');
 
@@ -13,6 +14,7 @@ try {
   await programs.run('ip', 'link', 'set', 'lo', 'up');
   if (name === 'clients') await checkClients(programs);
   else if (name === 'chart') await checkChart(programs);
+  else if (name === 'swim') await checkSwim(programs);
   else {
     const hasDefaults = name === 'defaults';
     const chosen = (steps || '10,3,1,3,4,rollout,drain,8,rollout').split(',');

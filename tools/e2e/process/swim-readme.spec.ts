@@ -54,6 +54,17 @@ test('the package loads no native addon, as its first lines state', async () => 
   expect(await runExample(code, root)).toBe('[]\n');
 });
 
+test('the examples compile under strict TypeScript', async () => {
+  const files = examplesIn(readmeOf('packages/swim')).map(({ code }, at) => {
+    writeFileSync(join(directory, `${at}.mts`), code);
+    return `${at}.mts`;
+  });
+  const flags = '--noEmit --strict --noUncheckedIndexedAccess --skipLibCheck --module nodenext --types node'.split(' ');
+  const args = [join(root, 'node_modules/typescript/bin/tsc'), '--typeRoots', join(root, 'node_modules/@types')];
+  const tsc = new Terminal(process.execPath, [...args, ...flags, ...files], { cwd: directory });
+  expect([await tsc.ended, tsc.output]).toEqual([0, '']);
+});
+
 test('two terminals see each other join and leave, line by line as in the README', async ({ skip }) => {
   skip(process.platform === 'win32', noSignals);
   expect(rows.length).toBeGreaterThanOrEqual(5);

@@ -54,7 +54,7 @@ export class KnownPeersFile {
     } catch (error) {
       this.#log.warn(
         { err: error },
-        `${this.#path} cannot be used; the nodes it named are found through discovery, and the file is rewritten`,
+        `${this.#path} cannot be used; the nodes it named are found through the seeds, and the file is rewritten`,
       );
       return [];
     }
@@ -94,7 +94,7 @@ export class KnownPeersFile {
     } catch (error) {
       this.#log.warn(
         { err: error },
-        `${this.#path} cannot be written; a restart finds the other nodes through discovery only`,
+        `${this.#path} cannot be written; a restart finds the other nodes through its seeds only`,
       );
     }
   }

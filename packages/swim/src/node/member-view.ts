@@ -24,7 +24,8 @@ export const bytesMetadata: MetadataCodec<Uint8Array> = {
 };
 
 /** Any JSON value. `check` validates received values, and throws if one does not have the expected type. */
-export function jsonMetadata<M>(check: (value: unknown) => M = (value) => value as M): MetadataCodec<M> {
+// oxlint-disable-next-line typescript/no-explicit-any -- Without a type, the value is what `JSON.parse` returns.
+export function jsonMetadata<M = any>(check: (value: unknown) => M = (value) => value as M): MetadataCodec<M> {
   return {
     encode: (value) => new TextEncoder().encode(JSON.stringify(value)),
     decode: (bytes) => check(JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes))),

@@ -15,7 +15,7 @@ export const turnMs = 0.1;
 
 /**
  * The machine of a simulated node, for `createSwim`: `createSwim({ ..., clock: env.clock, machine:
- * simulatedMachine(env) })`. Its addresses are literals such as `10.0.0.1:7946`, so no name is looked up. Packets
+ * simulatedMachine(env) })`. Its addresses are literals such as `10.0.0.1:7946`, and names need the option `lookup`. Packets
  * are not encrypted.
  *
  * @param streams Connections of the SWIM port.
