@@ -66,6 +66,21 @@ describe('a broadcast', () => {
     ]);
   });
 
+  test('of a node that is alone is never refused', () => {
+    const bench = CoreHarness.joined([], { broadcastsMax: 2 });
+    const effects = [1, 2, 3].flatMap((request) => bench.dispatch({ kind: 'broadcast', request, topic: 't', bytes }));
+    expect(kindsOf(effects)).toEqual(['request-completed', 'request-completed', 'request-completed']);
+    expect(bench.core.stats().broadcastsQueued).toBe(2);
+  });
+
+  test('in a backlog is sent in further datagrams, up to a limit', () => {
+    const bench = CoreHarness.joined(['b', 'c', 'd'], { periodMs: 60_000, broadcastsMax: 1_000 });
+    for (let low = 0; low < 1_000; low++) bench.datagram(identity('b'), message(low, 100));
+    const datagrams = kindsOf(bench.runMs(200)).filter((kind) => kind === 'send-datagram').length;
+    expect(datagrams).toBeGreaterThanOrEqual(45);
+    expect(datagrams).toBeLessThanOrEqual(48);
+  });
+
   test('of another node replaces the one with the most transmissions when the queue is full', () => {
     const bench = CoreHarness.joined(['b'], { broadcastsMax: 5 });
     for (let low = 0; low < 500; low++) bench.datagram(identity('b'), message(low));

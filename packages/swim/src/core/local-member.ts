@@ -79,7 +79,7 @@ export class LocalMember {
 
   /** A probe that a stall made fail ends within a period, and gossip needs less than two more to bring the suspicion. */
   stalled(ms: number, now: Instant): void {
-    if (ms < this.#stall.ms && now < this.#stall.until) return;
+    if (ms < this.#context.options.timeoutMs || (ms < this.#stall.ms && now < this.#stall.until)) return;
     this.#stall = { ms: Math.floor(ms), until: plusMs(now, 3 * this.#context.options.periodMs) };
   }
 
