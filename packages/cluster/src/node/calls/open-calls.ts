@@ -1,9 +1,12 @@
 import { after, describeValue, EngramError, nowMs, OptionsError, type Clock } from '@engram/kernel';
 import { Chain, type ChainLink } from './chain.js';
+import { atLimit, type TimeLimit } from './time-limit.js';
 
 /** How long a call may take, and how its errors describe it. */
 export interface CallTerms {
   readonly timeoutMs: number;
+  /** Takes the place of `timeoutMs`, and is no earlier. @internal */
+  readonly limit?: TimeLimit;
   /** What did not happen in time, as a sentence. */
   readonly late: string;
   /** Whether the call changes something. Its errors then say that the change may have been made. */
@@ -75,8 +78,9 @@ export class OpenCalls {
   };
 
   #startTimer(call: OpenCall): void {
-    const leftMs = Math.max(0, call.endsAtMs - nowMs(this.#clock));
-    call.cancelTimer = after(this.#clock, leftMs, () => fail(call, 'deadline_exceeded', call.terms.late));
+    call.cancelTimer = atLimit(this.#clock, call.terms.limit ?? call, () =>
+      fail(call, 'deadline_exceeded', call.terms.late),
+    );
   }
 }
 

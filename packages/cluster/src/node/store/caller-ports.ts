@@ -1,14 +1,13 @@
 import type { Clock, Log, NodeId, Random } from '@engram/kernel';
 import type { Command } from '../../core/store/commands.js';
 import type { OpenCalls } from '../calls/open-calls.js';
+import type { LocalStarts } from '../calls/time-limit.js';
 import type { CallWatch } from '../watch/call-watch.js';
 import type { Response } from './store-codec.js';
 
 /** How a process reaches the primaries of the store, as a node or as a client. */
-export interface Primaries {
+export interface Primaries extends LocalStarts {
   readonly isClosing: boolean;
-  /** Whether a call may have to wait for a node of this machine to load its data. It then gets more time by default. */
-  readonly isStarting?: boolean;
   /** The nodes of the cluster, as far as they are known. */
   readonly nodes: readonly NodeId[];
   /** Whether the cluster is known to have a format without sequences. */

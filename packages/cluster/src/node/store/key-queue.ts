@@ -1,13 +1,14 @@
 import { isWrite, underLease, type Request } from '../../core/store/commands.js';
 import { stepsMax } from '../../core/store/sequences.js';
 import type { Deadline } from '../calls/open-calls.js';
+import type { TimeLimit } from '../calls/time-limit.js';
 import { commandBytes, type Response } from './store-codec.js';
 
 const sequenceBytesMax = 512 * 1024;
 
 export interface Call {
   readonly request: Request;
-  readonly endsAtMs: number;
+  readonly limit: TimeLimit;
   deadline: Deadline | undefined;
   /** For a command without a receipt. Each hit has its own, below -1, by which a primary notices a repetition. */
   readonly number: number;

@@ -32,7 +32,7 @@ test.each([
 });
 
 test.each([
-  ['get', ['é'.repeat(512)], { key: `\x01n${'\xc3\xa9'.repeat(512)}`, value: '', timeoutMs: 10_000 }],
+  ['get', ['é'.repeat(512)], { key: `\x01n${'\xc3\xa9'.repeat(512)}`, value: '', timeoutMs: undefined }],
   ['get', ['k', { consistency: 'lease', timeoutMs: 5 }], { value: underLease, timeoutMs: 5 }],
   ['set', ['k', 1, { ttlMs: Infinity }], { ifVersion: anyVersion, ttlMs: never }],
   ['set', ['k', 1, { ifAbsent: true, ttlMs: 5 }], { ifVersion: 0, ttlMs: 5 }],

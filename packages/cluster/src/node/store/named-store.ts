@@ -1,18 +1,11 @@
-import {
-  checkOptions,
-  describeValue,
-  EngramError,
-  nowMs,
-  OptionsError,
-  type Random,
-  type SpaceId,
-} from '@engram/kernel';
+import { checkOptions, describeValue, EngramError, OptionsError, type Random, type SpaceId } from '@engram/kernel';
 import { inContextOfCaller } from '@engram/kernel/internal/node';
 import { sleep } from '@engram/kernel/node';
 import { partitionOf } from '@engram/placement/core';
 import { anyVersion, packNumber, sameExpiry, underLease, type Request } from '../../core/store/commands.js';
 import { never, type Binary } from '../../core/store/rows.js';
 import { checkTimeout } from '../calls/open-calls.js';
+import { defaultTimeoutMs, timeLimitOf, type TimeLimit } from '../calls/time-limit.js';
 import type { ValueOptions } from '../turns/replicated-value.js';
 import type { CallerPorts } from './caller-ports.js';
 import { RowScan } from './row-scan.js';
@@ -147,9 +140,9 @@ export class NamedStore<Value> implements Store<Value> {
     return this.#watched('store.update', async () => {
       checkOptions('update', options, { ttlMs: true, timeoutMs: true });
       checkFunction('change', change);
-      const { updates, host, calls, caller, partitions } = this.#ports;
+      const { updates, host, calls, caller, partitions, primaries } = this.#ports;
       const [bytes, ttlMs, timeoutMs] = [this.#keyOf(key), ttlOf(options) ?? sameExpiry, this.#timeoutOf(options)];
-      const endsAtMs = nowMs(host.clock) + timeoutMs;
+      const limit = timeLimitOf(host.clock, timeoutMs, primaries);
       // The work begins in the context of the first call in the key's queue.
       const boundChange = inContextOfCaller(change);
       let turn: Promise<unknown> | undefined;
@@ -168,11 +161,12 @@ export class NamedStore<Value> implements Store<Value> {
           letPass();
           await earlier;
         }
-        return this.#compareAndSet(key, boundChange, ttlMs, endsAtMs, call, letPass, known);
+        return this.#compareAndSet(key, boundChange, ttlMs, limit, call, letPass, known);
       });
       const done = calls.settle(work, {
-        timeoutMs,
-        late: `The update did not end within ${timeoutMs} ms.`,
+        timeoutMs: timeoutMs ?? defaultTimeoutMs,
+        limit,
+        late: `The update did not end within ${timeoutMs ?? defaultTimeoutMs} ms.`,
         isWrite: true,
       });
       return done.finally(() => turn);
@@ -192,7 +186,13 @@ export class NamedStore<Value> implements Store<Value> {
     const [bytes, timeoutMs] = [this.#prefix + binaryOf('prefix', prefix, keyBytesMax), this.#timeoutOf(options)];
     // Otherwise clearing a cache would miss a write that nobody has awaited.
     const earlier = this.#ports.caller.afterCallsOf(bytes);
-    const terms = { timeoutMs, late: 'The calls before this scan did not end in time.', isWrite: false };
+    const limit = timeLimitOf(this.#ports.host.clock, timeoutMs, this.#ports.primaries);
+    const terms = {
+      timeoutMs: timeoutMs ?? defaultTimeoutMs,
+      limit,
+      late: 'The calls before this scan did not end in time.',
+      isWrite: false,
+    };
     if (earlier) await this.#watched('store.scan', async () => void (await this.#ports.calls.settle(earlier, terms)));
     for (const scan = new RowScan(this.#ports, bytes, timeoutMs); !scan.isDone; ) {
       const read = scan.next();
@@ -207,15 +207,14 @@ export class NamedStore<Value> implements Store<Value> {
     key: string,
     change: (present: Value | undefined) => Next | PromiseLike<Next>,
     ttlMs: number,
-    endsAtMs: number,
+    limit: TimeLimit,
     direct: DirectCall,
     letPass: () => void,
     known: StoreEntry<Value> | undefined,
   ): Promise<Next> {
     const { host, jitter } = this.#ports;
     const bytes = this.#keyOf(key);
-    const call = async (request: Request): Promise<Response> =>
-      this.#checked(key, await direct(request, endsAtMs - nowMs(host.clock)));
+    const call = async (request: Request): Promise<Response> => this.#checked(key, await direct(request, limit));
     for (let conflicts = 0; ; conflicts++) {
       const present = (conflicts === 0 && known) || entryOf<Value>(await call(requestOf('get', bytes)));
       const changing = change(present?.value);
@@ -228,11 +227,11 @@ export class NamedStore<Value> implements Store<Value> {
     }
   }
 
-  async #call(key: string, request: Request, timeoutMs: number): Promise<Response> {
+  async #call(key: string, request: Request, timeoutMs: number | undefined): Promise<Response> {
     return this.#checked(key, await this.#send(key, request, timeoutMs));
   }
 
-  #send(key: string, request: Request, timeoutMs: number): Promise<Response> {
+  #send(key: string, request: Request, timeoutMs: number | undefined): Promise<Response> {
     const { caller, partitions } = this.#ports;
     return caller.call(partitionOf(key as SpaceId, partitions), request, timeoutMs);
   }
@@ -264,8 +263,8 @@ export class NamedStore<Value> implements Store<Value> {
     return this.#ports.callWatch.run(method, this.#name, call);
   }
 
-  #timeoutOf({ timeoutMs = this.#ports.primaries.isStarting ? 60_000 : 10_000 }: ValueOptions): number {
-    checkTimeout(timeoutMs);
+  #timeoutOf({ timeoutMs }: ValueOptions): number | undefined {
+    if (timeoutMs !== undefined) checkTimeout(timeoutMs);
     return timeoutMs;
   }
 

@@ -15,10 +15,14 @@ export interface Page {
 export class RowScan {
   readonly #caller: StoreCaller;
   readonly #prefix: Binary;
-  readonly #timeoutMs: number;
+  readonly #timeoutMs: number | undefined;
   readonly #cursors: { readonly partition: number; readonly last: Binary }[];
 
-  constructor(ports: { readonly caller: StoreCaller; readonly partitions: number }, prefix: Binary, timeoutMs: number) {
+  constructor(
+    ports: { readonly caller: StoreCaller; readonly partitions: number },
+    prefix: Binary,
+    timeoutMs: number | undefined,
+  ) {
     this.#caller = ports.caller;
     this.#prefix = prefix;
     this.#timeoutMs = timeoutMs;

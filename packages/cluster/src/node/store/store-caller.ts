@@ -2,6 +2,7 @@ import { EngramError, nowMs, type Random } from '@engram/kernel';
 import { anyVersion, isStep, isTally, isWrite, type Command, type Request } from '../../core/store/commands.js';
 import { never, type Binary } from '../../core/store/rows.js';
 import { resultsOfSequence } from '../../core/store/sequences.js';
+import { defaultTimeoutMs, timeLimitOf, type TimeLimit } from '../calls/time-limit.js';
 import { Attempts } from './attempts.js';
 import type { CallerPorts } from './caller-ports.js';
 import { dropEnded, takeGroup, type Call, type Hold, type KeyQueue } from './key-queue.js';
@@ -38,7 +39,7 @@ class Route {
 }
 
 /** Makes a call out of turn. It may end after its timeout. */
-export type DirectCall = (request: Request, timeoutMs: number) => Promise<Response>;
+export type DirectCall = (request: Request, limit: TimeLimit) => Promise<Response>;
 
 /**
  * Takes each call of this process to the primary of its partition, and repeats it under the same number until it has a result.
@@ -62,8 +63,9 @@ export class StoreCaller {
   }
 
   /** @throws EngramError A write has not taken effect and never will, unless `details.indeterminate` is true. */
-  call(partition: number, request: Request, timeoutMs: number): Promise<Response> {
-    return this.#open(partition, request, timeoutMs, false);
+  call(partition: number, request: Request, timeoutMs: number | undefined): Promise<Response> {
+    const limit = timeLimitOf(this.#ports.host.clock, timeoutMs, this.#ports.primaries);
+    return this.#open(partition, request, limit, timeoutMs ?? defaultTimeoutMs);
   }
 
   /** Runs work after the earlier calls of a key. Later ones wait until it has ended, or has called `release`. */
@@ -72,7 +74,7 @@ export class StoreCaller {
     key: Binary,
     work: (call: DirectCall, release: () => void) => Promise<Result>,
   ): Promise<Result> {
-    const call: DirectCall = (request, timeoutMs) => this.#open(partition, request, timeoutMs, true);
+    const call: DirectCall = (request, limit) => this.#open(partition, request, limit);
     return new Promise((resolve, reject) => {
       const hold: Hold = () => new Promise((release) => void work(call, release).then(resolve, reject).then(release));
       this.#enqueue(partition, key, hold);
@@ -91,7 +93,8 @@ export class StoreCaller {
     this.#attempts.primaryChanged(partition);
   }
 
-  #open(partition: number, request: Request, timeoutMs: number, isDirect: boolean): Promise<Response> {
+  /** @param timeoutMs Undefined for a direct call. */
+  #open(partition: number, request: Request, limit: TimeLimit, timeoutMs?: number): Promise<Response> {
     if (this.#openCalls >= openCallsMax || this.#openBytes >= openBytesMax)
       throw new EngramError(
         'overloaded',
@@ -101,12 +104,14 @@ export class StoreCaller {
     this.#openCalls++;
     this.#openBytes += commandBytes(request);
     return new Promise((resolve, reject) => {
-      const { host, calls, primaries } = this.#ports;
-      const endsAtMs = nowMs(host.clock) + timeoutMs;
+      const { calls, primaries } = this.#ports;
+      const isDirect = timeoutMs === undefined;
       const writes = isWrite(request);
-      const deadline = isDirect ? undefined : calls.add({ timeoutMs, late, isWrite: writes }, endsAtMs, reject);
+      const deadline = isDirect
+        ? undefined
+        : calls.add({ timeoutMs, limit, late, isWrite: writes }, limit.endsAtMs, reject);
       const number = isTally(request) ? --this.#lastHit : -1;
-      const call = { request, endsAtMs, deadline, number, isOver: false, resolve, reject };
+      const call = { request, limit, deadline, number, isOver: false, resolve, reject };
       if (isDirect) void this.#drain(partition, [call]);
       else if (!writes && !this.#queues.has(request.key) && !primaries.lacksSequences) this.#readAlone(partition, call);
       else if (isStep(request)) this.#enqueue(partition, request.key, call);
@@ -118,7 +123,7 @@ export class StoreCaller {
 
   /** The commonest call waits for no other, and succeeds at once. This spares it the promises of `#drain` and `#repeat`. */
   #readAlone(partition: number, call: Call): void {
-    const { request, endsAtMs } = call;
+    const { request, limit } = call;
     const route = (this.#routes[partition] ??= new Route());
     const key = request.verb === 'get' ? request.key : undefined;
     const queue: KeyQueue = [];
@@ -130,7 +135,7 @@ export class StoreCaller {
     this.#attempts.make({
       partition,
       command: this.#commandOf(request, route, call.number, 0),
-      endsAtMs,
+      endsAtMs: limit.endsAtMs,
       resolve: (response) => {
         this.#close(call)?.resolve(this.#noteTime(route, response));
         goOn();
@@ -165,7 +170,7 @@ export class StoreCaller {
       }
       const [taken, now] = [takeGroup(queue), nowMs(host.clock)];
       for (const call of taken)
-        if (call.endsAtMs <= now)
+        if (call.limit.endsAtMs <= now)
           this.#close(call)?.reject(
             new EngramError('deadline_exceeded', 'This call has waited too long for its turn.'),
           );
@@ -189,7 +194,6 @@ export class StoreCaller {
   async #repeat(partition: number, group: readonly Call[], queue: KeyQueue, first?: Promise<Response>): Promise<void> {
     const { host, primaries } = this.#ports;
     const route = (this.#routes[partition] ??= new Route());
-    const endsAtMs = group.reduce((last, call) => Math.max(last, call.endsAtMs), -Infinity);
     const request = requestOfGroup(group);
     const [writes, { abandoned }] = [isWrite(request), route];
     const number = writes ? route.nextNumber++ : group[0]!.number;
@@ -197,6 +201,7 @@ export class StoreCaller {
     if (writes) route.open.add(number);
     for (let pauseMs = 10; ; pauseMs = Math.min(2 * pauseMs, 200), first = undefined) {
       let [isSent, isTooOld] = [false, false];
+      const endsAtMs = group.reduce((last, { limit }) => Math.max(last, limit.endsAtMs), -Infinity);
       try {
         if (writes && route.timeOffset === undefined) await this.#askTime(partition, route, endsAtMs);
         // Only a higher `lowestOpen` keeps an abandoned write from running after this one.
@@ -250,7 +255,7 @@ export class StoreCaller {
   /** Rejects the calls whose time ends by then. */
   #failUpTo(timeMs: number, calls: Readonly<KeyQueue>, error: unknown, isInDoubt: boolean): void {
     for (const call of calls)
-      if (typeof call !== 'function' && call.endsAtMs <= timeMs)
+      if (typeof call !== 'function' && call.limit.endsAtMs <= timeMs)
         this.#close(call)?.reject(
           error instanceof EngramError ? failureOf(error, isInDoubt && isWrite(call.request)) : error,
         );

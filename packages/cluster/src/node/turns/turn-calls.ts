@@ -17,6 +17,7 @@ import { turnNameLengthMax } from '../../core/turns/turn-queue.js';
 import { checkedController } from './checked-signal.js';
 import { keyOfName } from './map-keys.js';
 import { checkTimeout } from '../calls/open-calls.js';
+import { atLimit, defaultTimeoutMs, timeLimitOf, type LocalStarts } from '../calls/time-limit.js';
 import type { LockAttempt, TakesTurns, Turn, TurnOptions } from './turn.js';
 import type { TurnChannel } from './turn-channel.js';
 
@@ -27,8 +28,6 @@ const releaseMs = 1_500;
 /** Maximum number of calls that wait or run on one node. */
 const callsMax = 10_000;
 const leaseMsMax = 600_000;
-/** How long `tryLock` waits for a majority by default. */
-const tryMs = 10_000;
 /** The least and the most time that `tryLock` gives a holder that has just finished to release the name. */
 const [releasingMsMin, releasingMsMax] = [20, 1_000];
 
@@ -43,6 +42,7 @@ interface TurnCallsPorts {
   /** Who has the turns, in messages. @default 'node' */
   readonly holder?: 'process';
   readonly clock: Clock;
+  readonly local?: LocalStarts;
   readonly log: Pick<Log, 'warn'>;
   /** Why the node takes no part in the cluster any more. */
   failure(): string | undefined;
@@ -131,9 +131,8 @@ export class TurnCalls implements TakesTurns {
     if (this.#stopped) throw this.#stopped;
     if (this.#lines.has(key)) return { acquired: false };
     const taken = Symbol('taken');
-    const terms = { ...options, timeoutMs: options.timeoutMs ?? tryMs };
     try {
-      const result = await this.#call('lock', name, work, terms, async (isWaiting, giveUp) => {
+      const result = await this.#call('lock', name, work, options, async (isWaiting, giveUp) => {
         if (await this.#staysTaken(key, isWaiting)) giveUp(taken);
       });
       return { acquired: true, result: result as Result };
@@ -188,7 +187,7 @@ export class TurnCalls implements TakesTurns {
     cancel();
   }
 
-  /** @param watch Runs beside the wait, and may end it. */
+  /** @param watch Runs beside the wait, and may end it. Such a call has a timeout by default. */
   async #call(
     kind: Call['kind'],
     givenName: string,
@@ -219,11 +218,12 @@ export class TurnCalls implements TakesTurns {
       giveUp(
         new EngramError(
           'deadline_exceeded',
-          `This ${this.#holder} did not get ${describeValue(givenName)} within ${timeoutMs} ms.`,
+          `This ${this.#holder} did not get ${describeValue(givenName)} within ${timeoutMs ?? defaultTimeoutMs} ms.`,
         ),
       );
-    const cancelTimeout =
-      timeoutMs === undefined || timeoutMs === Infinity ? () => undefined : after(this.#ports.clock, timeoutMs, late);
+    const { clock, local } = this.#ports;
+    const isEndless = timeoutMs === Infinity || (timeoutMs === undefined && !watch);
+    const cancelTimeout = isEndless ? () => undefined : atLimit(clock, timeLimitOf(clock, timeoutMs, local), late);
     const stopListening = onAbort(signal, () => giveUp(signal?.reason));
     this.#calls += 1;
     try {

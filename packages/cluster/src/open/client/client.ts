@@ -61,6 +61,7 @@ export class Client implements Cluster {
     this.#turns = new TurnCalls({
       channel: this.#leases,
       holder: 'process',
+      local: this.#router,
       clock,
       log,
       failure: () => undefined,
@@ -125,7 +126,7 @@ export class Client implements Cluster {
   /** Calls the node of the directory, or any node. */
   ask<Made extends Call>(call: Made): Promise<ResultOf<Made>> {
     return this.#router
-      .retry(callMs, () => this.#router.anyLink().call(call))
+      .retry(undefined, () => this.#router.anyLink().call(call))
       .catch(advice.rethrow)
       .finally(this.#ports.devices.keepAlive());
   }

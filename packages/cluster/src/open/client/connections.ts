@@ -1,5 +1,5 @@
 import type { DiscoverySource } from '@engram/discovery';
-import { EngramError, every, type Log, type NodeId } from '@engram/kernel';
+import { EngramError, every, nowMs, type Log, type NodeId } from '@engram/kernel';
 import type { ByteStream } from '@engram/peers';
 import type { Devices, HeldNode } from '../devices.js';
 import type { Settings } from '../options.js';
@@ -26,6 +26,10 @@ export class Connections {
   readonly links = new Map<NodeId, Link>();
   readonly local: Target | undefined;
   hasDialed = false;
+  /** From when nobody listens at the directory and no other node is linked, until one is. A suspended holder still listens. */
+  isVacant = false;
+  /** When that last began. */
+  vacantAtMs = -Infinity;
   readonly #ports: ConnectionsPorts;
   readonly #onChanged: () => void;
   readonly #remote = new Map<string, Target>();
@@ -112,6 +116,7 @@ export class Connections {
     const { settings, source, devices, log } = this.#ports;
     const running = await devices.connectLocal(directory);
     if (running) return running;
+    if (!this.isVacant && this.links.size === 0) [this.isVacant, this.vacantAtMs] = [true, nowMs(devices.clock)];
     if (!this.#isClosed)
       this.#held = await devices
         .hold({ settings: { ...settings, directory }, source, log })
@@ -143,6 +148,7 @@ export class Connections {
     this.links.clear();
     for (const each of [this.local, ...this.#remote.values()])
       if (each?.link?.view && !this.links.has(each.node!)) this.links.set(each.node!, each.link);
+    if (this.links.size > 0) this.isVacant = false;
     this.#report(target);
     this.#onChanged();
   }

@@ -1,5 +1,6 @@
 import { after, EngramError, nowMs, OptionsError, type NodeId } from '@engram/kernel';
 import { isWrite, type Command } from '../../core/store/commands.js';
+import { timeLimitOf } from '../../node/calls/time-limit.js';
 import type { Primaries } from '../../node/store/caller-ports.js';
 import { decodeResponse, encodeRequest, type Response } from '../../node/store/store-codec.js';
 import { clientFormat, type View } from '../protocol/messages.js';
@@ -33,8 +34,16 @@ export class Router implements Primaries {
   }
 
   get isStarting(): boolean {
-    const { local } = this.connections;
-    return local !== undefined && local.node === undefined;
+    const { local, isVacant } = this.connections;
+    if (local?.node === undefined) return local !== undefined;
+    if (this.#view) return false;
+    // A node with peers that responds waits for them, and not for its data.
+    const own = local.link?.view;
+    return own ? !own.hasPeers && !own.hasFailed : isVacant;
+  }
+
+  get startNoticedAtMs(): number {
+    return this.connections.vacantAtMs;
   }
 
   get nodes(): readonly NodeId[] {
@@ -91,14 +100,14 @@ export class Router implements Primaries {
   }
 
   /** Repeats an attempt while it fails in a way that may pass. */
-  async retry<Result>(timeoutMs: number, attempt: () => Promise<Result>): Promise<Result> {
+  async retry<Result>(timeoutMs: number | undefined, attempt: () => Promise<Result>): Promise<Result> {
     const { clock } = this.#ports.devices;
-    const endsAtMs = nowMs(clock) + timeoutMs;
+    const limit = timeLimitOf(clock, timeoutMs, this);
     for (let pauseMs = 10; ; pauseMs = Math.min(2 * pauseMs, 200)) {
       try {
         return await attempt();
       } catch (error) {
-        if (!(error instanceof EngramError && error.retryable) || this.isClosing || nowMs(clock) >= endsAtMs)
+        if (!(error instanceof EngramError && error.retryable) || this.isClosing || nowMs(clock) >= limit.endsAtMs)
           throw error;
         await this.changed(pauseMs);
       }

@@ -67,6 +67,34 @@ test('a write whose response is lost for good says that its outcome is unknown',
   });
 });
 
+test('a takeover of 30 s fails only the call that has its own timeout', async () => {
+  const { world, directory, holder, one, other } = await oneDirectory();
+  const store = one.cluster.store();
+  await world.settle(store.set('a', 1));
+  const calls = (name) => [
+    store.increment(name),
+    store.get('a'),
+    store.update(`updated ${name}`, () => 1),
+    store
+      .scan('a')
+      .next()
+      .then(({ value }) => value[1]),
+    one.cluster.tryLock(name, () => 1).then(({ result }) => result),
+    store.get('b', { timeoutMs: 10_000 }).catch(() => 'late'),
+  ];
+
+  const before = Promise.all(calls('before'));
+  holder.kill();
+  // It has the lock, and does not listen yet.
+  directory.holder = other;
+  await world.run(5_000);
+  const during = Promise.all(calls('during'));
+  await world.run(25_000);
+  directory.holder = undefined;
+
+  expect(await world.settle(Promise.all([before, during]))).toEqual(Array(2).fill([1, 1, 1, 1, 1, 'late']));
+});
+
 test('a lock and a watch outlive the process that held the node', async () => {
   const { world, holder, one, other } = await oneDirectory();
   const seen = [];
