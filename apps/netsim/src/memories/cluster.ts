@@ -44,7 +44,8 @@ export class MemoryCluster extends Simulation {
   }: MemoryClusterOptions) {
     super(seed, transcript);
     const seeds = Array.from({ length: nodes }, (_, index) => swimAddressOf(index + 1));
-    const settings = { partitions, seeds, expireEveryMs, compareEvery, movesSoon, partitionPolicy };
+    const hasShortLog = Math.floor(Number(seed) / 100) % 2 === 1;
+    const settings = { hasShortLog, partitions, seeds, expireEveryMs, compareEvery, movesSoon, partitionPolicy };
     this.allMachines = Array.from({ length: nodes + Number(joiner) }, (_, index) => {
       const machine = new Machine(this.world, index + 1, settings, (event) => this.events.push(event));
       machine.isAlone = index === nodes;

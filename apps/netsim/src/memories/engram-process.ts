@@ -162,12 +162,20 @@ export class EngramProcess {
 
   /** Opens the node and serves its peers. A test of the server puts its own configuration and gRPC server here. */
   async serve(host: NodeHost, machine: Machine, log: Log): Promise<Serving> {
-    const { partitions, expireEveryMs } = machine.settings;
+    const { partitions, expireEveryMs, hasShortLog } = machine.settings;
     const random = host.random.fork('threads');
     const nextMs = (): number | 'dies' => (random.chance(0.01) ? 'dies' : 2 * random.float());
     const memory = { recallThreads: simulatedThreads({ clock: host.clock, nextMs }), segmentFromMemories: 2 };
     const node = await openNode(host, {
-      engine: { dataDirectory, version: 'simulated', partitions, log, memory, ...(expireEveryMs && { expireEveryMs }) },
+      engine: {
+        dataDirectory,
+        version: 'simulated',
+        partitions,
+        log,
+        memory,
+        ...(expireEveryMs && { expireEveryMs }),
+        ...(hasShortLog && { checkpointEveryMs: 1_000, wal: { shortBytes: 512, layOutBytes: 16_384 } }),
+      },
       cluster: machine.isAlone ? undefined : settingsOf(host, machine, log),
       routing: { service: 'grpc' },
       reports: log,

@@ -12,6 +12,8 @@ export interface ClusterSettings {
   /** How often replicas are compared, such as `5s`. */
   readonly compareEvery: string;
   readonly expireEveryMs?: number | undefined;
+  /** Whether logs are rolled and trimmed to the live data after a few entries. */
+  readonly hasShortLog?: boolean;
   readonly movesSoon?: boolean;
   readonly partitionPolicy?: 'majority' | 'available';
 }

@@ -426,7 +426,10 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   }
   /** What a purge, the log and the store ask of the replicas of this node. @internal */
   get replicas():
-    | Pick<ReplicationCore, 'hasData' | 'keepsData' | 'slowestFollower' | 'neededAfterSnapshots' | 'primaryIn'>
+    | Pick<
+        ReplicationCore,
+        'hasData' | 'keepsData' | 'slowestFollower' | 'neededAfterSnapshots' | 'neededByFollowers' | 'primaryIn'
+      >
     | undefined {
     return this.#replicas.core;
   }

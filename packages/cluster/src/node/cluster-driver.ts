@@ -54,6 +54,7 @@ import type { ClusterAdmin } from './admin/cluster-admin.js';
 import type { PeerRefusals, PlacementView } from './admin/placement-view.js';
 import type { Primaries } from './replicas/replica-contents.js';
 import { checkCopies } from './replicas/replica-count.js';
+import { LogRetention } from './replicas/log-retention.js';
 import { PrimaryWrites } from './replicas/primary-writes.js';
 import { diskIsFull, diskIsLow, logHasFailed, RoomWatch } from './replicas/room-watch.js';
 import { replicationFailureOf } from './replication-failure.js';
@@ -98,6 +99,8 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   readonly recovery: RecoveryPorts;
   /** Which majorities are lost. @internal */
   readonly majority: MajorityWatch;
+  /** @internal */
+  readonly retention: LogRetention;
   readonly #parts: ReplicatedParts;
   readonly #options: ReplicatedNodeOptions;
   readonly #state: StateStore;
@@ -147,6 +150,14 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     const workingCore = (): ClusterCore | undefined => (this.#isWorking ? this.core : undefined);
     this.#clock = ports?.clock ?? backgroundClock;
     this.#sleep = new SleepWatch(this.#clock, ports?.wallClockMs ?? wallClockMs);
+    this.retention = new LogRetention(parts.log, {
+      others: () => {
+        const responding = new Set(this.#network.seen.flatMap((seen) => (seen.alive && !seen.suspect ? seen.id : [])));
+        return this.map()?.roster.flatMap((node) => (node.id === id ? [] : responding.has(node.id)));
+      },
+      neededByFollowers: () => this.core?.replicas?.neededByFollowers(),
+      rolled: () => void (this.#closed ?? this.logRolled()),
+    });
     this.turns = new TurnChannel({
       clock: this.#clock,
       wallClockMs: ports?.wallClockMs ?? wallClockMs,

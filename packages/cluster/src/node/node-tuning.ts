@@ -1,4 +1,4 @@
-import type { LogOptions } from '@engram/replication';
+import type { LogOptions, WalOptions } from '@engram/replication';
 import type { Clock, NodeId } from '@engram/kernel';
 import type { ReplicationOptions } from '@engram/replication/core';
 import type { BootstrapPolicies, ClusterCoreOptions, ReadableFormats } from '../core/index.js';
@@ -27,7 +27,9 @@ export interface NodeTuning {
   /** For whom remedies are worded. @default 'library' */
   readonly audience?: Audience;
   readonly replication?: ReplicationOptions;
-  readonly log?: LogOptions;
+  readonly log?: LogOptions & Pick<WalOptions, 'shortBytes'>;
+  /** How much log makes a checkpoint begin before its time. @default 2 MiB @internal */
+  readonly backlogBytesMax?: number;
   readonly core?: Pick<
     ClusterCoreOptions,
     'stabilizationMs' | 'lostMs' | 'probationMs' | 'absentNodes' | 'gathersPrimaries'

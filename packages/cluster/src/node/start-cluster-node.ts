@@ -100,6 +100,7 @@ export async function startClusterNodeOn(
 }
 
 const checkpointEveryMs = 5_000;
+const backlogBytesMax = 2 * 2 ** 20;
 
 type Options = ResolvedClusterNodeOptions & { readonly host: ServiceHost; readonly storeBytesMax: number };
 type Directory = Awaited<ReturnType<Host['openDirectory']>>;
@@ -139,6 +140,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
       dataDirectory: directory.path,
       partitionOf: options.partitionOf,
       slowSnapshots: new SlowSnapshots(host.clock, options.log),
+      backlogBytesMax: tuning.backlogBytesMax ?? backlogBytesMax,
       files: host.files,
       observe: (hlc) => void clock.observe(hlc, host.wallClockMs()),
     });
@@ -207,10 +209,12 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
       nextHlc: () => clock.tick(host.wallClockMs()),
     });
     state.prepareFor = (entries) => this.#store.prepareFor(entries);
-    this.#stopCheckpoints = every(host.clock, tuning.checkpointEveryMs ?? checkpointEveryMs, () => {
-      if (tuning.checkpointEveryMs === undefined && !state.isFlushDue) return;
-      this.#checkpointing ??= this.#checkpoint().finally(() => (this.#checkpointing = undefined));
-    });
+    const checkpoint = (): void => {
+      const isDue = tuning.checkpointEveryMs !== undefined || state.isFlushDue;
+      this.#checkpointing ??= this.#checkpoint(isDue).finally(() => (this.#checkpointing = undefined));
+    };
+    this.#stopCheckpoints = every(host.clock, tuning.checkpointEveryMs ?? checkpointEveryMs, checkpoint);
+    state.onBacklog = () => host.clock.soon(() => node.isClosing || checkpoint());
   }
 
   get driver(): ClusterDriver {
@@ -384,15 +388,18 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     }
   }
 
-  async #checkpoint(): Promise<void> {
-    if (this.#log.status().durableLsn === this.#checkpointed) return;
+  async #checkpoint(isDue = true): Promise<void> {
+    const { driver } = this.node;
     try {
-      await this.#state.flush();
-      const { durableLsn } = this.#state;
-      const needed = await this.node.driver.retainFrom();
-      await this.#log.checkpoint((needed === undefined ? durableLsn : Math.min(durableLsn, needed - 1)) as Lsn);
-      this.#checkpointed = durableLsn;
-      this.node.driver.trimmed();
+      if (isDue && this.#log.status().durableLsn !== this.#checkpointed) {
+        await driver.retention.roll(this.#state.bytes);
+        await this.#state.flush();
+        const { durableLsn, bytes } = this.#state;
+        const needed = (await driver.retainFrom()) ?? Infinity;
+        await driver.retention.trim(Math.min(durableLsn, needed - 1) as Lsn, bytes);
+        this.#checkpointed = durableLsn;
+      } else await driver.retention.trim(0 as Lsn, this.#state.bytes);
+      driver.trimmed();
     } catch (error) {
       this.#options.log.warn({ err: error }, 'the checkpoint failed and will be retried; the log keeps every entry');
     }

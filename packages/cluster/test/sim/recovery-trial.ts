@@ -28,6 +28,7 @@ export async function runRecoveryTrial({
     () => [],
     (error: Error) => [error.message],
   );
+  Object.assign(facts, Object.fromEntries(world.world.sometimes));
   const lines = transcript > 0 ? world.transcript().slice(-transcript) : [];
   return { hash: world.hash(), violations, voidBecause: [], facts, lines };
 }

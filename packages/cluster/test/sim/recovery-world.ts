@@ -6,6 +6,7 @@ import type { ReplicatingNode } from '../../src/node/replicating-node.js';
 import { Cluster, type Machine } from '../../src/testing/simulate-cluster.js';
 import { pageView, PageViews } from '../page-views.js';
 import { falseClaims } from './recovery-reports.js';
+import { withShortLog } from './short-log.js';
 
 class ReadableViews extends PageViews {
   readKey(page: string): Uint8Array {
@@ -43,7 +44,10 @@ export class RecoveryWorld extends Cluster<ReadableViews> {
     probationMs = 0,
   ): RecoveryWorld {
     const node = { policies: { partitions: 8 }, ...options };
-    const tuning: NodeTuning = { core: { probationMs }, beforeListen: ({ handle, node }) => insides.set(handle, node) };
+    const tuning: NodeTuning = withShortLog(seed, {
+      core: { probationMs },
+      beforeListen: ({ handle, node }) => insides.set(handle, node),
+    });
     const world = new RecoveryWorld({ seed, nodes, node, stateMachine: () => new ReadableViews() }, tuning);
     world.#installed = tuning;
     return world;

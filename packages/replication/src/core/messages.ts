@@ -2,7 +2,7 @@ import type { ErrorCode } from '@engram/kernel';
 import type { CleanShutdownMarker } from './clean-shutdown-marker.js';
 import type { LogEntry } from './entry.js';
 import type { Lsn } from './lsn.js';
-import type { LogHold } from './retention.js';
+import type { LogDemand, LogHold } from './retention.js';
 
 /** One call of `append`. The driver chooses `id`. */
 export interface AppendCall {
@@ -42,6 +42,8 @@ export type LogEvent =
       readonly discards?: boolean;
       /** It applies until the next checkpoint. @internal */
       readonly hold?: LogHold | undefined;
+      /** It applies until the next checkpoint. @internal */
+      readonly demand?: LogDemand | undefined;
     }
   /** Finish the newest segment if it has entries. Answer: rolled. */
   | { readonly kind: 'roll' }

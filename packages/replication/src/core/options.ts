@@ -6,7 +6,7 @@ import { SEGMENT_HEADER_BYTES } from './segment-header.js';
 export interface LogOptions {
   /**
    * Maximum size of a segment. Larger segments mean fewer files. Smaller segments free disk space sooner after a
-   * checkpoint, and they bound the memory of recovery, which reads one whole segment at a time.
+   * checkpoint, and they bound the memory of recovery, which may read a whole segment.
    * @default 67_108_864
    */
   readonly segmentBytesMax?: number;

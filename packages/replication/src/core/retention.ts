@@ -33,3 +33,16 @@ export interface LogHold {
   readonly from: Lsn;
   readonly bytes: number;
 }
+
+/** Lowers `retainBytes` to the size of the data that the log has led to, except for the entries from `neededFrom` on. */
+export interface LogDemand {
+  readonly liveBytes: number;
+  readonly neededFrom?: Lsn | undefined;
+}
+
+/** Whether the newest segment should be finished early. Only whole segments are deleted, so they must be short where the log is. */
+export function isLong(segments: readonly SegmentSummary[], liveBytes: number, shortBytes: number): boolean {
+  // A log that is kept for a backup must not consist of countless files.
+  const shareBytes = segments.reduce((sum, { bytes }) => sum + bytes, 0) / 64;
+  return segments.at(-1)!.bytes >= Math.max(shortBytes, liveBytes / 2, shareBytes);
+}

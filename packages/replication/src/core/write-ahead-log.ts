@@ -1,11 +1,21 @@
-import { assert, instant, plusMs, unreachable, type Core, type Hlc, type Instant, type Wake } from '@engram/kernel';
+import {
+  assert,
+  instant,
+  plusMs,
+  sometimes,
+  unreachable,
+  type Core,
+  type Hlc,
+  type Instant,
+  type Wake,
+} from '@engram/kernel';
 import { AppendQueue, type SizedCall } from './append-queue.js';
 import type { Checksum } from './checksum.js';
 import { lsn, plus, type Lsn } from './lsn.js';
 import type { AppendCall, DiskFault, LogEffect, LogEvent, LogState, Refusal } from './messages.js';
 import { resolveLogOptions, type LogOptions } from './options.js';
 import { FrameWriter, SYNC_MARKER_BYTES } from './record.js';
-import { deletableSegments, type LogHold, type SegmentSummary } from './retention.js';
+import { deletableSegments, type LogDemand, type LogHold, type SegmentSummary } from './retention.js';
 import { encodeSegmentHeader, frameSeed, SEGMENT_HEADER_BYTES } from './segment-header.js';
 
 /** State of the log when the core starts: the result of recovery, after repair and sync. */
@@ -74,6 +84,7 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
   /** The highest checkpoint that `retainBytes` does not apply to. */
   #discarded = lsn(0);
   #hold: LogHold | undefined;
+  #demand: LogDemand | undefined;
   #isRolling = false;
 
   constructor(checksum: Checksum, start: LogStart, options: LogOptions = {}) {
@@ -154,6 +165,7 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
         return this.#deleteFailed(event.message);
       case 'checkpoint':
         this.#hold = event.hold;
+        this.#demand = event.demand;
         return this.#deleteCovered(event.applied, event.discards === true);
       case 'roll':
         this.#isRolling = true;
@@ -362,16 +374,25 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
    * A segment that is still being written stays until the next checkpoint.
    */
   #deleteNext(): void {
-    const { lastLsn } = this.#segments[0]!;
-    const heldBytes = this.#hold && lastLsn >= this.#hold.from ? this.#hold.bytes : 0;
-    const retainBytes = lastLsn <= this.#discarded ? 0 : this.#options.retainBytes + heldBytes;
+    const retainBytes = this.#retainBytesFor(this.#segments[0]!);
     const [oldest] = this.#step === 'finished' ? [] : deletableSegments(this.#segments, this.#applied, retainBytes);
     this.#deleting = oldest && oldest.firstLsn !== this.#group?.segment.firstLsn ? oldest.firstLsn : undefined;
+    if (oldest && this.#demand && retainBytes < this.#options.retainBytes)
+      sometimes('a log is trimmed to its live data');
     this.#effects.push(
       this.#deleting === undefined
         ? { kind: 'retention-settled' }
         : { kind: 'delete-segment', segment: this.#deleting },
     );
+  }
+
+  /** How much log must remain without this segment. */
+  #retainBytesFor({ lastLsn }: Segment): number {
+    const { retainBytes } = this.#options;
+    if (lastLsn <= this.#discarded) return 0;
+    if (this.#hold && lastLsn >= this.#hold.from) return retainBytes + this.#hold.bytes;
+    if (!this.#demand || lastLsn >= (this.#demand.neededFrom ?? Infinity)) return retainBytes;
+    return Math.min(retainBytes, this.#demand.liveBytes);
   }
 
   #afterDelete(segment: Lsn): void {

@@ -3,7 +3,7 @@ import { seeds } from '../../../../test-tier.js';
 import { runLogTrial, scheduleOlderDisks } from './log-trial.js';
 import { plantedBugs } from './planted-bugs.js';
 
-test.for(seeds(1, 2, 3, 4, 5, 7, 8, 9, 12, 27, 31))(
+test.for(seeds(1, 2, 3, 4, 5, 7, 8, 9, 12, 27, 31, 100))(
   'all readers agree through faults and promotions: seed %i',
   async (seed) => {
     expect((await runLogTrial(seed)).violations).toEqual([]);

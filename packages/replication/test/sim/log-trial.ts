@@ -18,7 +18,8 @@ export async function runLogTrial(seed: number, schedule = scheduleFaults): Prom
   const model = new LogModel();
   const ids = [...'abcde'].slice(0, world.random('size').pick([1, 2, 3, 3, 3, 3, 3, 4, 5, 5]));
   const replicas = Object.fromEntries(ids.map((id, at) => [id, `10.0.0.${at + 1}:7950`]));
-  const machines = ids.map((id) => new ReplicaMachine(world, model, id, replicas));
+  const rollsEarly = Math.floor(seed / 100) % 2 === 1;
+  const machines = ids.map((id) => new ReplicaMachine(world, model, id, replicas, rollsEarly));
   schedule(world, model, machines);
   try {
     await runAsync(world, { untilMs: faultsMs, until: () => model.violations.length > 0 });
@@ -26,7 +27,11 @@ export async function runLogTrial(seed: number, schedule = scheduleFaults): Prom
   } catch (error) {
     model.violations.push(String(error));
   }
-  return { violations: model.violations, facts: model.facts, hash: world.hash() };
+  return {
+    violations: model.violations,
+    facts: { ...model.facts, ...Object.fromEntries(world.sometimes) },
+    hash: world.hash(),
+  };
 }
 
 function scheduleFaults(world: SimWorld, model: LogModel, machines: readonly ReplicaMachine[]): void {

@@ -24,6 +24,7 @@ export class ReplicaMachine {
   /** True from the loss of the disk until the replica says that it has caught up. */
   lacksData = false;
   readonly #model: LogModel;
+  readonly #wal: typeof wal;
   readonly #random: Random;
   #running: { readonly log: DurableLog; readonly env: SimEnv } | undefined;
   #savedCursor = 0;
@@ -31,7 +32,8 @@ export class ReplicaMachine {
   #written = 0;
   #wasRestored = false;
 
-  constructor(world: SimWorld, model: LogModel, id: string, replicas: Record<string, string>) {
+  constructor(world: SimWorld, model: LogModel, id: string, replicas: Record<string, string>, rollsEarly = false) {
+    this.#wal = { ...wal, ...(rollsEarly && { shortBytes: 256 }) };
     this.id = id;
     this.#model = model;
     this.#random = world.random(id);
@@ -113,7 +115,11 @@ export class ReplicaMachine {
       ringEntries: 8,
     };
     let log: DurableLog | undefined;
-    while (!(log = await LogHandle.open({ ...settings, tuning: { wal, shipping, tailBytes: 512 } }).catch(expected)))
+    while (
+      !(log = await LogHandle.open({ ...settings, tuning: { wal: this.#wal, shipping, tailBytes: 512 } }).catch(
+        expected,
+      ))
+    )
       await sleep(env.clock, 300);
     this.#running = { log, env };
     this.#model.check(log.cursor('reader') >= this.#savedCursor, `the cursor of ${this.id} went back`);

@@ -124,7 +124,7 @@ export class ReplicatedLog {
 
   /**
    * The first entry that no quorum may have yet, which must stay in the log. For followers that are behind, the log
-   * keeps `wal.retain_bytes` anyway, and those further behind receive a snapshot. The replica records are stored
+   * keeps up to `wal.retain_bytes`, and those further behind receive a snapshot. The replica records are stored
    * first, because after a truncation only they describe the removed entries.
    */
   retainFrom(): Promise<number> {

@@ -35,6 +35,8 @@ export class CheckpointedState implements ReplicatedState {
     positions: () => new Map(),
   };
   prepareFor: NonNullable<ReplicatedState['prepareFor']> = () => undefined;
+  /** Called after entries, once so many wait for a checkpoint that their replay would slow a start. */
+  onBacklog: (() => void) | undefined;
   readonly #state: StateMachine;
   readonly #directory: string;
   readonly #files: LogFileSystem;
@@ -49,8 +51,10 @@ export class CheckpointedState implements ReplicatedState {
   readonly #checkpoints = new Map<number, { readonly lsn: number; readonly bytes: number }>();
   /** For each partition without a checkpoint, the last run of consecutive entries that the start has replayed. */
   readonly #logged = new Map<number, LoggedRun>();
-  /** By how much the log has grown since `durableLsn`. */
+  /** By how much the log has grown since the last flush. */
   #loggedBytes = 0;
+  /** The same since the last flush began, or `onBacklog` was called. */
+  #backlogBytes = 0;
   /** The state machine serves many calls at once, so it runs in the context of the start, and in that of no caller. */
   readonly #scope = new AsyncResource('EngramStateMachine');
   readonly #received = new ReceivedChunks();
@@ -107,6 +111,13 @@ export class CheckpointedState implements ReplicatedState {
     return 2 * this.#loggedBytes >= bytes;
   }
 
+  /** The size of the state, as of its checkpoints. */
+  get bytes(): number {
+    let bytes = 0;
+    for (const checkpoint of this.#checkpoints.values()) bytes += checkpoint.bytes;
+    return bytes;
+  }
+
   /** Whether a crash would lose parts of a snapshot. */
   hasUnsavedParts(partition: number): boolean {
     return this.#merged.has(partition) || this.#savingMerged === partition;
@@ -115,6 +126,7 @@ export class CheckpointedState implements ReplicatedState {
   apply(entries: readonly AppliedEntry[]): void {
     const { nodeId, observe } = this.#options;
     const given: Entry[] = [];
+    const loggedBytes = this.#loggedBytes;
     for (const { origin, hlc, partition, operation } of entries) {
       if (origin !== nodeId) observe(hlc);
       this.#loggedBytes += entryOverheadBytes + (operation?.length ?? 0);
@@ -124,6 +136,10 @@ export class CheckpointedState implements ReplicatedState {
     }
     if (given.length > 0) this.#applyNow(given);
     this.#applied = entries.at(-1)?.lsn ?? this.#applied;
+    this.#backlogBytes += this.#loggedBytes - loggedBytes;
+    if (this.#backlogBytes < (this.#options.backlogBytesMax ?? Infinity)) return;
+    this.#backlogBytes = 0;
+    this.onBacklog?.();
   }
 
   check(operation: Uint8Array): void {
@@ -167,6 +183,7 @@ export class CheckpointedState implements ReplicatedState {
 
   async #flush(): Promise<void> {
     const [applied, loggedBytes] = [this.#applied, this.#loggedBytes];
+    this.#backlogBytes = 0;
     await this.#save([...this.#changed], applied);
     this.#durable = applied;
     this.#loggedBytes -= loggedBytes;
@@ -225,7 +242,6 @@ export class CheckpointedState implements ReplicatedState {
       }
       const read = readPayload(payload);
       if (read.kind === 'epoch-open' || lsn <= (this.#checkpoints.get(partition)?.lsn ?? 0)) continue;
-      this.#loggedBytes += entryOverheadBytes + read.operation.length;
       this.#changed.add(partition);
       try {
         this.#applyNow([{ partition, payload: copyOf(read.operation) }]);
@@ -241,6 +257,8 @@ export class CheckpointedState implements ReplicatedState {
         );
       }
     }
+    // Only a flush lets the log shrink, so what the checkpoints have counts too.
+    this.#loggedBytes = log.status().bytes;
     this.#applied = log.recovery.nextLsn - 1;
   }
 
@@ -276,6 +294,8 @@ export interface CheckpointedStateOptions {
   readonly dataDirectory: string;
   /** @param scanned How many keys this call of the state machine has asked for. */
   partitionOf(key: string, scanned: number): number;
+  /** When `onBacklog` is called. @default never */
+  readonly backlogBytesMax?: number;
   /** @default snapshots are not timed */
   readonly slowSnapshots?: SlowSnapshots;
   /** Records a time stamp of another node, so that later stamps of this node are higher. */

@@ -1,4 +1,4 @@
-import { EngramError } from '@engram/kernel';
+import { EngramError, sometimes } from '@engram/kernel';
 import type { StateStorage } from '../replicas/replicated-state.js';
 import type { LogEntry, Lsn, WriteAheadLog } from '@engram/replication';
 import { readPayload, type ReplicaRecord, type LoggedEntry, type ReplicationStart } from '@engram/replication/core';
@@ -48,6 +48,7 @@ export async function replayReplicas(
   const records = state.copyRecords();
   for (const { partition, lsn } of records)
     if (lsn >= nextLsn) throw broken(`copy/${partition} has entry ${lsn}, and the log ends before entry ${nextLsn}`);
+  if (firstLsn > logFirst) sometimes('a trimmed log is replayed');
   const replay = new LogReplay(records);
   for await (const logged of log.read(Math.max(logFirst, firstLsn) as Lsn, new Uint8Array(2 ** 20))) {
     const misfit = replay.add(logged);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { hlcZero, Random, type NodeId } from '@engram/kernel';
 import { lsn, nodeFileSystem, openWriteAheadLog, type LogFileSystem } from '@engram/replication';
 import type { ReplicaRecord } from '@engram/replication/core';
+import { SimulatedFileSystem } from '@engram/replication/testing';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { openStateStore, type StateStore, type StateStoreOptions } from './state-store.js';
 
@@ -211,4 +212,20 @@ describe('damage is an error and is never treated as a missing record', () => {
     await log.close();
     await expect(open()).rejects.toEqual(refusal(/^storage_id in .* is missing/));
   });
+});
+
+test('replaced records leave the log long before a segment is full', async () => {
+  const fileSystem = new SimulatedFileSystem();
+  const open = () => openStateStore('/cluster', Random.fromSeed(1), { fileSystem });
+  const first = await open();
+  for (let vote = 1; vote <= 100; vote++) await first.putVote(new Uint8Array(20_000).fill(vote));
+  await first.close();
+
+  const files = await Promise.all(
+    (await fileSystem.list('/cluster')).map((name) => fileSystem.readWhole(`/cluster/${name}`)),
+  );
+  expect(Buffer.concat(files).length).toBeLessThan(700_000);
+  const second = await open();
+  expect([second.storageId, second.acceptor()[0]]).toEqual([first.storageId, 100]);
+  await second.close();
 });

@@ -89,6 +89,7 @@ export async function openStateStore(
     entryBytesMax: Math.floor(segmentBytesMax * 0.8),
     groupBytesMax: Math.floor(segmentBytesMax * 0.9),
     retainBytes: 0,
+    shortBytes: MIB / 2,
     layOutBytes: 64 * 1024,
     random: random.fork('log'),
     ...(options.fileSystem && { fileSystem: options.fileSystem }),
@@ -98,7 +99,7 @@ export async function openStateStore(
   });
   try {
     const values = new Map<string, Uint8Array>();
-    for await (const { entry } of log.read(log.recovery.firstLsn)) {
+    for await (const { entry } of log.read(log.recovery.firstLsn, new Uint8Array(MIB))) {
       const { key, value } = decodePut(entry.payload, directory);
       values.set(key, value);
     }
@@ -128,13 +129,14 @@ class LoggedStateStore implements StateStore {
   readonly #lastRecords = new Map<number, { readonly record: ReplicaRecord; readonly put: Promise<void> }>();
   readonly #appendBytes: number;
   #seq = 0;
-  #bytesSinceRewrite = 0;
+  #bytesSinceRewrite: number;
   #rewriting: Promise<void> | undefined;
 
   constructor(log: WriteAheadLog, values: Map<string, Uint8Array>, appendBytes: number) {
     this.#log = log;
     this.#values = values;
     this.#appendBytes = appendBytes;
+    this.#bytesSinceRewrite = log.status().bytes;
     for (const value of values.values()) this.#durable.add(value);
   }
 
@@ -237,7 +239,9 @@ class LoggedStateStore implements StateStore {
    */
   async #rewriteWhenLong(): Promise<void> {
     const live = [...this.#values.values()].reduce((sum, value) => sum + value.length, 0);
-    if (this.#log.status().segments < 2 || this.#bytesSinceRewrite < 2 * live) return;
+    if (this.#bytesSinceRewrite < 2 * live) return;
+    // A start reads every record that the log has.
+    if (!(await this.#log.rollIfLong!(8 * live)) && this.#log.status().segments < 2) return;
     this.#bytesSinceRewrite = 0;
     try {
       const firsts = await Promise.all(this.#parts().map((part) => this.#append(part)));

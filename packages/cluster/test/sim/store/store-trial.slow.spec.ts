@@ -13,6 +13,13 @@ test.each([1, 2, 4, ...nightly(3, 5, 13, 24), 7, 70011, 81043, 81061, 81136, 300
   },
 );
 
+test('a trial reaches the rules that keep a log short', async () => {
+  const { violations, facts } = await runStoreTrial({ seed: 123 });
+  expect(violations).toEqual([]);
+  for (const rule of ['a segment is finished early', 'a log is trimmed to its live data', 'a trimmed log is replayed'])
+    expect(facts).toHaveProperty([rule]);
+});
+
 test.each(Object.entries(storeBugs))('Porcupine notices if %s', async (_, plant) => {
   onTestFinished(plant());
   let isCaught = false;

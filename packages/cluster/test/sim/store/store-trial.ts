@@ -22,6 +22,7 @@ import { appendBallast, countInBurst, dropBallast, lacksEntries, storeBallast, w
 import { callInOrder } from './call-order.js';
 import { damageFileInOutage, damageLastBatch, loseCheckpointUnnoticed, loseEndOfLog } from './damaged-file.js';
 import { FullCache, scheduleInFullStore } from './full-cache.js';
+import { withShortLog } from '../short-log.js';
 import { loseMajorityAndPrimary } from './lost-majority.js';
 import { checkStatus, commandAtRandom, formatsUpTo, undoCommands, upgrade } from './operator.js';
 import { OtherCalls } from './other-calls.js';
@@ -73,14 +74,14 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
   };
   const nodes = hasThreeReplicasOnly ? 3 : isCommanded ? (seed % 64 === 25 ? 3 : 4) : [3, 3, 3, 4, 5][seed % 5]!;
   const options = { seed, nodes, node, transcriptLines: transcript };
-  const tuning: NodeTuning = {
+  const tuning: NodeTuning = withShortLog(seed, {
     ...(hasSmallLog && smallLog),
     ...(cutsSnapshot && { replication: { ...smallLog.replication, batchEntries: 1, windowEntries: 2 } }),
     ...(isExternal && { engine: (id, clock) => engine!.of(id, clock) }),
     ...((hasAilingDisk || hasTwoSlowDisks || isCommanded) && { core: { probationMs: 0, stabilizationMs: 1_000 } }),
     beforeListen: ({ node }) => insides.set(node.id, node),
     ...(isUpgraded && { formats: formatsUpTo(4) }),
-  };
+  });
   const cluster: Cluster<Ledger> = new Cluster(
     { ...options, stateMachine: () => (++starts % stateMachineEvery === 0 ? new Ledger() : undefined!) },
     tuning,
@@ -311,6 +312,7 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
     ...history.counts,
     ...damage,
     ...events,
+    ...Object.fromEntries(cluster.world.sometimes),
     'recoveries from the loss of a voter': recoveries,
     'runs of calls': runs,
     evictions: cache?.evictions ?? 0,

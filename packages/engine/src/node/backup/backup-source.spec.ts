@@ -205,3 +205,19 @@ test.each([false, true])('a backup may hold 8 GiB beyond what the log retains an
   status.bytes += 1;
   expect(backup.retainFrom).toBeUndefined();
 });
+
+test.each([
+  ['a new node', 1, undefined, 0, false],
+  ['a node that has just restarted', 9, undefined, 3_000_000, true],
+  ['a node that restarted long ago', 9, undefined, 4_000_000, false],
+  ['a node in a backup', 1, false, 0, true],
+  ['a node after a backup', 1, false, 4_000_000, false],
+  ['a node whose archive has stalled', 1, true, 4_000_000, true],
+])('%s knows whether its applied log may be read', (_, nextLsn, isArchive, laterMs, expected) => {
+  const clock = new ManualClock();
+  const log = { status: () => ({ firstLsn: 1, nextLsn, bytes: 0 }) };
+  const backup = new BackupSource({ clock, gate: { release: () => true }, log } as never);
+  if (isArchive !== undefined) backup.begin('backup', { by: 'one', isArchive });
+  clock.advance(laterMs);
+  expect(backup.mayReadBack).toBe(expected);
+});

@@ -110,6 +110,8 @@ const heldBytesMax = 8 * 2 ** 30;
 /** Number of entries that one call passes over. */
 const walkedMax = 8_192;
 
+/** How long a restarted node expects an archive that it may have had. */
+const archiveReturnsMs = 3_600_000;
 /** How many archives of the log there may be. */
 const archivesMax = 4;
 
@@ -117,9 +119,24 @@ const archivesMax = 4;
 export class BackupSource {
   readonly #parts: BackupSourceParts;
   readonly #leases = new Map<string, Lease>();
+  /** Undefined if the log began empty. */
+  readonly #restartedAt: Instant | undefined;
+  #hadArchive = false;
 
   constructor(parts: BackupSourceParts) {
     this.#parts = parts;
+    this.#restartedAt = parts.log.status().nextLsn > 1 ? parts.clock.now() : undefined;
+  }
+
+  /**
+   * Whether entries may be asked for that a checkpoint has passed. An archive continues after its lease has expired, or was lost in
+   * a restart of this node, if the log still has its entries.
+   *
+   * @internal
+   */
+  get mayReadBack(): boolean {
+    if (this.#hadArchive || this.retainFrom !== undefined) return true;
+    return this.#restartedAt !== undefined && msBetween(this.#restartedAt, this.#parts.clock.now()) <= archiveReturnsMs;
   }
 
   /** The first entry that the log must keep for backups. Undefined without any. */
@@ -152,6 +169,7 @@ export class BackupSource {
       if (other !== backup && lease.by === by && lease.isArchive === isArchive) this.end(other);
     const present = this.#leases.get(backup);
     if (present === undefined) this.#checkAlone(isArchive);
+    this.#hadArchive ||= isArchive;
     void present?.reading?.entries.return?.();
     const { clock, log } = this.#parts;
     const { firstLsn: oldest, nextLsn } = log.status();

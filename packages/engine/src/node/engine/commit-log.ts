@@ -1,6 +1,6 @@
 /** The path of a checked write to its answer: how the write becomes durable, on how many nodes, and visible. */
 import type { Hlc, NodeId } from '@engram/kernel';
-import type { Primaries } from '@engram/cluster/node';
+import type { ClusterDriver, Primaries } from '@engram/cluster/node';
 import type { Operation, Position } from '@engram/memory';
 import type { WriteAheadLog } from '@engram/replication';
 import type { ReplicaProgress } from '@engram/replication/core';
@@ -59,6 +59,8 @@ export interface CommitLog {
    * Awaited before the log is truncated.
    */
   retainFrom(): Promise<number> | undefined;
+  /** Shortens a log that each start reads. @default the log keeps `retainBytes` @internal */
+  readonly retention?: ClusterDriver['retention'];
   /** Called after the log may have been truncated. */
   trimmed(): void;
   /** The primaries of the partitions, for writes that were accepted without them. Undefined on a node that runs alone. */

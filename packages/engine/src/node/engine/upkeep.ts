@@ -8,7 +8,7 @@ import { Expiry, type ExpiryOptions } from './expiry.js';
 interface UpkeepParts extends Pick<ExpiryOptions, 'leads' | 'forget' | 'isRestoring' | 'believedMs'> {
   readonly store: CompleteStore;
   readonly log: WriteAheadLog;
-  readonly backup: { readonly retainFrom: number | undefined };
+  readonly backup: { readonly retainFrom: number | undefined; readonly mayReadBack: boolean };
   readonly deletions: { round(): Promise<void> };
   readonly clock: Clock;
   /** Undefined until it is open. Nobody knows before then which entries the cluster still needs. */
@@ -86,13 +86,19 @@ export class Upkeep {
     const { store, log, backup } = this.#parts;
     const commitLog = this.#parts.commitLog();
     if (commitLog !== undefined) await this.#parts.recordConfirmed();
-    if (commitLog === undefined || store.applied.lsn === this.#checkpointed) return;
+    if (commitLog === undefined) return;
+    const retention = (): CommitLog['retention'] => (backup.mayReadBack ? undefined : commitLog.retention);
+    const { bytes } = store.spaceDirectory.totals;
     try {
-      await store.flush();
-      const durable = store.durableApplied;
-      const needed = Math.min((await commitLog.retainFrom()) ?? Infinity, backup.retainFrom ?? Infinity);
-      await log.checkpoint(Math.min(durable, needed - 1) as Lsn);
-      this.#checkpointed = durable;
+      if (store.applied.lsn !== this.#checkpointed) {
+        await retention()?.roll(bytes);
+        await store.flush();
+        const durable = store.durableApplied;
+        const needed = Math.min((await commitLog.retainFrom()) ?? Infinity, backup.retainFrom ?? Infinity);
+        const applied = Math.min(durable, needed - 1) as Lsn;
+        await (retention()?.trim(applied, bytes) ?? log.checkpoint(applied));
+        this.#checkpointed = durable;
+      } else await retention()?.trim(0 as Lsn, bytes);
       commitLog.trimmed();
     } catch (error) {
       this.#options.log?.warn(

@@ -499,6 +499,15 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     return { needed: lower(needed, mustKeep), mustKeep };
   }
 
+  /** The first entry that a follower may lack, whether or not it is connected. @internal */
+  neededByFollowers(): Lsn {
+    let needed: number = this.#nextLsn;
+    for (const { reign, durable, logIndex } of this.#shared.replicas.values())
+      for (const { acked } of reign?.cursors.values() ?? [])
+        if (acked < durable) needed = Math.min(needed, logIndex.searchFrom(acked + 1) ?? 0);
+    return lsn(needed);
+  }
+
   /** The log without which a snapshot would have to be repeated. @internal */
   neededAfterSnapshots(now: Instant): LogHold | undefined {
     return this.#shipper.holds.needed(now);

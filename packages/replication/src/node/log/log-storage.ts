@@ -176,6 +176,10 @@ export class LogStorage {
     const needed = Math.min(this.first.lsn, this.replica.diverged.lsn ?? Infinity);
     await this.save();
     await this.wal.checkpoint(lsn(Math.max(0, needed - 1)));
+    // After the deletion, which may have to make room for a new segment.
+    const { bytes, firstLsn, nextLsn } = this.wal.status();
+    const liveBytes = (bytes * (nextLsn - needed)) / Math.max(1, nextLsn - firstLsn);
+    if (await this.wal.rollIfLong!(liveBytes)) await this.wal.checkpoint(lsn(0));
   }
 
   #checkKept(seq: number): void {
