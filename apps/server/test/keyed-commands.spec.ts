@@ -1,13 +1,13 @@
 import { EngramClient } from '@engram/client';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startNotesLab, type NotesLab } from './notes-lab.js';
 
-let lab: NotesLab;
-beforeAll(async () => void (lab = await startNotesLab()));
-afterAll(() => lab.close());
+let single: NotesLab;
+beforeAll(async () => void (single = await startNotesLab()));
+afterAll(() => single.close());
 
 let spaces = 0;
-function begin() {
+function begin(lab = single) {
   const space = `keys-${++spaces}`;
   const memory = new EngramClient({ url: lab.url, space, discover: false });
   const engram = (argv: string[], stdin = '') => lab.engram([...argv, '--space', space], { stdin });
@@ -66,6 +66,26 @@ test('an interrupted import completes, a later export updates, and an earlier on
   expect(await to.importing(await from.exported())).toMatchObject({ replaced: ['a'], kept: { b: 'written' } });
   expect(await to.importing(first)).toEqual({ ...nothing, same: 1, kept: { a: 'newer', b: 'written' } });
   expect(await to.values()).toEqual({ a: '3', b: 'own', c: '1' });
+});
+
+test('in a cluster, an imported version does not bring the count of its source', async () => {
+  const cluster = await startNotesLab({
+    ENGRAM_CLUSTER_ENABLED: 'true',
+    ENGRAM_CLUSTER_SWIM_BIND: '127.0.0.1:0',
+    ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '2',
+  });
+  onTestFinished(() => cluster.close());
+  await fetch(`${cluster.url}/api/v1/cluster/initialize`, { method: 'POST' });
+  const [from, to] = [begin(), begin(cluster)];
+  for (const key of ['own', 'new']) await from.put(key, '1', '2', '3');
+  await to.put('own', 'own');
+  const kept = { own: 'written' };
+  expect(await to.importing(await from.exported())).toEqual({ ...nothing, stored: 1, kept });
+  const countOf = async (key: string) => (await to.memory.getByKey(key)).id.slice(-40, -28);
+  expect(await countOf('new')).toBe(await countOf('own'));
+  expect(await to.importing(await from.exported())).toEqual({ ...nothing, same: 1, kept });
+  await from.put('new', '4');
+  expect(await to.importing(await from.exported())).toEqual({ ...nothing, stored: 1, replaced: ['new'], kept });
 });
 
 test('of two sources, the later put stays, however often each has put', async () => {

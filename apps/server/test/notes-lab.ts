@@ -37,10 +37,10 @@ interface ToolResult {
   readonly missing?: string;
 }
 
-export async function startNotesLab() {
+export async function startNotesLab(settings: Record<string, string> = {}) {
   const home = realpathSync(mkdtempSync(join(tmpdir(), 'engram-notes-')));
   const config = resolveConfig({
-    env: { ENGRAM_NODE_DATA_DIR: join(home, 'data') },
+    env: { ENGRAM_NODE_DATA_DIR: join(home, 'data'), ...settings },
     flags: { httpPort: '0', grpcPort: '0' },
   });
   const server = await startServer(config, pino({ level: 'silent' }));

@@ -39,7 +39,7 @@ export const IfVersionQuery = {
   if_version: Type.Optional(
     Type.String({
       description:
-        'With `key`: the id of the memory that the key must have, or `none`. Otherwise the request fails with `version_conflict`.',
+        'With `key`: the id of the memory that the key must have, or `none`. Otherwise the request fails with `version_conflict`. `engram.supersedes` with a version implies both the key and this condition.',
     }),
   ),
 };

@@ -3,9 +3,11 @@ import { randomUUID } from 'node:crypto';
 import { EngramError, HybridClock, type MemoryId } from '@engram/kernel';
 import {
   isImported,
+  isLater,
   keyedPrefix,
   metadataWithKey,
   nextVersion,
+  noVersion,
   slotOf,
   slotOfKey,
   updates,
@@ -108,7 +110,7 @@ export class KeyImport {
   /** Keys that can replace nothing need no read, and go in batches. Those that the node has written after all get no result. */
   async #storeNew(lines: readonly KeyedLine[], results: Map<Line, KeyResult>): Promise<void> {
     const { sender, dryRun } = this.#parts;
-    if (dryRun !== undefined || this.#status?.cluster !== undefined) return;
+    if (dryRun !== undefined || !this.#keepsIds) return;
     const batch = new Map<Line, KeyedLine>();
     for (const keyed of lines) {
       const { line, name } = keyed;
@@ -180,22 +182,27 @@ export class KeyImport {
         this.#planned.set(name, { id: body.id, storedAtMs: Infinity, fingerprint: fingerprintOf(body) });
       return result;
     }
-    const send = async (ifVersion?: string): Promise<BatchLine> => {
+    const send = async (draft: Wire<'MemoryDraft'>, ifVersion?: string): Promise<BatchLine> => {
       const [idempotencyKey, beganMs] = [randomUUID(), cli.now()];
       let attempts = 0;
       const stored = await withRetries(cli, () =>
-        node!.store(body, { idempotencyKey, ifVersion, retryAgeMs: attempts++ > 0 ? cli.now() - beganMs : undefined }),
+        node!.store(draft, { idempotencyKey, ifVersion, retryAgeMs: attempts++ > 0 ? cli.now() - beganMs : undefined }),
       );
       return { ...stored, line: 1, outcome: 'stored' };
     };
-    if (state !== 'unused') return send(state === 'forgotten' ? 'none' : state.id);
-    // Without a condition the version keeps its id. In a cluster, that id could outrank the puts that follow a failover.
-    if (this.#status?.cluster === undefined) return send();
-    return send(versionZero(slotOf(body.id))).catch((error: unknown) => {
-      // Release 0.5.0 takes no condition beside an id.
-      if (!hasCode(error, /^invalid_argument/)) throw error;
-      return send();
+    if (state === 'unused' && this.#keepsIds) return send(body);
+    const condition = state === 'unused' ? versionZero(slotOf(body.id)) : state === 'forgotten' ? noVersion : state.id;
+    return send(body, condition).catch((error: unknown) => {
+      // Release 0.5.0 takes an id or a condition, but not both.
+      if (!hasCode(error, /^invalid_argument/) || !error.message.startsWith('Only a put')) throw error;
+      const { id, ...put } = body;
+      return state === 'unused' || (state !== 'forgotten' && isLater(id, state.id)) ? send(body) : send(put, condition);
     });
+  }
+
+  /** A version keeps its id only without a condition. Among replicas, that id could outrank the puts that follow a failover. */
+  get #keepsIds(): boolean {
+    return (this.#status?.durability?.copies_wanted ?? 1) === 1;
   }
 }
 

@@ -14,7 +14,7 @@ export function reembedCommand(program: Command, cli: Cli, exit: (code: number) 
     .argument('<new-space>', 'where the copies go')
     .addHelpText(
       'after',
-      '\nThe node needs a model: `engram start --embedder minilm`. Ids, times, tags, metadata and the settings of the\nspace stay. What is forgotten later has to be forgotten in both spaces. After an interruption, run it again.',
+      '\nThe node needs a model: `engram start --embedder minilm`. Ids, times, tags, metadata and the settings of the\nspace stay, but a key may get another version.\nWhat is forgotten later has to be forgotten in both spaces. After an interruption, run it again.',
     )
     .action((from: string, to: string, options: RemoteOptions) =>
       withClient(cli, options, async (client) => exit(await reembed(cli, client, from, to, options))),
