@@ -28,6 +28,7 @@ test('a primary that is stopped gracefully hands over', async () => {
   const { tookMs } = await copies.store(others, 'after the goodbye');
   console.log(`SIGTERM of a primary to the next write taken: ${seconds(tookMs)}`);
   expect(await stopping).toBe(0);
+  expect(stopped.process.output()).toContain('this node has released its lease');
   expect(await copies.primary()).not.toBe(stopped);
   await copies.waitForReplicas(others);
   await copies.start(stopped);

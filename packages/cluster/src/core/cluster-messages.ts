@@ -119,7 +119,8 @@ export type ClusterEffect =
   | { readonly kind: 'ask-external'; readonly request: number; readonly what: ExternalRequest }
   | { readonly kind: 'replication'; readonly effect: ReplicationEffect }
   | { readonly kind: 'map-changed'; readonly map: ClusterMap; readonly changes: readonly MapChange[] }
-  | { readonly kind: 'lease-changed'; readonly held: boolean }
+  /** `isReleased`: the node has given the lease up for good, as it does when it stops. */
+  | { readonly kind: 'lease-changed'; readonly held: boolean; readonly isReleased?: true }
   | { readonly kind: 'admin-answered'; readonly request: number; readonly answer: AdminAnswer }
   /** Follows `leave` and `minority-mode-set`: all partitions that could be handed over have been. */
   | { readonly kind: 'handed-over' }

@@ -715,7 +715,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       case 'turn-ended':
         return this.turns.performed(effect);
       case 'lease-changed':
-        this.#quorum.leaseChanged(effect.held);
+        this.#quorum.leaseChanged(effect.held, effect.isReleased);
         return this.#options.onLeaseChanged(effect.held);
       case 'report':
         return effect.level === 'warn'

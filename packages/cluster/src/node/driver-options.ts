@@ -39,7 +39,7 @@ export interface ReplicatedNodeOptions {
   /** Called with each new map of the cluster, and with its differences from the map before. */
   readonly onMapChanged: (map: ClusterMap, changes: readonly MapChange[]) => void;
   /** Called when this node receives or loses its lease. Without a lease it takes no writes. */
-  readonly onLeaseChanged: (held: boolean) => void;
+  readonly onLeaseChanged: (held: boolean, isReleased?: boolean) => void;
   /** Called when an operator has turned the minority mode on or off. @default nothing */
   readonly onMinorityModeChanged?: (isOn: boolean) => void;
   /** Called when replication has stopped for good. @default nothing */

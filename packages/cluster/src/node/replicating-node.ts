@@ -158,8 +158,8 @@ export class ReplicatingNode {
         events.onMapChanged?.();
         events.changed();
       },
-      onLeaseChanged: (isHeld) => {
-        observer.onLeaseChanged?.(isHeld);
+      onLeaseChanged: (isHeld, isReleased) => {
+        observer.onLeaseChanged?.(isHeld, isReleased);
         events.emit('lease-changed', { isHeld });
         events.changed();
       },

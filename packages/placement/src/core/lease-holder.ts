@@ -105,6 +105,7 @@ export class LeaseHolder implements Core<LeaseHolderEvent, LeaseHolderEffect> {
   #basis: Instant | undefined;
   /** Longest recent time that a lease had to cover until the next renewal was granted. */
   #pauseMs = 0;
+  #fullLeasesLeft: number;
   #attempt: number;
   #renewAt: Instant | undefined;
   #expiresAt: Instant | undefined;
@@ -116,8 +117,12 @@ export class LeaseHolder implements Core<LeaseHolderEvent, LeaseHolderEffect> {
   /** When the node held a lease last, or learned its first map. */
   #heldAt: Instant | undefined;
 
-  /** @param firstAttempt must differ in each run of the process, so that replies to an earlier run do not count */
-  constructor(self: NodeId, options: LeaseOptions = {}, firstAttempt = 0) {
+  /**
+   * @param firstAttempt must differ in each run of the process, so that replies to an earlier run do not count
+   * @param fullLeases how many of the first leases have the maximum duration, while the holder measures its pauses
+   */
+  constructor(self: NodeId, options: LeaseOptions = {}, firstAttempt = 0, fullLeases = 0) {
+    this.#fullLeasesLeft = fullLeases;
     this.#self = self;
     this.#attempt = firstAttempt;
     this.#options = resolveLeaseOptions(options);
@@ -309,7 +314,8 @@ export class LeaseHolder implements Core<LeaseHolderEvent, LeaseHolderEffect> {
     const { durationMs, leastMs, renewMs } = this.#options;
     // A successor of this node has to wait for the lease to expire. The lease is therefore only long enough to cover
     // two of the longest recent pauses.
-    const forMs = this.#declines ? 0 : Math.round(Math.min(durationMs, Math.max(leastMs, 2 * this.#pauseMs)));
+    const neededMs = this.#fullLeasesLeft > 0 ? durationMs : 2 * this.#pauseMs;
+    const forMs = this.#declines ? 0 : Math.round(Math.min(durationMs, Math.max(leastMs, neededMs)));
     this.#asked.set(this.#attempt, { at: now, forMs });
     this.#asked.delete(this.#attempt - attemptsMax);
     // Voters ask each other, so they do it at the same moments and wake once. Other nodes may be many, and must not all come at once.
@@ -379,6 +385,7 @@ export class LeaseHolder implements Core<LeaseHolderEvent, LeaseHolderEffect> {
     if (this.#basis !== undefined && askedAt <= this.#basis) return;
     if (this.#basis !== undefined) this.#pauseMs = Math.max(msBetween(this.#basis, now), this.#pauseMs * pauseFades);
     this.#basis = askedAt;
+    this.#fullLeasesLeft -= 1;
   }
 
   #resign(): readonly LeaseHolderEffect[] {

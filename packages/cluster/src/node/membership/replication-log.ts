@@ -11,7 +11,8 @@ export function replicationReports(log: Log, note: MembershipLifecycle['recordEv
       log.info({ epoch, ...(news !== '' && { news }) }, 'space assignment changed');
       note('assignment-changed', `epoch ${epoch}${news === '' ? '' : `: ${news}`}`);
     },
-    onLeaseChanged: (held) => {
+    onLeaseChanged: (held, isReleased) => {
+      if (isReleased) return log.info({}, 'this node has released its lease');
       const what = held
         ? 'this node may act as a primary: its lease was granted'
         : 'this node may not act as a primary: it has no lease any more';
