@@ -26,6 +26,7 @@ const cache = new Map<string, Promise<Uint8Array>>();
 node.on('broadcast', ({ bytes }) => cache.delete(Buffer.from(bytes).toString()));
 // A member may have invalidated pages while it was apart.
 node.on('joined', () => cache.clear());
+node.on('broadcasts-missed', () => cache.clear());
 
 async function render(path: string, untried = workers()): Promise<Uint8Array> {
   if (untried.length === 0) throw new Error('no worker answers');

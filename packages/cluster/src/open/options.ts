@@ -19,7 +19,7 @@ export interface OpenClusterOptions {
   readonly expect?: number | undefined;
   /** For a node: `host:port` to listen on. Replication uses the next port. @default its entry of `peers` */
   readonly listen?: string | undefined;
-  /** For a node: the host at which others reach it. @default its entry of `peers`, or the first address of the machine */
+  /** For a node: the host at which others reach it. @default its entry of `peers`, or the address of the default route's interface */
   readonly advertise?: string | undefined;
   /** For a node: its location. Replicas are placed in different zones if possible. @default none */
   readonly zone?: string | undefined;

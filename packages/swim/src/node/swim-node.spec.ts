@@ -197,6 +197,7 @@ describe('a cluster on real sockets', () => {
     await until(() => heard.length > 0);
     expect(await rejectionOf((b as SwimNode).join())).toMatchObject({ code: 'unavailable' });
     await until(() => a.members.get('n2')?.address === newer.address);
+    await newer.close();
     await rm(directory, { recursive: true });
   });
 
