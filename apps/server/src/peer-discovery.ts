@@ -57,10 +57,11 @@ const makers = {
       ...given({ resolver: dns.resolver && formatAddress(dns.resolver) }),
       ...timing(dns),
     }),
-  consul: ({ consul }: Discoveries) =>
+  consul: ({ consul }: Discoveries, cluster: string) =>
     registering(
       consul.register,
       consulSource({
+        cluster,
         scheme: consul.scheme,
         service: consul.service,
         passingOnly: consul.passing_only,
@@ -73,10 +74,11 @@ const makers = {
         ...timing(consul),
       }),
     ),
-  etcd: ({ etcd }: Discoveries) =>
+  etcd: ({ etcd }: Discoveries, cluster: string) =>
     registering(
       etcd.register,
       etcdSource({
+        cluster,
         endpoints: etcd.endpoints,
         prefix: etcd.prefix,
         leaseTtlMs: etcd.lease_ttl_ms,

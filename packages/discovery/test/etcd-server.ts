@@ -45,6 +45,26 @@ export class EtcdServer implements AsyncDisposable {
     return server;
   }
 
+  /** Three members of one cluster. */
+  static async startThree(): Promise<EtcdServer[]> {
+    const peerPorts = [await closedPort(), await closedPort(), await closedPort()];
+    const cluster = peerPorts.map((port) => `m${port}=http://127.0.0.1:${port}`).join();
+    return await Promise.all(
+      peerPorts.map(async (port) => {
+        // Of two equal flags, the later one counts.
+        const flags = ['--name', `m${port}`, '--initial-cluster', cluster, '--election-timeout', '1000'];
+        const member = new EtcdServer(await closedPort(), port, 'http', flags);
+        await member.up();
+        return member;
+      }),
+    );
+  }
+
+  /** Stops the process. Its connections stay open, and it accepts new ones. */
+  hang(): void {
+    this.#process?.kill('SIGSTOP');
+  }
+
   get address(): string {
     return `127.0.0.1:${this.port}`;
   }

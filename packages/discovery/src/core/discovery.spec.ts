@@ -1,12 +1,6 @@
 import { instant, msBetween, plusMs, Random, wake } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
-import {
-  DiscoveryCore,
-  watchedRefreshFactor,
-  type DiscoveryEffect,
-  type DiscoveryOptions,
-  type SourceSettings,
-} from './discovery.js';
+import { DiscoveryCore, type DiscoveryEffect, type DiscoveryOptions, type SourceSettings } from './discovery.js';
 
 const at = (ms: number) => instant(ms * 1_000);
 const dns: SourceSettings = { name: 'dns', refreshMs: 30_000, timeoutMs: 2_000, watches: false, registers: false };
@@ -295,7 +289,8 @@ describe('watching', () => {
     core.handle({ kind: 'answered', source: 'etcd', attempt: 1, answer: answer('a:1') }, at(0));
     expect(msBetween(at(0), core.nextWake() ?? at(0))).toBeLessThanOrEqual(30_000);
     core.handle({ kind: 'pushed', source: 'etcd', attempt: 1, answer: answer('a:1') }, at(1));
-    expect(msBetween(at(0), core.nextWake() ?? at(0))).toBeGreaterThanOrEqual(30_000 * watchedRefreshFactor * 0.9);
+    expect(msBetween(at(0), core.nextWake() ?? at(0))).toBeGreaterThanOrEqual(45_000);
+    expect(msBetween(at(0), core.nextWake() ?? at(0))).toBeLessThan(55_000);
   });
 
   test('a failed watch restarts after a delay, the source is asked soon, and late answers of the watch are ignored', () => {

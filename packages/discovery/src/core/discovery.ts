@@ -109,10 +109,12 @@ export interface SourceStatus {
 }
 
 /**
- * While a watch reports changes, the source is asked this many times less often. These look-ups only detect a watch
+ * While a watch reports changes, the source is asked up to this many times less often. These look-ups only detect a watch
  * that has silently failed.
  */
 export const watchedRefreshFactor = 10;
+/** A silent watch postpones a look-up no further than this, so that its failure shows within a minute. */
+const watchedRefreshMsMax = 50_000;
 /**
  * A node without any known peer is waiting to join. After an empty answer it soon asks again, then at increasing
  * intervals, up to the normal interval divided by this factor. The same limit applies to the delay after a failure.
@@ -154,7 +156,7 @@ interface SourceState {
  * valid until it returns a new one, even if the source fails permanently.
  *
  * The interval is `refreshMs`, randomly shortened by up to a tenth. A shorter TTL shortens it, but not below
- * `refreshMinMs`, and a working watch makes it ten times as long. While no peer is known, it doubles from 1 s to a
+ * `refreshMinMs`, and a working watch extends it to at most 50 s. While no peer is known, it doubles from 1 s to a
  * sixth of `refreshMs`. After a failure, the delay is a random part of a window that doubles from 250 ms to
  * `refreshMs`, or to a sixth of it while no peer is known.
  */
@@ -430,7 +432,7 @@ export class DiscoveryCore implements Core<DiscoveryInput, DiscoveryEffect> {
     source.emptyAnswers = this.#union.endpoints.length === 0 ? source.emptyAnswers + 1 : 0;
     const usual =
       watches.running && hasPushed
-        ? rules.refreshMs * watchedRefreshFactor
+        ? Math.max(rules.refreshMs, Math.min(rules.refreshMs * watchedRefreshFactor, watchedRefreshMsMax))
         : Math.min(rules.refreshMs, isDuration(ttlMs) ? ttlMs : Infinity);
     const isLonely = source.emptyAnswers > 0;
     const interval = isLonely

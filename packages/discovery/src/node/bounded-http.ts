@@ -3,6 +3,7 @@ import type { RequestOptions } from 'node:https';
 import { EngramError, describeText } from '@engram/kernel';
 import { LineSplitter, type Line } from '@engram/kernel/node';
 import { http, https } from './http-modules.js';
+import type { SilentAddresses } from './silence.js';
 
 /** Enough for the sentence in which a server gives its reason. */
 const excerptCharactersMax = 120;
@@ -36,6 +37,8 @@ export interface HttpCall {
   readonly signal: AbortSignal;
   /** Maximum time without received data, in milliseconds. It detects a server that hangs with an open connection. */
   readonly silenceMsMax: number;
+  /** With it, a name with several addresses leads to another one after such a silence. */
+  readonly silent?: Pick<SilentAddresses, 'add' | 'lookup'>;
   /** Texts that must be removed from error messages, even if the server returns them. */
   readonly secrets?: readonly string[];
 }
@@ -158,14 +161,17 @@ function send(call: HttpCall): Promise<IncomingMessage> {
       agent: call.agent ?? false,
       signal: call.signal,
       timeout: call.silenceMsMax,
+      ...(call.silent && { lookup: call.silent.lookup }),
     };
     const request = (call.url.protocol === 'https:' ? https() : http()).request(call.url, options);
     let answer: IncomingMessage | undefined;
     request.on('timeout', () => {
+      call.silent?.add(request.socket?.remoteAddress);
       const silence = failed(
         call,
         `received no data for ${call.silenceMsMax} ms`,
         'Check that the server is not overloaded and that no firewall drops packets.',
+        { silentMs: call.silenceMsMax },
       );
       // Destroy the answer with this error too. Otherwise its reader would only see a closed connection.
       answer?.destroy(silence);

@@ -21,7 +21,17 @@ const hostCharactersMax = 320;
 export class CollectedEndpoints {
   readonly #endpoints = new Set<string>();
   readonly #leftOut = new Map<string, number>();
+  readonly #clusters = new Set<string>();
   #beyond = 0;
+
+  /** Whether an entry belongs to the wanted cluster. One that names no cluster, such as an operator's, belongs to all. */
+  admits(cluster: unknown, wanted: string | undefined): boolean {
+    if (typeof cluster !== 'string') return true;
+    const belongs = wanted === undefined || cluster === wanted;
+    if (belongs) this.#clusters.add(cluster);
+    else this.leaveOut('of other clusters');
+    return belongs;
+  }
 
   /**
    * Adds an endpoint. `host` must be an address or a name, and `port` a number from 1 to 65535; other entries are
@@ -45,6 +55,8 @@ export class CollectedEndpoints {
 
   answer(notes: readonly string[] = []): SourceAnswer {
     const all = [...notes];
+    if (this.#clusters.size > 1)
+      all.push(`nodes of ${this.#clusters.size} clusters are listed; choose one with the option cluster`);
     if (this.#beyond > 0)
       all.push(`${counted(this.#beyond, 'endpoint')} left out, beyond the limit of ${sourceEndpointsMax}`);
     for (const [reason, count] of this.#leftOut) all.push(`${counted(count, 'entry')} left out, ${reason}`);

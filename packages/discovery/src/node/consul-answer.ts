@@ -1,4 +1,4 @@
-import type { SourceAnswer } from '../source.js';
+import type { SelfRegistration, SourceAnswer } from '../source.js';
 import { CollectedEndpoints } from './collected-endpoints.js';
 
 /** Index of a blocking query. Its value has no meaning except that it is positive and can be compared. */
@@ -8,18 +8,23 @@ export type ConsulIndex = number;
  * Reads the answer of `/v1/health/service/:name`. Each entry contains a `Service` and a `Node`; a service without an
  * address uses that of its node. Returns undefined if the answer has another format.
  */
-export function endpointsOfHealth(answer: unknown): SourceAnswer | undefined {
-  return endpointsOf(answer, (entry) => {
+export function endpointsOfHealth(answer: unknown, cluster?: string): SourceAnswer | undefined {
+  return endpointsOf(answer, cluster, (entry) => {
     const service = objectOf(entry['Service']);
-    return { host: service['Address'] || objectOf(entry['Node'])['Address'], port: service['Port'] };
+    return {
+      host: service['Address'] || objectOf(entry['Node'])['Address'],
+      port: service['Port'],
+      meta: service['Meta'],
+    };
   });
 }
 
 /** Reads the answer of `/v1/catalog/service/:name`, which contains the same data in a flat object. */
-export function endpointsOfCatalogue(answer: unknown): SourceAnswer | undefined {
-  return endpointsOf(answer, (entry) => ({
+export function endpointsOfCatalogue(answer: unknown, cluster?: string): SourceAnswer | undefined {
+  return endpointsOf(answer, cluster, (entry) => ({
     host: entry['ServiceAddress'] || entry['Address'],
     port: entry['ServicePort'],
+    meta: entry['ServiceMeta'],
   }));
 }
 
@@ -34,15 +39,22 @@ export function nextIndex(waited: ConsulIndex, header: unknown): ConsulIndex {
   return index < 1 || index < waited ? 0 : index;
 }
 
+/** Whether the answer of `/v1/agent/service/:id` is a registration of this node. */
+export function isRegistrationOf(answer: unknown, { cluster, nodeId }: SelfRegistration): boolean {
+  const meta = objectOf(objectOf(answer)['Meta']);
+  return meta['engram_cluster'] === cluster && meta['engram_node_id'] === nodeId;
+}
+
 function endpointsOf(
   answer: unknown,
-  place: (entry: Readonly<Record<string, unknown>>) => { host: unknown; port: unknown },
+  cluster: string | undefined,
+  place: (entry: Readonly<Record<string, unknown>>) => { host: unknown; port: unknown; meta: unknown },
 ): SourceAnswer | undefined {
   if (!Array.isArray(answer)) return undefined;
   const found = new CollectedEndpoints();
   for (const entry of answer) {
-    const { host, port } = place(objectOf(entry));
-    found.add(host, port);
+    const { host, port, meta } = place(objectOf(entry));
+    if (found.admits(objectOf(meta)['engram_cluster'], cluster)) found.add(host, port);
   }
   return found.answer();
 }

@@ -1,6 +1,7 @@
 import { EngramError, describeValue } from '@engram/kernel';
 import { tryParseEndpoint } from '../core/endpoint.js';
 import type { SelfRegistration } from '../source.js';
+import { keyPrefixOf } from './cluster-scope.js';
 
 /** Time after which Consul removes a service whose check keeps failing. The minimum in Consul is one minute. */
 const forgottenAfter = '10m';
@@ -48,7 +49,7 @@ export function serviceDefinition(
     );
   }
   return {
-    ID: `${service}-${self.nodeId}`,
+    ID: `${service}:${keyPrefixOf(self.cluster, ':')}${self.nodeId}`,
     Name: service,
     Address: swim.host,
     Port: swim.port,

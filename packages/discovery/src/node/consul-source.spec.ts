@@ -56,6 +56,21 @@ describe('a look-up', () => {
     });
   });
 
+  test.each([
+    [200, '10.0.0.2:7946', 'the leader was asked'],
+    [500, '10.0.0.1:7946', 'this list may be out of date'],
+  ])('that a cut-off server answers goes to the leader too, with status %i', async (status, endpoint, outcome) => {
+    await using server = await ScriptedServer.start(({ query }, response) =>
+      query.has('stale')
+        ? sendJson(response, [healthEntry('10.0.0.1', '', 7946)], 200, { 'x-consul-lastcontact': '42000' })
+        : sendJson(response, [healthEntry('10.0.0.2', '', 7946)], status),
+    );
+    expect(await consulSource({ address: server.address }).lookUp(forever)).toEqual({
+      endpoints: [endpoint],
+      notes: [`a server of Consul has had no contact with the leader for 42 s, so ${outcome}`],
+    });
+  });
+
   test('notes that ACLs have hidden entries', async () => {
     await using server = await ScriptedServer.start((_, response) =>
       sendJson(response.setHeader('X-Consul-Results-Filtered-By-ACLs', 'true'), [healthEntry('10.0.0.2', '', 7946)]),
@@ -128,7 +143,7 @@ describe('a watch', () => {
       { index: '23', hosts: ['10.0.0.1', '10.0.0.2'] },
     ]);
     expect(waited).toEqual([null, '17', '17', '23']);
-    expect(waits).toEqual([null, '300s', '300s', '300s']);
+    expect(waits).toEqual([null, '30s', '30s', '30s']);
     expect(answers).toEqual([1, 2]);
   });
 
@@ -165,7 +180,7 @@ describe('a registration', () => {
     expect(`${asked?.method} ${asked?.path}`).toBe('PUT /v1/agent/service/register');
     expect(asked?.headers['x-consul-token']).toBe(token);
     expect(JSON.parse(asked?.body ?? '')).toEqual({
-      ID: 'engram-n1',
+      ID: 'engram:production:n1',
       Name: 'engram',
       Address: '10.1.10.12',
       Port: 7946,
@@ -193,7 +208,8 @@ describe('a registration', () => {
     await source.deregister?.(forever);
     expect(server.asked.map(({ method, path }) => `${method} ${path}`)).toEqual([
       'PUT /v1/agent/service/register',
-      'PUT /v1/agent/service/deregister/engram-n1',
+      'GET /v1/agent/service/engram-n1',
+      'PUT /v1/agent/service/deregister/engram%3Aproduction%3An1',
     ]);
   });
 
@@ -243,7 +259,7 @@ test('a registration is removed even if its answer was lost', async () => {
   const source = consulSource({ address: server.address });
   await expect(source.register?.(self, forever)).rejects.toMatchObject({ code: 'discovery_failed' });
   await source.deregister?.(forever);
-  expect(server.asked.at(-1)?.path).toBe('/v1/agent/service/deregister/engram-n1');
+  expect(server.asked.at(-1)?.path).toBe('/v1/agent/service/deregister/engram%3Aproduction%3An1');
 });
 
 describe('options', () => {

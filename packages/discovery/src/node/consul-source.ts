@@ -11,8 +11,16 @@ import {
   type HttpCall,
   type TlsOptions,
 } from './bounded-http.js';
-import { endpointsOfCatalogue, endpointsOfHealth, nextIndex, type ConsulIndex } from './consul-answer.js';
+import { ClusterScope } from './cluster-scope.js';
+import {
+  endpointsOfCatalogue,
+  endpointsOfHealth,
+  isRegistrationOf,
+  nextIndex,
+  type ConsulIndex,
+} from './consul-answer.js';
 import { serviceDefinition, type ConsulServiceDefinition } from './consul-registration.js';
+import { quietSecondsMax, SilentAddresses } from './silence.js';
 import { checkTls, checkWhole, type SourceTiming } from './source-options.js';
 
 export interface ConsulSourceOptions extends SourceTiming {
@@ -23,6 +31,11 @@ export interface ConsulSourceOptions extends SourceTiming {
    * @default '127.0.0.1'
    */
   readonly address?: string;
+  /**
+   * Name of the cluster. Nodes that have registered with another name are left out.
+   * @default the name given to `register`; until then, all clusters
+   */
+  readonly cluster?: string;
   /** Service name under which the nodes of the cluster register. @default 'engram' */
   readonly service?: string;
   /** Use only services with this tag. The registration of this node gets the tag too. @default any tag */
@@ -49,16 +62,20 @@ export interface ConsulSourceOptions extends SourceTiming {
   /** Timeout of one look-up in milliseconds. @default 5_000 */
   readonly timeoutMs?: number;
   /**
-   * How long Consul holds a blocking query if nothing changes, in milliseconds. The maximum in Consul is 10 minutes.
-   * @default 300_000
+   * How long Consul holds a blocking query if nothing changes, in milliseconds. An agent that hangs is noticed only after this time.
+   * @default half of `refreshMs`, at most 30 s
    */
   readonly waitMs?: number;
 }
+
+type Listing = HttpAnswer & { readonly note?: string };
 
 /** Minimum pause between two blocking queries. In a busy cluster, the index changes with every write. */
 const watchPauseMs = 200;
 /** Maximum pause. It is reached if a server keeps answering immediately without a change. */
 const watchPauseMsMax = 10_000;
+/** A server that has not heard from the leader for longer than this is cut off, or there is no leader. */
+const lastContactMsMax = 10_000;
 
 /**
  * A source that finds peers as services in Consul. It reads `/v1/health/service/:service` for services with passing
@@ -80,12 +97,15 @@ class ConsulSource implements DiscoverySource {
   readonly #service: string;
   readonly #passingOnly: boolean;
   readonly #waitMs: number;
+  readonly #scope: ClusterScope;
+  readonly #silent = new SilentAddresses();
   /** The registration of this node. It is repeated if the agent restarts and has lost it. */
   #registered: ConsulServiceDefinition | undefined;
 
   constructor(options: ConsulSourceOptions) {
     checkOptions<ConsulSourceOptions>('consulSource', options, {
       address: true,
+      cluster: true,
       service: true,
       tag: true,
       token: true,
@@ -107,20 +127,21 @@ class ConsulSource implements DiscoverySource {
     });
     this.#service = options.service ?? 'engram';
     this.#passingOnly = options.passingOnly ?? true;
-    this.#waitMs = options.waitMs ?? 300_000;
+    this.#scope = new ClusterScope(options.cluster);
     this.name = options.name ?? 'consul';
     this.refreshMs = options.refreshMs ?? 60_000;
+    this.#waitMs = options.waitMs ?? 1_000 * quietSecondsMax(this.refreshMs);
     this.timeoutMs = options.timeoutMs ?? 5_000;
     checkWhole('timeoutMs', this.timeoutMs, 10, 600_000);
     if (!isPathPart(this.#service)) throw new OptionsError('service', 'must be the name of a service');
-    checkWhole('waitMs', this.#waitMs, 1_000, 600_000);
+    if (options.waitMs !== undefined) checkWhole('waitMs', this.#waitMs, 1_000, 600_000);
     if (options.token !== undefined && !/^[\x21-\x7e]+$/.test(options.token))
       throw new OptionsError('token', 'must be printable ASCII without spaces; check for a line break at its end');
   }
 
   async lookUp({ signal }: SourceCallOptions): Promise<SourceAnswer> {
     const call = this.#query(signal, this.timeoutMs);
-    const [answer, notes] = await Promise.all([callHttp(call), this.#keepRegistered(signal)]);
+    const [answer, notes] = await Promise.all([this.#ask(call), this.#keepRegistered(signal)]);
     const { endpoints, notes: told = [] } = this.#read(call, answer);
     return { endpoints, notes: [...told, ...notes] };
   }
@@ -132,14 +153,14 @@ class ConsulSource implements DiscoverySource {
       // Consul extends the wait by up to a sixteenth. A connection without data for longer than that has failed.
       const call = this.#query(signal, this.#waitMs + this.#waitMs / 16 + this.timeoutMs, index);
       const askedAt = performance.now();
-      const answer = await callHttp(call).catch((error: unknown) => {
+      const answer = await this.#ask(call).catch((error: unknown) => {
         if (signal.aborted) return undefined;
         throw error;
       });
       if (answer === undefined) return;
-      const read = this.#read(call, answer);
       const next = nextIndex(index, answer.headers['x-consul-index']);
-      if (next === 0 || next !== index) emit(read);
+      const isUnchanged = answer.status === 200 && next !== 0 && next === index && answer.note === undefined;
+      if (!isUnchanged) this.#scope.report(() => emit(this.#read(call, answer)));
       const heldQuery = performance.now() - askedAt >= 1_000;
       pauseMs = heldQuery || next > index ? watchPauseMs : Math.min(2 * pauseMs, watchPauseMsMax);
       index = next;
@@ -147,13 +168,16 @@ class ConsulSource implements DiscoverySource {
     }
   }
 
-  async register(self: SelfRegistration, { signal }: SourceCallOptions): Promise<void> {
+  async register(given: SelfRegistration, { signal }: SourceCallOptions): Promise<void> {
+    const self = this.#scope.enter(given);
     const definition = serviceDefinition(this.#service, this.#options.tag, self);
     const before = this.#registered;
     if (before !== undefined && before.ID !== definition.ID) await this.deregister({ signal });
     // Stored before the request succeeds: if the answer is lost, `deregister` must still remove the registration.
     this.#registered = definition;
     await this.#tellAgent(definition, signal);
+    // The node can be found now, whether or not this succeeds.
+    await this.#removeOldRegistration(self, signal).catch(() => undefined);
   }
 
   async deregister({ signal }: SourceCallOptions): Promise<void> {
@@ -165,6 +189,29 @@ class ConsulSource implements DiscoverySource {
     if (answer.status !== 200 && answer.status !== 404)
       throw refused(call, answer.status, answer.text, this.#hints('service:write'));
     this.#registered = undefined;
+  }
+
+  /** Releases up to 0.5.0 use an id without the cluster. Such an entry outlives a killed node, whose successor passes its check. */
+  async #removeOldRegistration(self: SelfRegistration, signal: AbortSignal): Promise<void> {
+    const id = `${this.#service}-${self.nodeId}`;
+    const call = this.#call(signal, 'GET', ['v1', 'agent', 'service', id]);
+    const { status, text } = await callHttp(call);
+    if (status === 200 && isRegistrationOf(parseJson(call, text), self))
+      await callHttp(this.#call(signal, 'PUT', ['v1', 'agent', 'service', 'deregister', id]));
+  }
+
+  /** A server that is cut off keeps answering with what it has. Then the leader is asked, if there is one. */
+  async #ask(call: HttpCall): Promise<Listing> {
+    const answer = await callHttp({ ...call, silent: this.#silent });
+    const lastContactMs = Number(answer.headers['x-consul-lastcontact']);
+    if (!(lastContactMs > lastContactMsMax)) return answer;
+    const again = this.#query(call.signal, this.timeoutMs / 2);
+    again.url.searchParams.delete('stale');
+    const fresh = await callHttp({ ...again, silent: this.#silent }).catch(() => undefined);
+    const note = `a server of Consul has had no contact with the leader for ${Math.round(lastContactMs / 1_000)} s`;
+    return fresh?.status === 200
+      ? { ...fresh, note: `${note}, so the leader was asked` }
+      : { ...answer, note: `${note}, so this list may be out of date` };
   }
 
   #query(signal: AbortSignal, silenceMsMax: number, index: ConsulIndex = 0): HttpCall {
@@ -182,18 +229,18 @@ class ConsulSource implements DiscoverySource {
     });
   }
 
-  #read(call: HttpCall, answer: HttpAnswer): SourceAnswer {
+  #read(call: HttpCall, answer: Listing): SourceAnswer {
     if (answer.status !== 200)
       throw refused(call, answer.status, answer.text, this.#hints('service:read and node:read'));
     const parsed = parseJson(call, answer.text);
-    const endpoints = this.#passingOnly ? endpointsOfHealth(parsed) : endpointsOfCatalogue(parsed);
+    const endpoints = (this.#passingOnly ? endpointsOfHealth : endpointsOfCatalogue)(parsed, this.#scope.name);
     if (endpoints === undefined)
       throw failed(
         call,
         'returned JSON that is not a list of services',
         'Check that the address is that of a Consul agent.',
       );
-    return { ...endpoints, notes: [...(endpoints.notes ?? []), ...aclNotes(answer, parsed)] };
+    return { ...endpoints, notes: [...(endpoints.notes ?? []), ...aclNotes(answer, parsed)].concat(answer.note ?? []) };
   }
 
   async #tellAgent(definition: ConsulServiceDefinition, signal: AbortSignal): Promise<void> {
@@ -213,7 +260,9 @@ class ConsulSource implements DiscoverySource {
     const registered = this.#registered;
     if (registered === undefined) return [];
     try {
-      const answer = await callHttp(this.#call(signal, 'GET', ['v1', 'agent', 'service', registered.ID]));
+      const answer = await callHttp(
+        this.#call(signal, 'GET', ['v1', 'agent', 'service', registered.ID], { silenceMsMax: this.timeoutMs / 2 }),
+      );
       if (answer.status !== 404 || this.#registered !== registered) return [];
       await this.#tellAgent(registered, signal);
       return ['the agent had forgotten this node; it is registered again'];

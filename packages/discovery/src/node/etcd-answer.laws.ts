@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { arbitraryJson } from '../../test/arbitrary-json.js';
 import { tryParseEndpoint } from '../core/endpoint.js';
 import {
+  answerOf,
   endOfPrefix,
   grantedLease,
   listingOf,
@@ -36,7 +37,8 @@ describe('arbitrary answers of etcd', () => {
     ];
     fc.assert(
       fc.property(arbitraryJson(keys), (json) => {
-        const endpoints = listingOf(json)?.answer.endpoints ?? [];
+        const listing = listingOf(json);
+        const endpoints = listing ? answerOf(listing).endpoints : [];
         expect(endpoints.every((endpoint) => tryParseEndpoint(endpoint) !== undefined)).toBe(true);
         expect(watchMessage(json)?.kind ?? 'progress').toMatch(/^(progress|changed|compacted|ended)$/);
         expect(remainingTtl(json) ?? 0).toBeGreaterThanOrEqual(0);
@@ -56,7 +58,7 @@ describe('arbitrary answers of etcd', () => {
         (host, port, others) => {
           const value = registeredValue({ cluster: 'c', nodeId: 'n', swim: `${host}:${port}` });
           const kvs = [...others, value].map((text) => ({ value: base64(text) }));
-          expect(listingOf({ header: { revision: '1' }, kvs })?.answer.endpoints).toContain(`${host}:${port}`);
+          expect(answerOf(listingOf({ header: { revision: '1' }, kvs })!).endpoints).toContain(`${host}:${port}`);
         },
       ),
       { numRuns: 300 },

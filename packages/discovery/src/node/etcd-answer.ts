@@ -6,7 +6,9 @@ import { CollectedEndpoints, sourceEndpointsMax } from './collected-endpoints.js
 export type Revision = string;
 
 export interface EtcdListing {
-  readonly answer: SourceAnswer;
+  readonly entries: readonly Readonly<Record<string, unknown>>[];
+  /** The number of keys in the range, which may be more than were read. */
+  readonly total: number;
   readonly revision: Revision;
 }
 
@@ -18,7 +20,7 @@ export type WatchMessage =
   | { readonly kind: 'ended'; readonly reason: string };
 
 /**
- * Returns the value that a node stores under its key. Other nodes need only the endpoint; the rest is for operators.
+ * Returns the value that a node stores under its key. Other nodes need only the endpoint and the cluster; the rest is for operators.
  */
 export function registeredValue(self: SelfRegistration): string {
   return JSON.stringify({
@@ -38,15 +40,19 @@ export function listingOf(answer: unknown): EtcdListing | undefined {
   const { header, kvs = [], count } = objectOf(answer);
   const revision = revisionOf(objectOf(header)['revision']);
   if (revision === undefined || !Array.isArray(kvs)) return undefined;
+  return { entries: kvs.map((kv) => entryIn(textOf(objectOf(kv)['value']))), total: numberOf(count), revision };
+}
+
+/** The endpoints of one cluster, or of all. */
+export function answerOf({ entries, total }: EtcdListing, cluster?: string): SourceAnswer {
   const found = new CollectedEndpoints();
-  for (const kv of kvs) {
-    const endpoint = tryParseEndpoint(endpointIn(textOf(objectOf(kv)['value'])));
+  for (const entry of entries) {
+    if (!found.admits(entry['cluster'], cluster)) continue;
+    const endpoint = tryParseEndpoint(entry['endpoint']);
     if (endpoint === undefined) found.leaveOut('with a value that is neither host:port nor a registration');
     else found.add(endpoint.host, endpoint.port);
   }
-  const total = numberOf(count);
-  const beyond = total > kvs.length ? [`${total} keys, of which the first ${kvs.length} were read`] : [];
-  return { answer: found.answer(beyond), revision };
+  return found.answer(total > keysMax ? [`${total} keys, of which the first ${keysMax} were read`] : []);
 }
 
 /** Maximum number of keys in one listing. */
@@ -104,12 +110,12 @@ export function endOfPrefix(prefix: Uint8Array): Uint8Array {
   return end;
 }
 
-function endpointIn(text: string): unknown {
-  if (!text.startsWith('{')) return text.trim();
+function entryIn(text: string): Readonly<Record<string, unknown>> {
+  if (!text.startsWith('{')) return { endpoint: text.trim() };
   try {
-    return objectOf(JSON.parse(text))['endpoint'];
+    return objectOf(JSON.parse(text));
   } catch {
-    return undefined;
+    return {};
   }
 }
 

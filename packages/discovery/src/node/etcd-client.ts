@@ -14,6 +14,7 @@ import {
 } from './bounded-http.js';
 import { http, https } from './http-modules.js';
 import { refusalOf, tokenIn } from './etcd-answer.js';
+import { SilentAddresses } from './silence.js';
 import { checkTls } from './source-options.js';
 
 /** User name and password for etcd. */
@@ -52,6 +53,7 @@ export class EtcdClient {
   readonly #options: EtcdClientOptions;
   readonly #members: readonly URL[];
   readonly #agents: { readonly plain: PlainAgent; readonly secure: SecureAgent } | undefined;
+  readonly #silent = new SilentAddresses();
   #preferred = 0;
   #token: string | undefined;
 
@@ -101,7 +103,10 @@ export class EtcdClient {
     }, signal);
   }
 
-  /** Opens a stream and yields its messages until it ends. */
+  /**
+   * Opens a stream and yields its messages until it ends. It fails if its member loses the leader, or sends nothing for
+   * `silenceMsMax`. The error has `details.isQuiet` if that member still answers requests; otherwise the next one is preferred.
+   */
   async *stream<Message>(
     path: string,
     body: object,
@@ -109,13 +114,44 @@ export class EtcdClient {
     silenceMsMax: number,
     read: (line: unknown) => Message | undefined,
   ): AsyncGenerator<Message, void> {
-    const { call, lines } = await this.#onSomeMember(async (member) => {
-      const call = await this.#prepared(member, path, body, signal, silenceMsMax);
+    const { member, call, lines } = await this.#onSomeMember(async (member) => {
+      const prepared = await this.#prepared(member, path, body, signal, silenceMsMax);
+      const call = {
+        ...prepared,
+        // Without this, a member that is cut off from the others keeps the stream open.
+        headers: { ...prepared.headers, 'grpc-metadata-hasleader': 'true' },
+        // The silence of a stream says nothing about its address yet.
+        silent: { lookup: this.#silent.lookup, add() {} },
+      };
       const { status, lines } = await openLines(call);
       if (status !== 200) throw this.#refused(call, status, await textOf(call, lines));
-      return { call, lines };
+      return { member, call, lines };
     }, signal);
-    for await (const line of lines) yield this.#readAs(call, 'message of a watch', read(parseJson(call, line)));
+    try {
+      for await (const line of lines) yield this.#readAs(call, 'message of a watch', read(parseJson(call, line)));
+    } catch (error) {
+      if (!(error instanceof EngramError) || error.details['silentMs'] === undefined) throw error;
+      const isQuiet = await this.#answers(member, signal);
+      if (!isQuiet && this.#members[this.#preferred] === member)
+        this.#preferred = (this.#preferred + 1) % this.#members.length;
+      const outcome = `received no data for ${silenceMsMax} ms${isQuiet ? '' : ', and the member does not answer a read'}`;
+      throw failed(call, outcome, error.hint, { isQuiet });
+    }
+  }
+
+  /** Like `etcdctl endpoint health`, this reads any key, and takes a lack of permission for an answer. */
+  async #answers(member: URL, signal: AbortSignal): Promise<boolean> {
+    const call = this.#to(
+      member,
+      'kv/range',
+      { key: btoa('health'), count_only: true },
+      signal,
+      this.#options.timeoutMs,
+    );
+    return await callHttp(call).then(
+      ({ status }) => status < 500,
+      () => false,
+    );
   }
 
   /**
@@ -203,6 +239,7 @@ export class EtcdClient {
       ...(this.#agents && { agent: member.protocol === 'https:' ? this.#agents.secure : this.#agents.plain }),
       signal,
       silenceMsMax,
+      silent: this.#silent,
       secrets: [token, credentials?.password].filter((secret) => secret !== undefined),
     };
   }

@@ -128,7 +128,9 @@ describe.skipIf(etcdMissing !== undefined)(
       await source.register?.(self('n1'), forever);
       const keyOf = async () =>
         (
-          (await etcd.ask('kv/range', { key: base64('/engram/nodes/n1') }))['kvs'] as { lease: string }[] | undefined
+          (await etcd.ask('kv/range', { key: base64('/engram/nodes/production/n1') }))['kvs'] as
+            | { lease: string }[]
+            | undefined
         )?.[0];
       const { lease } = (await keyOf()) ?? {};
       // The clock of etcd cannot be controlled, so this test waits to see that no second lease is created.
@@ -142,7 +144,7 @@ describe.skipIf(etcdMissing !== undefined)(
       // The second lease must outlast a stall of a busy machine.
       const source = etcdSource({ endpoints: [etcd.address], leaseTtlMs: 9_000 });
       await source.register?.(self('n1'), forever);
-      const key = base64('/engram/nodes/n1');
+      const key = base64('/engram/nodes/production/n1');
       const leaseOf = async () =>
         ((await etcd.ask('kv/range', { key }))['kvs'] as { lease: string }[] | undefined)?.[0]?.lease;
       const first = await leaseOf();
@@ -229,6 +231,11 @@ describe.skipIf(etcdMissing !== undefined)(
       const answer = await etcdSource({ endpoints: [etcd.address] }).lookUp(forever);
       expect(answer.endpoints).toHaveLength(1_024);
       expect(answer.notes).toEqual(['2000 keys, of which the first 1024 were read']);
+      // Its key sorts after all of those.
+      const source = etcdSource({ endpoints: [etcd.address] });
+      await source.register?.(self('n1', 7999), forever);
+      expect((await source.lookUp(forever)).endpoints).toContain('10.0.0.1:7999');
+      await source.close?.();
     });
 
     test('the next member is asked if the first is down', async () => {

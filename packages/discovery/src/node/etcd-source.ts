@@ -2,7 +2,9 @@ import { checkOptions, EngramError, OptionsError, textStart } from '@engram/kern
 import { sleep, systemClock } from '@engram/kernel/node';
 import type { DiscoverySource, SelfRegistration, SourceAnswer, SourceCallOptions } from '../source.js';
 import type { TlsOptions } from './bounded-http.js';
+import { ClusterScope, keyPrefixOf } from './cluster-scope.js';
 import {
+  answerOf,
   endOfPrefix,
   keysMax,
   listingOf,
@@ -14,12 +16,18 @@ import {
 } from './etcd-answer.js';
 import { EtcdClient, type EtcdCredentials } from './etcd-client.js';
 import { EtcdRegistration } from './etcd-registration.js';
+import { quietSecondsMax } from './silence.js';
 import { checkWhole, type SourceTiming } from './source-options.js';
 
 export interface EtcdSourceOptions extends SourceTiming {
   /** Client addresses of etcd members. They are tried in turn. @default ['127.0.0.1:2379'] */
   readonly endpoints?: readonly string[];
-  /** Prefix of the keys; the id of the node follows it. Each cluster needs its own prefix. @default '/engram/nodes/' */
+  /**
+   * Name of the cluster. Nodes that have registered with another name are left out.
+   * @default the name given to `register`; until then, all clusters
+   */
+  readonly cluster?: string;
+  /** Prefix of the keys. A node registers under it as `cluster/nodeId`. @default '/engram/nodes/' */
   readonly prefix?: string;
   /** `{ username, password }`, if etcd uses authentication. */
   readonly credentials?: EtcdCredentials;
@@ -33,8 +41,6 @@ export interface EtcdSourceOptions extends SourceTiming {
   readonly timeoutMs?: number;
 }
 
-/** etcd reports progress every ten minutes. A watch without messages for longer than this has failed. */
-const watchSilenceMsMax = 15 * 60_000;
 /** Delay that combines changes that arrive together, for example when a cluster starts. */
 const gatherMs = 50;
 /**
@@ -60,13 +66,14 @@ class EtcdSource implements DiscoverySource {
   readonly timeoutMs: number;
   readonly #client: EtcdClient;
   readonly #prefix: string;
-  readonly #range: { readonly key: string; readonly range_end: string };
+  readonly #scope: ClusterScope;
   readonly #leaseTtlMs: number;
   #registration: EtcdRegistration | undefined;
 
   constructor(options: EtcdSourceOptions) {
     checkOptions<EtcdSourceOptions>('etcdSource', options, {
       endpoints: true,
+      cluster: true,
       prefix: true,
       credentials: true,
       tls: true,
@@ -88,8 +95,7 @@ class EtcdSource implements DiscoverySource {
         'must be a text that is not empty, because every key of etcd would otherwise be treated as a node',
       );
     checkWhole('leaseTtlMs', this.#leaseTtlMs, 1_000, 3_600_000);
-    const key = Buffer.from(this.#prefix);
-    this.#range = { key: key.toString('base64'), range_end: Buffer.from(endOfPrefix(key)).toString('base64') };
+    this.#scope = new ClusterScope(options.cluster);
     this.#client = new EtcdClient({
       source: this.name,
       endpoints,
@@ -101,15 +107,15 @@ class EtcdSource implements DiscoverySource {
   }
 
   async lookUp({ signal }: SourceCallOptions): Promise<SourceAnswer> {
-    return this.#withTrouble((await this.#list(signal)).answer);
+    return this.#answer(await this.#list(signal));
   }
 
   async watch(emit: (answer: SourceAnswer) => void, { signal }: SourceCallOptions): Promise<void> {
     let compactions = 0;
     while (!signal.aborted) {
-      const { answer, revision } = await this.#list(signal);
-      emit(this.#withTrouble(answer));
-      const ending = await this.#follow(revision, signal);
+      const listing = await this.#list(signal);
+      this.#scope.report(() => emit(this.#answer(listing)));
+      const ending = await this.#follow(listing.revision, signal);
       if (signal.aborted) return;
       compactions = ending === 'compacted' ? compactions + 1 : 0;
       if (compactions > compactionsMax)
@@ -119,12 +125,13 @@ class EtcdSource implements DiscoverySource {
     }
   }
 
-  async register(self: SelfRegistration, { signal }: SourceCallOptions): Promise<void> {
+  async register(given: SelfRegistration, { signal }: SourceCallOptions): Promise<void> {
+    const self = this.#scope.enter(given);
     await this.#registration?.abandon();
     // Stored before the request succeeds: if the answer is lost, `deregister` must still remove the registration.
     this.#registration = new EtcdRegistration(
       this.#client,
-      base64(this.#prefix + self.nodeId),
+      base64(this.#prefix + keyPrefixOf(self.cluster, '/') + self.nodeId),
       base64(registeredValue(self)),
       this.#leaseTtlMs,
     );
@@ -141,10 +148,19 @@ class EtcdSource implements DiscoverySource {
     this.#registration = undefined;
   }
 
-  #list(signal: AbortSignal): Promise<EtcdListing> {
+  /** Reads the whole prefix, because operators and releases up to 0.5.0 write keys without the cluster. */
+  async #list(signal: AbortSignal): Promise<EtcdListing> {
+    const all = await this.#range(this.#prefix, signal);
+    if (all.total <= keysMax || this.#scope.name === undefined) return all;
+    // The keys of other clusters must not crowd out those of this one.
+    const own = await this.#range(this.#prefix + keyPrefixOf(this.#scope.name, '/'), signal);
+    return { ...all, entries: [...own.entries, ...all.entries] };
+  }
+
+  #range(prefix: string, signal: AbortSignal): Promise<EtcdListing> {
     return this.#client.call(
       'kv/range',
-      { ...this.#range, limit: String(keysMax) },
+      { ...rangeOf(prefix), limit: String(keysMax) },
       signal,
       'range of keys',
       listingOf,
@@ -153,19 +169,21 @@ class EtcdSource implements DiscoverySource {
 
   /** Resolves when the keys must be listed again. Rejects if the watch fails. */
   async #follow(revision: Revision, signal: AbortSignal): Promise<'changed' | 'compacted' | 'closed'> {
-    const create = { ...this.#range, start_revision: (BigInt(revision) + 1n).toString(), progress_notify: true };
+    const create = { ...rangeOf(this.#prefix), start_revision: (BigInt(revision) + 1n).toString() };
     try {
       for await (const message of this.#client.stream(
         'watch',
         { create_request: create },
         signal,
-        watchSilenceMsMax,
+        1_000 * quietSecondsMax(this.refreshMs),
         watchMessage,
       )) {
         if (message.kind === 'changed' || message.kind === 'compacted') return message.kind;
         if (message.kind === 'ended') return this.#ended(message);
       }
     } catch (error) {
+      // A new listing and a new connection also mend a watch that a firewall has dropped.
+      if (error instanceof EngramError && error.details['isQuiet'] === true) return 'closed';
       if (!signal.aborted) throw error;
     }
     if (!signal.aborted)
@@ -182,7 +200,8 @@ class EtcdSource implements DiscoverySource {
     throw this.#failure(`the watch was ended by the server: ${textStart(reason, 200)}`, 'Check the etcd log.');
   }
 
-  #withTrouble(answer: SourceAnswer): SourceAnswer {
+  #answer(listing: EtcdListing): SourceAnswer {
+    const answer = answerOf(listing, this.#scope.name);
     const trouble = this.#registration?.lastError;
     return trouble === undefined
       ? answer
@@ -195,6 +214,10 @@ class EtcdSource implements DiscoverySource {
       details: { source: this.name },
     });
   }
+}
+
+function rangeOf(prefix: string): { readonly key: string; readonly range_end: string } {
+  return { key: base64(prefix), range_end: Buffer.from(endOfPrefix(Buffer.from(prefix))).toString('base64') };
 }
 
 function base64(text: string): string {

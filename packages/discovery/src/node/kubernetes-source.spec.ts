@@ -208,7 +208,7 @@ describe('a watch', () => {
     });
     expect(asked).toEqual(['list', 'watch 100', 'watch 250']);
     expect(options?.get('allowWatchBookmarks')).toBe('true');
-    expect(options?.get('timeoutSeconds')).toBe('290');
+    expect(options?.get('timeoutSeconds')).toBe('30');
     expect(options?.get('labelSelector')).toBe('app=engram');
   });
 

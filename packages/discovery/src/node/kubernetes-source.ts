@@ -14,6 +14,7 @@ import {
 import { listPage, statusMessage, watchEvent, type KubernetesResource, type PortChoice } from './kubernetes-answer.js';
 import { KubernetesObjects } from './kubernetes-objects.js';
 import type { ImportModule } from './optional-peer.js';
+import { quietSecondsMax, SilentAddresses } from './silence.js';
 import { checkWhole, type SourceTiming } from './source-options.js';
 
 export interface KubernetesSourceOptions extends SourceTiming {
@@ -49,8 +50,6 @@ export interface KubernetesSourceOptions extends SourceTiming {
 
 /** Number of objects in one page of a list. A pod takes about ten kilobytes. */
 const pageObjects = 250;
-/** How long the API server should keep a watch open, in seconds. The next watch continues from the same position. */
-const watchSeconds = 290;
 const watchPauseMs = 500;
 const watchPauseMsMax = 30_000;
 /** Number of consecutive lists whose watch expired immediately, after which the watch fails and discovery backs off. */
@@ -77,6 +76,7 @@ class KubernetesSource implements DiscoverySource {
   readonly #accountDirectory: string;
   readonly #resource: KubernetesResource;
   readonly #port: PortChoice;
+  readonly #silent = new SilentAddresses();
 
   constructor(options: KubernetesSourceOptions) {
     checkOptions<KubernetesSourceOptions>('kubernetesSource', options, {
@@ -147,15 +147,18 @@ class KubernetesSource implements DiscoverySource {
   async #follow(objects: KubernetesObjects, emit: (answer: SourceAnswer) => void, signal: AbortSignal): Promise<void> {
     let pauseMs = watchPauseMs;
     while (!signal.aborted) {
-      const before = objects.resourceVersion;
+      const [before, openedAt] = [objects.resourceVersion, performance.now()];
       try {
         if ((await this.#watchOnce(objects, emit, signal)) === 'expired') return;
       } catch (error) {
         if (signal.aborted) return;
         throw error;
       }
+      const [wasHeld, hasAdvanced] = [performance.now() - openedAt >= 1_000, objects.resourceVersion !== before];
+      // A bookmark proves that the watch is alive, which spares the API server a full list.
+      if (wasHeld && hasAdvanced) emit(objects.answer());
       // Increase the pause if the server closes the watch immediately without an event.
-      pauseMs = objects.resourceVersion === before ? Math.min(2 * pauseMs, watchPauseMsMax) : watchPauseMs;
+      pauseMs = wasHeld || hasAdvanced ? watchPauseMs : Math.min(2 * pauseMs, watchPauseMsMax);
       await sleep(systemClock, pauseMs, signal);
     }
   }
@@ -165,13 +168,15 @@ class KubernetesSource implements DiscoverySource {
     emit: (answer: SourceAnswer) => void,
     signal: AbortSignal,
   ): Promise<'closed' | 'expired'> {
+    // The API server ends the watch after this time, unless it hangs. The next one continues from the same position.
+    const watchSeconds = quietSecondsMax(this.refreshMs);
     const query = {
       watch: '1',
       allowWatchBookmarks: 'true',
       timeoutSeconds: String(watchSeconds),
       resourceVersion: objects.resourceVersion,
     };
-    const call = this.#call(await this.#access(), query, signal, (watchSeconds + 15) * 1_000);
+    const call = this.#call(await this.#access(), query, signal, watchSeconds * 1_000 + this.timeoutMs);
     const { status, lines } = await openLines(call);
     if (status !== 200) {
       const text = await textOf(call, lines);
@@ -234,6 +239,7 @@ class KubernetesSource implements DiscoverySource {
       ...(agent === undefined ? {} : { agent }),
       signal,
       silenceMsMax,
+      silent: this.#silent,
       secrets,
     };
   }

@@ -125,6 +125,7 @@ class Multicast implements MulticastSource {
   #announceTimer: NodeJS.Timeout | undefined;
   #answerTimer: NodeJS.Timeout | undefined;
   #forgetTimer: NodeJS.Timeout | undefined;
+  #emittedAtMs = 0;
   #emitTimer: NodeJS.Timeout | undefined;
   #answeredAtMs = -Infinity;
 
@@ -422,7 +423,9 @@ class Multicast implements MulticastSource {
       return void this.#counters.unreachable++;
     this.#counters.announcements++;
     const everyMs = Math.min(Math.max(frame.everyMs, announceMsMin), announceMsMax);
-    if (this.#neighbours.announced({ ...frame, everyMs }, systemClock.now())) this.#emitSoon();
+    // An announcement proves that the watch is alive, which spares the whole group a query.
+    const isReportDue = self !== undefined && performance.now() - this.#emittedAtMs > this.refreshMs;
+    if (this.#neighbours.announced({ ...frame, everyMs }, systemClock.now()) || isReportDue) this.#emitSoon();
     this.#forgetLater();
   }
 
@@ -430,6 +433,7 @@ class Multicast implements MulticastSource {
   #emitSoon(): void {
     const emit = (): void => {
       this.#emitTimer = undefined;
+      this.#emittedAtMs = performance.now();
       this.#emit?.();
     };
     this.#emitTimer ??= setTimeout(emit, emitEveryMs).unref();
