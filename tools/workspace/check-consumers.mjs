@@ -44,9 +44,13 @@ const [requireUse, importUse] = ["const use = require('./use.cjs');", "import us
 const use = (changes = '') => `use({ ${modules.map(([name]) => name)}, ${changes} }, process.env.DATA)`;
 const program = (changes) => `${use(changes)}.then(() => console.log('used'));`;
 const test = `test('the packages work', () => ${use()}.then(() => console.log('used')), 60_000);
-  test('a service is simulated', () => simulate({ assert, netsim, cluster, gossip }, process.env.DATA), 60_000);`;
-const requiringTest = `const netsim = require('@engram/netsim'), simulate = require('./simulate.cjs');\n${test}`;
-const importingTest = `import * as netsim from '@engram/netsim';\nimport simulate from './simulate.cjs';\n${test}`;
+  test('a service is simulated', () => simulate({ assert, netsim, cluster, gossip }, process.env.DATA), 60_000);
+  test('replicas are checked', () => checkReplicas({ assert, testing, fc }), 60_000);`;
+const ofTests = Object.entries({ netsim: '@engram/netsim', testing: '@engram/conflict/testing', fc: 'fast-check' });
+const requiringTest = `${ofTests.map(([name, from]) => `const ${name} = require('${from}');`).join('\n')}
+  const simulate = require('./simulate.cjs'), checkReplicas = require('./replicas.cjs');\n${test}`;
+const importingTest = `${ofTests.map(([name, from]) => `import * as ${name} from '${from}';`).join('\n')}
+  import simulate from './simulate.cjs';\nimport checkReplicas from './replicas.cjs';\n${test}`;
 
 const files = {
   'package.json': '{"private":true}',
@@ -89,7 +93,7 @@ try {
   mkdirSync(project);
   for (const [name, text] of Object.entries({ ...files, '.npmrc': registry.npmrc }))
     writeFileSync(join(project, name), text);
-  for (const file of ['use.cjs', 'simulate.cjs'])
+  for (const file of ['use.cjs', 'simulate.cjs', 'replicas.cjs'])
     cpSync(join(import.meta.dirname, 'consumers', file), join(project, file));
   const names = libraries.map(({ name }) => name);
   const flags = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts'];
@@ -178,7 +182,7 @@ async function checkFastCheck() {
     );
     await check(`strict TypeScript with ${peer}`, tsc, { cwd, prints: '' });
     const ran = await run(node, ['strict.mjs'], { cwd });
-    expect(`mergeLaws with ${peer}`, ran.status === 0, ran);
+    expect(`mergeLaws and converges with ${peer}`, ran.status === 0, ran);
   }
 }
 

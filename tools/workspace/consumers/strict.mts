@@ -1,7 +1,7 @@
 // Compiled with --strict against the installed packages, and then run.
 import assert from 'node:assert/strict';
-import { Counter, Evidence, ObservedSet, Register } from '@engram/conflict';
-import { histories, mergeLaws } from '@engram/conflict/testing';
+import { Counter, Evidence, ObservedMap, ObservedSet, Register } from '@engram/conflict';
+import { converges, histories, mergeLaws } from '@engram/conflict/testing';
 import { openSharedMap } from '@engram/gossip';
 import { initialTable, planPlacement, rosterNode, type NodeId } from '@engram/placement';
 import * as fc from 'fast-check';
@@ -21,9 +21,39 @@ function checkTags(merge: (a: Tags, b: Tags) => Tags): void {
 checkTags((a, b) => a.merge(b));
 assert.throws(() => checkTags((a) => a), /replica-0[^]*Repeat with/);
 
+const checkReplicas = (merge: (a: number, b: number) => number): Promise<void> =>
+  converges({
+    create: async () => ({ highest: 0 }),
+    read: async ({ highest }) => highest,
+    operations: (highest) => fc.record({ bid: fc.integer({ min: highest + 1, max: highest + 9 }) }),
+    apply: (replica, { bid }) => (replica.highest = bid),
+    sendChange: (_replica, bid) => Float64Array.of(bid),
+    receive: (replica, bytes) => (replica.highest = merge(replica.highest, bytes[0])),
+    expect: (highest, all) => all.every(({ bid }) => bid <= highest),
+  });
+await checkReplicas(Math.max);
+await assert.rejects(
+  checkReplicas((a) => a),
+  /Replicas diverge.*\n.*\n.*{ bid: 1 }.*\n.*\nRepeat with/,
+);
+
 export async function onlyCompiled(): Promise<void> {
   // @ts-expect-error The merge takes numbers.
   mergeLaws(Math.max, fc.string());
+
+  const cart = ObservedMap.empty<Counter>().update('ann', 'tea', Counter, (teas) => teas.increment('ann'));
+  cart.merge(cart).remove('ann', 'milk').value.tea satisfies number;
+  cart satisfies ObservedMap;
+  // @ts-expect-error The values are counters.
+  cart.update('ann', 'note', Register, (note) => note);
+  ObservedMap.empty<ObservedMap<Tags>>().value.ann.tea satisfies readonly string[];
+  // @ts-expect-error The items are strings.
+  ObservedMap.empty<Tags>().update('ann', 'tea', ObservedSet, (set) => set.add('ann', 1));
+  ObservedMap.empty<Tags>().update('ann', 'tea', ObservedSet, (set) => set.add('ann', 'green'));
+  ObservedMap.empty().update('ann', 'tea', ObservedSet, (set) => set.add('ann', 1));
+  ObservedMap.empty().update('ann', 'cart', ObservedMap, (map) => map.update('ann', 'tea', Counter, (teas) => teas));
+  (await openSharedMap(ObservedMap<Counter>)).get('a')!.value.tea satisfies number;
+  (await openSharedMap(ObservedMap)).get('a')!.get('tea', Counter)!.value satisfies number;
 
   const tags = await openSharedMap(ObservedSet<string>);
   tags.get('a')!.value satisfies readonly string[];

@@ -36,8 +36,10 @@ const depthMax = 16;
 /**
  * Text keys whose values are counters, sets, registers or maps, each merged by its own rules. Removing a key takes back the
  * updates that its replica has seen, and no others: if one replica removes 2 teas while another adds 1, there is 1.
+ *
+ * @typeParam Item The type of the values, as in `ObservedMap<Counter>`. `from` and `merge` do not check it.
  */
-export class ObservedMap extends Replicated<Content> {
+export class ObservedMap<Item = unknown> extends Replicated<Content> {
   static {
     recogniseCopies(this, 'ObservedMap');
   }
@@ -66,7 +68,7 @@ export class ObservedMap extends Replicated<Content> {
   };
 
   /** No keys. */
-  static empty(): ObservedMap {
+  static empty<Item>(): ObservedMap<Item> {
     return new ObservedMap(emptyState(ObservedMap.#rules));
   }
 
@@ -75,7 +77,7 @@ export class ObservedMap extends Replicated<Content> {
    *
    * @throws EngramError `invalid_argument` for anything else
    */
-  static from(json: unknown): ObservedMap {
+  static from<Item>(json: unknown): ObservedMap<Item> {
     return new ObservedMap(readState(ObservedMap.#rules, json));
   }
 
@@ -85,10 +87,10 @@ export class ObservedMap extends Replicated<Content> {
   }
 
   /** The `value` of each key. Of types that were given to a key concurrently, it shows the last in the alphabet. */
-  get value(): Readonly<Record<string, unknown>> {
+  get value(): Readonly<Record<string, (Replicated & Item)['value']>> {
     const present = byKey(this[state].content).filter(([, { dots }]) => dots.length > 0);
     const values = new Map(present.map(([, field]) => [field.key, this.#open(field).value]));
-    return Object.fromEntries(byKey(values));
+    return Object.fromEntries(byKey(values)) as this['value'];
   }
 
   /** Whether the key has a value. */
@@ -100,7 +102,7 @@ export class ObservedMap extends Replicated<Content> {
    * The value of a key, if it has one of this type: `cart.get('tea', Counter)`, or with the type of its items,
    * `cart.get<ObservedSet<string>>('coupons', ObservedSet)`. To change it, use `update`.
    */
-  get<Value extends Replicated>(key: string, type: { empty(): Value }): Value | undefined {
+  get<Value extends Replicated & Item>(key: string, type: { empty(): Value }): Value | undefined {
     const field = this[state].content.get(idOf(rulesOf(type), key));
     return field && field.dots.length > 0 ? (this.#open(field) as Value) : undefined;
   }
@@ -114,12 +116,12 @@ export class ObservedMap extends Replicated<Content> {
    *
    * @param change Returns the result of operations on its argument.
    */
-  update<Value extends Replicated>(
+  update<Value extends Replicated & Item>(
     actor: string,
     key: string,
     type: { empty(): Value },
     change: (value: Value) => Value,
-  ): ObservedMap {
+  ): ObservedMap<Item> {
     checkActor(actor);
     const own = rulesOf(type);
     const id = idOf(own, key);
@@ -145,7 +147,7 @@ export class ObservedMap extends Replicated<Content> {
   }
 
   /** Removes a key. The next update starts from an empty value. */
-  remove(actor: string, key: string): ObservedMap {
+  remove(actor: string, key: string): ObservedMap<Item> {
     checkActor(actor);
     return new ObservedMap({ ...this[state], content: without(this[state].content, idsOf(key)) });
   }

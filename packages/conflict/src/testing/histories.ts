@@ -1,12 +1,12 @@
-import { describeValue, OptionsError } from '@engram/kernel';
 import * as fc from 'fast-check';
+import { checkFunctions, checkOperations, checkStepsMax } from './arguments.js';
 import { tied, tieMasks } from './ties.js';
 
 /** A data type with operations, for {@link histories}. */
 export interface ReplicatedType<State, Operation> {
   /** The state before the first operation. */
   readonly empty: State;
-  /** Carries out an operation on one replica, and returns a new state. `actor` names the replica. */
+  /** Carries out an operation on one replica, and returns a new state. `actor` names the replica. `fc.pre` in it skips the case. */
   readonly apply: (state: State, operation: Operation, actor: string) => State;
   /** The merge under test. */
   readonly merge: (a: State, b: State) => State;
@@ -75,24 +75,31 @@ export function play<State, Operation>(
  */
 export function histories<State, Operation>(type: ReplicatedType<State, Operation>): Histories<State> {
   const { operations, stepsMax = 16 } = type;
-  for (const name of ['apply', 'merge', ...(type.succeeded === undefined ? [] : ['succeeded' as const])] as const)
-    if (typeof type[name] !== 'function')
-      throw new OptionsError(name, `must be a function, not ${describeValue(type[name])}`);
-  if (typeof operations?.generate !== 'function')
-    throw new OptionsError('operations', `must be an arbitrary of fast-check, not ${describeValue(operations)}`);
-  if (!Number.isSafeInteger(stepsMax) || stepsMax < 0)
-    throw new OptionsError('stepsMax', `must be a whole number, not ${describeValue(stepsMax)}`);
+  checkFunctions(type, ['apply', 'merge'], ['succeeded']);
+  checkOperations(operations);
+  checkStepsMax(stepsMax);
   const steps = stepsOf(operations, stepsMax);
-  const triples = steps.map((drawn) =>
-    play(
-      drawn,
+  const triples = steps.map((drawn) => lastStates(type, drawn)).filter((states) => states !== undefined);
+  scripts.set(triples, { type, steps });
+  return { triples };
+}
+
+/** Undefined if `fc.pre` skips the history. */
+function lastStates<State, Operation>(
+  type: ReplicatedType<State, Operation>,
+  steps: readonly Step<Operation>[],
+): readonly [State, State, State] | undefined {
+  try {
+    return play(
+      steps,
       type.empty,
       (state, operation, actor) => type.apply(state, operation, actor),
       (mine, theirs) => type.merge(mine, theirs),
-    ),
-  );
-  scripts.set(triples, { type, steps });
-  return { triples };
+    );
+  } catch (error) {
+    if (fc.PreconditionFailure.isFailure(error)) return undefined;
+    throw error;
+  }
 }
 
 function stepsOf<Operation>(

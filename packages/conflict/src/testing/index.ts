@@ -1,5 +1,5 @@
 /**
- * @engram/conflict/testing: checks that your own merge is correct, with fast-check.
+ * @engram/conflict/testing: checks that your own merge or replicated type is correct, with fast-check.
  *
  * @example
  * ```ts
@@ -8,5 +8,7 @@
  *
  * @packageDocumentation
  */
+export { converges, type ConvergesOptions } from './replicas/converges.js';
+export type { Replicas } from './replicas/replicas.js';
 export { histories, type Histories, type ReplicatedType } from './histories.js';
 export { mergeLaws, type MergeLawsOptions } from './merge-laws.js';

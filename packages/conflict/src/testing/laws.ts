@@ -1,11 +1,14 @@
 import { inspect } from 'node:util';
 import { isError } from '@engram/kernel/internal/realms';
-import { snapshot, text } from './states.js';
+import * as fc from 'fast-check';
+import { clipped, snapshot, text } from './states.js';
 
 /** The merge under test, and how its states are compared. */
 export interface Subject<State> {
   readonly merge: (a: State, b: State) => State;
   readonly equals: (a: State, b: State) => boolean;
+  /** Completes the message for two states that are not equal. */
+  readonly mismatch: (headline: string, a: State, b: State) => string;
   readonly contains: ((merged: State, part: State) => boolean) | undefined;
 }
 
@@ -44,7 +47,7 @@ function hasDeltas(state: unknown): boolean {
 }
 
 /** The laws of a merge, the simplest first. */
-export function lawsOf<State>({ merge, equals, contains }: Subject<State>): readonly Law<State>[] {
+export function lawsOf<State>({ merge, equals, mismatch, contains }: Subject<State>): readonly Law<State>[] {
   const valueOf = (term: Term<State>): State =>
     'state' in term ? term.state : merge(valueOf(term[0]), valueOf(term[1]));
   const law = (arity: 1 | 2 | 3, problemOf: (states: Three<Named<State>>) => string | undefined): Law<State> => ({
@@ -61,7 +64,7 @@ export function lawsOf<State>({ merge, equals, contains }: Subject<State>): read
     const [result, expected] = [valueOf(left), valueOf(right)];
     if (equals(result, expected)) return undefined;
     const other = 'state' in right ? '' : `, and ${formula(right)} gives ${text(expected)}`;
-    return `merge is not ${name}: ${formula(left)} gives ${text(result)}${other}. ${harm}`;
+    return mismatch(`merge is not ${name}: ${formula(left)} gives ${text(result)}${other}. ${harm}`, result, expected);
   };
   const laws = [
     law(1, ([a]) => same('idempotent', [a, a], a, 'A state that arrives twice would count twice.')),
@@ -88,7 +91,7 @@ export function lawsOf<State>({ merge, equals, contains }: Subject<State>): read
       for (const term of [a, [a, c], [a, b]] as const) {
         const [result, expected] = [mergedInto(term), merge(valueOf(term), after)];
         if (result === undefined || !equals(result, expected))
-          return `${story(term, result)}, and a merge gives ${text(expected)}.`;
+          return mismatch(`${story(term, result)}, and a merge gives ${text(expected)}.`, result as State, expected);
       }
       // A replica that has missed something may refuse the delta, or take a part of it.
       const early = mergedInto(c);
@@ -113,7 +116,9 @@ export function callPure<State>(name: 'merge' | 'apply', given: readonly Named<S
   const result = attempt(call, () => `${name} has thrown for ${given.map(formula).join(' and ')}`);
   if (result instanceof Promise) {
     result.catch(() => undefined);
-    throw new BrokenLaw(`${name} returns a promise. It must return the state itself.`);
+    throw new BrokenLaw(
+      `${name} returns a promise. It must return the state itself. To test async code, use converges.`,
+    );
   }
   const changed = given.findIndex(({ state }, index) => snapshot(state) !== before[index]);
   if (changed < 0) return result;
@@ -122,7 +127,9 @@ export function callPure<State>(name: 'merge' | 'apply', given: readonly Named<S
 
 /** The error for a state that was changed in place. */
 export function changedArgument<State>(by: 'merge' | 'apply', { state, name }: Named<State>): BrokenLaw {
-  return new BrokenLaw(`${by} changes its arguments: ${name} became ${text(state)}. Return a new state.`);
+  return new BrokenLaw(
+    `${by} changes its arguments: ${name} became ${text(state)}. Return a new state. To test replicas that change in place, use converges.`,
+  );
 }
 
 /** Runs the user's code. Its error becomes a broken law that begins with `context`. */
@@ -130,6 +137,19 @@ export function attempt<Result>(run: () => Result, context: () => string): Resul
   try {
     return run();
   } catch (error) {
-    throw new BrokenLaw(`${context()}: ${isError(error) ? error.message : inspect(error)}`, { cause: error });
+    throw blamed(error, context());
   }
+}
+
+/** An error of the user's code as a broken law. That of `fc.pre` is no failure, and stays as it is. */
+export function blamed(error: unknown, context: string): Error {
+  if (fc.PreconditionFailure.isFailure(error)) return error;
+  return new BrokenLaw(`${context}: ${clipped(isError(error) ? error.message : inspect(error), 500)}`, {
+    cause: error,
+  });
+}
+
+/** The error with the steps that led to it. */
+export function withStory({ message, cause }: BrokenLaw, lines: readonly string[]): BrokenLaw {
+  return new BrokenLaw([message, ...lines].join('\n  '), { cause });
 }

@@ -1,9 +1,11 @@
-import { checkOptions, describeValue, OptionsError, wrongArgument } from '@engram/kernel';
+import { checkOptions, describeValue, wrongArgument } from '@engram/kernel';
 import * as fc from 'fast-check';
+import { checkRuns } from './arguments.js';
+import { Comparison } from './comparison.js';
 import { scriptsOf, type Histories } from './histories.js';
 import { callPure, lawsOf, type Named, type Subject, type Three } from './laws.js';
 import { search, type Property } from './search.js';
-import { areEqual, isOpaque, text } from './states.js';
+import { text } from './states.js';
 import { storiesProperty } from './stories.js';
 import { tied, tieMasks } from './ties.js';
 
@@ -11,7 +13,7 @@ import { tied, tieMasks } from './ties.js';
 export interface MergeLawsOptions<State> {
   /**
    * Whether two states are the same. By default the order of keys, sets and maps does not count, nor a missing prototype.
-   * Private fields are compared through `toJSON`, in which the order of arrays does not count either.
+   * Private fields are compared through `toJSON`, in which another order of an array causes only a warning.
    * @default deep equality
    */
   readonly equals?: (a: State, b: State) => boolean;
@@ -32,6 +34,7 @@ export interface MergeLawsOptions<State> {
  * drops nothing. With {@link histories} it also checks that each operation survives a merge with its past, and that `apply`
  * changes no state in place. Throws with a shrunk example that breaks a law, and what would follow from it.
  * If the states have the methods `deltaSince` and `mergeDelta`, it checks that deltas and whole states agree.
+ * It emits a process warning if all states look alike, or if it cannot see a part of them.
  *
  * @param states Any states. Use {@link histories} for states with a common past, where most bugs are.
  */
@@ -40,17 +43,23 @@ export function mergeLaws<State>(
   states: fc.Arbitrary<State> | Histories<State>,
   options: MergeLawsOptions<State> = {},
 ): void {
-  const { equals = defaultEquality(), contains, runs = 1_000, seed } = options;
+  const { contains, runs = 1_000, seed } = options;
   checkOptions<MergeLawsOptions<State>>('mergeLaws', options, { equals: true, contains: true, runs: true, seed: true });
-  if (!Number.isSafeInteger(runs) || runs < 1)
-    throw new OptionsError('runs', `must be a whole number from 1 on, not ${describeValue(runs)}`);
+  checkRuns(runs);
   if (typeof merge !== 'function') throw wrongArgument(`The merge must be a function, not ${describeValue(merge)}.`);
   if (typeof states !== 'object' || states === null || !('triples' in states || 'generate' in states))
     throw wrongArgument(`The states must be an arbitrary of fast-check or histories(…), not ${describeValue(states)}.`);
-  const subject = { merge, equals, contains };
+  const comparison = new Comparison(options.equals);
+  const noting = (a: State, b: State): State => {
+    comparison.note(b);
+    return merge(a, b);
+  };
+  const subject = { merge: noting, equals: comparison.equals, mismatch: comparison.mismatch, contains };
   const scripts = 'triples' in states ? scriptsOf(states) : undefined;
-  if (scripts) search(storiesProperty(subject, scripts), runs, seed);
-  else for (const property of statesProperties(subject, states)) search(property, runs, seed);
+  const skipped = scripts
+    ? [search(storiesProperty(subject, scripts), runs, seed)]
+    : Array.from(statesProperties(subject, states), (property) => search(property, runs, seed));
+  comparison.review(merge, skipped.includes(true));
 }
 
 /** The laws one by one, for states whose past is not known. */
@@ -74,15 +83,4 @@ function* statesProperties<State>(
     .tuple(triples, tieMasks, tieMasks)
     .map(([[a, b, c], one, two]): Three<State> => [a, tied(states, b, a, one), tied(states, c, b, two)]);
   yield { cases: withTies, check: (three) => laws.forEach((law) => law.check(named(three))) };
-}
-
-function defaultEquality(): (a: unknown, b: unknown) => boolean {
-  let hasWarned = false;
-  return (a, b) => {
-    if (!hasWarned && isOpaque(a)) {
-      hasWarned = true;
-      process.emitWarning('mergeLaws cannot see private fields, so every law holds. Add toJSON, or pass equals.');
-    }
-    return areEqual(a, b);
-  };
 }

@@ -18,8 +18,8 @@ export const run: Runner = (cases, holds, runs, seed) => {
 
 /** Tries the cases that version 4 would, through the public methods of an arbitrary. */
 export const runDirectly: Runner = (cases, holds, runs, given) => {
-  const { seed: global = Math.random() * 2 ** 32, endOnFailure, maxSkipsPerRun = 100 } = fc.readConfigureGlobal();
-  const seed = (given ?? global) | 0;
+  const { endOnFailure, maxSkipsPerRun = 100 } = fc.readConfigureGlobal();
+  const seed = seedOf(given);
   const generator = xorshift128plus(seed);
   let skips = 0;
   const fails = ({ value }: ReturnType<typeof cases.generate>): boolean => {
@@ -33,14 +33,19 @@ export const runDirectly: Runner = (cases, holds, runs, given) => {
   };
   for (let at = 0; at < runs + skips && skips <= maxSkipsPerRun * runs; at++) {
     generator.jump();
-    // Early cases are biased towards small and extreme values more often.
-    const drawn = cases.generate(new fc.Random(generator), 2 + Math.floor(Math.log(at + 1) * Math.LOG10E));
+    const drawn = cases.generate(new fc.Random(generator), biasOf(at));
     if (!fails(drawn)) continue;
     if (!endOnFailure) shrink(cases, drawn, fails);
     break;
   }
   return seed;
 };
+
+export const seedOf = (given: number | undefined): number =>
+  (given ?? fc.readConfigureGlobal().seed ?? Math.random() * 2 ** 32) | 0;
+
+/** Early cases are biased towards small and extreme values more often. */
+export const biasOf = (run: number): number => 2 + Math.floor(Math.log(run + 1) * Math.LOG10E);
 
 function shrink<Case>(cases: fc.Arbitrary<Case>, first: fc.Value<Case>, fails: (one: fc.Value<Case>) => boolean): void {
   let smaller: Iterator<fc.Value<Case>> = cases.shrink(first.value_, first.context);

@@ -11,16 +11,26 @@ export interface Property<Case> {
 }
 
 /** Two large numbers that must stay close shrink in turns, by a little each time, and would take hours. */
-const shrinksMax = 1_000;
+export const shrinksMax = 1_000;
 
-/** Looks for a case that breaks the property. Throws with a shrunk one, and the seed that finds it again. */
-export function search<Case>({ cases, check, smaller }: Property<Case>, runs: number, seed: number | undefined): void {
+/**
+ * Looks for a case that breaks the property. Throws with a shrunk one, and the seed that finds it again.
+ *
+ * @returns whether `fc.pre` has skipped a case
+ */
+export function search<Case>(
+  { cases, check, smaller }: Property<Case>,
+  runs: number,
+  seed: number | undefined,
+): boolean {
+  let hasSkipped = false;
   let failure: { readonly one: Case; readonly error: BrokenLaw } | undefined;
   const holds = (one: Case): boolean => {
     try {
       check(one);
       return true;
     } catch (error) {
+      if (failure && fc.PreconditionFailure.isFailure(error)) return true;
       if (!(error instanceof BrokenLaw)) throw error;
       failure = { one, error };
       return false;
@@ -32,17 +42,25 @@ export function search<Case>({ cases, check, smaller }: Property<Case>, runs: nu
     try {
       return ((failure ?? thrown) !== undefined && ++shrinks > shrinksMax) || holds(one);
     } catch (error) {
-      if (fc.PreconditionFailure.isFailure(error)) throw error;
+      if (fc.PreconditionFailure.isFailure(error)) {
+        hasSkipped = true;
+        throw error;
+      }
       thrown = { error };
       return false;
     }
   };
   const drawn = run(cases, passes, runs, seed);
   if (failure === undefined) {
-    if (thrown === undefined) return;
+    if (thrown === undefined) return hasSkipped;
     throw thrown.error;
   }
   let isSmallest = fc.readConfigureGlobal().endOnFailure === true;
   while (smaller && !isSmallest) isSmallest = [...smaller(failure.one)].every(holds);
-  throw new Error(`${failure.error.message}\nRepeat with { seed: ${drawn} }.`, { cause: failure.error.cause });
+  throw withSeed(failure.error, drawn);
+}
+
+/** The error that the user gets. */
+export function withSeed({ message, cause }: BrokenLaw, seed: number, remark = ''): Error {
+  return new Error(`${message}\nRepeat with { seed: ${seed} }.${remark}`, { cause });
 }

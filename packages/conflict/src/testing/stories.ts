@@ -1,9 +1,9 @@
 /** Checks the laws on whole histories, and tells the one that breaks a law. */
 import * as fc from 'fast-check';
 import { play, type ReplicatedType, type Scripts, type Step } from './histories.js';
-import { attempt, BrokenLaw, callPure, changedArgument, lawsOf, type Subject, type Three } from './laws.js';
+import { attempt, BrokenLaw, callPure, changedArgument, lawsOf, withStory, type Subject, type Three } from './laws.js';
 import type { Property } from './search.js';
-import { snapshot, text } from './states.js';
+import { clipped, snapshot, text } from './states.js';
 
 /** A state of a history. */
 interface Moment<State> {
@@ -99,14 +99,14 @@ class Story<State> {
   told(error: BrokenLaw): BrokenLaw {
     // After a change in place, any other law may seem broken.
     const changed = this.#unfinished ? undefined : this.changed();
-    const { message } = changed ? changedArgument('merge', changed) : error;
+    const reason = changed ? changedArgument('merge', changed) : error;
     const lines = this.moments.map((moment, index) => {
       const isIntact = snapshot(moment.state) === moment.snapshot;
-      const shown = this.#texts[index] ?? (isIntact ? text(moment.state) : moment.snapshot);
+      const shown = this.#texts[index] ?? (isIntact ? text(moment.state) : clipped(moment.snapshot));
       return `${moment.deed()}${index === 0 ? '' : ' and has'} ${moment.name} = ${shown}`;
     });
     if (this.#unfinished) lines.push(this.#unfinished());
-    return new BrokenLaw([message, ...lines].join('\n  '), { cause: error.cause });
+    return withStory(reason, lines);
   }
 
   #add(deed: () => string, make: () => State, applied?: Moment<State>['applied']): Moment<State> {
@@ -122,7 +122,7 @@ class Story<State> {
 }
 
 function checkOperation<State>(
-  { merge, equals }: Subject<State>,
+  { merge, equals, mismatch }: Subject<State>,
   type: ReplicatedType<State, unknown>,
   after: Moment<State>,
 ): void {
@@ -138,7 +138,11 @@ function checkOperation<State>(
     );
     if (!equals(both, after.state))
       throw new BrokenLaw(
-        `An operation does not survive a merge with its past: merge(${a.name}, ${b.name}) gives ${text(both)}, not ${after.name}. It would be undone by the next exchange.`,
+        mismatch(
+          `An operation does not survive a merge with its past: merge(${a.name}, ${b.name}) gives ${text(both)}, not ${after.name}. It would be undone by the next exchange.`,
+          both,
+          after.state,
+        ),
       );
   }
   const hasSucceeded = attempt(

@@ -1,19 +1,50 @@
 /** Well-known wrong merges, and their correct relatives. `LAW_SEEDS=200 npx vitest run wrong-merges` tries more seeds. */
 import fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { histories, mergeLaws, type MergeLawsOptions, type ReplicatedType } from './index.js';
+import { converges, histories, mergeLaws, type MergeLawsOptions, type ReplicatedType } from './index.js';
 
-type Check = (options: { seed: number; runs?: number }) => void;
+type Options = { seed: number; runs?: number };
 type Counts = Readonly<Record<string, number>>;
+/** `read` is what a user sees of a state, without its clocks and tombstones. */
+type Type<State, Operation> = ReplicatedType<State, Operation> & { readonly read?: (state: State) => unknown };
+interface Check {
+  readonly laws: (options: Options) => void;
+  readonly replicas: (options: Options) => Promise<void>;
+}
 
-const ofType =
-  <State, Operation>(type: ReplicatedType<State, Operation>, more: MergeLawsOptions<State> = {}): Check =>
-  (options) =>
-    mergeLaws(type.merge, histories(type), { ...more, ...options });
-const ofStates =
-  <State>(merge: (a: State, b: State) => State, states: fc.Arbitrary<State>): Check =>
-  (options) =>
-    mergeLaws(merge, states, options);
+const copy = <State>(state: State): State => (state instanceof Hidden ? state : structuredClone(state));
+
+function ofType<State, Operation>(
+  type: Type<State, Operation>,
+  more: MergeLawsOptions<State> = {},
+  ofReplicas = {},
+): Check {
+  const { empty, merge, operations, apply, read = (state) => state } = type;
+  return {
+    laws: (options) => mergeLaws(merge, histories({ ...type, empty: copy(empty) }), { ...more, ...options }),
+    replicas: (options) =>
+      converges(
+        {
+          create: () => ({ state: copy(empty) }),
+          read: ({ state }) => read(state),
+          operations,
+          apply: (replica, operation, actor) => (replica.state = apply(replica.state, operation, actor)),
+          send: ({ state }) => copy(state),
+          receive: (replica, state) => (replica.state = merge(replica.state, copy(state))),
+          ...ofReplicas,
+        },
+        { ...more, ...options },
+      ),
+  };
+}
+
+function ofStates<State>(merge: (a: State, b: State) => State, states: fc.Arbitrary<State>): Check {
+  const join = (a?: State, b?: State) => (a && b ? merge(a, b) : (a ?? b));
+  return {
+    ...ofType({ empty: undefined, merge: join, operations: states, apply: join }),
+    laws: (options) => mergeLaws(merge, states, options),
+  };
+}
 
 const union = (a: readonly string[], b: readonly string[]): string[] => [...new Set([...a, ...b])].sort();
 const less = (all: readonly string[], item: string): string[] => all.filter((other) => other !== item);
@@ -38,7 +69,8 @@ const plainSet = (operations: fc.Arbitrary<{ op: string; item: string }>): Check
     operations,
     apply: (all, { op, item }) => (op === 'add' ? union(all, [item]) : less(all, item)),
   });
-const counter = { empty: {} as Counts, merge: largest, operations: amounts, apply: count };
+const total = (counts: Counts): number => Object.values(counts).reduce((sum, one) => sum + one, 0);
+const counter = { empty: {} as Counts, merge: largest, operations: amounts, apply: count, read: total };
 
 interface Stamped {
   readonly at: number;
@@ -47,16 +79,18 @@ interface Stamped {
 }
 const later = (a: Stamped, b: Stamped): Stamped => (a.at > b.at || (a.at === b.at && a.actor > b.actor) ? a : b);
 const writes = fc.record({ at: fc.integer({ min: 1, max: 2e12 }), value: fc.string() });
-const register: ReplicatedType<Stamped, Omit<Stamped, 'actor'>> = {
+const register: Type<Stamped, Omit<Stamped, 'actor'>> = {
   empty: { at: 0, actor: '', value: '' },
   merge: later,
   operations: writes,
+  read: ({ value }) => value,
   apply: (old, { at, value }, actor) => ({ at: Math.max(at, old.at + 1), actor, value }),
 };
 
 type TwoPhase = Readonly<Record<'added' | 'removed', readonly string[]>>;
 type Edit = Readonly<Record<'op' | 'item', string>>;
-const twoPhase: ReplicatedType<TwoPhase, Edit> = {
+const twoPhase: Type<TwoPhase, Edit> = {
+  read: ({ added, removed }) => removed.reduce(less, added),
   empty: { added: [], removed: [] },
   merge: (a, b) => ({ added: union(a.added, b.added), removed: union(a.removed, b.removed) }),
   operations: edits,
@@ -73,7 +107,8 @@ const hasSeen = ({ seen }: Tagged, tag: string): boolean =>
   (seen[tag.split(' ')[1]!] ?? 0) >= Number(tag.split(' ')[2]);
 const survivors = (a: Tagged, b: Tagged): string[] =>
   union(a.tags, b.tags).filter((tag) => [a, b].every((set) => set.tags.includes(tag) || !hasSeen(set, tag)));
-const tagged: ReplicatedType<Tagged, Edit> = {
+const tagged: Type<Tagged, Edit> = {
+  read: ({ tags }) => new Set(tags.map((tag) => tag.split(' ')[0])),
   empty: { seen: {}, tags: [] },
   merge: (a, b) => ({ seen: largest(a.seen, b.seen), tags: survivors(a, b) }),
   operations: edits,
@@ -92,7 +127,8 @@ class Hidden {
     return [...this.#items];
   }
 }
-const hidden: ReplicatedType<Hidden, string> = {
+const hidden: Type<Hidden, string> = {
+  read: (set) => new Set(set.toJSON()),
   empty: new Hidden([]),
   merge: (a, b) => new Hidden([...a.toJSON(), ...b.toJSON()]),
   operations: items,
@@ -144,7 +180,11 @@ const wrong: [string, RegExp, Check][] = [
   [
     'a two-phase set that ignores a second addition, given `succeeded`',
     /has not succeeded/,
-    ofType({ ...twoPhase, succeeded: (set, { op, item }) => set.removed.includes(item) === (op === 'remove') }),
+    ofType(
+      { ...twoPhase, succeeded: (set, { op, item }) => set.removed.includes(item) === (op === 'remove') },
+      {},
+      { succeeded: (all, { op, item }) => all.includes(item) === (op === 'add') },
+    ),
   ],
   [
     'tombstones that a merge collects',
@@ -174,6 +214,7 @@ const wrong: [string, RegExp, Check][] = [
     /is not associative/,
     ofType<{ seen: Counts; value: number }, number>({
       empty: { seen: {}, value: 0 },
+      read: ({ value }) => value,
       operations: amounts,
       apply: ({ seen }, value, actor) => ({ seen: count(seen, 1, actor), value }),
       merge: (a, b) => {
@@ -191,13 +232,12 @@ const wrong: [string, RegExp, Check][] = [
   [
     'a merge into its first argument',
     /merge changes its arguments/,
-    (options) => ofType({ ...counter, empty: {}, merge: (a, b) => Object.assign(a, largest(a, b)) })(options),
+    ofType({ ...counter, merge: (a, b) => Object.assign(a, largest(a, b)) }),
   ],
   [
     'an operation in place',
     /apply changes its arguments/,
-    (options) =>
-      ofType({ ...counter, empty: {}, apply: (all, by, actor) => Object.assign(all, count(all, by, actor)) })(options),
+    ofType({ ...counter, apply: (all, by, actor) => Object.assign(all, count(all, by, actor)) }),
   ],
   [
     'an operation on a shallow copy',
@@ -247,6 +287,9 @@ const right: [string, Check][] = [
   ],
 ];
 
+/** No reader can observe these: a replica that owns its state may change it in place. */
+const inPlace = wrong.filter(([, message]) => message.source.includes('changes its arguments'));
+
 const seeds = Array.from({ length: Number(process.env['LAW_SEEDS'] ?? 3) }, (_, index) => index + 1);
 
 describe('default settings catch', () => {
@@ -258,12 +301,29 @@ describe('default settings catch', () => {
   });
 
   test.each(wrong)('%s', (_name, message, check) => {
-    for (const seed of seeds) expect(() => check({ seed }), `seed ${seed}`).toThrow(message);
+    for (const seed of seeds) expect(() => check.laws({ seed }), `seed ${seed}`).toThrow(message);
   });
+
+  test.each(wrong.filter((one) => !inPlace.includes(one)))(
+    'by what replicas read: %s',
+    async (_name, _message, check) => {
+      for (const seed of seeds)
+        await expect(check.replicas({ seed }), `seed ${seed}`).rejects.toThrow(
+          /^(Replicas diverge|A replica changes|An operation has not)/,
+        );
+    },
+  );
 });
 
 describe('the laws accept', () => {
   test.each(right)('%s', (_name, check) => {
-    expect(() => check({ seed: 1, runs: 50 * seeds.length })).not.toThrow();
+    expect(() => check.laws({ seed: 1, runs: 50 * seeds.length })).not.toThrow();
   });
 });
+
+test.each([...right, ...inPlace.map(([name, , check]) => [name, check])])(
+  'converges accepts %s',
+  async (_name, check) => {
+    await expect(check.replicas({ seed: 1, runs: 20 * seeds.length })).resolves.toBeUndefined();
+  },
+);
