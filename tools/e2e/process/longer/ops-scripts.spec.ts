@@ -138,7 +138,6 @@ const cases: readonly Case[] = [
   },
   {
     script: 'validate_point_in_time.sh',
-    args: ['--from', 'backups'],
     healthy: [0, /can be restored/],
     broken: [0, /can be restored/],
   },

@@ -241,6 +241,19 @@ describe('an export', () => {
     expect(memoriesOf(target)).toBe(100);
   });
 
+  test('can be named by --snapshot, for the export and for the restore', async () => {
+    const { node, id } = await withBackup();
+    const place = join(root, 'named');
+    expect((await engram(node, 'backup', 'export', '--snapshot', id, '--destination', place)).code).toBe(0);
+    const target = await start();
+    expect((await engram(target, 'restore', '--source', place, '--skip-wal', '--to', 'latest')).err).toContain(
+      '--skip-wal',
+    );
+    expect((await engram(target, 'restore', '--snapshot', id)).err).toContain('--from');
+    expect((await engram(target, 'restore', '--snapshot', id, '--source', place, '--skip-wal')).code).toBe(0);
+    expect(memoriesOf(target)).toBe(100);
+  });
+
   test('with a key can be read with that key only, and no file can take the place of another', async () => {
     const { node, id } = await withBackup();
     const copy = join(root, 'safe', id);

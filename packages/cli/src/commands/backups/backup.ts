@@ -26,6 +26,7 @@ interface FromOptions extends RemoteOptions {
 
 interface ExportOptions extends FromOptions {
   readonly destination: string;
+  readonly snapshot?: string;
   readonly verify: boolean;
 }
 
@@ -76,13 +77,18 @@ export function backupCommand(program: Command, cli: Cli, exit: (code: number) =
       '--destination <place>',
       'a directory, or s3://bucket/prefix; the copy gets the id as its name there',
     )
+    .option('--snapshot <id>', 'the same as the argument')
     .option('--from <place>', 'a copy to copy again, instead of a backup on a node')
     .option('--key-file <file>', 'encrypt the copy with this key: 32 bytes in Base64')
     .option('--no-verify', 'do not read the copy back')
     .addHelpText('after', '\nAn interrupted export continues when the command is repeated.')
-    .action((id: string | undefined, options: ExportOptions) =>
-      withFiles(cli, id, { ...options, keyFile: undefined }, (files) => exportFiles(cli, files, options)),
-    );
+    .action((id: string | undefined, options: ExportOptions) => {
+      if (id !== undefined && options.snapshot !== undefined)
+        throw new UsageError('a backup id cannot be combined with --snapshot', 'Name the backup once.');
+      return withFiles(cli, id ?? options.snapshot, { ...options, keyFile: undefined }, (files) =>
+        exportFiles(cli, files, options),
+      );
+    });
   backup
     .command('sync')
     .description('copy missing backups and log archives from a directory to another location')
@@ -272,7 +278,7 @@ async function latest(client: ApiClient, isWanted: (backup: Wire<'Backup'>) => b
   });
 }
 
-function idOf(text: string): string {
+export function idOf(text: string): string {
   if (/^[\w-]{1,64}$/.test(text)) return text;
   throw new UsageError(`${JSON.stringify(text)} is not the id of a backup`, '`engram backup list` shows them.');
 }

@@ -1,9 +1,11 @@
 import { EngramError, parseDuration } from '@engram/kernel';
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import pRetry from 'p-retry';
 import type { RestorePlan } from '@engram/backup/copies';
 import type { Wire } from '@engram/api/http/types';
 import type { ApiClient } from '../connection/api-client.js';
+import { UsageError } from '../output/failures.js';
+import { idOf } from './backup.js';
 import { verifyWithProgress } from './backup-verify.js';
 import { ask, jsonText, print, type Cli } from '../cli.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
@@ -16,6 +18,12 @@ interface RestoreOptions extends RemoteOptions {
   readonly to?: string;
 }
 
+interface RestoreFlags extends Omit<RestoreOptions, 'from'> {
+  readonly from?: string;
+  readonly source?: string;
+  readonly snapshot?: string;
+}
+
 /** Large enough that a quorum is asked rarely, and small enough for an answer within a fraction of a second. */
 const pieceBytes = 2 ** 20;
 /** Together with the pauses, the retries outlast a failover. */
@@ -26,7 +34,14 @@ const warningMs = 30_000;
 export function restoreCommand(program: Command, cli: Cli): void {
   withRemoteOptions(program.command('restore'))
     .description('restore a backup into an empty cluster or node, whatever its size')
-    .requiredOption('--from <place>', 'the directory of the backup on this machine, or s3://bucket/prefix/ID')
+    .option('--from <place>', 'the directory of the backup on this machine, or s3://bucket/prefix/ID')
+    .addOption(new Option('--source <place>', 'the same as --from').conflicts('from'))
+    .addOption(
+      new Option('--snapshot <id>', 'restore this backup; --from is then the place that it was exported to').conflicts(
+        'to',
+      ),
+    )
+    .addOption(new Option('--skip-wal', 'replay no archived log, which is the default without --to').conflicts('to'))
     .option('--key-file <file>', 'the key of an encrypted copy')
     .option(
       '--to <moment>',
@@ -36,7 +51,19 @@ export function restoreCommand(program: Command, cli: Cli): void {
       'after',
       '\nThe backup is checked first, and nothing is written if it is damaged. An interrupted restore continues where it\nwas when the command is repeated. Keep clients away until it has ended. No memory expires until then.',
     )
-    .action((options: RestoreOptions) => withClient(cli, options, (client) => restore(cli, client, options)));
+    .action(async (flags: RestoreFlags) => {
+      const options = { ...flags, from: await placeOf(flags) };
+      await withClient(cli, options, (client) => restore(cli, client, options));
+    });
+}
+
+async function placeOf({ source, from = source, snapshot }: RestoreFlags): Promise<string> {
+  if (from === undefined)
+    throw new UsageError(
+      "required option '--from <place>' not specified",
+      'Name the directory of the backup, or its place in S3.',
+    );
+  return snapshot === undefined ? from : (await import('@engram/backup/copies')).locationOf(from, idOf(snapshot));
 }
 
 export async function restore(cli: Cli, client: ApiClient, options: RestoreOptions): Promise<void> {
