@@ -44,7 +44,7 @@ test.each([
   ['another protocol version', { protocol: 1 }, [`speaks ${peerProtocolVersion}`, 'one 1']],
   ['a node id that is none', { nodeId: '../etc' }, ['../etc']],
   ['no node id', { nodeId: '' }, ['its id is empty']],
-  ['the id of the node that is called', { nodeId: 'n2' }, ['n2']],
+  ['the id of the node that is called', { nodeId: 'n2' }, ['reached n2', 'advertises']],
   ['an unknown channel', { channel: 'gossip' }, ['"gossip"']],
 ])(
   'a caller of %s is refused before a frame of it is handled, with both sides named',

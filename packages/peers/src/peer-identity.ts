@@ -90,10 +90,11 @@ export function peerOf(greeting: Greeting, self: PeerIdentity): NodeId {
       },
     );
   }
+  // No node calls its own id. So the address was wrong, even if a second process should have this id.
   if (nodeId === self.nodeId) {
     throw refusal(
-      `The other node calls itself ${nodeId}, which is the id of this node.`,
-      'Give every node an id of its own; never run two processes on one data directory or on copies of it.',
+      `Node ${nodeId} called another node and reached ${nodeId}: the address that the other node advertises does not lead to it.`,
+      'Each node must advertise an address that the others can reach, so no loopback address between machines. In a server, that is server.grpc_bind.',
       { ours: self.nodeId, theirs: nodeId },
     );
   }
