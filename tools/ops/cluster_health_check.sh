@@ -8,10 +8,16 @@
 source "$(dirname "$(readlink -f "$0")")/common.sh" || exit 2
 options '' "$@"
 
-urls=$(node_urls)
-sick=0
-for each in $urls; do
-  engram status --url "$each" || sick=$((sick + 1))
-done
-[ "$sick" = 0 ] || failed "$sick of $(wc -w <<<"$urls") nodes are not healthy"
-echo "All checks passed: $(wc -w <<<"$urls") nodes are healthy"
+all=$(nodes health)
+sick=0 count=0
+while read -r id each health; do
+  count=$((count + 1))
+  if [ "$each" = - ]; then
+    echo "$id: $health"
+    [ "$health" = healthy ] || sick=$((sick + 1))
+  else
+    engram status --url "$each" </dev/null || sick=$((sick + 1))
+  fi
+done <<<"$all"
+[ "$sick" = 0 ] || failed "$sick of $count nodes are not healthy"
+echo "All checks passed: $count nodes are healthy"

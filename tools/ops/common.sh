@@ -80,7 +80,12 @@ ask() {
   echo "${answer%200}"
 }
 
-# The URLs of all nodes that are alive or were.
-node_urls() {
-  ask cluster/members | jq -r --arg scheme "${ENGRAM_URL%%://*}" '.members[] | select(.http) | "\($scheme)://\(.http)"'
+# nodes FIELD: a line for each node of the cluster, with its id, its URL, and that field of what it reports through the
+# node that is asked. The URL is - if this machine cannot call it, and the field is `unknown` if it does not respond.
+nodes() {
+  ask cluster/nodes | jq -r --arg url "$ENGRAM_URL" --arg field "$1" '.[] | select(.roster != "removed") | [
+    .id,
+    if .self then $url elif .http then "\($url | split(":")[0])://\(.http)" else "-" end,
+    if has($field) then .[$field] | tostring else "unknown" end
+  ] | join(" ")'
 }

@@ -25,10 +25,14 @@ if [ -n "$before$after" ]; then
   [ "$before" -le "$after" ] || wrong '--before is the start of the split, and cannot be later than --after'
 fi
 
-urls=$(node_urls)
-for each in $urls; do
-  engram cluster partition --url "$each" || failed "$each is still cut off from others"
-done
+all=$(nodes partitioned)
+while read -r id each partitioned; do
+  if [ "$each" = - ]; then
+    [ "$partitioned" = false ] || failed "$id is still cut off from others"
+  else
+    engram cluster partition --url "$each" </dev/null || failed "$each is still cut off from others"
+  fi
+done <<<"$all"
 "$here/validate_cluster_consistency.sh" --timeout "$timeout"
 conflicts=$(engram conflicts --json | jq '[.. | objects | select(.state? == "open")] | length')
 [ "$conflicts" = 0 ] || failed "$conflicts ids have several memories; see engram conflicts"

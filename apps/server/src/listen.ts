@@ -11,6 +11,11 @@ export function callable(listening: string, advertised = ''): string {
     : listening;
 }
 
+/** The port of `listening` on the host that SWIM advertises. */
+export function onHostOf(advertised: string, listening: string): string {
+  return formatAddress({ host: parseAddress(advertised)!.host, port: parseAddress(listening)!.port });
+}
+
 /** The address under which commands on this machine reach the node. */
 export function fromHere(listening: string): Address {
   const address = parseAddress(listening)!;

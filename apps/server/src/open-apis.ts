@@ -3,7 +3,7 @@ import { forNodes, type Access } from '@engram/api/access';
 import { connectionLimit } from '@engram/api/connection-limit';
 import { startGrpcServer, type GrpcServer } from '@engram/api/grpc';
 import { readinessOf } from '@engram/api/health';
-import { Admission, createHttpServer, unplaced, type HttpLimits, type HttpServer } from '@engram/api/http';
+import { Admission, createHttpServer, NodeReports, unplaced, type HttpLimits, type HttpServer } from '@engram/api/http';
 import type { ServerMetrics } from '@engram/api/metrics';
 import type { Models } from '@engram/api/models';
 import type { NodeCertificates } from '@engram/api/tls';
@@ -87,6 +87,7 @@ export async function openApis(loaded: LoadedConfig, parts: ApiParts, stack: Clo
     backups: backup.backups,
     restores: backup.restores,
     purges: node.purges,
+    nodeReports: stack.use(new NodeReports(node, replicated ?? unplaced)),
     admitClient,
     onRequest: parts.onHttpRequest,
     onShutdownRequested: parts.onShutdownRequested,
@@ -97,6 +98,7 @@ export async function openApis(loaded: LoadedConfig, parts: ApiParts, stack: Clo
   const grpc = await startGrpcServer({
     ...shared,
     bind: formatAddress(config.server.grpc_bind),
+    peerHost: loaded.peerHost,
     authorize: access ? (path, authorization) => access.authorizeCall(path, authorization) : admitClient,
     isReady: () => !parts.isStopping() && readinessOf(engine.ready(), membership, replicated ?? unplaced).ready,
     cluster: { membership, placement: replicated ?? unplaced, operator: replicated, access },
@@ -112,6 +114,11 @@ export async function openApis(loaded: LoadedConfig, parts: ApiParts, stack: Clo
       membership.nodes().some(({ address }) => address !== undefined && parseAddress(address)?.host === ip),
   });
   stack.defer(() => grpc.close(0));
+  if (grpc.peerHostFailure)
+    log.warn(
+      { host: loaded.peerHost, reason: grpc.peerHostFailure.message },
+      'the gRPC port cannot be opened for nodes on other machines; choose another with server.grpc_bind or --grpc-port',
+    );
   if (connections < config.limits.connections)
     log.warn(
       { connections, configured: config.limits.connections },

@@ -17,7 +17,7 @@ import { diskSpace } from '@engram/kernel/internal/node';
 import { CloseStack, sleep, systemClock } from '@engram/kernel/node';
 import type { Logger } from 'pino';
 import { openClusterKeys } from './keys-file.js';
-import { callable, closeHttp, fromHere } from './listen.js';
+import { callable, closeHttp, fromHere, onHostOf } from './listen.js';
 import { nodeOptions } from './node-options.js';
 import { openApis } from './open-apis.js';
 import { openBackups } from './open-backups.js';
@@ -129,7 +129,9 @@ export function startServer(
       replicated ? 'the node is serving requests; /readyz reports when it accepts writes' : 'the node is ready',
     );
     const advertised = (address: string) => callable(address, membership.address);
-    void membership.join({ http: advertised(httpAddress), grpc: advertised(grpc.address), version });
+    const hasPeerHost = loaded.peerHost !== undefined && grpc.peerHostFailure === undefined;
+    const forNodes = hasPeerHost ? onHostOf(membership.address!, grpc.address) : advertised(grpc.address);
+    void membership.join({ http: advertised(httpAddress), grpc: forNodes, version });
     await keys?.publish(localAccess(config, httpAddress));
 
     onServing?.(host.ram);

@@ -1,6 +1,6 @@
 import { lookup } from 'node:dns/promises';
 import { createServer, type AddressInfo, type Server as Listener, type Socket } from 'node:net';
-import { parseAddress } from '@engram/kernel';
+import { isLoopback, isUnspecified, parseAddress } from '@engram/kernel';
 import { isPeerConnection } from '@engram/rpc/internal/node';
 import { Server, type ServerCredentials, type ServerOptions } from '@grpc/grpc-js';
 import { OpenConnections } from '../open-connections.js';
@@ -16,6 +16,8 @@ export interface ConnectionBounds {
   readonly isNodeAt: (address: string) => boolean;
   /** How long a connection may be silent after it was opened, in milliseconds. */
   readonly silentMs: number;
+  /** A further host, on which only nodes are accepted. The address of clients must then be on loopback. */
+  readonly peerHost?: string | undefined;
 }
 
 /** Connections beyond `connectionsMax` that only nodes may open. `connectionLimit` leaves file descriptors for them. */
@@ -32,6 +34,8 @@ export type AcceptPeer = (connection: Socket, from: string) => void;
  * Other nodes use the same port with a protocol of their own. The first byte tells them from clients.
  */
 export class BoundedServer extends Server {
+  /** Why `peerHost` could not be bound. Nodes of this machine can still call the address of clients. */
+  peerHostFailure: Error | undefined;
   readonly #bounds: ConnectionBounds;
   readonly #acceptPeer: AcceptPeer | undefined;
   readonly #tls: ClientTls | undefined;
@@ -81,9 +85,22 @@ export class BoundedServer extends Server {
     super.forceShutdown();
   }
 
-  /** A name such as `localhost` may resolve to several addresses. It is enough if one of them can be bound. */
   async #listen(address: string, accept: (socket: Socket) => void): Promise<number> {
     const { host, port } = parseAddress(address) ?? { host: address, port: 0 };
+    const { peerHost } = this.#bounds;
+    if (peerHost === undefined) return this.#bind(host, port, accept);
+    const forPeers = (at: number): Promise<number | undefined> =>
+      this.#bind(peerHost, at, accept).catch((error: Error) => void (this.peerHostFailure = error));
+    // A wildcard includes loopback, and cannot be bound beside it.
+    if (isUnspecified(peerHost)) return (await forPeers(port)) ?? this.#bind(host, port, accept);
+    const taken = await this.#bind(host, port, accept);
+    await forPeers(taken);
+    return taken;
+  }
+
+  /** A name such as `localhost` may resolve to several addresses. It is enough if one of them can be bound. */
+  async #bind(host: string, port: number, accept: (socket: Socket) => void): Promise<number> {
+    const before = this.#listeners.length;
     let taken = port;
     let failure: unknown;
     for (const { address: ip } of await lookup(host, { all: true })) {
@@ -97,7 +114,7 @@ export class BoundedServer extends Server {
         failure ??= error;
       }
     }
-    if (this.#listeners.length === 0) throw failure;
+    if (this.#listeners.length === before) throw failure;
     return taken;
   }
 
@@ -107,6 +124,7 @@ export class BoundedServer extends Server {
     socket.once('close', () => this.#others.delete(socket));
     onFirstBytes(socket, this.#bounds.silentMs, (first) => {
       if (!isPeerConnection(first)) {
+        if (this.#bounds.peerHost !== undefined && !isLoopback(socket.localAddress ?? '')) return void socket.destroy();
         this.#others.delete(socket);
         serveClient(first);
       } else if (this.#acceptPeer) this.#acceptPeer(socket, socket.remoteAddress ?? '');

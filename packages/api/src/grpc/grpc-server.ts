@@ -60,6 +60,8 @@ export interface GrpcLimits {
 export interface GrpcServerOptions {
   /** `host:port`. Port 0 takes any free port. */
   readonly bind: string;
+  /** A further host on which the port accepts other nodes, but no clients. `bind` must then be on loopback. */
+  readonly peerHost?: string | undefined;
   readonly engine: GrpcEngine;
   /** Executes the calls of clients. @default the engine */
   readonly operationsFor?: OperationsFor;
@@ -113,6 +115,8 @@ export interface GrpcServerPorts extends CallTime {
 export interface GrpcServer {
   /** `host:port` with the port that was bound. */
   readonly address: string;
+  /** Why the port could not be opened on `peerHost`. */
+  readonly peerHostFailure?: Error | undefined;
   /**
    * Refuses new calls, ends streams between two batches, and lets other calls finish. After `graceMs` the remaining
    * connections are closed. Resolves when no connection is open.
@@ -181,6 +185,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
           connectionsOfAddressMax: Math.ceil(limits.connectionsMax / 10),
           silentMs: limits.messageTimeoutMs,
           isNodeAt: options.isNodeAt ?? (() => false),
+          peerHost: options.peerHost,
         },
         accept && options.tls?.nodes ? options.tls.nodes.accepting(accept) : accept,
         options.tls?.clients,
@@ -228,6 +233,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   const port = await listen(server, bind);
   return {
     address: `${bind.slice(0, bind.lastIndexOf(':'))}:${port}`,
+    peerHostFailure: server instanceof BoundedServer ? server.peerHostFailure : undefined,
     close(graceMs) {
       stopping.abort();
       return shutDown(server, options.peers?.links.forwardedAnswered(), graceMs, ports?.clock);

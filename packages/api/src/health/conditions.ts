@@ -1,6 +1,7 @@
 /** What the live nodes say is wrong with them, in the words of health. */
 import type { Membership } from '@engram/cluster/internal/membership';
 import type { PlacementView } from '@engram/cluster/internal/node';
+import { addressWarnings } from './advertised-addresses.js';
 import { failureDomainWarnings } from './failure-domains.js';
 
 /** One cause, such as a firewall, may show on every node. */
@@ -13,7 +14,11 @@ export function clusterProblems(membership: Membership): string[] {
 
 /** Faults and risks that change no status. */
 export function clusterWarnings(membership: Membership, placement: PlacementView): string[] {
-  return [...announced(membership, 'warnings'), ...failureDomainWarnings(placement.map())];
+  return [
+    ...addressWarnings(membership).slice(0, shownMax),
+    ...announced(membership, 'warnings'),
+    ...failureDomainWarnings(placement.map()),
+  ];
 }
 
 function announced(membership: Membership, kind: 'problems' | 'warnings'): string[] {

@@ -18,6 +18,7 @@ import type { OpenedNode } from '@engram/engine/internal/open-node';
 import type { ModelStatus } from '../models/models.js';
 import type { ServerMetrics } from '../metrics/index.js';
 import type { Backups, Restores } from '@engram/backup/node';
+import type { NodeReports } from './cluster/node-reports.js';
 import type { HttpLimits } from './limits.js';
 import type { PrimaryHeader } from './primary-header.js';
 import type { RequestValidators } from './validation.js';
@@ -91,6 +92,7 @@ export interface RouteContext {
   readonly backups: Backups | undefined;
   readonly restores: Restores | undefined;
   readonly purges: Pick<OpenedNode['purges'], 'run'> | undefined;
+  readonly nodeReports: Pick<NodeReports, 'of'> | undefined;
   readonly metrics: ServerMetrics;
   readonly log: FastifyBaseLogger;
   readonly limits: Required<HttpLimits>;

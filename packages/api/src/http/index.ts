@@ -4,3 +4,4 @@ export type { HttpLimits } from './limits.js';
 export { permissionOf } from './resources.js';
 export { createHttpServer, unplaced } from './server.js';
 export { listenOnSeveralSockets } from './shared-port.js';
+export { NodeReports } from './cluster/node-reports.js';

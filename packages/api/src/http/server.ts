@@ -108,6 +108,8 @@ export interface HttpServerOptions {
   readonly restores?: Restores;
   /** @default the route answers that this node cannot purge */
   readonly purges?: RouteContext['purges'];
+  /** @default the list of nodes has only what membership knows */
+  readonly nodeReports?: RouteContext['nodeReports'];
   /** Every effective configuration value, without secrets. @default none */
   readonly effectiveConfig?: () => readonly PrintableValue[];
   /** Throws while no client may be answered. @default clients are always answered */
@@ -317,6 +319,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     backups: options.backups,
     restores: options.restores,
     purges: options.purges,
+    nodeReports: options.nodeReports,
     metrics,
     log,
     limits,

@@ -45,6 +45,12 @@ export async function observeCluster(
         ...members
           .filter(({ state }) => state === 'suspect' || state === 'dead')
           .map(({ id }) => `${id} is not alive, so its requests were not counted`),
+        ...members
+          .filter(({ self, state, http }) => !self && state === 'alive' && http === undefined)
+          .map(
+            ({ id }) =>
+              `${id} serves HTTP only on its own machine (server.http_bind), so its requests were not counted`,
+          ),
       ],
     };
   } finally {

@@ -8,8 +8,11 @@ import type { Config } from './schema.js';
 export interface Check {
   readonly key: string;
   readonly needs?: readonly string[];
-  readonly complaint: (config: Config) => Complaint | undefined;
+  readonly complaint: (config: Config, hasDefaultHost: HasDefaultHost) => Complaint | undefined;
 }
+
+/** Whether no source names the host of this address. A source may still name its port. */
+export type HasDefaultHost = (key: 'server.http_bind' | 'server.grpc_bind') => boolean;
 
 export interface Complaint {
   readonly reason: string;

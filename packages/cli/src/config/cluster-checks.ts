@@ -2,7 +2,8 @@
  * Rules of `[cluster]` that involve several keys. Without an enabled cluster, only values that are invalid by
  * themselves are reported.
  */
-import { formatAddress, isLoopback, isUnspecified, type Address } from '@engram/kernel';
+import { isLoopback, isUnspecified, type Address } from '@engram/kernel';
+import { addressChecks } from './address-checks.js';
 import { needsWhen, overlap, type Check, type Complaint } from './check.js';
 import { coordinationChecks } from './coordination-checks.js';
 import { discoveryChecks } from './discovery-checks.js';
@@ -44,46 +45,7 @@ export const clusterChecks: readonly Check[] = [
             reason: `must be at least ${formatSize(copiedBytesMin)} in a cluster, or a long memory could not be copied to other nodes, nor anything after it`,
           },
   },
-  {
-    key: 'cluster.advertise',
-    complaint: ({ cluster: { advertise } }) =>
-      advertise === undefined || (!isUnspecified(advertise.host) && advertise.port !== 0)
-        ? undefined
-        : { reason: 'must be an address that other nodes can call, with its real host and port' },
-  },
-  {
-    key: 'cluster.advertise',
-    needs: ['cluster.swim.bind', 'cluster.enabled'],
-    complaint: ({ cluster: { enabled, advertise, swim } }) =>
-      enabled && advertise === undefined && isUnspecified(swim.bind.host)
-        ? {
-            reason: `is needed, because cluster.swim.bind (${formatAddress(swim.bind)}) is a wildcard address, and other nodes need a specific one`,
-            suggestion: 'Set it to an address of this node that the others can call.',
-          }
-        : undefined,
-  },
-  {
-    key: 'cluster.advertise',
-    needs: ['cluster.enabled', 'server.http_bind', 'server.grpc_bind', 'cluster.swim.bind'],
-    complaint: ({ cluster: { enabled, advertise, swim }, server }) => {
-      const listener =
-        advertise === undefined || advertise.port === swim.bind.port
-          ? undefined
-          : otherListener(advertise.port, server);
-      return enabled && listener !== undefined
-        ? {
-            as: 'warn',
-            reason: `names port ${advertise!.port}, which is that of ${listener}`,
-            suggestion: `It should be the address of SWIM, which listens on port ${swim.bind.port}.`,
-          }
-        : undefined;
-    },
-  },
-  {
-    key: 'cluster.advertise',
-    needs: ['cluster.enabled', 'cluster.swim.bind', 'cluster.discovery.static.seeds', 'cluster.discovery.sources'],
-    complaint: unreachable,
-  },
+  ...addressChecks,
   {
     key: 'cluster.bootstrap_expect',
     needs: ['cluster.enabled', 'cluster.coordinator'],
@@ -200,31 +162,4 @@ function exposure(
     suggestion:
       'Give all nodes the same cluster.swim.keys (`openssl rand -base64 32` makes one), or set cluster.allow_keyless = true when something else restricts access.',
   };
-}
-
-/** Other machines cannot connect to a loopback address. */
-function unreachable({ cluster: { enabled, advertise, swim, discovery } }: Config): Complaint | undefined {
-  const told = advertise ?? swim.bind;
-  if (!enabled || !isLoopback(told.host)) return undefined;
-  const seed = discovery.static.seeds.find(({ host }) => !isLoopback(host));
-  const source = discovery.sources.find((name) => name === 'kubernetes' || name === 'aws');
-  if (seed === undefined && source === undefined) return undefined;
-  const others =
-    seed === undefined
-      ? `cluster.discovery.sources names "${source}"`
-      : `the seed ${formatAddress(seed)} is another machine`;
-  const what = advertise === undefined ? `is not set, and cluster.swim.bind (${formatAddress(swim.bind)}) is` : 'is';
-  return {
-    as: 'warn',
-    reason: `${what} an address that only this machine can call, but ${others}`,
-    suggestion: 'Bind SWIM to an address of the network, or advertise one.',
-  };
-}
-
-function otherListener(port: number, server: Config['server']): string | undefined {
-  const listeners: readonly (readonly [string, Address])[] = [
-    ['server.http_bind', server.http_bind],
-    ['server.grpc_bind', server.grpc_bind],
-  ];
-  return listeners.find(([, bind]) => bind.port !== 0 && bind.port === port)?.[0];
 }

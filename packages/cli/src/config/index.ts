@@ -7,8 +7,9 @@
  * ```
  */
 export { loadConfig, resolveConfig, type ConfigSources, type LoadedConfig } from './load.js';
+export { loadOnThisMachine } from './machine-checks.js';
 export type { Config } from './schema.js';
-export { ConfigError, describeProblem, type ConfigWarning, type Problem } from './problems.js';
+export { ConfigError, describeProblem, describeWarning, type ConfigWarning, type Problem } from './problems.js';
 export { describeSource, type Source } from './settings.js';
 export { printableConfig } from './printable.js';
 export { keys, type Key } from './keys.js';

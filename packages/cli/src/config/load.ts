@@ -3,6 +3,8 @@ import { resolve } from 'node:path';
 import { formatAddress, parseAddress, type Address } from '@engram/kernel';
 import { expandHome } from '@engram/kernel/internal/node';
 import { parsePort } from './port.js';
+import { peerHostOf } from './address-checks.js';
+import type { HasDefaultHost } from './check.js';
 import { checks } from './checks.js';
 import { isOfCluster } from './cluster-checks.js';
 import { sourceOfKey } from './discovery-checks.js';
@@ -22,6 +24,20 @@ export interface LoadedConfig {
   /** Where the value of each key was set, by path. Contains every key. */
   readonly provenance: ReadonlyMap<string, Source>;
   readonly warnings: readonly ConfigWarning[];
+  /** A further host on which the gRPC port accepts other nodes, but no clients. */
+  readonly peerHost?: string | undefined;
+}
+
+/** A configuration that may have problems. */
+export interface InspectedConfig {
+  readonly loaded: LoadedConfig;
+  readonly problems: readonly Problem[];
+}
+
+interface ReadSources {
+  readonly content?: { readonly name: string; readonly text: string } | Problem;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly flags: Flags;
 }
 
 export interface ConfigSources {
@@ -37,27 +53,30 @@ export interface ConfigSources {
  *
  * @throws ConfigError `invalid_config` with all problems of all sources.
  */
-export function loadConfig({ file, env = {}, flags = {} }: ConfigSources): LoadedConfig {
+export function loadConfig(sources: ConfigSources): LoadedConfig {
+  return resolveConfig(readSources(sources));
+}
+
+export function readSources({ file, env = {}, flags = {} }: ConfigSources): ReadSources {
   const name = file ?? (env['ENGRAM_CONFIG'] === '' ? undefined : env['ENGRAM_CONFIG']);
   const source: Source =
     file === undefined ? { kind: 'environment', variable: 'ENGRAM_CONFIG' } : { kind: 'flag', flag: '--config' };
   const content = name === undefined ? undefined : readFile(expandHome(name), source);
-  return resolveConfig({ env, flags, ...(content === undefined ? {} : { content }) });
+  return { env, flags, ...(content === undefined ? {} : { content }) };
 }
 
 /**
  * The part of {@link loadConfig} after the file was read. Accesses no files other than the secret files that the
  * configuration names.
  */
-export function resolveConfig({
-  content,
-  env,
-  flags,
-}: {
-  readonly content?: { readonly name: string; readonly text: string } | Problem;
-  readonly env: Readonly<Record<string, string | undefined>>;
-  readonly flags: Flags;
-}): LoadedConfig {
+export function resolveConfig(sources: ReadSources): LoadedConfig {
+  const { loaded, problems } = inspectConfig(sources);
+  if (problems.length > 0) throw new ConfigError(problems);
+  return loaded;
+}
+
+/** Like {@link resolveConfig}, but returns the problems. A key with an invalid value has its default. */
+export function inspectConfig({ content, env, flags }: ReadSources): InspectedConfig {
   const fromFile =
     content === undefined
       ? nothing
@@ -68,7 +87,9 @@ export function resolveConfig({
   const fromFlags = readFlags(flags);
 
   const problems = [...fromFile.problems, ...fromEnvironment.problems, ...fromFlags.problems];
-  const settings = mergeLayers([fromFile.settings, fromEnvironment.settings, fromFlags.settings]);
+  const layers = [fromFile.settings, fromEnvironment.settings, fromFlags.settings];
+  const settings = mergeLayers(layers);
+  const hasDefaultHost: HasDefaultHost = (key) => layers.flat().every(({ path, portOnly }) => path !== key || portOnly);
   implySources(settings);
   const warnings = [...deprecations([...fromFile.settings, ...fromEnvironment.settings]), ...expandPaths(settings)];
   problems.push(...readSecretFiles(settings));
@@ -93,7 +114,7 @@ export function resolveConfig({
   for (const { key, needs = [], complaint } of checks) {
     // A rule about a value that is already invalid would report the same problem twice.
     if ([key, ...needs].some((path) => broken.has(path))) continue;
-    const found = complaint(config);
+    const found = complaint(config, hasDefaultHost);
     if (found?.as === 'warn')
       warnings.push(
         warningOf(
@@ -104,7 +125,6 @@ export function resolveConfig({
       );
     else if (found !== undefined) problems.push(problemOfCheck(key, settings, needs, found.reason, found.suggestion));
   }
-  if (problems.length > 0) throw new ConfigError(problems);
 
   const withoutEffect = (paths: readonly string[], why: string): void => {
     const [key] = paths;
@@ -131,7 +151,7 @@ export function resolveConfig({
   const provenance = new Map(
     [...keys.keys()].map((path): [string, Source] => [path, settings.get(path)?.source ?? { kind: 'default' }]),
   );
-  return { config, provenance, warnings };
+  return { loaded: { config, provenance, warnings, peerHost: peerHostOf(config, hasDefaultHost) }, problems };
 }
 
 function warningOf(key: string, setting: Setting | undefined, message: string): ConfigWarning {

@@ -15,6 +15,7 @@ function oddities(toml: string, env: Record<string, string> = {}, flags: Flags =
 }
 
 const on = '[cluster]\nenabled = true\n';
+const onAllInterfaces = `server.http_bind = "127.0.0.1:7432"\n${on}swim = { bind = "0.0.0.0:7946", keys = ["${'A'.repeat(43)}="] }\n`;
 const threeCopies =
   'cluster.replication.factor asks for 3 copies (a primary and 2 of them replicas), but the cluster forms with';
 const untilMore = '(cluster.bootstrap_expect): spaces are under-replicated until there are more.  (default)';
@@ -78,9 +79,9 @@ describe('a warning is given for', () => {
     ],
     [
       'the address of HTTP told for that of SWIM',
-      `${on}advertise = "10.0.0.5:7432"`,
+      `${onAllInterfaces}advertise = "10.0.0.5:7432"`,
       [
-        'cluster.advertise names port 7432, which is that of server.http_bind. It should be the address of SWIM, which listens on port 7946.  (engram.toml:3)',
+        'cluster.advertise names port 7432, which is that of server.http_bind. It should be the address of SWIM, which listens on port 7946.  (engram.toml:5)',
       ],
     ],
     [
@@ -140,7 +141,7 @@ describe('no warning is given for', () => {
     ['the first node, which an operator initialises', on],
     [
       'a wildcard bind with an address to tell and keys',
-      `${on}swim.bind = "0.0.0.0:7946"\nadvertise = "10.0.0.5:7946"\nswim.keys = ["${'A'.repeat(43)}="]\nseeds = ["10.0.0.6:7946"]\nbootstrap_expect = 5`,
+      `${onAllInterfaces}advertise = "10.0.0.5:7946"\nseeds = ["10.0.0.6:7946"]\nbootstrap_expect = 5`,
     ],
     [
       'static seeds beside a source, without being listed',
@@ -158,7 +159,7 @@ describe('no warning is given for', () => {
       'a password over TLS',
       `${on}discovery.sources = ["etcd"]\netcd.endpoints = ["https://10.0.0.8:2379"]\netcd.username = "u"\netcd.password = "x"`,
     ],
-    ['an advertised port that a router maps', `${on}advertise = "203.0.113.5:17946"`],
+    ['an advertised port that a router maps', `${onAllInterfaces}advertise = "203.0.113.5:17946"`],
     ['a node that runs alone', ''],
   ])('%s', (_, toml, env) => {
     expect(oddities(toml, env)).toEqual([]);

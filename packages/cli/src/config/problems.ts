@@ -27,15 +27,18 @@ export interface ConfigWarning {
 /** Contains all problems of a configuration. Nothing was started. Code `invalid_config`. */
 export class ConfigError extends EngramError {
   readonly problems: readonly Problem[];
+  readonly warnings: readonly ConfigWarning[];
 
-  constructor(problems: readonly Problem[]) {
+  constructor(problems: readonly Problem[], warnings: readonly ConfigWarning[] = []) {
     const count =
       problems.length === 1 ? 'The configuration has a problem' : `The configuration has ${problems.length} problems`;
-    super('invalid_config', `${count}; nothing was started.\n${problems.map(describeProblem).join('\n')}`, {
+    const lines = [...problems.map(describeProblem), ...warnings.map(describeWarning)];
+    super('invalid_config', `${count}; nothing was started.\n${lines.join('\n')}`, {
       hint: '`engram config check` prints every value and where it comes from; docs/configuration.md lists every key.',
       details: { problems },
     });
     this.problems = problems;
+    this.warnings = warnings;
   }
 }
 
@@ -43,6 +46,10 @@ export function describeProblem(problem: Problem): string {
   const where = problem.source === undefined || problem.source === problem.key ? '' : `  (${problem.source})`;
   const what = problem.value === undefined ? problem.key : `${problem.key} = ${problem.value}`;
   return `  ${what}${where}\n    ${problem.reason}.${problem.suggestion === undefined ? '' : ` ${problem.suggestion}`}`;
+}
+
+export function describeWarning({ message, source }: ConfigWarning): string {
+  return `warning: ${message}${source === undefined ? '' : `  (${source})`}`;
 }
 
 /** Describes a problem of a known key. */

@@ -50,7 +50,11 @@ const node = z.object({
 
 const server = z.object({
   http_bind: address({ default: '127.0.0.1:7432', description: 'Listen address for HTTP. Port 0 picks a free port.' }),
-  grpc_bind: address({ default: '127.0.0.1:50051', description: 'Listen address for gRPC. Port 0 picks a free port.' }),
+  grpc_bind: address({
+    default: '127.0.0.1:50051',
+    description:
+      'Listen address for gRPC, which nodes also use to call each other. Port 0 picks a free port. Unless a host is set here, the port also accepts nodes, but no clients, on the host of `cluster.swim.bind`.',
+  }),
   auth_mode: choice({
     default: 'none',
     of: ['none', 'optional', 'keys'],

@@ -114,7 +114,7 @@ export {
 } from './transport/peer-links.js';
 export type { CallProblem } from './transport/control-link.js';
 export { RequestStreams, type RequestStreamsOptions } from './transport/request-streams.js';
-export { openDataDirectory, recordedFormat, type DataDirectory } from './storage/data-directory.js';
+export { checkNodeId, openDataDirectory, recordedFormat, type DataDirectory } from './storage/data-directory.js';
 export { peerKeysOf } from './tls/key-tls.js';
 export { lostMajorityReason } from './watch/majority-watch.js';
 export { Advice } from './advice/advice.js';

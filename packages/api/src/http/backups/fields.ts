@@ -10,6 +10,7 @@ export function backupFields(status: BackupStatus): Static<typeof schemas.Backup
     description,
     started_at: startedAt,
     ...(takenAt !== undefined && { taken_at: takenAt }),
+    timestamp: Date.parse(takenAt ?? startedAt) / 1_000,
     bytes,
     partitions_done: partitionsDone,
     partitions,

@@ -41,6 +41,7 @@ export const Backup = Type.Object(
         'The moment that the backup shows. It has every write that was acknowledged before, and none that began later. Present once it is complete.',
       ),
     ),
+    timestamp: Type.Number({ description: '`taken_at`, or without it `started_at`, in seconds since 1970.' }),
     bytes: Type.Integer({ description: 'Written so far.' }),
     partitions_done: Type.Integer({ description: 'Partitions whose state is read.' }),
     partitions: Type.Integer(),

@@ -5,6 +5,7 @@ import type { DiscoveryHealth, SourceHealth } from '@engram/discovery';
 import type { SpaceList } from '@engram/engine/node';
 import type { SpaceSummary } from '@engram/memory';
 import type { Static } from 'typebox';
+import { httpOf } from '../../health/advertised-addresses.js';
 import { nodeRolesOf, rosterStateOf, type RosterState } from '../../health/cluster-admin.js';
 import { clusterProblems, clusterWarnings } from '../../health/conditions.js';
 import { clusterSummaryOf } from '../../health/node-health.js';
@@ -19,7 +20,15 @@ const spacesPrintedMax = 1_000;
 /** All nodes as the local node sees them, with their states in the cluster map. */
 export function nodesFields(membership: Membership, placement: PlacementView): Static<typeof schemas.ClusterNodes> {
   const map = placement.map();
-  return membership.nodes().map((node) => nodeFields(node, map && rosterStateOf(map, node.id)));
+  const nodes = membership.nodes();
+  return nodes.map((node) => nodeFields(callable(node, nodes), map && rosterStateOf(map, node.id)));
+}
+
+/** Leaves out an HTTP address under which a tool would reach the local node in place of this one. */
+export function callable(node: MemberView, nodes: readonly MemberView[]): MemberView {
+  if (node.services === undefined || httpOf(node, nodes) !== undefined) return node;
+  const { http: _, ...services } = node.services;
+  return { ...node, services };
 }
 
 function nodeFields(
@@ -107,6 +116,7 @@ export function coordinatorFields({ coordinator }: PlacementView): Pick<Static<t
 export function clusterHealthFields(
   membership: Membership,
   placement: PlacementView,
+  nowMs: number,
 ): Static<typeof schemas.ClusterHealth> {
   const { formats } = placement;
   const problems = clusterProblems(membership);
@@ -123,7 +133,11 @@ export function clusterHealthFields(
         held_back_by: formats.heldBackBy.map(({ node }) => node),
       },
     }),
-    nodes: nodesFields(membership, placement),
+    nodes: nodesFields(membership, placement).map((node) => ({
+      ...node,
+      ...(node.address !== undefined && { addr: node.address }),
+      last_seen: node.state === 'alive' ? 0 : Math.max(0, Math.ceil((nowMs - Date.parse(node.changed_at)) / 1_000)),
+    })),
   };
 }
 

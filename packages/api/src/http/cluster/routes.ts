@@ -1,12 +1,14 @@
-import { EngramError, parseNodeId } from '@engram/kernel';
+import { EngramError, parseNodeId, type NodeId } from '@engram/kernel';
 import type { FastifyReply } from 'fastify';
 import { Type } from 'typebox';
+import { refuseSharedAddress } from '../../health/advertised-addresses.js';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
 import { EventStream } from '../event-stream.js';
 import { refuseBody, routesOf } from '../route-helpers.js';
 import { NodeParams, ref } from '../schemas.js';
 import {
+  callable,
   clusterEventFields,
   clusterHealthFields,
   discoveryHealthFields,
@@ -32,7 +34,7 @@ export const permissions: RoutePermissions = {
 
 export function routes(
   server: HttpServer,
-  { membership, memoryFor, effectiveConfig, engine, placement, access }: RouteContext,
+  { membership, memoryFor, effectiveConfig, engine, placement, access, nodeReports, wallClockMs }: RouteContext,
 ): void {
   for (const [url, operationId] of routesOf('members', 'clusterMembers')) {
     server.get(
@@ -58,11 +60,17 @@ export function routes(
           operationId,
           tags,
           summary: 'List the members as a bare array',
-          description: alone,
+          description: `Each running node is asked for its health and its use of disk and RAM, for at most two seconds. ${alone}`,
           response: { 200: ref(schemas.ClusterNodes) },
         },
       },
-      () => nodesFields(membership, placement),
+      () =>
+        Promise.all(
+          nodesFields(membership, placement).map(async (node) => ({
+            ...node,
+            ...(await nodeReports?.of(node.id as NodeId)),
+          })),
+        ),
     );
   }
 
@@ -78,7 +86,7 @@ export function routes(
           response: { 200: ref(schemas.ClusterHealth) },
         },
       },
-      () => clusterHealthFields(membership, placement),
+      () => clusterHealthFields(membership, placement, wallClockMs()),
     );
   }
 
@@ -109,7 +117,7 @@ export function routes(
               missing: [],
             }
           : await memoryFor(request).listSpaces({});
-      return nodeDetailFields(node, placement, list);
+      return nodeDetailFields(callable(node, membership.nodes()), placement, list);
     },
   );
 
@@ -117,7 +125,7 @@ export function routes(
     server.post(
       url,
       {
-        config: { errors: ['not_ready', 'runs_alone'] },
+        config: { errors: ['not_ready', 'runs_alone', 'precondition_failed'] },
         schema: {
           operationId,
           tags,
@@ -134,6 +142,7 @@ export function routes(
           'forming a cluster',
           'Send none. The cluster is called what `cluster.name` says on its nodes, and its id is generated.',
         );
+        if (membership.formation()?.state === 'forming') refuseSharedAddress(membership);
         const { clusterId, created } = await membership.initialize();
         return { cluster: membership.cluster ?? '', cluster_id: clusterId, created };
       },
@@ -167,6 +176,9 @@ export function routes(
         },
       },
       () => ({
+        node_id: engine.nodeId,
+        seed_nodes: (effectiveConfig().find(({ path }) => path === 'cluster.discovery.static.seeds')?.value ??
+          []) as string[],
         values: effectiveConfig().map(({ path, value, written, source }) => ({
           key: path,
           ...(value !== undefined && { value }),

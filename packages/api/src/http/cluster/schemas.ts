@@ -60,6 +60,19 @@ const State = oneOf(
   '`suspect` has missed a probe; `dead` did not refute the suspicion in time; `left` stopped gracefully.',
 );
 
+const reported = 'Only in `GET /api/v1/cluster/nodes`, and absent if the node does not respond.';
+
+export const NodeReport = Type.Object({
+  health: Type.Optional(Type.String({ description: `The \`status\` of its \`/health\`. ${reported}` })),
+  partitioned: Type.Optional(Type.Boolean({ description: `Whether it misses other nodes. ${reported}` })),
+  disk_used_pct: Type.Optional(
+    Type.Number({ description: `The percentage of its data disk that is used, as df counts it. ${reported}` }),
+  ),
+  memory_used_pct: Type.Optional(
+    Type.Number({ description: `The percentage of its tightest RAM limit that is used. ${reported}` }),
+  ),
+});
+
 export const ClusterNode = Type.Object(
   {
     id: Type.String(),
@@ -85,8 +98,10 @@ export const ClusterNode = Type.Object(
       }),
     ),
     address: Type.Optional(Type.String({ description: 'Where SWIM reaches it. A node that runs alone has none.' })),
-    http: Type.Optional(Type.String({ description: 'Where it serves HTTP, as it says.' })),
-    grpc: Type.Optional(Type.String({ description: 'Where it serves gRPC, as it says.' })),
+    http: Type.Optional(
+      Type.String({ description: 'Where it serves HTTP. Absent if that is on the loopback of another machine.' }),
+    ),
+    grpc: Type.Optional(Type.String({ description: 'Where other nodes call its gRPC port, as it says.' })),
     version: Type.Optional(Type.String()),
     epoch: Type.Integer({
       description:
@@ -96,6 +111,14 @@ export const ClusterNode = Type.Object(
       description: 'Increases whenever it refutes a suspicion or changes its metadata.',
     }),
     changed_at: Time('When the responding node last received an update about it.'),
+    addr: Type.Optional(Type.String({ description: 'The same as `address`. Only in the health of the cluster.' })),
+    last_seen: Type.Optional(
+      Type.Integer({
+        description:
+          '0 while it is alive, and otherwise the seconds since `changed_at`. Only in the health of the cluster.',
+      }),
+    ),
+    ...NodeReport.properties,
   },
   { $id: 'ClusterNode', description: 'A node as another one sees it.' },
 );
@@ -236,7 +259,11 @@ export const ConfigValue = Type.Object(
 );
 
 export const EffectiveConfig = Type.Object(
-  { values: Type.Array(ref(ConfigValue)) },
+  {
+    node_id: Type.String({ description: 'The id of this node, also if it was generated.' }),
+    seed_nodes: Type.Array(Type.String(), { description: 'The value of `cluster.discovery.static.seeds`.' }),
+    values: Type.Array(ref(ConfigValue)),
+  },
   {
     $id: 'EffectiveConfig',
     description: 'Every value in force on this node and where it comes from. Secrets are left out.',

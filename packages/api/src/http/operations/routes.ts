@@ -2,6 +2,7 @@ import type { AdminCommand } from '@engram/cluster';
 import { EngramError, parseNodeId, parseSpaceId, type NodeId, type SpaceId } from '@engram/kernel';
 import type { ClusterMap, ClusterPolicies } from '@engram/placement';
 import { Type } from 'typebox';
+import { httpOf } from '../../health/advertised-addresses.js';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
 import { allowNoBody, routesOf } from '../route-helpers.js';
@@ -64,7 +65,7 @@ function mapOf({ placement, membership }: RouteContext): ClusterMap {
       hint: 'Ask a node of a cluster.',
     });
   throw new EngramError('not_ready', 'this node does not know the map of the cluster yet', {
-    hint: 'GET /api/v1/cluster/health says what it waits for.',
+    hint: 'GET /api/v1/cluster/health says what it waits for. A new cluster is formed with POST /api/v1/cluster/initialize, on one node.',
   });
 }
 
@@ -189,11 +190,16 @@ function notHere({ membership, engine }: RouteContext, node: NodeId, scheme: str
   const known = membership.node(node);
   if (known === undefined)
     return new EngramError('node_not_found', `this node does not know the node ${node}`, { details: { node } });
-  const { http } = known.services ?? {};
+  const http = httpOf(known, membership.nodes());
   return new EngramError(
     'invalid_argument',
     `this is ${engine.nodeId}, and only ${node} itself can be told to stop ${node}`,
-    { hint: http === undefined ? 'Ask that node.' : `POST ${scheme}://${http}/api/v1/shutdown.` },
+    {
+      hint:
+        http === undefined
+          ? 'POST /api/v1/shutdown on the machine of that node.'
+          : `POST ${scheme}://${http}/api/v1/shutdown.`,
+    },
   );
 }
 

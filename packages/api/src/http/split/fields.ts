@@ -14,6 +14,7 @@ export function splitFields(context: RouteContext): Static<typeof schemas.Partit
     mayBeProvisional: provisionalPartitions(context),
   });
   const listed = exceptions.slice(0, listedMax);
+  const absent = new Set([...unheard, ...membership.removed()]);
   return {
     node: engine.nodeId,
     partitioned: isPartitioned,
@@ -21,6 +22,10 @@ export function splitFields(context: RouteContext): Static<typeof schemas.Partit
     ...coordinatorFields(placement),
     mode,
     minority_mode: isInMinorityMode,
+    members: membership
+      .nodes()
+      .filter(({ id, state, self }) => self || ((state === 'alive' || state === 'suspect') && !absent.has(id)))
+      .map(({ id }) => id),
     unheard_nodes: [...unheard],
     provisional_writes: engine.status().provisional,
     partitions: listed.map(({ partition, primary, mode: its, obstacle }) => ({

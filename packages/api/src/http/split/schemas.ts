@@ -25,6 +25,7 @@ export const PartitionSplit = Type.Object(
       description:
         'Whether an operator has turned minority mode on. The node then takes no writes itself, but forwards them.',
     }),
+    members: Type.Array(Node, { description: 'The running nodes on this side, including the one that answers.' }),
     unheard_nodes: Type.Array(Node, { description: 'Unreachable nodes.' }),
     provisional_writes: Type.Integer({
       description: 'Writes that this node accepted without their primary, and has yet to hand over.',

@@ -59,7 +59,12 @@ export async function bench(cli: Cli, client: ApiClient, options: BenchOptions):
   const { rate, duration, recalls, connections, space } = options;
   if (rate < 1 || connections < 1)
     throw new UsageError('the rate and the connections must be at least 1', 'Write --rate 100.');
-  const addresses = options.everyNode === true ? await addressesOf(client) : [];
+  const { addresses = [], hidden = [] } = options.everyNode === true ? await otherNodes(client) : {};
+  for (const id of hidden)
+    print(
+      cli.stderr,
+      `warning: ${id} serves HTTP only on its own machine (server.http_bind), so it gets only forwarded requests`,
+    );
   const asked = client.with({ connections });
   const nodes = [asked, ...addresses.map((address) => asked.at(address))] as const;
   const total = Math.max(1, Math.floor((rate * duration) / 1_000));
@@ -160,7 +165,9 @@ interface AnswerSummary {
 
 /** Processor time of all nodes since they started. Undefined if a node does not say it, such as to a key without `monitor`. */
 async function processorSeconds(client: ApiClient): Promise<number | undefined> {
-  const others = (await addressesOf(client)).map((address) => client.at(address));
+  const { addresses, hidden } = await otherNodes(client);
+  if (hidden.length > 0) return undefined;
+  const others = addresses.map((address) => client.at(address));
   try {
     const metrics = await Promise.all([client, ...others].map((node) => node.metrics()));
     return metrics.reduce((sum, text) => sum + Number(/^process_cpu_seconds_total (\S+)$/m.exec(text)?.[1]), 0);
@@ -222,10 +229,13 @@ function render({
   ].join('\n');
 }
 
-/** The other nodes that are alive. */
-async function addressesOf(client: ApiClient): Promise<readonly string[]> {
-  const { members } = await client.members();
-  return members.flatMap(({ self, state, http }) => (self || state !== 'alive' || http === undefined ? [] : [http]));
+/** The other nodes that are alive: the addresses of those that can be called, and the ids of the rest. */
+async function otherNodes(client: ApiClient): Promise<Record<'addresses' | 'hidden', readonly string[]>> {
+  const others = (await client.members()).members.filter(({ self, state }) => !self && state === 'alive');
+  return {
+    addresses: others.flatMap(({ http }) => http ?? []),
+    hidden: others.filter(({ http }) => http === undefined).map(({ id }) => id),
+  };
 }
 
 /** Forgets memories and takes their ids off the list. Stops when the node refuses. */

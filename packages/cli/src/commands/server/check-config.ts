@@ -1,8 +1,8 @@
 import {
   ConfigError,
-  loadConfig,
+  describeWarning,
+  loadOnThisMachine,
   printableConfig,
-  type Config,
   type Flags,
   type LoadedConfig,
 } from '../../config/index.js';
@@ -18,39 +18,22 @@ export interface CheckOptions extends Flags {
 export async function checkConfig(cli: Cli, { config: file, json, ...flags }: CheckOptions): Promise<number> {
   let loaded: LoadedConfig;
   try {
-    loaded = loadConfig({ file, env: cli.env, flags });
-    await checkCertificates(loaded.config);
+    loaded = await loadOnThisMachine({ file, env: cli.env, flags });
   } catch (error) {
     if (json !== true || !(error instanceof ConfigError)) throw error;
-    print(cli.stdout, jsonText({ ok: false, problems: error.problems }));
+    print(
+      cli.stdout,
+      jsonText({ ok: false, problems: error.problems, ...(error.warnings.length > 0 && { warnings: error.warnings }) }),
+    );
     return exitCodes.failed;
   }
   print(cli.stdout, json === true ? jsonText(asJson(loaded)) : asTable(loaded));
   return exitCodes.ok;
 }
 
-/** @throws ConfigError if a start would be refused because of a certificate */
-async function checkCertificates(config: Config): Promise<void> {
-  const { server, cluster } = config;
-  if (server.tls.cert_file === undefined && cluster.tls.ca_file === undefined) return;
-  const { NodeCertificates } = await import('@engram/api/tls');
-  const log = { info: () => undefined, warn: () => undefined };
-  for (const [key, checked] of [
-    ['server.tls', { ...config, cluster: { ...cluster, enabled: false } }],
-    ['cluster.tls', config],
-  ] as const)
-    try {
-      new NodeCertificates(checked, log).close();
-    } catch (error) {
-      throw new ConfigError([{ key, reason: (error as Error).message }]);
-    }
-}
-
 function asTable(loaded: LoadedConfig): string {
   const rows = printableConfig(loaded).map(({ path, written, source }) => [path, written, source]);
-  const warnings = loaded.warnings.map(
-    ({ message, source }) => `warning: ${message}${source === undefined ? '' : `  (${source})`}`,
-  );
+  const warnings = loaded.warnings.map(describeWarning);
   const verdict =
     warnings.length === 0
       ? 'The configuration is valid.'

@@ -91,8 +91,14 @@ export async function diagnostics(cli: Cli, client: ApiClient, options: Diagnost
   return silent.length === 0 ? exitCodes.ok : exitCodes.partial;
 }
 
-async function reportOf(client: ApiClient, { id, self, http }: Wire<'ClusterNode'>): Promise<NodeReport> {
-  if (!self && http === undefined) return { error: { code: 'unavailable', message: `no address of ${id} is known` } };
+async function reportOf(client: ApiClient, { id, self, http, grpc }: Wire<'ClusterNode'>): Promise<NodeReport> {
+  if (!self && http === undefined) {
+    const message =
+      grpc === undefined
+        ? `no address of ${id} is known`
+        : 'it serves HTTP only on its own machine (server.http_bind), so run this command there too';
+    return { error: { code: 'unavailable', message } };
+  }
   const node = self ? client : client.at(http!);
   try {
     const metrics = await answerOf(async () => (await node.metrics()).split('\n').filter((line) => /^[^#]/.test(line)));

@@ -35,8 +35,8 @@ export function startCommand(program: Command, cli: Cli, exit: (code: number) =>
     )
     .action(async (options: StartOptions) => {
       const { config, stopWhenIdle, ...flags } = options;
-      const { loadConfig } = await import('../../config/index.js');
-      const loaded = loadConfig({ file: config, env: cli.env, flags });
+      const { loadOnThisMachine } = await import('../../config/index.js');
+      const loaded = await loadOnThisMachine({ file: config, env: cli.env, flags });
       const { createLog } = await import('./log.js');
       const log = await createLog(loaded.config.log, {
         onTerminal: cli.stderr.isTTY === true,

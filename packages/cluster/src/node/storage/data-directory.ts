@@ -202,16 +202,26 @@ async function loadOrCreateIdentity(
     throw new EngramError('invalid_config', `The data directory ${root} cannot be opened: ${problem.reason}.`, {
       hint: problem.hint,
     });
-  if (configured !== undefined && configured !== nodeId) {
-    throw new EngramError(
-      'invalid_config',
-      `node.id is ${configured}, but the data directory ${root} belongs to node ${nodeId}.`,
-      {
-        hint: `Remove node.id (or --node-id) to continue as ${nodeId}, or choose another data directory for ${configured}.`,
-      },
-    );
-  }
+  if (configured !== undefined) requireSameNode(root, configured, nodeId);
   return nodeId;
+}
+
+/** Takes no lock, and creates nothing. @throws EngramError `invalid_config` if the directory belongs to another node */
+export async function checkNodeId(path: string, configured: NodeId): Promise<void> {
+  const root = resolve(path);
+  const text = await readText(identityFile(root));
+  if (text !== undefined) requireSameNode(root, configured, parseIdentity(identityFile(root), text).nodeId);
+}
+
+function requireSameNode(root: string, configured: NodeId, nodeId: NodeId): void {
+  if (configured === nodeId) return;
+  throw new EngramError(
+    'invalid_config',
+    `node.id is ${configured}, but the data directory ${root} belongs to node ${nodeId}.`,
+    {
+      hint: `Remove node.id (or --node-id) to continue as ${nodeId}, or choose another data directory for ${configured}.`,
+    },
+  );
 }
 
 async function holdsData(root: string): Promise<boolean> {
