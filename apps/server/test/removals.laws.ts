@@ -98,10 +98,12 @@ async function newWorld(seed: number) {
 
   /** By id, whether a memory still counts for an agent. */
   async function state(): Promise<Map<string, boolean>> {
-    const memories = new Map((await lab.list(space)).map(({ id, superseded }) => [id, superseded !== true]));
-    // A list marks the replaced copies on its page, so the latest memories share one.
-    for (const { id, superseded } of (await tools.call('list_memories', { order: 'newest', limit: 50 })).memories)
-      if (superseded) memories.set(id, false);
+    const all = await lab.list(space);
+    const memories = new Map(all.map(({ id, superseded }) => [id, superseded !== true]));
+    const corrected = new Set(all.flatMap(({ content, superseded }) => (superseded ? content : [])));
+    for (const { id, content, superseded } of all)
+      if (!superseded && corrected.has(content))
+        memories.set(id, (await tools.call('list_memories', { id })).memories[0].superseded !== true);
     return memories;
   }
   return { random, space, at, client, tools, engram, find, chat, captured, newTarget, importing, state };
