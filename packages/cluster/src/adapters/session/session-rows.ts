@@ -32,6 +32,8 @@ type Check = (present: Row | undefined) => void;
 
 /** An expiry that would move by less than this share of the ttl stays, so that most requests write nothing. */
 const renewalShare = 0.01;
+/** While this share of the ttl is left, no response waits for a renewal. If one fails, the next request makes another. */
+const ampleShare = 0.5;
 
 /** Decides what a request writes of its session. Each change enters the order of its key at once, before anything is awaited. */
 export class SessionRows {
@@ -99,15 +101,18 @@ export class SessionRows {
     });
   }
 
-  /** Does what `touch` would, if that is nothing: most requests leave their cookie alone, and find its expiry recent. */
+  /** Does what `touch` would, if that needs no wait: most requests leave their cookie alone, and find much time left. */
   touchAtOnce(id: string, session: SessionData): boolean {
     const known = this.#knownOf(id, session);
     const present = (session.cookie as { toJSON?(): Attributes } | undefined)?.toJSON?.();
     if (!known?.read || !known.attributes || !present) return false;
     const { entry, atMs } = known.read;
     const leftMs = (entry.ttlMs ?? 0) - (this.#host.now() - atMs);
-    if (!isNear(this.#ttlOf(session), leftMs) || !haveSameAttributes(present, known.attributes)) return false;
+    const ttlMs = this.#ttlOf(session);
+    const isDue = !isNear(ttlMs, leftMs);
+    if ((isDue && !isAmple(leftMs, ttlMs)) || !haveSameAttributes(present, known.attributes)) return false;
     known.read = undefined;
+    if (isDue) this.#extend(id, entry, cookieOf(session), ttlMs).catch(() => undefined);
     return true;
   }
 
@@ -124,9 +129,16 @@ export class SessionRows {
     // A cookie that differs from the loaded one is the work of another request, and stays.
     const isAlike = entry.value.cookie === loaded || areAlike(cookie, entry.value.cookie);
     const isDue = isAlike ? !isNear(ttlMs, entry.ttlMs ?? ttlMs) : loaded === undefined;
-    // Any write that comes between has renewed the session too.
-    if (isDue)
-      await this.#store.set(id, { ...entry.value, cookie }, { ...this.#options, ttlMs, ifVersion: entry.version });
+    if (!isDue) return;
+    const extending = this.#extend(id, entry, cookie, ttlMs);
+    // Without `known`, the application itself has asked for it.
+    if (known && isAlike && isAmple(entry.ttlMs ?? 0, ttlMs)) extending.catch(() => undefined);
+    else await extending;
+  }
+
+  /** However late, it changes only the version that was read. A write that comes between has renewed the session, or destroyed it. */
+  async #extend(id: string, { value, version }: StoreEntry<Row>, cookie: string, ttlMs: number): Promise<void> {
+    await this.#store.set(id, { ...value, cookie }, { ...this.#options, ttlMs, ifVersion: version });
   }
 
   async #update(
@@ -174,6 +186,7 @@ const rowOf = (session: SessionData): Row => ({
   data: JSON.stringify({ ...session, cookie: undefined }),
 });
 const isNear = (ms: number, otherMs: number): boolean => Math.abs(ms - otherMs) < ms * renewalShare;
+const isAmple = (leftMs: number, ttlMs: number): boolean => leftMs >= ttlMs * ampleShare && leftMs < ttlMs;
 
 const areAlike = (cookie: string, other: string): boolean =>
   cookie === other || haveSameAttributes(JSON.parse(cookie), JSON.parse(other));

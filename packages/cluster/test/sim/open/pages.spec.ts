@@ -154,3 +154,29 @@ test('an update that waits for other calls of its key runs in the context of its
   const updates = ['a', 'b', 'c'].map((name) => tenant.run(name, () => store.update('k', () => tenant.getStore())));
   expect(await world.settle(Promise.all(updates))).toEqual(['a', 'b', 'c']);
 });
+
+test.each([
+  ['extends a session', [], 'ann'],
+  ['revives no destroyed session', ['destroy'], undefined],
+  ['undoes no later login', ['destroy', 'set'], 'bob'],
+])('a renewal that arrives after its response %s', async (_, meanwhile, user) => {
+  const { world, nodes, cluster } = await started();
+  const [here, there] = [sessionStore(cluster), sessionStore(nodes[0].cluster)];
+  const cookie = { originalMaxAge: 10_000 };
+  await world.settle(here.set('id', { cookie, user: 'ann' }));
+  await world.run(4_000);
+  const session = await world.settle(here.get('id'));
+  const send = Router.prototype.send;
+  let arrive;
+  spy(Router.prototype, 'send').mockImplementationOnce(function (...args) {
+    return new Promise((resolve) => (arrive = resolve)).then(() => send.apply(this, args));
+  });
+
+  await world.settle(here.touch('id', session));
+  if (meanwhile.includes('destroy')) await world.settle(there.destroy('id'));
+  if (meanwhile.includes('set')) await world.settle(there.set('id', { cookie, user: 'bob' }));
+  arrive();
+  await world.run(8_000);
+
+  expect((await world.settle(there.get('id')))?.user).toBe(user);
+});
