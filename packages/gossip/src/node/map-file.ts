@@ -12,7 +12,7 @@ type Unsaved = RecordId & { readonly deltas: string[] | undefined };
 type MapHost = HostParts & { readonly mapDisk?: MapDisk };
 
 /** The file is rewritten when it has grown to twice its size, and by this much. */
-const growthBytesMin = 1024 * 1024;
+const growthBytesMin = 256 * 1024;
 /** While more than this waits for a slow disk, further changes are saved as whole records. */
 const deltasLengthMax = 16 * 1024 * 1024;
 /** Characters that one turn encodes. */
