@@ -7,7 +7,10 @@ export const programs: ReadonlyMap<string, { readonly file: string; readonly mea
     converges: { file: 'converges.ts', measures: 'a default run of converges on Yjs, beside the timeout of a test' },
     deltas: { file: 'gossip/deltas.ts', measures: 'one change of a large shared value, beside Yjs' },
     gossip: { file: 'gossip/main.ts', measures: 'the time until ten shared maps have a change' },
-    growth: { file: 'growth/main.ts', measures: 'each operation with ten times the data, and two days later' },
+    growth: {
+      file: 'growth/main.ts',
+      measures: 'each operation with ten times the data, and two days later; starts after a kill',
+    },
     import: { file: 'import.ts', measures: 'the CPU time and RAM of importing @engram/cluster and starting a node' },
     keys: { file: 'keys/main.ts', measures: 'what encryption by keys costs of the write rate' },
     kills: { file: 'kills.ts', measures: 'the time until two servers know that the third was killed' },

@@ -3,13 +3,26 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { startClusterNode } from '@engram/cluster';
 import { freePorts } from '../../e2e/harness/free-ports.js';
-import { eventually, inGroups, inOwnProcess, type Subject, type Workload } from './subject.js';
+import { libraryMember } from './library-member.js';
+import {
+  addressesOf,
+  inRounds,
+  restartKeys,
+  eventually,
+  inGroups,
+  inOwnProcess,
+  type Member,
+  type Site,
+  type Subject,
+  type Workload,
+} from './subject.js';
 
 export const libraryNode: Subject = {
   usualSize: 5_000,
   unit: 'keys',
   excuses: { RAM: { used: 10, because: 'the service holds its state in RAM' } },
   start: inOwnProcess(import.meta.url),
+  startMember: libraryMember(import.meta.url),
 };
 
 function sessions(): Parameters<typeof startClusterNode>[1] {
@@ -56,5 +69,19 @@ export async function workload(size: number, directory: string): Promise<Workloa
       'members and metrics': [2_000, () => [node.members(), node.metrics()]],
     },
     churn: () => inGroups(size / 16, () => eventually(() => append())),
+  };
+}
+
+export async function member({ at, ports, directory }: Site): Promise<Member> {
+  const addresses = addressesOf(ports);
+  const options = { id: `n${at}`, listen: addresses[at]!, dataDirectory: directory };
+  const node = await startClusterNode({ ...options, ...(ports.length > 1 && { join: addresses }) }, sessions());
+  const patient = { timeoutMs: 60_000 };
+  const rowOf = (key: number, round: number): Buffer => Buffer.from(`${key} ${String(round).padStart(97, '0')}`);
+  await node.ready();
+  return {
+    write: (rounds) => inRounds(rounds, (key, round) => node.append(`${key}`, rowOf(key, round), patient)),
+    check: (rounds) =>
+      inGroups(restartKeys, async (key) => assert(rowOf(key, rounds).equals(await node.read(`${key}`, patient)))),
   };
 }

@@ -3,13 +3,26 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { openLog } from '@engram/replication';
 import { freePorts } from '../../e2e/harness/free-ports.js';
-import { eventually, inGroups, inOwnProcess, type Subject, type Workload } from './subject.js';
+import { libraryMember } from './library-member.js';
+import {
+  addressesOf,
+  inRounds,
+  restartKeys,
+  eventually,
+  inGroups,
+  inOwnProcess,
+  type Member,
+  type Site,
+  type Subject,
+  type Workload,
+} from './subject.js';
 
 export const log: Subject = {
   usualSize: 10_000,
   unit: 'entries',
   excuses: {},
   start: inOwnProcess(import.meta.url),
+  startMember: libraryMember(import.meta.url),
 };
 
 export async function workload(size: number, directory: string): Promise<Workload> {
@@ -42,6 +55,23 @@ export async function workload(size: number, directory: string): Promise<Workloa
       await inGroups(size / 8, append);
       await primary.saveCursor('reader', last);
       for (const each of logs) await each.trim(last - size);
+    },
+  };
+}
+
+export async function member({ at, ports, directory }: Site): Promise<Member> {
+  const replicas = Object.fromEntries(addressesOf(ports).map((address, each) => [`r${each}`, address]));
+  const replica = await openLog({ directory, ...(ports.length > 1 && { id: `r${at}`, replicas }) });
+  const entryOf = (round: number): Buffer => Buffer.from(String(round).padStart(100, '0'));
+  // A trim is refused while a replica is away.
+  setInterval(() => replica.trim(Math.max(0, replica.status().committed - 1_000)).catch(() => undefined), 200);
+  return {
+    async write(rounds) {
+      await eventually(() => replica.append(entryOf(0), { ack: 'all' }));
+      await inRounds(rounds, (_, round) => replica.append(entryOf(round), { ack: 'all' }));
+    },
+    async check(rounds) {
+      for await (const { bytes } of replica.follow(rounds * restartKeys)) if (entryOf(rounds).equals(bytes)) return;
     },
   };
 }

@@ -7,7 +7,8 @@ import { parseArgs } from 'node:util';
 import { complaintAboutBuild } from '../build-check.js';
 import { libraryNode } from './library-node.js';
 import { log } from './log.js';
-import { renderGrowth, unexcused, type Cost } from './report.js';
+import { renderGrowth, renderRestart, restartHeading, startHasGrown, unexcused, type Cost } from './report.js';
+import { startAfter } from './restarts.js';
 import { server } from './server.js';
 import { sharedMap } from './shared-map.js';
 import { store } from './store.js';
@@ -21,6 +22,7 @@ Needs Linux, and a build for the server. Exits with 1 if a cost grows without an
 
 --scale 10   multiplies the sizes; at least 0.1
 --idle 60    the seconds for which idle processes are watched
+--restarts   measures only the starts after a kill, which follow a million writes times the scale
 --stale      allows a build that is older than the sources`;
 
 const { values, positionals } = parseArgs({
@@ -29,6 +31,7 @@ const { values, positionals } = parseArgs({
     help: { type: 'boolean', short: 'h', default: false },
     scale: { type: 'string', default: '1' },
     idle: { type: 'string', default: '60' },
+    restarts: { type: 'boolean', default: false },
     stale: { type: 'boolean', default: false },
   },
 });
@@ -144,37 +147,54 @@ async function measure(trials: readonly Trial[], age: string): Promise<void> {
 const home = mkdtempSync(join(tmpdir(), 'engram-bench-growth-'));
 process.on('exit', () => rmSync(home, { recursive: true, force: true, maxRetries: 5 }));
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(1));
-const trials: Trial[] = names.map((name) => ({
-  name,
-  size: 100 * Math.round((subjects[name]!.usualSize * scale) / 100),
-  pair: [],
-  rows: new Map(),
-}));
-try {
-  for (const { name, size, pair } of trials) {
-    progress(`filling: ${name}`);
-    for (const times of multiples) pair.push(await subjects[name]!.start(times * size, mkdtempSync(join(home, name))));
-  }
-  await Promise.all(trials.flatMap(({ pair }) => pair.map(untilQuiet)));
-  await measure(trials, 'fresh');
-  for (const day of [1, 2]) {
-    progress(`day ${day} passes`);
-    await Promise.all(
-      trials.map(async (trial) =>
-        note(
-          trial,
-          "a day's churn, for the usual size",
-          await Promise.all(trial.pair.map((running, at) => dayCost(running, multiples[at]!))),
+if (!values.restarts) await measureOperations();
+await measureRestarts();
+
+async function measureOperations(): Promise<void> {
+  const trials: Trial[] = names.map((name) => ({
+    name,
+    size: 100 * Math.round((subjects[name]!.usualSize * scale) / 100),
+    pair: [],
+    rows: new Map(),
+  }));
+  try {
+    for (const { name, size, pair } of trials) {
+      progress(`filling: ${name}`);
+      for (const times of multiples)
+        pair.push(await subjects[name]!.start(times * size, mkdtempSync(join(home, name))));
+    }
+    await Promise.all(trials.flatMap(({ pair }) => pair.map(untilQuiet)));
+    await measure(trials, 'fresh');
+    for (const day of [1, 2]) {
+      progress(`day ${day} passes`);
+      await Promise.all(
+        trials.map(async (trial) =>
+          note(
+            trial,
+            "a day's churn, for the usual size",
+            await Promise.all(trial.pair.map((running, at) => dayCost(running, multiples[at]!))),
+          ),
         ),
-      ),
-    );
+      );
+    }
+    await measure(trials, 'old');
+    for (const { name, size, rows } of trials) {
+      const subject = subjects[name]!;
+      console.log(renderGrowth(name, subject, size, rows));
+      if ([...rows].some(([row, costs]) => unexcused(costs, subject.excuses[row]).length > 0)) process.exitCode = 1;
+    }
+  } finally {
+    await Promise.all(trials.flatMap(({ pair }) => pair.map((running) => running.process.kill())));
   }
-  await measure(trials, 'old');
-  for (const { name, size, rows } of trials) {
-    const subject = subjects[name]!;
-    console.log(renderGrowth(name, subject, size, rows));
-    if ([...rows].some(([row, costs]) => unexcused(costs, subject.excuses[row]).length > 0)) process.exitCode = 1;
-  }
-} finally {
-  await Promise.all(trials.flatMap(({ pair }) => pair.map((running) => running.process.kill())));
+}
+
+async function measureRestarts(): Promise<void> {
+  console.log(restartHeading);
+  for (const name of names)
+    for (const nodes of [1, 3]) {
+      const young = await startAfter(subjects[name]!, nodes, 1, home);
+      const aged = await startAfter(subjects[name]!, nodes, 1e6 * scale, home);
+      console.log(renderRestart(`${name}, ${nodes === 1 ? 'one node' : 'three nodes'}`, young, aged));
+      if (startHasGrown(young, aged)) process.exitCode = 1;
+    }
 }

@@ -28,6 +28,11 @@ export class MeasuredProcess {
     return Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${this.#child.pid}/io`, 'utf8'))![1]);
   }
 
+  /** The most resident memory so far. */
+  get peakBytes(): number {
+    return 1_024 * Number(/^VmHWM:\s+(\d+)/m.exec(readFileSync(`/proc/${this.#child.pid}/status`, 'utf8'))![1]);
+  }
+
   /** One command at a time. */
   ask<Answer>(command: string, argument?: unknown): Promise<Answer> {
     this.#child.send([command, argument]);

@@ -60,3 +60,23 @@ function ratiosOf([usual, large, usualOld, largeOld]: readonly number[]): number
 }
 
 const shown = (ratio: number): string => ratio.toFixed(1);
+
+/** What the costliest node has used until it served. */
+export interface Start {
+  readonly cpuMs: number;
+  readonly peakBytes: number;
+}
+
+const ramRatioMax = 1.5;
+
+export const restartHeading =
+  '| a start after a kill | CPU | aged ÷ young | peak RAM | aged ÷ young | |\n|---|--:|--:|--:|--:|---|';
+
+export const startHasGrown = (young: Start, aged: Start): boolean =>
+  aged.cpuMs > ratioMax * young.cpuMs || aged.peakBytes > ramRatioMax * young.peakBytes;
+
+export function renderRestart(name: string, young: Start, aged: Start): string {
+  const cpu = `${Math.round(young.cpuMs)} ms | ${shown(aged.cpuMs / young.cpuMs)}`;
+  const ram = `${Math.round(young.peakBytes / 1e6)} MB | ${shown(aged.peakBytes / young.peakBytes)}`;
+  return `| ${name} | ${cpu} | ${ram} | ${startHasGrown(young, aged) ? '**unexcused**' : ''} |`;
+}

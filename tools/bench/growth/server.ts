@@ -6,11 +6,23 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { mix32 } from '@engram/kernel';
+import { clusterArguments, clusterEnvironment } from '../../e2e/harness/cluster-processes.js';
 import { freePorts } from '../../e2e/harness/free-ports.js';
 import { createCorpus } from '../corpus.js';
 import { MeasuredProcess } from './measured-process.js';
-import { driven, eventually, linear, type Subject, type Workload } from './subject.js';
+import {
+  addressesOf,
+  driven,
+  eventually,
+  heapCap,
+  linear,
+  restartKeys,
+  type Member,
+  type Subject,
+  type Workload,
+} from './subject.js';
 
+const program = join(import.meta.dirname, '../../../apps/server/bin/engram.js');
 const ranksMatches = 'it ranks the matches, and there are ten times as many';
 
 export const server: Subject = {
@@ -32,7 +44,6 @@ export const server: Subject = {
   },
   async start(size, directory) {
     const [http, grpc] = (await freePorts(2)).map(String);
-    const program = join(import.meta.dirname, '../../../apps/server/bin/engram.js');
     const child = new MeasuredProcess(
       [program, 'start', '--data-dir', join(directory, 'data'), '--http-port', http!, '--grpc-port', grpc!],
       { HOME: directory, ENGRAM_BACKUP_DIRECTORY: join(directory, 'backups'), ENGRAM_LOG_LEVEL: 'error' },
@@ -40,10 +51,23 @@ export const server: Subject = {
     const beforeIdle = (): Promise<unknown> => child.ask('moveClocks', 3_600_000);
     return { process: child, beforeIdle, ...driven(await workload(size, `http://127.0.0.1:${http}/api/v1/`)) };
   },
+  async startMember({ at, ports, directory }) {
+    const [[http], swimPort, isAlone] = [await freePorts(1), ports[at]!, ports.length === 1];
+    const flags = ['--data-dir', directory, '--http-port', `${http}`, '--grpc-port', `${swimPort + 1}`];
+    const child = new MeasuredProcess(
+      [heapCap, program, 'start', ...flags, ...(isAlone ? [] : clusterArguments({ name: `n${at}`, swimPort }))],
+      {
+        HOME: join(directory, '..'),
+        ENGRAM_LOG_LEVEL: 'error',
+        ...(!isAlone && { ...clusterEnvironment, ENGRAM_CLUSTER_DISCOVERY_STATIC_SEEDS: addressesOf(ports).join() }),
+      },
+    );
+    return { process: child, ...member(`http://127.0.0.1:${http}/api/v1/`) };
+  },
 };
 
-async function workload(size: number, base: string): Promise<Workload> {
-  async function call<Answer>(method: string, path: string, body?: unknown, key?: string): Promise<Answer> {
+function callerOf(base: string) {
+  return async function call<Answer>(method: string, path: string, body?: unknown, key?: string): Promise<Answer> {
     const headers = {
       ...(body !== undefined && { 'content-type': 'application/json' }),
       ...(key && { 'idempotency-key': key }),
@@ -56,7 +80,31 @@ async function workload(size: number, base: string): Promise<Workload> {
     const text = await response.text();
     assert(response.ok && response.status !== 207, `${method} ${path}: ${text.slice(0, 500)}`);
     return response.headers.get('content-type')?.includes('json') ? JSON.parse(text) : (text as Answer);
-  }
+  };
+}
+
+/** Memories are never overwritten, so they go into a space that is then deleted. */
+function member(base: string): Member {
+  const call = callerOf(base);
+  const drafts = Array.from({ length: 1_000 }, (_, at) => ({ content: `Passing note ${at}` }));
+  return {
+    async write(rounds) {
+      await eventually(() => call('GET', '/readyz'));
+      for (let left = rounds * restartKeys; left > 0; left -= drafts.length) {
+        await eventually(() => call('POST', 'memory/batch?space=passing', drafts.slice(0, left)));
+        await call('DELETE', 'spaces/passing');
+      }
+      await call('POST', 'memory', { id: `round-${rounds}`, content: 'The last round' });
+    },
+    async check(rounds) {
+      await eventually(() => call('GET', '/readyz'));
+      await eventually(() => call('GET', `memory/round-${rounds}`));
+    },
+  };
+}
+
+async function workload(size: number, base: string): Promise<Workload> {
+  const call = callerOf(base);
   const get = <Answer>(path: string): Promise<Answer> => call('GET', path);
   const corpus = createCorpus(size, 'growth');
   let serial = 0;

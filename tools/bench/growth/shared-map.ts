@@ -3,7 +3,18 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { openSharedMap } from '@engram/gossip';
-import { eventually, inOwnProcess, linear, type Subject, type Workload } from './subject.js';
+import { libraryMember } from './library-member.js';
+import {
+  addressesOf,
+  restartKeys,
+  eventually,
+  inOwnProcess,
+  linear,
+  type Member,
+  type Site,
+  type Subject,
+  type Workload,
+} from './subject.js';
 
 export const sharedMap: Subject = {
   usualSize: 5_000,
@@ -14,6 +25,7 @@ export const sharedMap: Subject = {
     'list the keys': { used: linear, because: 'it returns all of them' },
   },
   start: inOwnProcess(import.meta.url),
+  startMember: libraryMember(import.meta.url),
 };
 
 /** With the back-off, the comparisons in a minute would depend on the time since the last write, which differs between the sizes. */
@@ -56,5 +68,21 @@ export async function workload(size: number, directory: string): Promise<Workloa
     },
     // A file is rewritten when it has doubled. A day with fewer writes than that takes would pay for the rewrite of several days.
     churn: () => inBursts(size / 2, (done) => (done % 8 === 0 ? replace() : map.set(someKey(), serial))),
+  };
+}
+
+export async function member({ at, ports, directory }: Site): Promise<Member> {
+  const addresses = addressesOf(ports);
+  const map = await openSharedMap<number>(Math.max, { directory, listen: addresses[at]! });
+  const keys = Array.from({ length: restartKeys }, (_, key) => `${key}`);
+  map.setPeers(addresses);
+  return {
+    async write(rounds) {
+      for (let round = 1; round <= rounds; round++) {
+        for (const key of keys) map.set(key, round);
+        await map.saved();
+      }
+    },
+    check: (rounds) => eventually(() => assert(keys.every((key) => map.get(key) === rounds))),
   };
 }

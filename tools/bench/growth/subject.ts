@@ -10,6 +10,30 @@ export interface Subject {
   readonly excuses: Readonly<Record<string, Excuse>>;
   /** Resolves when it holds that much. */
   start(size: number, directory: string): Promise<Running>;
+  /** Starts one node in a process of its own, under `heapCap`. */
+  startMember(site: Site): Promise<Member & { readonly process: MeasuredProcess }>;
+}
+
+export interface Site {
+  readonly at: number;
+  /** One for each node. The port after each is free too. */
+  readonly ports: readonly number[];
+  readonly directory: string;
+}
+
+export interface Member {
+  /** Each round makes `restartKeys` writes, which replace those before. */
+  write(rounds: number): Promise<unknown>;
+  /** Resolves once the node serves. Rejects unless it has the last round. */
+  check(rounds: number): Promise<unknown>;
+}
+
+export const restartKeys = 64;
+export const heapCap = '--max-old-space-size=128';
+export const addressesOf = (ports: readonly number[]): string[] => ports.map((port) => `127.0.0.1:${port}`);
+
+export async function inRounds(rounds: number, write: (key: number, round: number) => unknown): Promise<void> {
+  for (let round = 1; round <= rounds; round++) await inGroups(restartKeys, (key) => write(key, round));
 }
 
 /** The highest ratio that ten times the data may cause in each column. Nothing excuses growth with age. */
