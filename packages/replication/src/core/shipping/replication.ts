@@ -62,6 +62,8 @@ export interface ReplicationStart {
   readonly nextLsn: Lsn;
   /** Takes the place of `records`, and has the entries before `entries`, which thus need not be in memory together. @internal */
   readonly replay?: LogReplay;
+  /** @deprecated Use `replay`. @internal */
+  readonly replayed?: PartitionReplica;
 }
 
 /** The start state of a node with an empty disk. */
@@ -187,6 +189,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     for (const copy of this.#shared.replicas.values())
       if (copy.hasStore && copy.isEmpty && copy.offeredAway.length === 0)
         copy.waiting.push({ kind: 'remove', stream: undefined, record: 0 });
+    if (start.replayed) this.#shared.replicas.set(start.replayed.partition, start.replayed);
   }
 
   handle(event: ReplicationEvent | Wake, now: Instant): readonly ReplicationEffect[] {
