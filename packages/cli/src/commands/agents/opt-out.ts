@@ -43,7 +43,7 @@ export async function setOptedOut(cli: Cli, options: Options, isOut: boolean): P
     if (!isOut && outer !== undefined)
       throw new UsageError(
         `${project.name} is part of ${JSON.stringify(outer.metadata?.[originKeys.projectName])}, which has opted out`,
-        'Nothing was changed. Run this there.',
+        `Nothing was changed. Run this there, or if that is gone, forget ${outer.id} in space ${outer.memory_space}.`,
       );
     const used = [...stored.marks].flatMap(([space, present]) =>
       marks.some((mark) => present.has(mark)) ? space : [],
