@@ -2,12 +2,12 @@
 import type { MemoryId, NodeId, SpaceId } from '@engram/kernel';
 import type { Conflict, Memory, SpacePolicy, SpaceSummary, MemoryDraft } from '@engram/memory';
 import type { AgedPattern } from '../../core/patterns/consolidation-record.js';
-import type { ForgetResult } from '../engine/engine-types.js';
 import type {
   BatchResult,
   ConflictList,
   ConflictsRequest,
   Durability,
+  ForgetResult,
   ListRequest,
   RecallAnswer,
   RecallRequest,

@@ -10,12 +10,12 @@ import {
 } from '@engram/memory';
 import { isKeyed, isSlot } from '@engram/memory/internal/node';
 import type { AgedPattern } from '../../core/patterns/consolidation-record.js';
-import type { ForgetResult } from '../engine/engine-types.js';
 import type {
   BatchResult,
   ConflictList,
   ConflictsRequest,
   Durability,
+  ForgetResult,
   ListRequest,
   RecallAnswer,
   RecallRequest,
