@@ -23,8 +23,9 @@ for (const seed of [1, 2, 3]) {
     {
       create: (_actor, clientID) => Object.assign(new Y.Doc(), { clientID }),
       read: (doc) => doc.getText().toString(),
-      operations: (text) => fc.record({ at: fc.nat(text.length), typed: fc.constantFrom('a', 'b', '') }),
-      apply: (doc, { at, typed }) => (typed ? doc.getText().insert(at, typed) : doc.getText().delete(at, 1)),
+      operations: (text) => fc.record({ at: fc.nat(text.length), key: fc.constantFrom('a', 'b', 'Backspace') }),
+      apply: (doc, { at, key }) =>
+        key === 'Backspace' ? at > 0 && doc.getText().delete(at - 1, 1) : doc.getText().insert(at, key),
       send: (doc) => Y.encodeStateAsUpdate(doc),
       receive: (doc, update) => Y.applyUpdate(doc, update),
     },

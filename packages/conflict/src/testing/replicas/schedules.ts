@@ -32,7 +32,8 @@ export function drawSteps(type: AnyReplicas, stepsMax: number, newRandom: () => 
   function online(): void {
     const [applyPercent, latePercent] = [random.nextInt(35, 65), random.nextInt(0, 50)];
     for (let count = 0; count < length; count++) {
-      const replica = oneOf(indexes);
+      // If the same replica goes on, changes build on each other and are passed along.
+      const replica = count > 0 && chance(50) ? steps.at(-1)!.replica : oneOf(indexes);
       if (count === 0 || chance(applyPercent)) apply(replica);
       else if (type.save && chance(20)) steps.push({ kind: 'restart', replica });
       else if (type.send && (deliveries.length === 0 || chance(type.sendChange ? 25 : 75)))
@@ -58,7 +59,20 @@ export function drawSteps(type: AnyReplicas, stepsMax: number, newRandom: () => 
     steps.push(...queued);
   }
 
+  /** Messages travel in a ring, so that the changes of two replicas arrive together and at second hand. */
+  function relay(): void {
+    const direction = oneOf([1, 2]);
+    let holder: number = oneOf(indexes);
+    const passOn = (): void => send(holder, (holder = (holder + direction) % 3), false);
+    for (let count = 0; count < length; count++)
+      if (chance(15)) passOn();
+      else apply(chance(60) ? holder : oneOf(indexes));
+    // After four hops, every replica has every change.
+    for (let hop = 0; hop < 4; hop++) passOn();
+  }
+
   if (type.send && chance(40)) offline();
+  else if (type.send && chance(50)) relay();
   else online();
   return steps;
 }
