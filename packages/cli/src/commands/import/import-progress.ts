@@ -14,6 +14,8 @@ export interface ImportProgress {
 }
 
 const tickMs = 1_000;
+/** Even a model is soon done with these. */
+const fewLines = 16;
 
 export function showProgress(cli: Cli, node: ApiClient, input: Input, report: Report, sender: Sender): ImportProgress {
   // These are read at once, so their bytes say nothing about what is left.
@@ -27,13 +29,14 @@ export function showProgress(cli: Cli, node: ApiClient, input: Input, report: Re
     const bytes = bytesDone + Math.floor((input.bytesRead() - bytesDone) * Math.min(1, share));
     if (!isStopped) progress.update(bytes, report.counts([...results.values()]));
   };
+  let hasAsked = false;
   const beginEarly = async (): Promise<void> => {
+    hasAsked = true;
     const status = await node.status().catch(() => undefined);
     if (status?.models?.some(({ role }) => role === 'embedder')) progress.printNext();
     show();
   };
-  let ticks = 0;
-  const timer = setInterval(() => (ticks++ === 0 ? void beginEarly() : show()), tickMs).unref();
+  const timer = setInterval(() => (!hasAsked && report.lines > fewLines ? void beginEarly() : show()), tickMs).unref();
   return {
     step() {
       bytesDone = input.bytesRead();
