@@ -2,7 +2,7 @@
 import type { Memory } from '@engram/client';
 import { useState } from 'preact/hooks';
 import { earlierVersionsOf } from '../src/corrections.js';
-import { listInOrder } from '../src/mcp/ordered-list.js';
+import { listAround } from '../src/mcp/ordered-list.js';
 import { filePrefixIn } from '../src/origins.js';
 import { Problem } from './common.js';
 import { headingsOf } from './content.js';
@@ -27,7 +27,7 @@ export function Section({ memory: { id, space, metadata } }: { readonly memory: 
 function Notes({ space, around }: { readonly space: string; readonly around: string }) {
   const [limit, setLimit] = useState(firstNotes);
   const { answer, error } = useLoaded(
-    (signal) => listInOrder((range) => node.list({ space, signal, ...range }), { limit, around, after: undefined }),
+    (signal) => listAround((range) => node.list({ space, signal, ...range }), around, limit),
     [limit],
   );
   const notes = (answer?.memories ?? []).map((note) => ({ ...note, ...headingsOf(note) }));

@@ -14,6 +14,8 @@ interface Page {
   readonly partial?: boolean;
 }
 
+type OrderedPage = Page & { readonly superseded: readonly string[] };
+
 /** A page of a space by id, with any filters. */
 type List = (range: { readonly limit: number; readonly after?: string }) => Promise<Page>;
 
@@ -29,30 +31,11 @@ export interface Range {
 const fileNotesMax = 10_000;
 const notesBefore = 2;
 
-export async function listInOrder(
-  list: List,
-  { limit, after, around }: Range,
-): Promise<Page & { readonly superseded: readonly string[] }> {
-  const superseded: string[] = [];
-  let partial = false;
-  const read: List = async (range) => {
-    const page = await list(range);
-    superseded.push(...(page.superseded ?? []));
-    partial ||= page.partial === true;
-    return page;
-  };
-  const pageOf = (all: readonly Copy[], next?: string) => {
-    const memories = all.slice(0, limit);
-    return { memories, superseded, partial, next: all.length > limit ? memories.at(-1)!.id : next };
-  };
-  const known = after ?? around;
-  const prefix = known === undefined ? undefined : filePrefixIn(known);
+export async function listInOrder(list: List, { limit, after, around }: Range): Promise<OrderedPage> {
+  if (around !== undefined && after === undefined) return listAround(list, around, limit);
+  const { read, pageOf } = paging(list, limit);
+  const prefix = after === undefined ? undefined : filePrefixIn(after);
   const file = prefix === undefined ? undefined : await fileOf(read, prefix);
-  if (around !== undefined && after === undefined) {
-    const at = file?.findIndex(({ id }) => id === around) ?? -1;
-    if (at === -1) throw notInFile(around);
-    return pageOf(file!.slice(sectionStart(file!, at, limit)));
-  }
   // If a sync has removed the note of the cursor, its file begins again.
   const rest = file?.slice(file.findIndex(({ id }) => id === after) + 1) ?? [];
   if (rest.length > limit || (around !== undefined && file !== undefined)) return pageOf(rest);
@@ -66,6 +49,36 @@ export async function listInOrder(
   const before = runs.flat().filter(({ id }) => !id.startsWith(open));
   const last = whole ?? page.memories.filter(({ id }) => id.startsWith(open));
   return pageOf([...rest, ...before, ...last], whole === undefined ? page.next : endOf(open));
+}
+
+/** The page that begins with the section of a note. */
+export async function listAround(list: List, around: string, limit: number): Promise<OrderedPage> {
+  const { read, pageOf } = paging(list, limit);
+  const prefix = filePrefixIn(around);
+  const file = prefix === undefined ? undefined : await fileOf(read, prefix);
+  const at = file?.findIndex(({ id }) => id === around) ?? -1;
+  if (at === -1) throw notInFile(around);
+  return pageOf(file!.slice(sectionStart(file!, at, limit)));
+}
+
+/** A page has the marks of all the reads that it is made of. */
+function paging(
+  list: List,
+  limit: number,
+): { read: List; pageOf: (all: readonly Copy[], next?: string) => OrderedPage } {
+  const superseded: string[] = [];
+  let partial = false;
+  const read: List = async (range) => {
+    const page = await list(range);
+    superseded.push(...(page.superseded ?? []));
+    partial ||= page.partial === true;
+    return page;
+  };
+  const pageOf = (all: readonly Copy[], next?: string) => {
+    const memories = all.slice(0, limit);
+    return { memories, superseded, partial, next: all.length > limit ? memories.at(-1)!.id : next };
+  };
+  return { read, pageOf };
 }
 
 /** Undefined if it is too long. */
