@@ -21,12 +21,16 @@ afterEach(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-async function start(name: string, env: Record<string, string> = {}): Promise<RunningServer> {
+async function start(
+  name: string,
+  env: Record<string, string> = {},
+  log = pino({ level: 'silent' }),
+): Promise<RunningServer> {
   const loaded = resolveConfig({
     env: { ENGRAM_NODE_DATA_DIR: join(directory, name), ENGRAM_NODE_ID: name, ...env },
     flags: { httpPort: '0', grpcPort: '0' },
   });
-  const server = await startServer(loaded, pino({ level: 'silent' }));
+  const server = await startServer(loaded, log);
   running.push(server);
   return server;
 }
@@ -90,10 +94,26 @@ test('nodes of a cluster see each other, and one that stops is reported as left,
     address: second.swimAddress,
   });
 
+  expect(await json(second, '/api/v1/cluster/config')).toMatchObject({
+    node_id: 'second',
+    seed_nodes: [first.swimAddress],
+  });
+
   const events = await fetch(`http://${second.httpAddress}/api/v1/cluster/events`);
   await second.close('the test asked for it');
   expect(await events.text()).toContain('event: members');
   await expect.poll(() => peers(first)).toMatchObject({ alive: 0, dead: 0, left: 1 });
+});
+
+test('each start of a cluster node logs once that it has joined', async () => {
+  const messages: string[] = [];
+  const log = pino({}, { write: (line) => messages.push((JSON.parse(line) as { msg: string }).msg) });
+  for (const expected of ['formed a cluster and joined cluster', 'rejoined cluster']) {
+    const server = await start('first', { ...inCluster, ENGRAM_CLUSTER_BOOTSTRAP_EXPECT: '1' }, log);
+    await expect.poll(() => json(server, '/readyz')).toMatchObject({ ready: true });
+    await server.close('the test restarts it');
+    expect(messages.splice(0).filter((message) => message.includes('joined cluster'))).toEqual([expected]);
+  }
 });
 
 test('a start that fails because of SWIM leaves nothing behind', async () => {

@@ -82,7 +82,12 @@ describe('a node of a cluster', () => {
         dead_nodes: 2,
         format: { finalized: 1, possible: 1, held_back_by: [] },
       };
-      expect(await get(node, url)).toEqual({ status: 200, body: { ...health, nodes: all } });
+      const nodes = all.map((each) => ({
+        ...each,
+        addr: each.address,
+        last_seen: each.state === 'alive' ? 0 : expect.closeTo((Date.now() - Date.parse(each.changed_at)) / 1_000, -3),
+      }));
+      expect(await get(node, url)).toEqual({ status: 200, body: { ...health, nodes } });
     },
   );
 
@@ -431,7 +436,7 @@ describe('a node that runs alone', () => {
         alive_nodes: 1,
         suspect_nodes: 0,
         dead_nodes: 0,
-        nodes: [self],
+        nodes: [{ ...self, last_seen: 0 }],
       },
     });
   });

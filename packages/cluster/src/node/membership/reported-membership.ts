@@ -52,6 +52,7 @@ export class ReportedMembership implements MembershipLifecycle {
   /** Seeds that were reported a moment ago. */
   readonly #unresolved = new Set<string>();
   readonly #foreign: ForeignClusters;
+  #hasLoggedJoin = false;
 
   constructor(membership: NodeMembership, { removed = () => noNodes, wallClockMs, log }: ReportOptions) {
     const { swim } = membership;
@@ -191,6 +192,7 @@ export class ReportedMembership implements MembershipLifecycle {
   }
 
   #joined(clusterId: ClusterId, how: JoinedHow): void {
+    this.#hasLoggedJoin = true;
     this.#log.info(
       { cluster: this.cluster, clusterId, how },
       how === 'joined' ? 'joined cluster' : 'formed a cluster and joined cluster',
@@ -261,6 +263,11 @@ export class ReportedMembership implements MembershipLifecycle {
   }
 
   #append(type: ClusterEventType, node: MemberView, detail?: string): void {
+    // A restarted node belongs to its cluster already. Its first lease shows that the cluster has it back.
+    if (type === 'lease-held' && !this.#hasLoggedJoin) {
+      this.#hasLoggedJoin = true;
+      this.#log.info({ cluster: this.cluster }, 'rejoined cluster');
+    }
     this.events.append({ type, node, atMs: this.#wallClockMs(), ...(detail !== undefined && { detail }) });
   }
 
