@@ -17,6 +17,8 @@ import type { Claim, DigestEntry, Packet, WireMessage } from './wire.js';
 /** A member receives one ping per period on average. Four periods without any are rare. */
 const agreementPeriods = 4;
 const skippedMax = 5;
+/** In a larger cluster, gossip repeats a claim often enough to reach every member. */
+const greetedMax = 16;
 
 export interface FullSyncParts {
   readonly context: SwimContext;
@@ -44,6 +46,8 @@ export class FullSync {
   /** When the ping of another member last showed that it holds the same view. */
   #agreedAt: Instant | undefined;
   #skipped = 0;
+  /** The incarnation with which this node last greeted the members. */
+  #greetedAs: number | undefined;
 
   constructor(parts: FullSyncParts) {
     this.#parts = parts;
@@ -149,10 +153,21 @@ export class FullSync {
     this.#parts.streams.end(stream);
     // Each round resolves at least one bucket, so the number of rounds is limited.
     if (more && round < bucketCount) return this.#beginRound(to, joining, round + 1, now);
+    if (joining) this.#greet(peer, now);
     this.#parts.joining.contacted(
       to,
       peer === this.#parts.roster.self.member.id ? 'another process runs there under the name of this node' : undefined,
     );
+  }
+
+  /** Tells each member of a small cluster that this node has entered. One that gossip misses would learn it seconds later. */
+  #greet(seed: NodeId, now: Instant): void {
+    const { roster, writer } = this.#parts;
+    const { incarnation } = roster.self.member;
+    const others = roster.table.reachable.items.filter((id) => id !== seed);
+    if (this.#greetedAs === incarnation || others.length === 0 || others.length > greetedMax) return;
+    this.#greetedAs = incarnation;
+    for (const id of others) writer.send(roster.known(id).member.address, [this.#ownClaim(now)]);
   }
 
   #metOurselves(stream: StreamId, { to }: SyncPurpose): void {

@@ -77,10 +77,11 @@ describe('joining', () => {
       { kind: 'member-joined', member: { id: 'b' } },
       { kind: 'send-stream', stream: toB, says: [{ kind: 'sync-wants', ids: ['d'] }] },
     ]);
-    expect(kindsOf(bench.frame(toB, identity('b'), claim('d'), { kind: 'sync-done' }))).toEqual([
-      'member-joined',
-      'close-stream',
-      'join-finished',
+    expect(readable(bench.frame(toB, identity('b'), claim('d'), { kind: 'sync-done' }))).toMatchObject([
+      { kind: 'member-joined' },
+      { kind: 'close-stream' },
+      { kind: 'send-datagram', to: addressOf('d'), says: [claim('a')] },
+      { kind: 'join-finished' },
     ]);
     expect(bench.states()).toEqual({ a: 'alive', b: 'alive', d: 'alive' });
   });

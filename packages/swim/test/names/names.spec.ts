@@ -39,6 +39,13 @@ test('a named member with a new address is reachable within a second of its join
   await expect(checkMove(pods, pods.all[2]!)).resolves.toBeUndefined();
 });
 
+test('each member of a small cluster knows a newcomer without waiting for gossip', async () => {
+  const pods = started({ pods: 8, seeds: 'pod names' });
+  await pods.run(10_000);
+  pods.replace(pods.all[7]!);
+  expect(await pods.run(50, () => pods.isOneCluster())).toBe(true);
+});
+
 test('named members stay one cluster through an outage of DNS', async () => {
   const pods = started({ pods: 6, seeds: 'service name', advertisesName: true });
   await pods.run(3_000);
@@ -53,6 +60,6 @@ test('a pod with a data directory returns during an outage of DNS', async () => 
   await expect(checkMove(pods, pods.all[0]!)).resolves.toBeUndefined();
 });
 
-test.each([1, 2, 3, 4])('pods become one cluster after random faults of DNS (seed %i)', async (seed) => {
+test.each([1, 2, 3, 4, 1331])('pods become one cluster after random faults of DNS (seed %i)', async (seed) => {
   expect(await namesTrial(seed)).toBeLessThan(30_000);
 });
