@@ -135,8 +135,7 @@ describe('forged metadata of this node', () => {
 
   test('is detected in a full sync, which lists only versions', () => {
     const bench = withMetadata(small);
-    bench.dispatch({ kind: 'seeds-resolved', addresses: [addressOf('b')] });
-    const [opened] = bench.dispatch({ kind: 'join', request: 2 });
+    const [opened] = bench.dispatch({ kind: 'join', request: 2, seeds: [addressOf('b')] });
     const stream = opened?.kind === 'open-stream' ? opened.stream : 0;
     const entries = [{ ...identity('a'), state: 'alive' as const, metadataVersion: 5 }];
     expect(
