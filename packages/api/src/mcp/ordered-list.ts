@@ -4,8 +4,9 @@
  */
 // The page bundles this file, and has the client's error already.
 import { EngramError } from '@engram/client';
+import { groupBy } from '../group-by.js';
 import { filePrefixIn, originKeys } from '../origins.js';
-import { groupBy, type Copy } from '../repeats/copies.js';
+import type { Copy } from '../repeats/copies.js';
 
 interface Page {
   readonly memories: readonly Copy[];

@@ -2,6 +2,7 @@
 import type { Memory } from '@engram/client';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { earlierVersionsOf } from '../corrections.js';
+import { groupBy } from '../group-by.js';
 import { isStoredIn, originKeys, personal, type Project } from '../origins.js';
 import { statementOf } from './task-words.js';
 
@@ -63,16 +64,6 @@ export function statedMs({ whenMs, storedAtMs }: Copy): number | undefined {
 export function byEvent<Item>(items: readonly Item[], copyOf: (item: Item) => Copy): Item[][] {
   const events = groupBy(items, (item) => statedMs(copyOf(item)));
   return events.filter(([first]) => statedMs(copyOf(first!)) !== undefined).length > 1 ? events : [[...items]];
-}
-
-/** In the order of the first item of each group. */
-export function groupBy<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): Item[][] {
-  const groups = new Map<unknown, Item[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (!groups.get(key)?.push(item)) groups.set(key, [item]);
-  }
-  return [...groups.values()];
 }
 
 /** A tag can name a project or a user, for whom the same words are a separate fact. */

@@ -2,7 +2,8 @@
 import type { Cue } from '@engram/client';
 import { textStart } from '@engram/kernel';
 import type { Project } from '../origins.js';
-import { byEvent, copyKey, groupBy, projectIdOf, standingOf, textKey, type Copy, type Correction } from './copies.js';
+import { groupBy } from '../group-by.js';
+import { byEvent, copyKey, projectIdOf, standingOf, textKey, type Copy, type Correction } from './copies.js';
 import { correctionFinder, cueCharactersMax, windows, type Found, type Hit, type Search } from './search.js';
 import { hasTaskWords, statementOf } from './task-words.js';
 

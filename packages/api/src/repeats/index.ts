@@ -1,5 +1,6 @@
 export { laterFirst } from './close-texts.js';
-export { copyKey, groupBy, isPersonal, recordOf, textKey, type Copy } from './copies.js';
+export { groupBy } from '../group-by.js';
+export { copyKey, isPersonal, recordOf, textKey, type Copy } from './copies.js';
 export { beginnings, recallDistinct } from './distinct.js';
 export { exchangesMentioning } from './exchanges.js';
 export { firstMention, mentions } from './mentions.js';

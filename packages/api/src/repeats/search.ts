@@ -5,7 +5,8 @@ import { metadataKeys } from '@engram/memory/choices';
 import { earlierVersionsOf, laterVersionFilters } from '../corrections.js';
 import { inBatches } from '../in-batches.js';
 import type { Project } from '../origins.js';
-import { groupBy, standingOf, textKey, type Copy, type Correction, type Standing } from './copies.js';
+import { groupBy } from '../group-by.js';
+import { standingOf, textKey, type Copy, type Correction, type Standing } from './copies.js';
 import { statementOf } from './task-words.js';
 
 export interface Hit {
