@@ -21,9 +21,14 @@ export class LogRetention {
     this.#ports = ports;
   }
 
+  /** Such a node keeps no applied log. */
+  get isAlone(): boolean {
+    return this.#ports.others()?.length === 0;
+  }
+
   /** Call before a checkpoint, which then covers the segment that this finishes. Never rejects. */
   async roll(liveBytes: number): Promise<void> {
-    if (await this.#log.rollIfLong?.(this.#ports.others()?.length === 0 ? 0 : liveBytes)) this.#ports.rolled();
+    if (await this.#log.rollIfLong?.(this.isAlone ? 0 : liveBytes)) this.#ports.rolled();
   }
 
   /** @param applied See `WriteAheadLog.checkpoint`. With 0, what earlier checkpoints have kept is deleted if it is no longer needed. */

@@ -18,6 +18,8 @@ interface UpkeepParts extends Pick<ExpiryOptions, 'leads' | 'forget' | 'isRestor
 }
 
 export const expireEveryMs = 30_000;
+/** About what the log adds to the record of a memory. */
+const entryOverheadBytes = 150;
 const awaitsRestore = 'no memory expires until the restore has ended; `engram restore` continues it';
 
 /** The periodic work of an engine: checkpoints, consolidation and expiry. At most one run of each is in progress. */
@@ -87,8 +89,11 @@ export class Upkeep {
     const commitLog = this.#parts.commitLog();
     if (commitLog !== undefined) await this.#parts.recordConfirmed();
     if (commitLog === undefined) return;
-    const retention = (): CommitLog['retention'] => (backup.mayReadBack ? undefined : commitLog.retention);
-    const { bytes } = store.spaceDirectory.totals;
+    // A whole log can rebuild a damaged store. So the only node keeps its log, and others do unless most of it is forgotten.
+    const retention = (): CommitLog['retention'] =>
+      backup.mayReadBack || commitLog.retention?.isAlone ? undefined : commitLog.retention;
+    const { totals } = store.spaceDirectory;
+    const bytes = 2 * (totals.bytes + totals.memories * entryOverheadBytes);
     try {
       if (store.applied.lsn !== this.#checkpointed) {
         await retention()?.roll(bytes);
