@@ -19,6 +19,7 @@ export interface Tally {
 /** The same in all processes of a machine. */
 export const nowMs = (): number => Number(process.hrtime.bigint() / 1_000n) / 1_000;
 
+const behindMsMax = 3_000;
 const payloadBytes = 100;
 const noise = randomBytes(49_152).toString('base64');
 
@@ -42,15 +43,17 @@ export class Load {
     this.#repeated = 0;
   }
 
-  /** A refused broadcast shows as one that does not arrive. */
-  async send({ step, startMs, everyMs, count }: Plan): Promise<void> {
+  /** Returns how many it has sent, which is fewer if it falls too far behind. A refused one counts, and never arrives. */
+  async send({ step, startMs, everyMs, count }: Plan): Promise<number> {
     for (let index = 0; index < count; index++) {
       const dueMs = startMs + index * everyMs;
+      if (nowMs() - dueMs > behindMsMax) return index;
       while (dueMs > nowMs()) await sleep(dueMs - nowMs());
       const padding = noise.slice(Math.random() * (noise.length - payloadBytes));
       const text = `${step} ${this.#member} ${index} ${dueMs.toFixed(2)} `.padEnd(payloadBytes, padding);
       await this.#broadcast(text).catch(() => undefined);
     }
+    return count;
   }
 
   receive(text: string): void {

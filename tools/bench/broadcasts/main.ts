@@ -26,7 +26,7 @@ const settings: Settings = values.quick
       steadySeconds: 10,
       stepSeconds: 3,
       rates: [10, 20, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000],
-      floodEach: 5_000,
+      floodEach: 20_000,
     };
 
 const home = mkdtempSync(join(tmpdir(), 'engram-broadcasts-'));
@@ -64,8 +64,13 @@ console.log(
         ? 'misses it'
         : `gets it ${cut.repeated === 0 ? 'once' : 'repeatedly'}, after ${(cut.maxMs / 1_000).toFixed(1)} s`,
     ),
-    textRow('1000 broadcasts of a process that is alone (Serf: by RPC)', ({ aloneMs }) => `${aloneMs.toFixed(0)} ms`),
-    textRow(`deliveries when each member sends ${settings.floodEach} without a pause`, ({ flood }) => counted(flood)),
+    textRow(
+      'a broadcast of a process that is alone, mean of 1000 (Serf: by RPC)',
+      ({ aloneMs }) => `${aloneMs.toFixed(2)} ms`,
+    ),
+    textRow(`deliveries in a flood of 3 s, at most ${settings.floodEach} from each member`, ({ flood }) =>
+      counted(flood),
+    ),
     textRow('false deaths under all these loads', ({ falseDeaths }) => `${falseDeaths}`),
     numberRow('idle traffic of a member', 'B/s', ({ idleBytesPerSecond }) => idleBytesPerSecond),
   ].join('\n'),

@@ -78,8 +78,8 @@ async function measureIdle(): Promise<number> {
 
 async function measureAlone(): Promise<number> {
   const startMs = nowMs();
-  await lone.call('send', { step: 0, startMs, everyMs: 0, count: 1_000 });
-  return nowMs() - startMs;
+  const sent = await lone.call('send', { step: 0, startMs, everyMs: 0, count: 1_000 });
+  return (nowMs() - startMs) / sent;
 }
 
 async function measureCut(): Promise<Deliveries> {
@@ -126,12 +126,14 @@ async function measureLoad(count: number, everyMs: number, waitMs: number): Prom
   step++;
   await Promise.all(members.map((member) => member.call('expect', step)));
   const startMs = nowMs() + 50;
-  await Promise.all(
+  const sent = await Promise.all(
     members.map((member, index) =>
       member.call('send', { step, startMs: startMs + (index * everyMs) / members.length, everyMs, count }),
     ),
   );
-  return collect(members, count * members.length * (members.length - 1), waitMs);
+  // A rate that was not reached counts as lost broadcasts. A flood has no rate to reach.
+  const total = everyMs > 0 ? count * members.length : sent.reduce((sum, each) => sum + each);
+  return collect(members, total * (members.length - 1), waitMs);
 }
 
 async function collect(receivers: readonly Member[], expected: number, waitMs: number): Promise<Deliveries> {
