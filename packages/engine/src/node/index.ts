@@ -30,6 +30,7 @@ export {
   type ErasureOperations,
   type ForgetMatchingRequest,
   type ForgottenStep,
+  type ForgetResult,
   type ListRequest,
   type LocalSpaces,
   type LogPart,
