@@ -60,7 +60,7 @@ test('the examples compile under strict TypeScript', async () => {
     return `${at}.mts`;
   });
   const flags = '--noEmit --strict --noUncheckedIndexedAccess --skipLibCheck --module nodenext --types node'.split(' ');
-  const args = [join(root, 'node_modules/typescript/bin/tsc'), '--typeRoots', join(root, 'node_modules/@types')];
+  const args = [join(root, 'node_modules/typescript-native/bin/tsc'), '--typeRoots', join(root, 'node_modules/@types')];
   const tsc = new Terminal(process.execPath, [...args, ...flags, ...files], { cwd: directory });
   expect([await tsc.ended, tsc.output]).toEqual([0, '']);
 });
