@@ -59,7 +59,11 @@ export const server: Subject = {
       {
         HOME: join(directory, '..'),
         ENGRAM_LOG_LEVEL: 'error',
-        ...(!isAlone && { ...clusterEnvironment, ENGRAM_CLUSTER_DISCOVERY_STATIC_SEEDS: addressesOf(ports).join() }),
+        ...(!isAlone && {
+          ...clusterEnvironment,
+          ENGRAM_CLUSTER_BOOTSTRAP_EXPECT: `${ports.length}`,
+          ENGRAM_CLUSTER_DISCOVERY_STATIC_SEEDS: addressesOf(ports).join(),
+        }),
       },
     );
     return { process: child, ...member(`http://127.0.0.1:${http}/api/v1/`) };
@@ -90,11 +94,12 @@ function member(base: string): Member {
   return {
     async write(rounds) {
       await eventually(() => call('GET', '/readyz'));
-      for (let left = rounds * restartKeys; left > 0; left -= drafts.length) {
-        await eventually(() => call('POST', 'memory/batch?space=passing', drafts.slice(0, left)));
-        await call('DELETE', 'spaces/passing');
-      }
-      await call('POST', 'memory', { id: `round-${rounds}`, content: 'The last round' });
+      for (let left = rounds * restartKeys; left > 0; left -= drafts.length)
+        await eventually(async () => {
+          await call('POST', 'memory/batch?space=passing', drafts.slice(0, left));
+          await call('DELETE', 'spaces/passing');
+        });
+      await eventually(() => call('POST', 'memory', { id: `round-${rounds}`, content: 'The last round' }, 'last'));
     },
     async check(rounds) {
       await eventually(() => call('GET', '/readyz'));
