@@ -37,7 +37,8 @@ export function outlineOf(value: unknown, known = new Map<unknown, Outline>()): 
   };
   const fields = value as Record<string | symbol, unknown>;
   if (isInstance && typeof fields['toJSON'] === 'function') add(jsonStep, jsonOf(value));
-  if (isSet(value)) for (const item of value) add(`.has(${snapshot(item)})`, item);
+  if (isSet(value))
+    for (const item of value) add(`.has(${typeof item === 'function' ? text(item) : snapshot(item)})`, item);
   if (isMap(value)) for (const [key, item] of value) add(`.get(${snapshot(key)})`, item);
   if (isList) for (const [index, item] of value.entries()) add(`[${index}]`, item);
   else
