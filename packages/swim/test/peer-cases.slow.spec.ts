@@ -173,14 +173,19 @@ describe.concurrent('leaving and failing', () => {
     await until(() => expect(a.members.get('b')).toBeUndefined());
   });
 
-  // Unlike memberlist: `members` lists the dead, whom all try to reach, and `changes()` must lead to the same view.
-  test('a newcomer hears of the death of a member that it never saw, but not that it joined', async (context) => {
+  // Unlike memberlist: `members` lists the dead and those that left, and `changes()` must lead to the same view.
+  test('a newcomer hears of the end of members that it never saw, but not that they joined', async (context) => {
     const { group, start } = kitOf(context);
-    const [a, c] = await group('ac');
+    const [a, b, c] = await group('abc');
+    // A full sync leaves out a member that never answered a probe.
+    for (const name of 'bc') await until(() => expect(a.rttMs(name)).toBeDefined());
+    await b.leave();
     await c.close();
     await sees(a, 'c', { state: 'dead' });
     const late = await start('late', { seeds: [a.address] });
-    await until(() => expect([...'ac'].map((name) => historyOf(late, name))).toEqual([['joined'], ['dead']]));
+    await until(() =>
+      expect([...'abc'].map((name) => historyOf(late, name))).toEqual([['joined'], ['left'], ['dead']]),
+    );
   });
 });
 
