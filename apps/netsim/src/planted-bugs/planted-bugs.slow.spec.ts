@@ -8,11 +8,13 @@ import { plantedBugs } from './index.js';
 
 /** Seeds with which the killed node does not have the planted bug. */
 const seeds = ['2', '3'];
+/** Among eight nodes, all find a death by themselves within the limit in one run of ten. */
+const sizes: Record<string, { nodes: number }> = { 'keeps-news-to-itself': { nodes: 16 } };
 
 test.each(plantedBugs.flatMap((flaw) => seeds.map((seed) => ({ ...flaw, seed }))))(
   '$name is found by $caughtBy in $scenario, seed $seed',
   ({ name, caughtBy, scenario, seed }) => {
-    const { report } = runPlan(planOf(scenarioNamed(scenario), { seed, flaw: name }));
+    const { report } = runPlan(planOf(scenarioNamed(scenario), { seed, flaw: name, ...sizes[name] }));
     expect(report.verdict).toBe('failed');
     expect(report.checks.filter(({ violations }) => violations.length > 0).map(({ checker }) => checker)).toContain(
       caughtBy,
