@@ -715,8 +715,8 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       case 'turn-ended':
         return this.turns.performed(effect);
       case 'lease-changed':
-        this.#quorum.leaseChanged(effect.held, effect.isReleased);
-        return this.#options.onLeaseChanged(effect.held);
+        this.#quorum.leaseChanged(effect.held);
+        return this.#options.onLeaseChanged(effect.held, effect.isReleased);
       case 'report':
         return effect.level === 'warn'
           ? this.#options.log.warn(effect.details, effect.what)
