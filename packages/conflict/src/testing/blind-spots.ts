@@ -6,17 +6,20 @@ import { clipped, isInstanceOfClass } from './states.js';
 /** The use of a private field, as written or as esbuild, TypeScript, Babel and SWC compile it. */
 const privateField = /this\.#|__privateGet|classPrivateFieldGet|class_private_field_get/;
 
+/** Built-in objects that look alike whatever they hold. */
+const opaqueKind = /^\[object (Promise|Weak\w+|.*Iterator.*|.*Generator)]$/;
+
 /** Names the first part that deep equality cannot see, as in "the private fields of Cart at .cart". */
 export function blindSpotIn(outline: Outline): string | undefined {
   const visited = new Set<Outline>();
   const visit = (one: Outline, path: string, usesJson: boolean): string | undefined => {
-    if (!one.parts || visited.has(one)) return undefined;
+    if (visited.has(one)) return undefined;
     visited.add(one);
-    const json = usesJson ? one.parts.get(jsonStep) : undefined;
+    const json = usesJson ? one.parts?.get(jsonStep) : undefined;
     const hidden = hiddenBy(one, json !== undefined);
     if (hidden) return path === '' ? hidden : `${hidden} at ${clipped(path)}`;
     if (json) return visit(json, path + jsonStep, true);
-    for (const [step, part] of one.parts) {
+    for (const [step, part] of one.parts ?? []) {
       // The fields of an instance are compared as they are, without a call of their `toJSON`.
       const found = visit(part, path + step, usesJson && !isInstanceOfClass(one.value));
       if (found) return found;
@@ -34,6 +37,8 @@ export function blindSpotAt({ path, sides, parents }: Difference): string | unde
 }
 
 function hiddenBy({ value, kind }: Outline, hasJson: boolean): string | undefined {
+  const opaque = opaqueKind.exec(kind)?.[1];
+  if (opaque) return `the contents of the ${opaque}`;
   if (!isInstanceOfClass(value)) return undefined;
   if (isHandle(value)) return `what ${kind} holds in WebAssembly`;
   const hasFields = Reflect.ownKeys(value).length > 0;

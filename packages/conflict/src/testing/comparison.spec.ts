@@ -72,6 +72,7 @@ describe.each([
 });
 
 let ids = 0;
+const saved = Promise.resolve();
 const inOrderOfArrival = (wrap) => ({ merge: (a, b) => wrap([...new Set([...a.items, ...b.items])]) });
 const listed = (items) => new Listed(items);
 const onlyNew = (set, item) => (fc.pre(!set.items.includes(item)), plain(union(set.items, [item])));
@@ -104,6 +105,13 @@ test.each([
     {},
     /^mergeLaws cannot see what the function at \.size/,
   ],
+  [
+    'plain data with an id',
+    (items) => ({ items, id: ++ids }),
+    {},
+    /^merge is not idempotent[^]*equals or use converges/,
+  ],
+  ['a promise beside a visible part', (items) => ({ items, saved }), {}, /^warns: .* the Promise at \.saved/],
   ['a class with a cycle and an id', cyclic, {}, /differ at \.id: \d+ and \d+\.\n.*pass equals/],
   [
     'a class with a field that is missing or undefined',
@@ -122,6 +130,11 @@ test.each([
   ['fc.pre that skips every operation', plain, { apply: () => fc.pre(false) }, /^mergeLaws has checked nothing/],
 ])('the verdict on %s', (_name, wrap, changes, expected) => {
   expect(verdictOn(wrap, itemsOf, changes)).toMatch(expected);
+});
+
+test.each([String, Buffer.from])('a failure on encoded states with an id names the cure (%#)', (encode) => {
+  const wrap = (items) => encode(JSON.stringify([items, ++ids]));
+  expect(verdictOn(wrap, (state) => JSON.parse(state)[0])).toContain('pass equals or use converges');
 });
 
 test('an equals that is always true gets a warning', () => {

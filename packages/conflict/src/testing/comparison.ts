@@ -5,6 +5,8 @@ import { areEqual, clipped, text } from './states.js';
 
 const samplesMax = 64;
 const cure = 'Pass equals, or use converges, which compares what replicas read.';
+const localPartCure =
+  '\nIf no reader sees this difference, as with a replica id or a cache, pass equals or use converges.';
 
 export class Comparison<State> {
   readonly #given: ((a: State, b: State) => boolean) | undefined;
@@ -42,7 +44,8 @@ export class Comparison<State> {
     const difference = differenceOf(a, b);
     const hidden = !this.#given && difference && blindSpotAt(difference);
     if (hidden) return `mergeLaws cannot see ${hidden}, so it has no verdict. ${cure}`;
-    return headline + explained(difference, this.#given !== undefined);
+    const mayBeLocal = difference?.path !== '' || typeof a === 'string';
+    return headline + explained(difference, this.#given !== undefined, mayBeLocal ? localPartCure : '');
   };
 
   /** After all laws have held: throws if that is known to mean nothing, and warns if it may. */

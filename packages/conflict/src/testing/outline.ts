@@ -81,7 +81,7 @@ export function firstDifference(
 }
 
 /** The lines that follow the headline of a failure: where the two differ, and whether `equals` is the likely cure. */
-export function explained(difference: Difference | undefined, hasEquals: boolean): string {
+export function explained(difference: Difference | undefined, hasEquals: boolean, otherwise = ''): string {
   if (!difference) return '';
   const { path, sides, parents } = difference;
   const place = placeInTexts(sides[0]?.value, sides[1]?.value);
@@ -95,7 +95,9 @@ export function explained(difference: Difference | undefined, hasEquals: boolean
     return `${line}\nBoth have the same items there. If their order means nothing, sort them or pass equals.`;
   const owner = parents.find(([{ value }]) => isInstanceOfClass(value))?.[0];
   if (owner) return `${line}\nIf this part of ${owner.kind} is local to a replica, like an id or a cache, pass equals.`;
-  return sides.every((side) => side?.value === undefined) ? `${line}\nIf both mean the same, pass equals.` : line;
+  return sides.every((side) => side?.value === undefined)
+    ? `${line}\nIf both mean the same, pass equals.`
+    : line + otherwise;
 }
 
 /** Where two texts part, if they are too long to be printed whole. Otherwise 0. */

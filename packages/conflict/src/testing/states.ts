@@ -20,7 +20,10 @@ const hasJson = (value: unknown): value is Fields & { toJSON(): unknown } =>
 export function isInstanceOfClass(value: unknown): value is object {
   if (typeof value !== 'object' || value === null || Array.isArray(value) || isRecord(value)) return false;
   if (ArrayBuffer.isView(value) || isError(value) || isDate(value)) return false;
-  return isInstance(value) || !String(value.constructor).endsWith('{ [native code] }');
+  return (
+    isInstance(value) ||
+    (typeof value.constructor === 'function' && !String(value.constructor).endsWith('{ [native code] }'))
+  );
 }
 
 /** A copy that later changes in place do not reach. Instances of classes stay as they are. */

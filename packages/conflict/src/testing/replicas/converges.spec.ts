@@ -154,6 +154,11 @@ test.each([
     { ...counter, receive: () => Promise.reject(new Error('full')) },
     /^receive has thrown: full\n[^]*receives m1\nRepeat/,
   ],
+  [
+    'an expectation that needs an operation',
+    { ...byMaximum, expect: (value, all) => value === all.reduce((a, b) => a + b) },
+    /the value is 1\./,
+  ],
   ['a change that is not sent', { ...counter, sendChange() {} }, /has no change to send and reads 1/],
   [
     'a message that is the replica itself',
@@ -188,6 +193,38 @@ test.each([
   expect(await verdictOn(type)).toMatch(expected);
 });
 
+test('a sequence number that a restart resets is found on each seed', async () => {
+  const bag = {
+    create: () => ({ next: 0, items: {} }),
+    read: ({ items }) => new Set(Object.values(items)),
+    operations: fc.constantFrom('tea', 'milk'),
+    apply: (replica, item, actor) => (replica.items[actor + replica.next++] = item),
+    send: ({ items }) => ({ ...items }),
+    receive: ({ items }, theirs) => Object.assign(items, theirs),
+    save: ({ items }) => items,
+    load: (items) => ({ next: 0, items }),
+  };
+  for (let seed = 1; seed <= 5; seed++) expect(await verdictOn(bag, { seed })).toContain('restarts');
+});
+
+class View {
+  #counts;
+  constructor(counts) {
+    this.#counts = counts;
+  }
+  get total() {
+    return counter.read(this.#counts);
+  }
+}
+
+test.each([
+  [{}, { order: 'causal' }, 'order belongs in the first argument'],
+  [{}, { equals() {} }, 'equals must return false or throw'],
+  [{ read: (counts) => new View(counts) }, { equals: (a, b) => a.total === b.total }, 'read returns an instance'],
+])('the slip in %o with the options %o is named', async (change, options, message) => {
+  expect(await verdictOn({ ...counter, ...change }, options)).toContain(message);
+});
+
 class Secret {
   #count = 0;
   next = () => ++this.#count;
@@ -199,6 +236,17 @@ test.each([
   [{ send: undefined }, 'send or sendChange must be given'],
   [{ save: String }, 'load must be a function'],
   [{ recieve() {} }, 'recieve'],
+  [{ seed: 1 }, 'seed belongs in the second argument'],
+  [{ read: () => ({ tags: Promise.resolve([]) }) }, 'the Promise at .tags'],
+  [{ read: () => ({ tags: new Set().values() }) }, 'the Set Iterator at .tags'],
+  [
+    {
+      *read() {
+        yield 1;
+      },
+    },
+    'the contents of the Generator',
+  ],
   [{ order: 'total' }, 'must be one of any, fifo, causal'],
   [{ operations: () => [1] }, 'must be an arbitrary'],
   [{ create: () => shared }, 'must return a new replica'],

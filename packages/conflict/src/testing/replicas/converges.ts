@@ -5,7 +5,7 @@ import { checkFunctions, checkRuns, checkStepsMax } from '../arguments.js';
 import type { BrokenLaw } from '../laws.js';
 import { biasOf, seedOf } from '../runner.js';
 import { shrinksMax, withSeed } from '../search.js';
-import { checkReplicas, type AnyReplicas, type Replicas } from './replicas.js';
+import { checkReplicas, replicasKeys, type AnyReplicas, type Replicas } from './replicas.js';
 import { drawSteps } from './schedules.js';
 import { withFewerSteps, withSimplerOperation, type Step } from './steps.js';
 import { Trial, type TrialOptions } from './trial.js';
@@ -22,6 +22,8 @@ export interface ConvergesOptions<Value> {
   /** Repeats the cases of a failure, which prints it. @default random */
   readonly seed?: number;
 }
+
+const optionsKeys = { equals: true, runs: true, seed: true } as const;
 
 interface Failure {
   readonly steps: readonly Step[];
@@ -43,8 +45,10 @@ export async function converges<Replica, Operation, Message, Value, Change = unk
   options: ConvergesOptions<Value> = {},
 ): Promise<void> {
   const type = replicas as AnyReplicas;
+  refuseMisplaced(type, optionsKeys, 'second');
+  refuseMisplaced(options, replicasKeys, 'first');
   checkReplicas(type);
-  checkOptions<ConvergesOptions<Value>>('converges', options, { equals: true, runs: true, seed: true });
+  checkOptions<ConvergesOptions<Value>>('converges', options, optionsKeys);
   const [{ stepsMax = 16 }, { equals, runs = 300 }] = [type, options as ConvergesOptions<unknown>];
   checkFunctions(options, [], ['equals']);
   checkStepsMax(stepsMax);
@@ -72,8 +76,14 @@ export async function converges<Replica, Operation, Message, Value, Change = unk
   }
   if (!hasChanged)
     throw new Error(
-      'converges has checked nothing: no operation has changed what a replica reads. apply must change the replica in place, and read must show it. Wrap an immutable state in an object: { state }.',
+      `converges has checked nothing: no operation has changed what a replica reads. apply must change the replica in place, and read must show it. Wrap an immutable state in an object: { state }.${equals ? ' equals must return false or throw for values that differ.' : ''}`,
     );
+}
+
+function refuseMisplaced(given: object | undefined, keysOfOther: object, other: 'first' | 'second'): void {
+  const [name] =
+    Object.entries(given ?? {}).find(([key, value]) => value !== undefined && Object.hasOwn(keysOfOther, key)) ?? [];
+  if (name) throw new OptionsError(name, `belongs in the ${other} argument of converges`);
 }
 
 async function reported(found: Failure, replay: Replay, seed: number): Promise<Error> {

@@ -39,30 +39,32 @@ export interface Replicas<Replica, Operation, Message, Value, Change = unknown, 
   readonly succeeded?: (after: Value, operation: Operation, before: Value) => unknown;
   /** Returns false or throws if the final value is wrong. It gets the operations of all replicas, in the order of their calls. */
   readonly expect?: (value: Value, operations: readonly Operation[]) => unknown;
-  /** Maximum number of operations, exchanges and restarts of a history, before all that is left is delivered. @default 16 */
+  /** Maximum number of operations and exchanges of a history, before all that is left is delivered. @default 16 */
   readonly stepsMax?: number;
 }
 
 /** The check only passes the user's values from one of these functions to another. */
 export type AnyReplicas = Replicas<unknown, unknown, unknown, unknown>;
 
+export const replicasKeys = {
+  create: true,
+  read: true,
+  operations: true,
+  apply: true,
+  send: true,
+  sendChange: true,
+  receive: true,
+  order: true,
+  delivery: true,
+  save: true,
+  load: true,
+  succeeded: true,
+  expect: true,
+  stepsMax: true,
+} as const;
+
 export function checkReplicas(type: AnyReplicas): void {
-  checkOptions<AnyReplicas>('converges', type, {
-    create: true,
-    read: true,
-    operations: true,
-    apply: true,
-    send: true,
-    sendChange: true,
-    receive: true,
-    order: true,
-    delivery: true,
-    save: true,
-    load: true,
-    succeeded: true,
-    expect: true,
-    stepsMax: true,
-  });
+  checkOptions<AnyReplicas>('converges', type, replicasKeys);
   checkFunctions(type, ['create', 'read', 'apply', 'receive'], ['send', 'sendChange', 'succeeded', 'expect']);
   if (!type.send && !type.sendChange) throw new OptionsError('send', 'or sendChange must be given');
   if (type.save !== undefined || type.load !== undefined) checkFunctions(type, ['save', 'load'], []);

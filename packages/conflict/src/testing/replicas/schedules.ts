@@ -11,11 +11,14 @@ export function drawSteps(type: AnyReplicas, stepsMax: number, newRandom: () => 
   const othersOf = (replica: number): number[] => indexes.filter((other) => other !== replica);
   const length = random.nextInt(stepsMax >> 1, stepsMax);
   const tiePercent = oneOf([0, 50, 100]);
+  const restartPercent = type.save ? oneOf([0, 15, 40]) : 0;
   const steps: Step[] = [];
   /** For each message, the step that delivers it. */
   const deliveries: Step[] = [];
 
   function apply(replica: number): void {
+    // A sequence number or clock that was not saved shows only in the next operation.
+    if (restartPercent > 0 && chance(restartPercent)) steps.push({ kind: 'restart', replica });
     const id = steps.length;
     steps.push({ kind: 'apply', replica, id, random: newRandom(), bias, isTied: chance(tiePercent) });
     if (type.sendChange) for (const to of othersOf(replica)) deliveries.push({ kind: 'receive', replica: to, id });

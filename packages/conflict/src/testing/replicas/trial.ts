@@ -36,6 +36,7 @@ export class Trial {
   readonly #network: Network<Message>;
   readonly #replicas: unknown[] = [];
   readonly #values: Outline[] = [];
+  readonly #readings: Outline[] = [];
   /** Invariant of a right type: the changes that a replica has received decide what it reads. */
   readonly #firstReadings = new Map<Changes, { readonly replica: number; readonly outline: Outline }>();
   readonly #operations: unknown[] = [];
@@ -63,6 +64,9 @@ export class Trial {
       if (!(error instanceof BrokenLaw)) throw error;
       if (this.#changedMessage)
         error.message += `\n${this.#changedMessage} has changed since it was sent. Send bytes or a copy that shares nothing with a replica.`;
+      if (this.#readings.some(mayHaveChanged))
+        error.message +=
+          '\nread returns an instance of a class. If that changes with its replica, this report is unreliable: return plain data.';
       return withStory(
         error,
         this.#story.map((parts) => parts.map((part) => part()).join(' and ')),
@@ -197,6 +201,8 @@ export class Trial {
   }
 
   async #checkResult(): Promise<void> {
+    // Shrinking would otherwise trade a real failure for an `expect` that throws on an empty list.
+    if (this.#operations.length === 0) return;
     const final = this.#values.find((_, index) => this.#network.hasAll(index));
     if (final && !(await holds('expect', () => this.#type.expect?.(copyOf(final.value), this.#operations))))
       throw new BrokenLaw(`The result is not as expected: after all operations, the value is ${text(final.value)}.`);
@@ -206,9 +212,9 @@ export class Trial {
     const outline = await call('read', async () => outlineOf(copyOf(await this.#type.read(this.#replicas[index]))));
     const hasEquals = this.#options.equals !== undefined;
     const hidden = !hasEquals && blindSpotIn(outline);
-    if (hidden)
-      throw new OptionsError('read', `must return plain data unless you pass equals: converges cannot see ${hidden}`);
+    if (hidden) throw new OptionsError('read', `must return plain data: converges cannot see ${hidden}`);
     this.#values[index] = outline;
+    this.#readings.push(outline);
     this.#story.at(-1)?.push(() => `reads ${text(outline.value)}`);
     const changes = this.#network.receivedBy(index);
     const first = this.#firstReadings.get(changes);
@@ -226,6 +232,11 @@ export class Trial {
     const { equals } = this.#options;
     return equals ? await holds('equals', () => equals(a.value, b.value)) : firstDifference(a, b) === undefined;
   }
+}
+
+/** An instance cannot be copied, so an earlier result of `read` may show a later state. */
+function mayHaveChanged(reading: Outline): boolean {
+  return Boolean(blindSpotIn(reading) ?? firstDifference(reading, outlineOf(reading.value)));
 }
 
 async function call<Result>(name: string, run: () => Result | Promise<Result>): Promise<Result> {
