@@ -97,7 +97,7 @@ export interface CreateSwimOptions<M = Uint8Array> {
    * @default none
    */
   readonly dataDirectory?: string;
-  /** Timeout of the seed source and of each name lookup. @default 5_000 */
+  /** Timeout of the seed source and of each name lookup. A late answer serves the next lookup that times out. @default 5_000 */
   readonly resolveTimeoutMs?: number;
   /** Size of the kernel's receive buffer for datagrams. The system may grant less. @default 1_048_576 */
   readonly receiveBufferBytes?: number;

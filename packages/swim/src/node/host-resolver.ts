@@ -1,7 +1,8 @@
 import { after, msBetween, type Clock, type Instant } from '@engram/kernel';
 import type { Address } from '../core/index.js';
 import { addressOf, canonicalHost, endpointOf, familyOf, type Endpoint } from './endpoint.js';
-import { lookupWithin, type Lookup } from './lookup.js';
+import type { Lookup } from './lookup.js';
+import { PatientLookups } from './patient-lookups.js';
 
 export interface HostResolverOptions {
   readonly lookup: Lookup;
@@ -48,11 +49,13 @@ export class HostResolver {
   readonly #hosts = new Map<string, Host>();
   readonly #spellings = new Map<Address, { readonly to: Address; readonly host: Host; readonly literal: string }>();
   readonly #queue = new Set<Host>();
+  readonly #patient: PatientLookups;
   readonly #stopping = new AbortController();
   #lookups = 0;
 
   constructor(options: HostResolverOptions) {
     this.#options = options;
+    this.#patient = new PatientLookups(options.limitMs, options.clock);
   }
 
   /**
@@ -118,13 +121,14 @@ export class HostResolver {
   }
 
   async #work(): Promise<void> {
-    const { lookup, limitMs, clock, reaches } = this.#options;
+    const { lookup, reaches } = this.#options;
     const { signal } = this.#stopping;
     this.#lookups += 1;
     for (const host of this.#queue) {
       this.#queue.delete(host);
       host.isOutdated = false;
-      const literal = await lookupWithin(lookup, host.name, limitMs, signal, clock)
+      const literal = await this.#patient
+        .run(lookup, host.name, signal)
         .then((literals) => literals.map(canonicalHost).find((each) => reaches(familyOf(each) as 4 | 6)))
         .catch(() => undefined);
       if (signal.aborted) break;

@@ -50,6 +50,25 @@ test('a name that does not resolve in time fails', async () => {
   });
 });
 
+test('a source that always answers too late is still used, and each of its answers once', async () => {
+  const answers = [];
+  const { seeds } = seedsOf(() => new Promise((resolve) => answers.push(resolve)), {}, 1);
+  expect((await seeds.resolve()).addresses).toEqual([]);
+  answers[0](['10.0.0.2:1']);
+  expect(await seeds.resolve()).toMatchObject({ addresses: ['10.0.0.2:1'], failed: [] });
+  expect((await seeds.resolve()).failed).toHaveLength(1);
+});
+
+test('a late answer is dropped if a newer one has come in time', async () => {
+  const answers = [];
+  const source = () => new Promise((resolve) => answers.push(resolve) === 2 && resolve(['10.0.0.3:1']));
+  const { seeds } = seedsOf(source, {}, 1);
+  await seeds.resolve();
+  expect((await seeds.resolve()).addresses).toEqual(['10.0.0.3:1']);
+  answers[0](['10.0.0.2:1']);
+  expect((await seeds.resolve()).addresses).toEqual([]);
+});
+
 test('a malformed seed in a list is refused at once, with its index', () => {
   expect(() => checkSeeds(['10.0.0.1', 'a b'])).toThrow(/seeds\[1\]/);
 });

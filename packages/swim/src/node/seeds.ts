@@ -3,7 +3,8 @@ import { withAnySignal } from '@engram/kernel/internal/node';
 import { isError } from '@engram/kernel/internal/realms';
 import type { Address } from '../core/index.js';
 import { addressOf, canonicalHost, familyOf, parseEndpoint, type Endpoint } from './endpoint.js';
-import { lookupWithin, type Lookup } from './lookup.js';
+import type { Lookup } from './lookup.js';
+import { PatientLookups } from './patient-lookups.js';
 
 /**
  * The first peers to contact: `host:port` each, with 7946 as default port. Names are looked up, and a function is called,
@@ -80,6 +81,7 @@ export function checkSeeds(source: SeedSource): void {
 export class Seeds {
   readonly #source: SeedSource;
   readonly #options: SeedsOptions;
+  readonly #patient: PatientLookups;
   readonly #stopping = new AbortController();
   #further: readonly string[] = [];
   #latest: Promise<readonly string[]> | undefined;
@@ -88,6 +90,7 @@ export class Seeds {
   constructor(source: SeedSource, options: SeedsOptions) {
     this.#source = source;
     this.#options = options;
+    this.#patient = new PatientLookups(options.limitMs, options.clock);
   }
 
   /** Sets the seeds that count besides those of the source. */
@@ -137,18 +140,16 @@ export class Seeds {
     const asked = typeof source === 'function' ? Promise.resolve().then(source) : this.#latestOf(source);
     return checkedSet(
       await withAnySignal([signal, this.#stopping.signal], (any) =>
-        lookupWithin(() => asked, 'the seed source', this.#options.limitMs, any, this.#options.clock),
+        this.#patient.run(() => asked, 'the seed source', any),
       ),
     );
   }
 
   async #resolveOne({ host, port }: Endpoint, signal: AbortSignal | undefined): Promise<readonly Address[]> {
-    const { lookup, limitMs, reaches } = this.#options;
+    const { lookup, reaches } = this.#options;
     const literals =
       familyOf(host) === 0
-        ? await withAnySignal([signal, this.#stopping.signal], (any) =>
-            lookupWithin(lookup, host, limitMs, any, this.#options.clock),
-          )
+        ? await withAnySignal([signal, this.#stopping.signal], (any) => this.#patient.run(lookup, host, any))
         : [host];
     if (literals.length === 0) throw new EngramError('unavailable', `${host} cannot be resolved: it has no address`);
     const reachable = literals.map(canonicalHost).filter((literal) => reaches(familyOf(literal) as 4 | 6));
