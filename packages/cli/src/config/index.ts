@@ -15,6 +15,7 @@ export { printableConfig } from './printable.js';
 export { keys, type Key } from './keys.js';
 export { formatValue } from './values.js';
 export { formatDuration, formatSize, parseSize } from './sizes.js';
+export { callable, fromHere, onHostOf } from './reachable-addresses.js';
 export { exposedKeys } from './tls-checks.js';
 export { renderConfigReference } from './reference.js';
 export type { Flags } from './flags.js';
