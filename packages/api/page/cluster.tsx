@@ -23,7 +23,7 @@ export function Cluster() {
   return (
     <>
       {cluster && <Summary cluster={cluster} />}
-      {state.error && <Problem error={state.error} />}
+      <Problem error={state.error} />
       {playground && <Counter playground={playground} />}
       {cluster && (
         <div class="views">

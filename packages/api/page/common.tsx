@@ -1,13 +1,21 @@
 /** Small parts that several views have in common. */
 import type { EngramError } from '@engram/client';
+import type { ComponentProps } from 'preact';
+
+/** A button that submits no form. */
+export const Button = (props: ComponentProps<'button'>) => <button type="button" {...props} />;
+
+export const LinkButton = (props: ComponentProps<'button'>) => <Button class="link" {...props} />;
 
 /** What went wrong, and what to do next. */
-export function Problem({ error }: { readonly error: EngramError }) {
+export function Problem({ error }: { readonly error: EngramError | undefined }) {
   return (
-    <div class="problem" role="alert">
-      <p>{sentence(error.message)}</p>
-      <p class="soft">{error.hint}</p>
-    </div>
+    error && (
+      <div class="problem" role="alert">
+        <p>{sentence(error.message)}</p>
+        <p class="soft">{error.hint}</p>
+      </div>
+    )
   );
 }
 

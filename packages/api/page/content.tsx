@@ -3,6 +3,7 @@ import type { MatchedWord, Memory } from '@engram/client';
 import { textStart } from '@engram/kernel';
 import type { ComponentChild } from 'preact';
 import { useState } from 'preact/hooks';
+import { LinkButton } from './common.js';
 
 /** A longer text is folded. */
 const foldedCharacters = 480;
@@ -24,11 +25,7 @@ export function Content({ memory, words: all }: { readonly memory: Memory; reado
         {from > 0 && '…'}
         {marked(text, from, to, words)}
         {to < text.length && '…'}
-        {isLong && (
-          <button type="button" class="link" onClick={() => setOpen(!isOpen)}>
-            {isOpen ? 'Show less' : 'Show all'}
-          </button>
-        )}
+        {isLong && <LinkButton onClick={() => setOpen(!isOpen)}>{isOpen ? 'Show less' : 'Show all'}</LinkButton>}
       </p>
     </>
   );

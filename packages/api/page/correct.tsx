@@ -3,7 +3,7 @@ import type { Memory } from '@engram/client';
 import { metadataKeys } from '@engram/memory/choices';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { inheritedMetadata } from '../src/corrections.js';
-import { Problem } from './common.js';
+import { Button, Problem } from './common.js';
 import { memory as node } from './node.js';
 import { errorOf } from './state.js';
 
@@ -48,14 +48,12 @@ export function Correct({
         What is right?
         <textarea ref={field} rows={3} value={text} onInput={(event) => setText(event.currentTarget.value)} />
       </label>
-      {problem && <Problem error={problem} />}
+      <Problem error={problem} />
       <p class="actions">
         <button type="submit" class="primary" disabled={!mayStore}>
           Store the correction
         </button>
-        <button type="button" onClick={onCancel}>
-          Cancel
-        </button>
+        <Button onClick={onCancel}>Cancel</Button>
       </p>
     </form>
   );

@@ -1,6 +1,6 @@
 /** Delete a space, or forget those of its memories that have a tag. Both count first, and ask. */
 import { useState } from 'preact/hooks';
-import { counted, Problem } from './common.js';
+import { Button, counted, focused, LinkButton, Problem } from './common.js';
 import { memory as node } from './node.js';
 import { errorOf } from './state.js';
 
@@ -45,9 +45,10 @@ export function Erase({
           {tag === undefined
             ? `Delete ${space} and its ${memories(step.total)} forever?`
             : `Forget ${memories(step.total)} of ${space} with the tag ${tag} forever?`}
-          <button type="button" class="danger" onClick={() => attempt(() => erase(step.total))}>
+          <Button class="danger" onClick={() => attempt(() => erase(step.total))}>
             {tag === undefined ? 'Delete it' : 'Forget them'}
-          </button>
+          </Button>
+          {/* The harmless button gets the focus, so that a second Enter deletes nothing. */}
           <button type="button" class="link" ref={focused} onClick={() => setStep({ kind: 'rest' })}>
             Cancel
           </button>
@@ -55,11 +56,11 @@ export function Erase({
       ) : step.kind === 'busy' ? (
         <progress aria-label="Removing memories" max={step.total} value={step.done} />
       ) : (
-        <button type="button" class="link" disabled={step.kind === 'counting'} onClick={() => attempt(count)}>
+        <LinkButton disabled={step.kind === 'counting'} onClick={() => attempt(count)}>
           {tag === undefined ? 'Delete this space' : 'Forget all with this tag'}
-        </button>
+        </LinkButton>
       )}
-      {problem && <Problem error={problem} />}
+      <Problem error={problem} />
     </div>
   );
 }
@@ -76,8 +77,3 @@ async function forgotten(space: string, tag: string, show: (done: number) => voi
 }
 
 const memories = (count: number): string => counted(count, 'memory', 'memories');
-
-/** The harmless button gets the focus, so that a second Enter deletes nothing. */
-function focused(element: HTMLElement | null): void {
-  element?.focus();
-}

@@ -2,7 +2,7 @@
 import type { Memory, RecalledMemory } from '@engram/client';
 import { pinnedTag } from '@engram/memory/choices';
 import { useRef, useState } from 'preact/hooks';
-import { focused, Moment, Problem } from './common.js';
+import { Button, counted, focused, LinkButton, Moment, Problem } from './common.js';
 import { Content } from './content.js';
 import { Correct } from './correct.js';
 import { EarlierVersions, Origin } from './origin.js';
@@ -37,22 +37,21 @@ export function Hit({
       {cue !== '' && parts && <Why score={score} parts={parts} />}
       <div class="about">
         {project && (
-          <button
-            type="button"
+          <Button
             class="chip project"
             aria-label={`Only the project ${labelOf(project, projects)}`}
             onClick={() => onProject(project)}
           >
             {labelOf(project, projects)}
-          </button>
+          </Button>
         )}
         <span>{memory.space}</span>
         <Moment ms={memory.whenMs} />
         <Origin memory={memory} />
         {memory.tags.map((tag) => (
-          <button key={tag} type="button" class="chip" aria-label={`Only the tag ${tag}`} onClick={() => onTag(tag)}>
+          <Button key={tag} class="chip" aria-label={`Only the tag ${tag}`} onClick={() => onTag(tag)}>
             {matched?.tags.includes(tag) ? <mark>{tag}</mark> : tag}
-          </button>
+          </Button>
         ))}
         <Pin memory={memory} onChanged={onChanged} />
         <button
@@ -79,18 +78,16 @@ export function Hit({
   );
 }
 
-function withExchanges(news: string, count: number): string {
-  if (count === 0) return news;
-  return `${news} The ${count === 1 ? 'chat exchange that stored it is' : `${count} chat exchanges that stored it are`} gone.`;
-}
-
 function Forget({ memory, onForgotten }: { readonly memory: Memory; readonly onForgotten: (news: string) => void }) {
   const [step, setStep] = useState<'rest' | 'sure' | 'busy'>('rest');
   const [problem, setProblem] = useState<ReturnType<typeof errorOf>>();
   const forget = async (): Promise<void> => {
     setStep('busy');
     try {
-      onForgotten(withExchanges('Forgotten.', await forgetWithTwins(memory)));
+      const exchanges = await forgetWithTwins(memory);
+      onForgotten(
+        exchanges > 0 ? `Forgotten, with ${counted(exchanges, 'chat exchange')} that stored it.` : 'Forgotten.',
+      );
     } catch (error) {
       setProblem(errorOf(error));
       setStep('rest');
@@ -99,21 +96,17 @@ function Forget({ memory, onForgotten }: { readonly memory: Memory; readonly onF
   return (
     <span class="forget">
       {step === 'rest' ? (
-        <button type="button" class="link" onClick={() => setStep('sure')}>
-          Forget
-        </button>
+        <LinkButton onClick={() => setStep('sure')}>Forget</LinkButton>
       ) : (
         <>
           Forever?{' '}
           <button type="button" class="danger" disabled={step === 'busy'} ref={focused} onClick={() => void forget()}>
             Forget it
           </button>
-          <button type="button" class="link" onClick={() => setStep('rest')}>
-            Keep it
-          </button>
+          <LinkButton onClick={() => setStep('rest')}>Keep it</LinkButton>
         </>
       )}
-      {problem && <Problem error={problem} />}
+      <Problem error={problem} />
     </span>
   );
 }
@@ -125,7 +118,7 @@ function Pin({ memory, onChanged }: { readonly memory: Memory; readonly onChange
   const toggle = (): void => {
     setBusy(true);
     togglePin(memory).then(
-      (exchanges) => onChanged(withExchanges(isPinned ? 'Unpinned.' : 'Pinned.', exchanges)),
+      () => onChanged(isPinned ? 'Unpinned.' : 'Pinned.'),
       (error: unknown) => (setProblem(errorOf(error)), setBusy(false)),
     );
   };
@@ -133,10 +126,10 @@ function Pin({ memory, onChanged }: { readonly memory: Memory; readonly onChange
   if (isPinned && isOverdue(memory)) return <span class="pin">Kept past its expiry</span>;
   return (
     <span class="pin">
-      <button type="button" class="link" disabled={isBusy} onClick={toggle}>
+      <LinkButton disabled={isBusy} onClick={toggle}>
         {isPinned ? 'Unpin' : 'Pin'}
-      </button>
-      {problem && <Problem error={problem} />}
+      </LinkButton>
+      <Problem error={problem} />
     </span>
   );
 }

@@ -1,6 +1,7 @@
 /** The page of a node: its memories, and the cluster that it belongs to. */
 import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { LinkButton } from './common.js';
 import { Cluster } from './cluster.js';
 import { Memories } from './memories.js';
 import { ask, hasToken, storedKey, storeKey, takeKey } from './node.js';
@@ -27,9 +28,7 @@ function Page() {
           </a>
         </nav>
         {storedKey() !== undefined && !needsKey && !hasToken() && (
-          <button type="button" class="link" onClick={() => changeKey()}>
-            Forget the key
-          </button>
+          <LinkButton onClick={() => changeKey()}>Forget the key</LinkButton>
         )}
         {!hasToken() && <a href="/docs">API</a>}
       </header>

@@ -3,7 +3,7 @@ import type { Space, StoredMemory } from '@engram/client';
 import { pinnedTag } from '@engram/memory/choices';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { originKeys, projectMetadata } from '../src/origins.js';
-import { counted, focused, Problem } from './common.js';
+import { Button, counted, focused, LinkButton, Problem } from './common.js';
 import { Erase } from './erase.js';
 import { Hit } from './hit.js';
 import { hasToken, memory as node } from './node.js';
@@ -91,19 +91,15 @@ export function Memories() {
               setNews('');
             }}
           />
-          <button type="button" class="primary" aria-expanded={isAdding} onClick={() => setAdding(!isAdding)}>
+          <Button class="primary" aria-expanded={isAdding} onClick={() => setAdding(!isAdding)}>
             Add
-          </button>
+          </Button>
         </form>
         <p class="filters">
           <ProjectChoice projects={projects} chosen={project} onChoose={setProject} />
-          <button
-            type="button"
-            aria-pressed={tag === pinnedTag}
-            onClick={() => setTag(tag === pinnedTag ? undefined : pinnedTag)}
-          >
+          <Button aria-pressed={tag === pinnedTag} onClick={() => setTag(tag === pinnedTag ? undefined : pinnedTag)}>
             Only pinned
-          </button>
+          </Button>
         </p>
         {isAdding && (
           <Add
@@ -118,14 +114,13 @@ export function Memories() {
           {news !== '' && <span>{news} </span>}
           {answer && !isEmpty && summaryOf(answer.memories.length, answer.cue, limit)}
           {tag !== undefined && (
-            <button
-              type="button"
+            <Button
               class="chip"
               aria-label={`Show memories without the tag ${tag}, too`}
               onClick={() => setTag(undefined)}
             >
               {tag} ×
-            </button>
+            </Button>
           )}
         </p>
         {/* It would also erase the memories of the projects that are not shown. */}
@@ -137,7 +132,7 @@ export function Memories() {
             onErased={(what) => (tag === undefined ? setSpace('*') : setTag(undefined), changed(what))}
           />
         )}
-        {found.error && <Problem error={found.error} />}
+        <Problem error={found.error} />
         {answer?.partial === true && (
           <p class="problem">
             Some memories could not be searched: {[...new Set(answer.missing.map(({ reason }) => reason))].join('; ')}
@@ -158,9 +153,7 @@ export function Memories() {
           ))}
         </ol>
         {answer?.memories.length === limit && limit < hitsMax && (
-          <button type="button" onClick={() => setLimit(Math.min(limit * 4, hitsMax))}>
-            Show more
-          </button>
+          <Button onClick={() => setLimit(Math.min(limit * 4, hitsMax))}>Show more</Button>
         )}
       </section>
     </div>
@@ -251,14 +244,12 @@ function Add({
         Tags <span class="soft">with commas between them</span>
         <input name="tags" autocomplete="off" />
       </label>
-      {problem && <Problem error={problem} />}
+      <Problem error={problem} />
       <p class="actions">
         <button type="submit" class="primary" disabled={isBusy}>
           {project ? `Store in ${project.name}` : 'Store'}
         </button>
-        <button type="button" onClick={onCancel}>
-          Cancel
-        </button>
+        <Button onClick={onCancel}>Cancel</Button>
       </p>
     </form>
   );
@@ -270,9 +261,7 @@ function Nothing({ onAdd }: { readonly onAdd: () => void }) {
     <div class="nothing">
       <h2>Nothing is stored here yet</h2>
       <p>
-        <button type="button" class="link" onClick={onAdd}>
-          Add the first memory
-        </button>
+        <LinkButton onClick={onAdd}>Add the first memory</LinkButton>
         {takesPrograms && ', or let a program do it:'}
       </p>
       {takesPrograms && (

@@ -36,7 +36,7 @@ function Versions({ of: { id, space } }: { readonly of: Memory }) {
   const position = all.findIndex((version) => version.id === id);
   return (
     <>
-      {error && <Problem error={error} />}
+      <Problem error={error} />
       {all
         .slice(0, position)
         .reverse()

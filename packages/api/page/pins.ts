@@ -4,35 +4,64 @@ import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { expiryOf } from '@engram/memory/core';
 import { earlierVersionsOf, inheritedMetadata } from '../src/corrections.js';
 import type { Wire } from '../src/http/types.js';
+import { optOutPrefix } from '../src/opt-outs.js';
+import { factsOf, laterValueOf, nextGenerationOf, originKeys, unpinnedIdOf } from '../src/origins.js';
 import { exchangesStating } from '../src/stating-exchanges.js';
 import { ask, memory as node } from './node.js';
 
-/** Returns how many exchanges of chats went with the pinned version. */
-export async function togglePin({ id, space, content, tags, whenMs, metadata = {} }: Memory): Promise<number> {
+/** Stores a memory again with some changes. Only the API returns its vector. */
+async function copy(
+  { id, space, content, tags, whenMs }: Memory,
+  changes: Parameters<typeof node.remember>[1],
+): Promise<Memory> {
+  const { confidence, embedding } = await ask<Wire<'Memory'>>(
+    `/api/v1/memory/${encodeURIComponent(id)}?space=${space}&include=embedding`,
+  );
+  return node.remember(content, { space, tags, whenMs, confidence, ...(embedding && { embedding }), ...changes });
+}
+
+export async function togglePin(memory: Memory): Promise<void> {
+  const { id, space, tags, metadata = {} } = memory;
   const wasPinned = tags.includes(pinnedTag);
-  const [{ confidence, embedding }, { policy }] = await Promise.all([
-    ask<Wire<'Memory'>>(`/api/v1/memory/${encodeURIComponent(id)}?space=${space}&include=embedding`),
-    ask<Wire<'SpaceAnswer'>>(`/api/v1/spaces/${space}`),
-  ]);
+  const { policy } = await ask<Wire<'SpaceAnswer'>>(`/api/v1/spaces/${space}`);
   // The time has no effect on a pinned version, which keeps it for Unpin.
   const expires = expiryOf({ metadata }) !== undefined;
   const kept = Object.entries(metadata).filter(
     ([key]) =>
       key === metadataKeys.writtenBy || key === metadataKeys.source || (expires && key === metadataKeys.expiresAt),
   );
-  await node.remember(content, {
-    space,
-    whenMs,
-    confidence,
-    ...(embedding && { embedding }),
+  // A pinned version would outlive the new one, and come back. An opt-out must not expire.
+  const mustGo =
+    wasPinned &&
+    !(metadataKeys.key in metadata) &&
+    !id.startsWith(optOutPrefix) &&
+    (expires || policy.ttl !== undefined);
+  const exchanges: Memory[] = [];
+  for (const each of mustGo ? await exchangesStating(node, [id], { space }) : []) {
+    const { memories } = await node.history(each, { space });
+    // Under a new id, a corrected exchange would count again.
+    if (memories.length > 1)
+      throw new EngramError('precondition_failed', `Unpin would lose the corrected chat ${each}.`, {
+        hint: 'Forget that first.',
+      });
+    exchanges.push(...memories);
+  }
+  const nextId = mustGo && unpinnedIdOf(id);
+  const next = await copy(memory, {
+    ...(nextId && { id: nextId }),
     tags: wasPinned ? tags.filter((tag) => tag !== pinnedTag) : [...tags, pinnedTag],
     metadata: { ...inheritedMetadata(metadata), ...Object.fromEntries(kept), [metadataKeys.supersedes]: id },
   });
-  if (!wasPinned || metadataKeys.key in metadata || (!expires && policy.ttl === undefined)) return 0;
-  // It would outlive the new version, and come back.
-  const exchanges = await exchangesStating(node, [id], { space });
-  await node.forget(id, { space });
-  return exchanges.length;
+  // A node forgets an exchange with the fact that it has stored, so a copy that names the new version takes its place.
+  for (const exchange of exchanges)
+    await copy(exchange, {
+      id: nextGenerationOf(exchange.id),
+      metadata: {
+        ...exchange.metadata,
+        [originKeys.facts]: factsOf(exchange).map((link) => (link === id ? next.id : link)),
+      },
+    });
+  if (mustGo) await node.forget(id, { space });
 }
 
 /** Whether its own time of expiry has passed, so that only a pin keeps it. */
@@ -50,10 +79,10 @@ export async function forgetWithTwins({ id, space, content, metadata }: Memory):
     going.unshift(earlier);
   }
   const exchanges = await exchangesStating(node, going, { space });
-  for (const each of going)
-    if (!(await node.forget(each, { space })) && metadata?.[metadataKeys.key])
-      throw new EngramError('version_conflict', 'Its key has changed meanwhile, and was not forgotten.', {
-        hint: 'Load the page again to see its value.',
-      });
+  for (const each of going) await node.forget(each, { space });
+  if (await laterValueOf(id, (slot) => node.get(slot, { space })))
+    throw new EngramError('version_conflict', 'Its key has changed meanwhile, and was not forgotten.', {
+      hint: 'Load the page again to see its value.',
+    });
   return exchanges.length;
 }

@@ -1,7 +1,7 @@
 /** The buttons of `npm run cluster`, which break and heal nodes, and the count of what that loses. */
 import type { EngramError } from '@engram/client';
 import { useState } from 'preact/hooks';
-import { Problem, sentence } from './common.js';
+import { Button, Problem, sentence } from './common.js';
 import { ask } from './node.js';
 import { errorOf, useLoaded } from './state.js';
 
@@ -102,9 +102,9 @@ const done = {
 
 function Act({ id, label, onClick }: { readonly id: string; readonly label: string; readonly onClick: () => void }) {
   return (
-    <button type="button" class={label === 'Heal' ? 'primary' : ''} aria-label={`${label} ${id}`} onClick={onClick}>
+    <Button class={label === 'Heal' ? 'primary' : ''} aria-label={`${label} ${id}`} onClick={onClick}>
       {label}
-    </button>
+    </Button>
   );
 }
 
@@ -131,14 +131,10 @@ export function Counter({ playground: { count, act, error } }: { readonly playgr
         )}
         {problem !== undefined && ` ${sentence(problem)}`}
       </p>
-      <button
-        type="button"
-        class={isWriting ? '' : 'primary'}
-        onClick={() => act(`/writer/${isWriting ? 'stop' : 'start'}`)}
-      >
+      <Button class={isWriting ? '' : 'primary'} onClick={() => act(`/writer/${isWriting ? 'stop' : 'start'}`)}>
         {isWriting ? 'Stop writing' : 'Write memories'}
-      </button>
-      {error && <Problem error={error} />}
+      </Button>
+      <Problem error={error} />
     </section>
   );
 }

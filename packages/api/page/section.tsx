@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { earlierVersionsOf } from '../src/corrections.js';
 import { listAround } from '../src/mcp/ordered-list.js';
 import { filePrefixIn } from '../src/origins.js';
-import { Problem } from './common.js';
+import { LinkButton, Problem } from './common.js';
 import { headingsOf } from './content.js';
 import { memory as node } from './node.js';
 import { useLoaded } from './state.js';
@@ -33,7 +33,7 @@ function Notes({ space, around }: { readonly space: string; readonly around: str
   const notes = (answer?.memories ?? []).map((note) => ({ ...note, ...headingsOf(note) }));
   return (
     <>
-      {error && <Problem error={error} />}
+      <Problem error={error} />
       {notes.map(({ id, content, headings, bodyStart }, at) => (
         <div key={id}>
           {headings !== notes[at - 1]?.headings && <p class="headings">{headings}</p>}
@@ -44,11 +44,7 @@ function Notes({ space, around }: { readonly space: string; readonly around: str
         </div>
       ))}
       {answer?.partial === true && <p>The latest notes may be missing.</p>}
-      {answer?.next !== undefined && (
-        <button type="button" class="link" onClick={() => setLimit(4 * limit)}>
-          Read on
-        </button>
-      )}
+      {answer?.next !== undefined && <LinkButton onClick={() => setLimit(4 * limit)}>Read on</LinkButton>}
     </>
   );
 }

@@ -1,6 +1,7 @@
 /** The spaces beside the memories, one page at a time. */
 import type { SpaceList } from '@engram/client';
 import { useState } from 'preact/hooks';
+import { Button } from './common.js';
 import { memory as node } from './node.js';
 import { useLoaded, type Loaded } from './state.js';
 
@@ -51,10 +52,10 @@ export function Spaces({
         {toPrevious && <Turn label="← Previous spaces" onClick={toPrevious} />}
         {entries.map(({ space, memories }) => (
           <li key={space}>
-            <button type="button" aria-pressed={space === chosen} onClick={() => onChoose(space)}>
+            <Button aria-pressed={space === chosen} onClick={() => onChoose(space)}>
               <span>{space === '*' ? 'All' : space}</span>
               <span class="count">{memories?.toLocaleString('en')}</span>
-            </button>
+            </Button>
           </li>
         ))}
         {toNext && <Turn label="Next spaces →" onClick={toNext} />}
@@ -66,9 +67,7 @@ export function Spaces({
 function Turn({ label, onClick }: { readonly label: string; readonly onClick: () => void }) {
   return (
     <li>
-      <button type="button" onClick={onClick}>
-        {label}
-      </button>
+      <Button onClick={onClick}>{label}</Button>
     </li>
   );
 }

@@ -114,6 +114,23 @@ export const isOfChat = (id: string): boolean => filePrefixIn(id)?.startsWith('t
 /** The id of a fact, or for a version of a key the id under which a node finds the key's present memory. */
 export const withoutVersion = (id: string): string => /^:key:[\w-]{22}(?=:[\da-f]{40}$)/.exec(id)?.[0] ?? id;
 
+/** The memory that has replaced a version of a key, which the forget of that version leaves in place. */
+export async function laterValueOf<Value extends { readonly id: string }>(
+  id: string,
+  get: (id: string) => Promise<Value | undefined>,
+): Promise<Value | undefined> {
+  const present = withoutVersion(id) === id ? undefined : await get(withoutVersion(id));
+  // Later versions sort first. A replica that lags may still show this one, or an earlier one.
+  return present && present.id < id ? present : undefined;
+}
+
+/** The id of the version that takes the place of a pinned memory, and expires. Transcripts keep the earlier one. */
+export const unpinnedIdOf = (id: string): string | undefined => (id.length > 100 ? undefined : `unpinned-${id}`);
+
+/** The id under which a changed copy of an exchange replaces it. */
+export const nextGenerationOf = (id: string): string =>
+  id.replace(/(?:\.(\d+))?$/, (_, generation = 0) => `.${Number(generation) + 1}`);
+
 /** The facts with which an exchange is forgotten, each without its version. */
 export function factsOf({ metadata }: Stored): string[] {
   return [metadata?.[originKeys.facts]].flat().filter((id) => typeof id === 'string');

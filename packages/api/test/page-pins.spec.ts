@@ -40,3 +40,37 @@ test('a memory of an early release, whose expiry is no time, can be pinned', asy
   await pins.togglePin({ ...(await latest(space)), metadata: { 'engram.expires_at': '2200-01-01' } });
   expect((await latest(space)).tags).toEqual(['pinned']);
 });
+
+const pinned = { tags: ['pinned'], metadata: { 'engram.expires_at': '2200-01-01T00:00:00Z' } };
+const idsIn = async (space: string) => (await client.list({ space })).memories.map(({ id }) => id);
+
+async function storedByChat(space: string) {
+  await client.remember('User: Note it', { space, id: 'turn.a.1-0', metadata: { engram_stated: ['gate'] } });
+  return client.remember('The gate is closed', { space, id: 'gate', ...pinned });
+}
+
+test('the exchange that stored a fact outlasts Unpin, and goes with Forget', async () => {
+  await pins.togglePin(await storedByChat('chat'));
+  expect(await idsIn('chat')).toEqual(['turn.a.1-0.1', 'unpinned-gate']);
+  expect([await pins.forgetWithTwins(await latest('chat')), await idsIn('chat')]).toEqual([1, []]);
+});
+
+test('Unpin changes nothing if that exchange was corrected', async () => {
+  const [space, metadata] = ['corrected', { 'engram.supersedes': 'turn.a.1-0' }];
+  const fact = await storedByChat(space);
+  await client.remember('User: Note that', { space, id: 'fix', metadata });
+  await expect(pins.togglePin(fact)).rejects.toThrow('would lose');
+  expect(await idsIn(space)).toEqual(['fix', 'gate', 'turn.a.1-0']);
+});
+
+test('Unpin does not end the opt-out of a project', async () => {
+  const [space, id] = ['opted-out', 'engram-opt-out.1'];
+  await pins.togglePin(await client.remember('Opted out', { space, id, ...pinned }));
+  expect(await idsIn(space)).toContain(id);
+});
+
+test('Forget says when a key has got another value', async () => {
+  const [first, second] = [await client.put('gate', 'open'), await client.put('gate', 'closed')];
+  await expect(pins.forgetWithTwins(first)).rejects.toThrow('was not forgotten');
+  expect([await pins.forgetWithTwins(second), await client.getByKey('gate')]).toEqual([0, undefined]);
+});

@@ -1,10 +1,10 @@
 /** Moves facts from one project to another. Release 0.4.0 filed a correction under the project of what it corrected. */
 import { metadataKeys } from '@engram/memory/choices';
 import type { Wire } from '@engram/api/http/types';
-import { factsOf, originKeys, projectMetadata, type Project } from '@engram/api/origins';
+import { factsOf, nextGenerationOf, originKeys, projectMetadata, type Project } from '@engram/api/origins';
 import type { Cli } from '../cli.js';
 import type { ApiClient } from '../connection/api-client.js';
-import { movedIdOf, withGeneration } from '../import/ids.js';
+import { movedIdOf } from '../import/ids.js';
 import { eachWithPrefix } from '../import/prefix-list.js';
 import { Tombstones } from '../import/tombstones.js';
 
@@ -55,8 +55,7 @@ async function relinkExchanges(
   const tombstones = new Tombstones(cli, client, space, false);
   for (const exchange of exchanges) {
     const { id, content, tags, when, confidence } = exchange;
-    const [, part, generation = 0] = /^(.*?)(?:\.(\d+))?$/.exec(id)!;
-    const next = withGeneration(part!, Number(generation) + 1);
+    const next = nextGenerationOf(id);
     const metadata = {
       ...exchange.metadata,
       [originKeys.facts]: factsOf(exchange).map((link) => newIds.get(link) ?? link),

@@ -1,7 +1,7 @@
 /** Ties an exchange to the facts that it has dictated or stored, so that it does not outlive any of them. */
 import { textStart } from '@engram/kernel';
 import { inBatches } from '@engram/api/in-batches';
-import { filePrefixIn, withoutVersion } from '@engram/api/origins';
+import { filePrefixIn, unpinnedIdOf, withoutVersion } from '@engram/api/origins';
 import { recordOf, relationOf, restating, windows, wordingOf, type Copy, type Search } from '@engram/api/repeats';
 import { searchWith } from '../agents/node-search.js';
 import type { Cli } from '../cli.js';
@@ -65,12 +65,12 @@ export class FactLinks {
     }
   }
 
-  /** Follows a fact through its moves between projects. Undefined if it was forgotten. */
-  async #presentIdOf(first: string): Promise<string | undefined> {
-    for (let id = first; ; id = movedIdOf(id)) {
-      const state = await this.#tombstones.stateOf(id);
-      if (state !== 'forgotten') return state === 'stored' || id === first ? id : undefined;
-    }
+  /** Follows a fact through its moves between projects, and its unpinning. Undefined if it was forgotten. */
+  async #presentIdOf(id: string | undefined, isFirst = true): Promise<string | undefined> {
+    if (id === undefined) return undefined;
+    const state = await this.#tombstones.stateOf(id);
+    if (state !== 'forgotten') return state === 'stored' || isFirst ? id : undefined;
+    return (await this.#presentIdOf(movedIdOf(id), false)) ?? this.#presentIdOf(unpinnedIdOf(id), false);
   }
 
   async mentionsForgotten({ mentions }: Exchange): Promise<boolean> {
