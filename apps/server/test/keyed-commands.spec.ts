@@ -88,6 +88,16 @@ test('in a cluster, an imported version does not bring the count of its source',
   expect(await to.importing(await from.exported())).toEqual({ ...nothing, stored: 1, replaced: ['new'], kept });
 });
 
+test('a program can store an exported version again after an import gave it another id', async () => {
+  const [from, to] = [begin(), begin()];
+  for (const values of [['1'], ['2', '3']]) {
+    await from.put('plan', ...values);
+    await to.importing(await from.exported());
+  }
+  const [{ id, content, metadata }, imported] = [await from.memory.getByKey('plan'), await to.memory.getByKey('plan')];
+  expect(await to.memory.remember(content, { id, metadata })).toEqual(imported);
+});
+
 test('of two sources, the later put stays, however often each has put', async () => {
   const [busy, recent, ...both] = [begin(), begin(), begin(), begin()];
   await busy.put('plan', '1', '2', '3');

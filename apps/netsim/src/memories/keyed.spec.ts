@@ -23,23 +23,25 @@ test('keys need format 5 and a majority, and a diverged put or import is hidden,
   const failing = ['city', 'city', 'plan'].map((key) =>
     primary.process.request(3_000, put(key, 'diverged')).catch(({ details }) => details.indeterminate === true),
   );
-  const slot = slotOfKey('diet');
-  const id = [1n, 2n, 3n].reduce((latest, stamp) => nextVersion(slot, latest, 99, stamp), undefined);
-  const exported = { space, id, content: 'imported', tags: [], metadata: { 'engram.key': 'diet' } };
-  const importing = (memory) => memory.store(exported, { ifVersion: versionZero(slot) });
-  failing.push(primary.process.request(3_000, importing).catch(({ details }) => details.indeterminate));
+  for (const [key, options] of Object.entries({ diet: { ifVersion: versionZero(slotOfKey('diet')) }, pet: {} })) {
+    const id = [1n, 2n, 3n].reduce((latest, stamp) => nextVersion(slotOfKey(key), latest, 99, stamp), undefined);
+    const exported = { space, id, content: 'imported', tags: [], metadata: { 'engram.key': key } };
+    const importing = (memory) => memory.store(exported, options);
+    failing.push(primary.process.request(3_000, importing).catch(({ details }) => details.indeterminate));
+  }
   await cluster.run(100, () => false);
   expect(await ask(primary, texts)).toEqual(['old city', 'old plan']);
   expect((await ask(primary, (memory) => memory.get(space, slotOfKey('city')))).content).toBe('old city');
-  expect(await cluster.settle(Promise.all(failing))).toEqual([true, false, true, true]);
+  expect(await cluster.settle(Promise.all(failing))).toEqual([true, false, true, true, true]);
   await expect(ask(primary, put('other', 'alone'))).rejects.toMatchObject({ code: 'unavailable' });
 
-  for (const key of ['city', 'diet']) await ask(follower, put(key, `new ${key}`));
+  for (const key of ['city', 'diet', 'pet']) await ask(follower, put(key, `new ${key}`));
   await ask(follower, (memory) => memory.forget(space, slotOfKey('plan')));
   cluster.world.network.heal();
   await cluster.run(3_000, () => false);
   expect(await cluster.run(30_000, () => cluster.isSettled)).toBe(true);
-  for (const machine of cluster.machines) expect(await ask(machine, texts)).toEqual(['new city', 'new diet']);
+  for (const machine of cluster.machines)
+    expect(await ask(machine, texts)).toEqual(['new city', 'new diet', 'new pet']);
 
   onTestFinished(patched(ClusterDriver.prototype, 'mayWrite', () => (format) => format < 5));
   await expect(ask(follower, put('city', 'early'))).rejects.toMatchObject({

@@ -1,7 +1,7 @@
 /** What the tool `forget` deletes. Its result counts all of that, and names what stays. */
 import { earlierVersionsOf } from '../corrections.js';
 import { inBatches } from '../in-batches.js';
-import { withoutVersion, type Project } from '../origins.js';
+import { laterValueOf, withoutVersion, type Project } from '../origins.js';
 import type { TermsOf } from '../repeats/close-texts.js';
 import { areOfTwoProjects, isPersonal, type Copy } from '../repeats/copies.js';
 import { exchangesMentioning } from '../repeats/exchanges.js';
@@ -37,7 +37,7 @@ export async function forgetWithCopies(
   // The named one goes last, so that a call that fails can be repeated.
   await inBatches(going, callsAtOnce, (copy) => memories.forget(copy, where));
   const forgotten = await memories.forget(id, where);
-  const present = target && forgotten ? undefined : await presentVersion(memories, id, where);
+  const present = await laterValueOf(id, (slot) => memories.get(slot, where));
   if (present) return { forgotten: false, warning: `Nothing was deleted. ${aboutPresentVersion(present)}` };
   const counts = {
     forgotten,

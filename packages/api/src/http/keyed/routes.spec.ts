@@ -97,7 +97,7 @@ describe.each(['n1', 'n2'])('through %s', (name) => {
     expect(second.metadata).toEqual({ 'engram.key': key, user: 'u1' });
     expect([await memory.getByKey(key), await correct(first, 'Graz', { id: 'once' })]).toEqual([second, second]);
     expect(await codeOf(correct(first, 'Rome'))).toBe('version_conflict');
-    expect([await memory.forget(first.id), await textsOf(memory)]).toEqual([false, ['Tea', 'Graz']]);
+    expect([await memory.forget(first.id), await textsOf(memory)]).toEqual([true, ['Tea', 'Graz']]);
     expect([await memory.forget(second.id), await memory.forget(first.id)]).toEqual([true, true]);
     expect([await codeOf(correct(second, 'Rome')), await textsOf(memory)]).toEqual(['version_conflict', ['Tea']]);
   });

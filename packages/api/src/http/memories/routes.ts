@@ -218,7 +218,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
         tags,
         summary: 'Forget a memory',
         description:
-          'For good: the content goes, a tombstone stays, and the id cannot be stored again. Forgetting it again answers the same, but a version whose key has a later memory is `memory_not_found`. The header `X-Engram-Durability` says how safe it is. `X-Engram-Exchanges` counts the exchanges of chats that had stored it and went with it, if any did.',
+          'For good: the content goes, a tombstone stays, and the id cannot be stored again. Forgetting it again answers the same. A replaced version of a key is forgotten already, and the key keeps its value. The header `X-Engram-Durability` says how safe it is. `X-Engram-Exchanges` counts the exchanges of chats that had stored it and went with it, if any did.',
         headers: Type.Object({ ...SpaceHeader, ...RoutingHeaders, ...SessionHeader }),
         params: schemas.IdParams,
         querystring: Type.Object({ ...SpaceQuery, ...AckQuery }, closed),

@@ -1,4 +1,5 @@
 import { InvalidArgumentError, type Command } from 'commander';
+import { EngramError } from '@engram/kernel';
 import type { ApiClient } from '../connection/api-client.js';
 import { exitCodes, jsonText, print, type Cli } from '../cli.js';
 import type { ForgetMatchingOptions } from './erase.js';
@@ -53,6 +54,20 @@ function readOnlyTag(tag: string, before: string | undefined): string {
   return tag;
 }
 
+/** @throws EngramError `version_conflict` for a version whose key has a later memory */
+async function checkNoValueLeft(client: ApiClient, id: string, space: string | undefined): Promise<void> {
+  const { laterValueOf } = await import('@engram/api/origins');
+  const present = await laterValueOf(id, (slot) => client.get(slot, space)).catch((error: unknown) => {
+    // An API key may forget what it cannot read.
+    if (error instanceof EngramError && ['memory_not_found', 'forbidden'].includes(error.code)) return undefined;
+    throw error;
+  });
+  if (present === undefined) return;
+  throw new EngramError('version_conflict', `That version was replaced; its key has ${present.id}.`, {
+    hint: 'The key keeps its value. To remove that too, forget the present version.',
+  });
+}
+
 /**
  * Forgets the memories one after the other. A failure is printed and does not stop the others. Repeating the command
  * is safe.
@@ -72,6 +87,7 @@ export async function forget(
     try {
       const mentions = await mentionsOf(client, space, async () => [await client.get(id, space)]);
       const exchanges = await client.forget(id, space);
+      await checkNoValueLeft(client, id, space);
       const fields = { id, forgotten: true, ...(exchanges > 0 && { exchanges }), ...mentionFields(mentions) };
       const along = exchanges > 0 ? ` and ${counted(exchanges, 'exchange')} that stored it` : '';
       print(cli.stdout, json === true ? jsonText(fields) : `forgot ${id}${along}`);

@@ -194,7 +194,6 @@ export class WritePath {
       }
       this.#commitLog.checkWritable(this.#partitions.of(space));
       if (!this.#store.space(space)) throw spaceNotFound(space);
-      this.#parts.keyPlanner.checkNotReplaced(space, id);
       const found = this.#store.lookup(space, id);
       if (found.kind === 'forgotten' && ids.length === 1 && !this.#commitLog.isReplicated)
         return { durability: await this.confirm(space, level) };

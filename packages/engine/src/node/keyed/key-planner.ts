@@ -1,4 +1,4 @@
-import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
+import { assert, EngramError, hlcPhysicalMs, type MemoryId, type SpaceId } from '@engram/kernel';
 import type { MemoryDraft, StoreOperation } from '@engram/memory';
 import {
   checkCorrection,
@@ -9,12 +9,14 @@ import {
   correctionAsPut,
   epochOf,
   fingerprintOf,
+  idConflict,
   isLater,
   isVersion,
   nextVersion,
-  slotOf,
+  sameMemory,
   stampOf,
   storedAtOf,
+  updates,
   versionConflict,
 } from '@engram/memory/internal/node';
 import type { WriteOptions } from '../engine/engine-types.js';
@@ -64,8 +66,8 @@ export class KeyPlanner {
   }
 
   /**
-   * A draft with the id of its version is an import. With a condition, it becomes the next version, and keeps only its stamp. Without
-   * one, the result is undefined, and it is stored like any other memory.
+   * A draft with the id of its version is an import. It becomes the next version, and keeps only its stamp. If it may keep its id,
+   * the result is undefined, and it is stored like any other memory.
    */
   put(given: MemoryDraft, givenKey: string | undefined, options: WriteOptions): StorePlan | undefined {
     const { store, locks, deletions } = this.#parts;
@@ -80,11 +82,12 @@ export class KeyPlanner {
     if (isImport) completeDraft(given, id, 0);
     const turn = this.#turn(space, slot, idempotencyKey, isImport ? id : undefined);
     if (turn.kind === 'wait') return turn;
-    if (isImport && ifVersion === undefined) return void checkImport(store, space, id);
+    const place = isImport && ifVersion === undefined ? this.#import(turn, given, id) : 'next';
+    if (place === undefined) return undefined;
     const draft = corrected ? correctionAsPut(store, given, corrected) : given;
     const memory = draft && completeDraft(draft, turn.next, turn.atMs);
     const mark = this.#mark(space, idempotencyKey, () => fingerprintOfPut(given, ifVersion));
-    const earlier = this.#earlierAttempt(turn, mark);
+    const earlier = this.#earlierAttempt(turn, mark) ?? (place === 'next' ? undefined : place);
     if (earlier?.fate === 'deleted' || (!earlier && retryAgeMs && deletions.isWithin(space, retryAgeMs())))
       throw deletedSince(space, slot);
     if (memory === undefined) throw earlier ? replacedSince(space) : versionConflict(space, null);
@@ -120,17 +123,23 @@ export class KeyPlanner {
     return newWrite(store, operation, turn.locks);
   }
 
-  /** @throws EngramError `memory_not_found` for a version whose key has a later memory, which its forget would leave in place */
-  checkNotReplaced(space: SpaceId, id: MemoryId): void {
-    const { store, isConfirmed } = this.#parts;
-    const latest = isVersion(id) ? store.latestVersion(space, id) : undefined;
-    if (latest === undefined || !isLater(latest, id)) return;
-    if (!isConfirmed(space, latest)) throw earlierWriteUnconfirmed(space, slotOf(id));
-    if (store.lookup(space, latest).kind === 'forgotten') return;
-    throw new EngramError('memory_not_found', `That version was replaced; its key has ${latest} in space ${space}.`, {
-      hint: 'The key keeps its value. To remove that too, forget the present version.',
-      details: { space, id },
-    });
+  /**
+   * An import without a condition. Among replicas it becomes the next version: if it diverged with the count of its source, it would
+   * outrank the puts of the next primary. Undefined if it is stored, or refused, under its own id.
+   */
+  #import(turn: Turn, draft: MemoryDraft, id: MemoryId): Attempt | 'next' | undefined {
+    const { store } = this.#parts;
+    const { space, latest } = turn;
+    const { isReplicated } = this.#parts.commitLog();
+    if (latest === id) return undefined;
+    if (latest === undefined) return isReplicated ? 'next' : undefined;
+    const found = store.lookup(space, latest);
+    if (found.kind === 'memory' && updates(id, found.memory) && isReplicated) return 'next';
+    if (found.kind === 'memory' && stampOf(latest) === stampOf(id)) {
+      if (!sameMemory(withoutVector(found.memory), withoutVector(draft))) throw idConflict(space, id);
+      return attemptOf(latest, turn);
+    }
+    return void checkImport(store, space, id);
   }
 
   #turn(space: SpaceId, slot: MemoryId, idempotencyKey: string | undefined, imported?: MemoryId): Wait | Turn {
@@ -148,8 +157,10 @@ export class KeyPlanner {
     if (latest !== undefined && !isConfirmed(space, latest)) throw earlierWriteUnconfirmed(space, slot);
     const epoch = log.progress?.(partition)?.primaryIn ?? 0;
     const nowMs = wallClockMs();
-    const next = nextVersion(slot, latest, epoch, imported ? stampOf(imported) : clock.tick(nowMs));
-    return { kind: 'turn', space, latest, locks, next, atMs: storedAtOf(imported, nowMs) };
+    const stamp = imported ? stampOf(imported) : clock.tick(nowMs);
+    const atMs = storedAtOf(imported, nowMs);
+    assert(imported !== undefined || atMs <= hlcPhysicalMs(stamp), 'a put is stored no later than its stamp');
+    return { kind: 'turn', space, latest, locks, next: nextVersion(slot, latest, epoch, stamp), atMs };
   }
 
   #mark(space: SpaceId, key: string | undefined, fingerprint: () => string): Mark {
@@ -167,13 +178,20 @@ export class KeyPlanner {
     // The keys of a partition outlast its replica, so a record may name a version that this store no longer knows.
     const [id] = record.results.flatMap(({ id }) => (isVersion(id) && !isLater(id, latest) ? [id] : [])).sort();
     if (id === undefined) return undefined;
-    return { id, fate: id !== latest ? 'replaced' : epochOf(id) === epochOf(next) ? 'latest' : 'unsafe' };
+    return attemptOf(id, { latest, next });
   }
 }
 
-/** Without the vector, which a node may compute differently for each attempt. The condition takes the place of the id. */
-function fingerprintOfPut({ embedding: _, ...draft }: MemoryDraft, ifVersion: WriteOptions['ifVersion']): string {
-  return fingerprintOf({ ...draft, id: String(ifVersion) as MemoryId });
+function attemptOf(id: MemoryId, { latest, next }: Pick<Turn, 'latest' | 'next'>): Attempt {
+  return { id, fate: id !== latest ? 'replaced' : epochOf(id) === epochOf(next) ? 'latest' : 'unsafe' };
+}
+
+/** A node may compute the vector differently for each attempt. */
+const withoutVector = <Draft extends MemoryDraft>({ embedding: _, ...draft }: Draft): Omit<Draft, 'embedding'> => draft;
+
+/** The condition takes the place of the id. */
+function fingerprintOfPut(draft: MemoryDraft, ifVersion: WriteOptions['ifVersion']): string {
+  return fingerprintOf({ ...withoutVector(draft), id: String(ifVersion) as MemoryId });
 }
 
 /** The first attempt may have been replaced by its successor, or by a rival that never saw it. */
