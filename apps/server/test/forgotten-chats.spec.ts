@@ -104,6 +104,31 @@ test.each([
   expect(await texts()).toHaveLength(isKept ? 2 : 1);
 });
 
+test('an import follows a fact that the page has unpinned', async () => {
+  const { engram, texts, capture, tools } = await newChat();
+  const { id } = await tools.remember(fact, { tags: ['pinned'] });
+  await engram('store', fact, '--id', `unpinned-${id}`);
+  await engram('forget', id);
+  const records = transcripts['dictated in other words'](id);
+  expect(await capture(records)).toHaveLength(2);
+  await engram('forget', `unpinned-${id}`);
+  expect([await texts(), await capture(records)]).toEqual([[unrelated], [unrelated]]);
+});
+
+test.each(['id', 'tool'])(
+  'a forget by %s names an exchange of 0.5.0 that stored the fact in other words',
+  async (door) => {
+    const { space, engram, texts, tools } = await newChat();
+    const [{ id }, exchange] = [await tools.remember(fact), 'turn.0123456789abcdef.000000.01234567-0000'];
+    await new EngramClient({ url: lab.url, space }).remember('User: Miete 12,5k', {
+      id: exchange,
+      metadata: { engram_facts: [id] },
+    });
+    const said = door === 'id' ? (await engram('forget', id)).err : (await tools.call('forget', { id })).warning;
+    expect([said, await texts()]).toEqual([expect.stringContaining(exchange), ['User: Miete 12,5k']]);
+  },
+);
+
 test('a link of release 0.5.0 removes nothing, and --restore brings back what that release has removed', async () => {
   const [first, { space, engram, texts, capture, tools }] = [await newChat(), await newChat()];
   const all = await first.capture([question, answer]);

@@ -184,7 +184,10 @@ test.each([true, false])(
     );
     const client = new EngramClient({ url: lab.url, space });
     await Promise.all(Array.from({ length: 30 }, (_, n) => client.remember(`merger at dawn ${n}`, { metadata })));
-    expect(await engram('bank', 'projects', 'opt-out')).toMatchObject({ code: 0 });
+    const tagged = await client.remember('Opens at nine', { tags: ['Bank'] });
+    const noted = { code: 0, err: expect.stringContaining('(1 in all)') };
+    expect(await engram('bank', 'projects', 'opt-out')).toMatchObject(noted);
+    await client.forget(tagged.id);
     remote('bank/new', 'new');
     await remember('bank/new', 'The merger is secret');
     const captured = async (path: string) => {

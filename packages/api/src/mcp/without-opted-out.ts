@@ -45,7 +45,7 @@ export function withoutOptedOut(memories: ToolMemories, findProject: () => Promi
     recall: (cue, options) =>
       visible(
         options,
-        (exclusion) => memories.recall({ ...(typeof cue === 'string' ? { text: cue } : cue), ...exclusion }, options),
+        (exclusion) => memories.recall({ ...exclusion, ...(typeof cue === 'string' ? { text: cue } : cue) }, options),
         ({ memory }) => memory,
       ),
     list: (options) =>

@@ -23,7 +23,7 @@ export function relationOf(memory: Copy, project: Project | undefined): Relation
   return isPersonal(memory) ? 'personal' : id === undefined ? 'unknown' : 'other';
 }
 
-const folded = (text: string): string => text.normalize().toLowerCase();
+export const folded = (text: string): string => text.normalize().toLowerCase();
 
 /** The filters of metadata that together find what was stored in the project and its parents. */
 export function filtersOf({ name, ids, earlierIds = [], parents = [] }: Project): Record<string, string>[] {

@@ -3,11 +3,12 @@ import type { ApiClient } from '../connection/api-client.js';
 
 /** The recall of a node in one space. */
 export function searchWith(client: ApiClient, space: string | undefined, timeoutMs?: number): Search {
-  return async ({ text, tags, metadata, superseded }, limit) => {
+  return async ({ text, tags, metadata, match, superseded }, limit) => {
     const cue = {
       ...(text !== undefined && { text }),
       ...(tags && { tags: [...tags] }),
       ...(metadata && { metadata }),
+      ...(match && { match: match as NonNullable<NonNullable<Parameters<ApiClient['recall']>[0]['cue']>['match']> }),
       ...(superseded && { superseded }),
     };
     const { memories, partial } = await client.recall({

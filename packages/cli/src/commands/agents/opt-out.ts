@@ -6,6 +6,7 @@ import { pinnedTag } from '@engram/memory/choices';
 import type { Wire } from '@engram/api/http/types';
 import { covers, marksOfMemory, marksOfProject, optOutPrefix, ownMarksOf } from '@engram/api/opt-outs';
 import { originKeys, personal, projectMetadata, type Project } from '@engram/api/origins';
+import { folded } from '@engram/api/repeats';
 import { exitCodes, harmless, jsonText, print, type Cli } from '../cli.js';
 import type { ApiClient } from '../connection/api-client.js';
 import type { RemoteOptions } from '../connection/remote.js';
@@ -33,7 +34,7 @@ export async function setOptedOut(cli: Cli, options: Options, isOut: boolean): P
       'Run `engram projects split personal` first.',
     );
   return withNode(cli, options, 'transcript', async (node) => {
-    const stored = await survey(cli, node!, options.space);
+    const stored = await survey(cli, node!, options.space, project);
     const root = (project as Partial<Repository>).root ?? directory;
     const marks = isOut ? [...ownMarksOf(project), ...(await marksBelow(cli, root, stored.names))] : [];
     const own = stored.optOuts.filter(({ metadata = {} }) =>
@@ -59,6 +60,13 @@ export async function setOptedOut(cli: Cli, options: Options, isOut: boolean): P
       cli.stdout,
       options.json === true ? jsonText({ project: project.name, opted_out: isOut, spaces }) : harmless(said),
     );
+    if (isOut && stored.tagged > 0)
+      print(
+        cli.stderr,
+        harmless(
+          `note: agents elsewhere still see what has the tag ${project.name} but no recorded project (${stored.tagged} in all), because a tag may name a topic`,
+        ),
+      );
     return stored.code;
   });
 }
@@ -76,12 +84,18 @@ async function storeOptOut(
   await node.store({ id: optOutPrefix + randomUUID(), memory_space: space, content, tags: [pinnedTag], metadata }, {});
 }
 
-/** The opt-outs, the names of all projects, and the marks that each space has. */
-async function survey(cli: Cli, node: ApiClient, space: string | undefined) {
+/** The opt-outs, the names of all projects, the marks that each space has, and how many memories only a tag assigns to this project. */
+async function survey(cli: Cli, node: ApiClient, space: string | undefined, project: Project) {
   const optOuts: Wire<'Memory'>[] = [];
   const [names, marks] = [new Set<unknown>(), new Map<string, Set<unknown>>()];
+  let tagged = 0;
   const code = await eachMemory(cli, node, space, (memory) => {
     if (memory.id.startsWith(optOutPrefix)) optOuts.push(memory);
+    if (
+      memory.metadata?.[originKeys.project] === undefined &&
+      memory.tags.some((tag) => folded(tag) === folded(project.name))
+    )
+      tagged++;
     names.add(memory.metadata?.[originKeys.projectName]);
     for (const mark of marksOfMemory(memory))
       marks.set(memory.memory_space, (marks.get(memory.memory_space) ?? new Set()).add(mark));
@@ -89,7 +103,7 @@ async function survey(cli: Cli, node: ApiClient, space: string | undefined) {
     if (isAbsent(error)) return exitCodes.ok;
     throw error;
   });
-  return { optOuts, names, marks, code };
+  return { optOuts, names, marks, tagged, code };
 }
 
 /** The marks of the projects inside a folder. Their memories from before release 0.6.0 do not say what is around them. */
