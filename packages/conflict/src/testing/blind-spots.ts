@@ -9,14 +9,19 @@ const privateField = /this\.#|__privateGet|classPrivateFieldGet|class_private_fi
 /** Built-in objects that look alike whatever they hold. */
 const opaqueKind = /^\[object (Promise|Weak\w+|.*Iterator.*|.*Generator)]$/;
 
-/** Names the first part that deep equality cannot see, as in "the private fields of Cart at .cart". */
-export function blindSpotIn(outline: Outline): string | undefined {
+/**
+ * Names the first part that deep equality cannot see, as in "the private fields of Cart at .cart".
+ *
+ * @param countsFunctions A state may hold a comparator, but a function in a reading is a method that was not called.
+ */
+export function blindSpotIn(outline: Outline, countsFunctions = false): string | undefined {
   const visited = new Set<Outline>();
   const visit = (one: Outline, path: string, usesJson: boolean): string | undefined => {
     if (visited.has(one)) return undefined;
     visited.add(one);
     const json = usesJson ? one.parts?.get(jsonStep) : undefined;
-    const hidden = hiddenBy(one, json !== undefined);
+    const hidden =
+      countsFunctions && one.kind === 'function' ? 'the result of the function' : hiddenBy(one, json !== undefined);
     if (hidden) return path === '' ? hidden : `${hidden} at ${clipped(path)}`;
     if (json) return visit(json, path + jsonStep, true);
     for (const [step, part] of one.parts ?? []) {

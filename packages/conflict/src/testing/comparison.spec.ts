@@ -111,6 +111,7 @@ test.each([
     {},
     /^merge is not idempotent[^]*equals or use converges/,
   ],
+  ['an async contains', (items) => ({ items }), { contains: async () => false }, /^warns: .*does not await contains/],
   ['a promise beside a visible part', (items) => ({ items, saved }), {}, /^warns: .* the Promise at \.saved/],
   ['a class with a cycle and an id', cyclic, {}, /differ at \.id: \d+ and \d+\.\n.*pass equals/],
   [

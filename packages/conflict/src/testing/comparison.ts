@@ -51,7 +51,7 @@ export class Comparison<State> {
   /** After all laws have held: throws if that is known to mean nothing, and warns if it may. */
   review(merge: (a: State, b: State) => State, hasSkipped: boolean): void {
     const outlines = this.#given ? [] : this.#samples.map((state) => outlineOf(state));
-    const hidden = outlines.map(blindSpotIn).find(Boolean);
+    const hidden = outlines.map((outline) => blindSpotIn(outline)).find(Boolean);
     if (hidden) {
       if (!this.#hasSeenVariety && ignoresOneSide(merge, this.#samples))
         throw new Error(

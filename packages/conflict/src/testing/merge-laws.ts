@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { checkOptions, describeValue, wrongArgument } from '@engram/kernel';
 import * as fc from 'fast-check';
 import { checkRuns } from './arguments.js';
@@ -49,6 +50,11 @@ export function mergeLaws<State>(
   if (typeof merge !== 'function') throw wrongArgument(`The merge must be a function, not ${describeValue(merge)}.`);
   if (typeof states !== 'object' || states === null || !('triples' in states || 'generate' in states))
     throw wrongArgument(`The states must be an arbitrary of fast-check or histories(…), not ${describeValue(states)}.`);
+  for (const name of ['equals', 'contains'] as const)
+    if (types.isAsyncFunction(options[name]))
+      process.emitWarning(
+        `mergeLaws does not await ${name}, so a wrong merge may pass. Make it synchronous, or use converges.`,
+      );
   const comparison = new Comparison(options.equals);
   const noting = (a: State, b: State): State => {
     comparison.note(b);

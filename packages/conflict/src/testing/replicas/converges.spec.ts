@@ -236,6 +236,7 @@ test.each([
   [{ send: undefined }, 'send or sendChange must be given'],
   [{ save: String }, 'load must be a function'],
   [{ recieve() {} }, 'recieve'],
+  [{ read: () => ({ tags: new Set().values }) }, 'the result of the function at .tags'],
   [{ seed: 1 }, 'seed belongs in the second argument'],
   [{ read: () => ({ tags: Promise.resolve([]) }) }, 'the Promise at .tags'],
   [{ read: () => ({ tags: new Set().values() }) }, 'the Set Iterator at .tags'],

@@ -211,7 +211,7 @@ export class Trial {
   async #read(index: number): Promise<Outline> {
     const outline = await call('read', async () => outlineOf(copyOf(await this.#type.read(this.#replicas[index]))));
     const hasEquals = this.#options.equals !== undefined;
-    const hidden = !hasEquals && blindSpotIn(outline);
+    const hidden = !hasEquals && blindSpotIn(outline, true);
     if (hidden) throw new OptionsError('read', `must return plain data: converges cannot see ${hidden}`);
     this.#values[index] = outline;
     this.#readings.push(outline);
