@@ -111,7 +111,6 @@ test.each([
     {},
     /^merge is not idempotent[^]*equals or use converges/,
   ],
-  ['an async contains', (items) => ({ items }), { contains: async () => false }, /^warns: .*does not await contains/],
   ['a promise beside a visible part', (items) => ({ items, saved }), {}, /^warns: .* the Promise at \.saved/],
   ['a class with a cycle and an id', cyclic, {}, /differ at \.id: \d+ and \d+\.\n.*pass equals/],
   [
@@ -145,4 +144,8 @@ test('an equals that is always true gets a warning', () => {
 test('the types of this package get no warning', () => {
   const apply = (map, key, actor) => map.update(actor, key, Counter, (count) => count.increment(actor));
   expect(verdictOn(ObservedMap.empty, undefined, { apply, merge: (a, b) => a.merge(b) })).toBe('passes');
+});
+
+test.each(['equals', 'contains'])('an async %s causes a warning', (name) => {
+  expect(verdictOn(plain, itemsOf, {}, { [name]: async () => false })).toContain(`does not await ${name}`);
 });
