@@ -47,7 +47,7 @@ import { isRoutine, isRoutineMessage, Ticks } from './rest.js';
 import { resolveCoreOptions, type ClusterCoreOptions, type ClusterCoreStart } from './cluster-options.js';
 import { Outbox } from './outbox.js';
 import { firstMap } from './first-map.js';
-import { fullLeases, NodeLease } from './node-lease.js';
+import { NodeLease } from './node-lease.js';
 import { MapWriter } from './map-writer.js';
 import { SteppingDown } from './stepping-down.js';
 import type { DiskCondition } from './disk-watch.js';
@@ -167,7 +167,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#neighbours = new NodeDirectory(start.card, () => this.#steppingDown.isLeaving, start.now);
     this.#room = new RoomDirectory(this.#id, (node) => this.#neighbours.isAlive(node));
     this.#targets = new MoveTargets(this.#neighbours, this.#room);
-    const holder = new LeaseHolder(this.#id, lease, random.fork('lease').below(2 ** 31), fullLeases);
+    // A node opens all its replicas under its first leases, so these must outlast pauses that it has not measured yet.
+    const holder = new LeaseHolder(this.#id, lease, random.fork('lease').below(2 ** 31), true);
     if (start.minorityMode === true) void holder.handle({ kind: 'declined' }, start.now);
     this.#lease = new NodeLease(holder, {
       id: this.#id,

@@ -8,9 +8,6 @@ import type { Outbox } from './outbox.js';
 /** How long a node waits for the first three voters. The only voter may be unable to add them, and still grant leases. */
 const firstVotersMsMax = 15_000;
 
-/** A node opens all its replicas under its first leases, so these must outlast pauses that it has not measured yet. */
-export const fullLeases = 10;
-
 interface NodeLeasePorts {
   readonly id: NodeId;
   readonly coordinator: Pick<Coordinator, 'askLease' | 'release'>;

@@ -75,6 +75,9 @@ const deferredMs = 50;
 /** Number of recent renewals whose replies still count. */
 const attemptsMax = 16;
 
+/** How fast long first leases shrink. Below 1, each renewal still extends the lease, which is how voters recognise it. */
+const shrinkMsPerMs = 0.25;
+
 /** Decay of the longest pause with each renewal. It halves in about twenty seconds. */
 const pauseFades = 0.99;
 
@@ -105,7 +108,8 @@ export class LeaseHolder implements Core<LeaseHolderEvent, LeaseHolderEffect> {
   #basis: Instant | undefined;
   /** Longest recent time that a lease had to cover until the next renewal was granted. */
   #pauseMs = 0;
-  #fullLeasesLeft: number;
+  readonly #startsLong: boolean;
+  #firstGrantedAt: Instant | undefined;
   #attempt: number;
   #renewAt: Instant | undefined;
   #expiresAt: Instant | undefined;
@@ -119,10 +123,10 @@ export class LeaseHolder implements Core<LeaseHolderEvent, LeaseHolderEffect> {
 
   /**
    * @param firstAttempt must differ in each run of the process, so that replies to an earlier run do not count
-   * @param fullLeases how many of the first leases have the maximum duration, while the holder measures its pauses
+   * @param startsLong whether the first lease has the maximum duration, and later ones shrink while pauses are measured
    */
-  constructor(self: NodeId, options: LeaseOptions = {}, firstAttempt = 0, fullLeases = 0) {
-    this.#fullLeasesLeft = fullLeases;
+  constructor(self: NodeId, options: LeaseOptions = {}, firstAttempt = 0, startsLong = false) {
+    this.#startsLong = startsLong;
     this.#self = self;
     this.#attempt = firstAttempt;
     this.#options = resolveLeaseOptions(options);
@@ -312,10 +316,12 @@ export class LeaseHolder implements Core<LeaseHolderEvent, LeaseHolderEffect> {
     if (this.#electorate === undefined || this.#released) return [];
     this.#attempt += 1;
     const { durationMs, leastMs, renewMs } = this.#options;
+    const startingMs = this.#startsLong ? durationMs - shrinkMsPerMs * msBetween(this.#firstGrantedAt ?? now, now) : 0;
     // A successor of this node has to wait for the lease to expire. The lease is therefore only long enough to cover
     // two of the longest recent pauses.
-    const neededMs = this.#fullLeasesLeft > 0 ? durationMs : 2 * this.#pauseMs;
-    const forMs = this.#declines ? 0 : Math.round(Math.min(durationMs, Math.max(leastMs, neededMs)));
+    const forMs = this.#declines
+      ? 0
+      : Math.round(Math.min(durationMs, Math.max(leastMs, startingMs, 2 * this.#pauseMs)));
     this.#asked.set(this.#attempt, { at: now, forMs });
     this.#asked.delete(this.#attempt - attemptsMax);
     // Voters ask each other, so they do it at the same moments and wake once. Other nodes may be many, and must not all come at once.
@@ -385,7 +391,7 @@ export class LeaseHolder implements Core<LeaseHolderEvent, LeaseHolderEffect> {
     if (this.#basis !== undefined && askedAt <= this.#basis) return;
     if (this.#basis !== undefined) this.#pauseMs = Math.max(msBetween(this.#basis, now), this.#pauseMs * pauseFades);
     this.#basis = askedAt;
-    this.#fullLeasesLeft -= 1;
+    this.#firstGrantedAt ??= now;
   }
 
   #resign(): readonly LeaseHolderEffect[] {
