@@ -39,8 +39,11 @@ test.each(
     [0, 0, 0],
   ]),
 )('each tick starts once and not early, through failovers, with clocks off by %i, %i and %i ms', async (...skews) => {
-  const { cluster, follow, leader, expectEachOnce } = await scheduled(undefined, skews);
+  const { cluster, runs, follow, leader, expectEachOnce } = await scheduled(undefined, skews);
   for (let round = 0; round < 3; round++) {
+    // A kill between the record of a tick and its start is a crashed run, which is not repeated.
+    const { length } = runs;
+    await cluster.run(2_000, () => runs.length > length);
     const killed = leader();
     killed.kill('power');
     await cluster.run(12_000);

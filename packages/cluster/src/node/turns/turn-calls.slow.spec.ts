@@ -61,6 +61,8 @@ test('a paused leader finds its signal aborted before any of its timers has fire
 
 test('time in which the machine slept counts against the lease', async () => {
   const cluster = await start(3, 1);
+  // The first leases are longer than this sleep.
+  await cluster.run(6_000);
   const { turns, next } = await campaign(cluster, cluster.nodes);
   const { node, signal, token } = turns[0]!;
   node.skew(100);
