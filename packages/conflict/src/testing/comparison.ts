@@ -1,7 +1,7 @@
 /** The equality of one call of `mergeLaws`. Every law holds for an equality that sees nothing, so it notes what it has seen. */
 import { blindSpotAt, blindSpotIn } from './blind-spots.js';
 import { explained, firstDifference, outlineOf, type Difference } from './outline.js';
-import { areEqual, clipped, text } from './states.js';
+import { areEqual, clipped, isInstanceOfClass, text } from './states.js';
 
 const samplesMax = 64;
 const cure = 'Pass equals, or use converges, which compares what replicas read.';
@@ -44,6 +44,7 @@ export class Comparison<State> {
     const difference = differenceOf(a, b);
     const hidden = !this.#given && difference && blindSpotAt(difference);
     if (hidden) return `mergeLaws cannot see ${hidden}, so it has no verdict. ${cure}`;
+    if (difference && isOnlyNumber(difference)) return headline;
     const mayBeLocal = difference?.path !== '' || typeof a === 'string';
     return headline + explained(difference, this.#given !== undefined, mayBeLocal ? localPartCure : '');
   };
@@ -79,6 +80,15 @@ export class Comparison<State> {
       return true;
     }
   }
+}
+
+/** Whether each state is one field with a number. The headline then shows the difference, and nothing else. */
+function isOnlyNumber({ parents, sides }: Difference): boolean {
+  return (
+    parents.length === 1 &&
+    parents[0]!.every(({ parts, value }) => parts?.size === 1 && !isInstanceOfClass(value)) &&
+    sides.every((side) => side?.kind === 'number')
+  );
 }
 
 function differenceOf(a: unknown, b: unknown): Difference | undefined {
