@@ -12,8 +12,8 @@ interface Recorded extends Example {
 
 const heading = '=== ';
 const prints = '--- prints\n';
-/** The score of a recall, which any release may change. */
-const score = /\b0\.\d{10}/;
+/** The score of a recall and the trace of a simulation, which any release may change. */
+const mayChange = /\b0\.\d{10}|\btrace [\da-f]{16}/;
 const otherMachine = /\b10\.0\.0\.\d/;
 
 /** Runs every example on the build of its own checkout. Returns the record of those that work, and prints the others. */
@@ -24,7 +24,7 @@ export async function recordExamples(checkout: string): Promise<string> {
       if (!/^import /m.test(code)) throw new Error('it is a fragment');
       if (otherMachine.test(code) && code.includes('fetch(')) throw new Error('it contacts other machines');
       const [first, second] = [await runExample(code, checkout), await runExample(code, checkout)];
-      const isFixed = first === second && !asksOtherServices(code) && !score.test(first);
+      const isFixed = first === second && !asksOtherServices(code) && !mayChange.test(first);
       record += `${heading}${name}\n${code}${isFixed ? prints + first : ''}`;
     } catch (error) {
       console.log(`Left out ${name}: ${(error as Error).message}`);
