@@ -162,8 +162,20 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
       for (const machine of cluster.nodes) machine.within((node) => history.scan(node.store())).catch(() => undefined);
       await cluster.run(100);
       cluster.heal();
+      if (!isQuiet) await reinstate(primary);
       readers = [];
     }
+  }
+
+  /** Reads from a former primary before writes cover what it has kept. */
+  async function reinstate(former: Machine<Ledger>): Promise<void> {
+    readers = cluster.nodes;
+    await cluster.run(1_500);
+    for (let partition = 0; partition < node.policies.partitions; partition++)
+      former
+        .within(({ driver, id }) => driver.execute({ kind: 'promote', partition, to: id }))
+        .catch(violateUnlessRefused);
+    await cluster.run(1_000);
   }
 
   /** An operator's commands move primaries in the middle of the other faults. Any of them may be refused. */
@@ -235,6 +247,8 @@ export async function runStoreTrial({ seed, transcript = 0 }: { seed: number; tr
 
   try {
     if (!(await cluster.run(60_000, areReady))) throw new Error('the cluster did not form');
+    // The first leases are long, and would outlast most of the cuts that are meant to depose a primary.
+    await cluster.run(6_000);
     if (!losesMajority) appender = cluster.nodes.find(({ latest }) => latest?.state);
     if (appender) await cluster.settle(appender.within(appendBallast));
     if (seed % 9 === 0 && !hasSmallLog)
