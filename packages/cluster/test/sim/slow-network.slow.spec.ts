@@ -29,7 +29,8 @@ test('all partitions take writes a second after the network is back', async () =
 
 test('a message that takes longer than the time-out of a connection arrives, and later writes follow it', async () => {
   const cluster = await TestCluster.formed({ seed: 1, nodes: 3, partitions: 1, preset: 'lan' });
-  await cluster.run(3_000);
+  // Until the leases have their usual length.
+  await cluster.run(9_000);
   for (const from of cluster.nodes)
     for (const to of cluster.nodes) if (from !== to) cluster.sim.disturb({ bytesPerSecond: 1_000_000 }, from, to);
   const primary = cluster.node(cluster.agreed.table[0]!.primary);
