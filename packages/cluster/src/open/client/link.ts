@@ -38,6 +38,7 @@ interface OpenRequest {
   decode(body: Buffer): unknown;
   resolve(result: unknown): void;
   reject(error: EngramError): void;
+  pushed?(body: Buffer): void;
 }
 
 /** A client's connection to one node. */
@@ -93,6 +94,16 @@ export class Link {
     return this.request('call', encodeJson(call), false, decodeJson<ResultOf<Made>>);
   }
 
+  /** Makes a call during which both ends push frames, until it fails. Returns the function that pushes. The link must have a view. */
+  stream(call: Call, pushed: (body: Buffer) => void, reject: (error: EngramError) => void): (body: Buffer) => void {
+    const id = this.#freeIds.pop() ?? this.#requests.length;
+    const resolve = (): void => reject(malformed('a result of a stream'));
+    const request = (this.#requests[id] = { isWrite: false, decode: decodeJson, resolve, reject, pushed });
+    this.#idleTicks = 0;
+    this.#channel!.send({ kind: 'call', id, body: encodeJson(call) });
+    return (body) => void (this.#requests[id] === request && this.#channel!.send({ kind: 'push', id, body }));
+  }
+
   /** Postpones the end of an idle link. */
   keepOpen(): void {
     if (this.#idleTicks < idleTicksMax / 2) return;
@@ -126,6 +137,7 @@ export class Link {
       return this.#listener?.viewChanged();
     }
     const request = this.#requests[id];
+    if (request?.pushed && kind === 'push') return request.pushed(body);
     if (request && kind === 'result') request.resolve(request.decode(body));
     else if (request && kind === 'error') request.reject(receivedError(decodeJson(body)));
     else throw malformed('a frame that belongs to no request');

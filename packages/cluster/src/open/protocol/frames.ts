@@ -11,12 +11,13 @@
  * call    JSON ----------------------------->
  *         <---------------------------------   result    a response of store-codec.ts, or JSON; with the id of its request
  *         <---------------------------------   error     JSON
+ * push    <-------------------------------->   push      a message of feed-messages.ts; with the id of an open call of `feed`
  * ```
  */
 import { EngramError } from '@engram/kernel';
 
 /** Sent by index. */
-export const frameKinds = ['ping', 'view', 'store', 'call', 'result', 'error'] as const;
+export const frameKinds = ['ping', 'view', 'store', 'call', 'result', 'error', 'push'] as const;
 /** The result of a sequence has a value as JSON, in up to six times its bytes. */
 export const bodyBytesMax = 7 * 1024 * 1024;
 const headBytes = 9;
