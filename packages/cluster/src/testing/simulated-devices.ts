@@ -6,6 +6,7 @@ import type { ServiceHost } from '@engram/kernel/node';
 import type { SimEnv } from '@engram/kernel/sim';
 import type { ByteStream } from '@engram/peers';
 import type { Host } from '../node/host.js';
+import type { NodeTuning } from '../node/node-tuning.js';
 import type { Devices } from '../open/devices.js';
 import { startServingNode } from '../open/node/serving-node.js';
 
@@ -17,14 +18,15 @@ export interface LocalSockets {
 
 export interface SimulatedParts extends Host {
   readonly log: Log;
+  readonly tuning?: NodeTuning;
   /** @default the machine's */
-  readonly nodeId?: string;
+  readonly nodeId?: () => string;
   /** @default only this process has the directories */
   readonly localSockets?: LocalSockets;
 }
 
 export function simulatedDevices(env: SimEnv, parts: SimulatedParts, serviceHost: () => ServiceHost): Devices {
-  const { localSockets = socketsWithin(env.clock), nodeId = env.id } = parts;
+  const { localSockets = socketsWithin(env.clock), nodeId = () => env.id } = parts;
   const encrypt: Devices['encrypt'] = (stream) => stream;
   const lookUp: Devices['lookUp'] = async (host) =>
     isDnsName(host)
@@ -49,9 +51,10 @@ export function simulatedDevices(env: SimEnv, parts: SimulatedParts, serviceHost
       const stop = await startServingNode(
         { ...order, settings },
         {
-          id: nodeId,
+          id: nodeId(),
           host: { ...parts, random: parts.random.fork(`start ${starts++}`) },
           serviceHost: serviceHost(),
+          tuning: parts.tuning,
           encrypt,
           lookUp,
           ownIps: [own.host],

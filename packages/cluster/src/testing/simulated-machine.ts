@@ -67,47 +67,51 @@ export abstract class SimulatedMachine<Process extends SimProcess = SimProcess> 
   get disk(): SimulatedFileSystem {
     return this.#files;
   }
+  /** @internal */
+  set disk(files: SimulatedFileSystem) {
+    this.#files = files;
+  }
 
   get diskIsFull(): boolean {
-    return this.#files.isFull;
+    return this.disk.isFull;
   }
   set diskIsFull(isFull: boolean) {
-    this.#files.isFull = isFull;
-    this.#files.copiesOnWrite = isFull && this.diskCopiesOnWrite;
+    this.disk.isFull = isFull;
+    this.disk.copiesOnWrite = isFull && this.diskCopiesOnWrite;
   }
 
   get diskFails(): boolean {
-    return this.#files.fails;
+    return this.disk.fails;
   }
   set diskFails(fails: boolean) {
-    this.#files.fails = fails;
+    this.disk.fails = fails;
   }
 
   kill(how: KillKind = 'process'): void {
     if (!this.isAlive) return;
     this.#node.kill(how);
-    if (how === 'power') this.#files = this.#files.afterPowerCut(this.#random);
+    if (how === 'power') this.disk = this.disk.afterPowerCut(this.#random);
   }
 
   restart(disk: 'kept' | 'empty' = 'kept'): void {
     this.kill();
-    if (disk === 'empty') this.#files = new SimulatedFileSystem();
+    if (disk === 'empty') this.disk = new SimulatedFileSystem();
     this.#node.restart({ storage: disk === 'empty' ? 'lost' : 'kept' });
   }
 
   /** Takes a snapshot of the disk. The returned function kills the process, and puts the snapshot back. @internal */
   copyDisk(): () => void {
-    const copy = this.#files.afterPowerCut(this.#random);
+    const copy = this.disk.afterPowerCut(this.#random);
     return () => {
       this.kill('power');
-      this.#files = copy;
+      this.disk = copy;
     };
   }
 
   /** Kills the process, and damages one of its files. @internal */
   damageFile(damage: FileDamage): void {
     this.kill();
-    this.damagedFile = damageFile(this.#files, this.#random, damage);
+    this.damagedFile = damageFile(this.disk, this.#random, damage);
   }
 
   stop(): void {
@@ -146,7 +150,7 @@ export abstract class SimulatedMachine<Process extends SimProcess = SimProcess> 
       clock: env.clock,
       wallClockMs: () => env.wallClockMs(),
       random: env.random.fork('node'),
-      files: slowFileSystem(this.#files, env.clock, syncMs),
+      files: slowFileSystem(this.disk, env.clock, syncMs),
       openDirectory: async (path) => ({ path, walPath: `${path}/wal`, release: async () => undefined }),
       listen: simulatedListen(listeners.at(this.grpcAddress)),
       connect: (address) => SimulatedSocket.connect(listeners.at('out'), address),

@@ -5,6 +5,7 @@ import type { ByteStream } from '@engram/peers';
 import type { ClusterNodeHandle } from '../../node/cluster-node.js';
 import type { ClusterNodeOptions } from '../../node/cluster-node-options.js';
 import type { Host } from '../../node/host.js';
+import type { NodeTuning } from '../../node/node-tuning.js';
 import { startClusterNodeOn } from '../../node/start-cluster-node.js';
 import type { Devices, NodeOrder } from '../devices.js';
 import type { Settings } from '../options.js';
@@ -20,6 +21,8 @@ export interface NodeSite extends Pick<Devices, 'encrypt' | 'lookUp'> {
   readonly id: string;
   readonly host: Host;
   readonly serviceHost?: ServiceHost;
+  /** Set only by simulations. */
+  readonly tuning?: NodeTuning | undefined;
   readonly ownIps: readonly string[];
   /** For a node without peers: an address that no other machine reaches, and a key that nobody else has. */
   readonly alone: { readonly listen: string; readonly key: string };
@@ -78,10 +81,14 @@ async function startAt(
   };
   try {
     node = await startClusterNodeOn(host, options, undefined, {
+      ...site.tuning,
       version: servingVersion,
       audience: 'service',
-      core: { gathersPrimaries: true },
-      beforeListen: (parts) => (service = new NodeService(parts, host, partitions, peers !== undefined)),
+      core: { gathersPrimaries: true, ...site.tuning?.core },
+      beforeListen: (parts) => {
+        service = new NodeService(parts, host, partitions, peers !== undefined);
+        site.tuning?.beforeListen?.(parts);
+      },
     });
     node.on('failed', ({ reason }) => log.error({ directory }, `the node of this process has failed: ${reason}`));
     const stopListening = await site.listenLocal((stream) =>

@@ -3,6 +3,7 @@ import { EngramError } from '@engram/kernel';
 import type { SimEnv } from '@engram/kernel/sim';
 import { SimulatedFileSystem, slowFileSystem } from '@engram/replication/testing';
 import { openCluster, type OpenClusterOptions } from '../../../src/index.js';
+import type { NodeTuning } from '../../../src/node/node-tuning.js';
 import type { Client } from '../../../src/open/client/client.js';
 import { Listeners } from '../../../src/testing/listeners.js';
 import { serviceHostOf } from '../../../src/testing/service-host.js';
@@ -19,16 +20,26 @@ export class Directory {
   socket: string | undefined;
   generation = 0;
   starts = 0;
+  nodeId: string;
   readonly id: string;
 
   constructor(id: string) {
-    this.id = id;
+    this.id = this.nodeId = id;
+  }
+
+  /** Like `rm -rf`, or a new disk. The lock, the socket and the id of the node go with the files. */
+  remove(): void {
+    this.files = new SimulatedFileSystem();
+    this.holder = this.socket = undefined;
+    this.generation = 0;
+    this.nodeId = `${this.id}-${this.starts}`;
   }
 }
 
 export interface Role {
   readonly directory?: Directory;
   readonly options?: OpenClusterOptions;
+  readonly tuning?: NodeTuning;
   /** Every other address refuses, as behind a port forward. */
   readonly reachesOnly?: string;
 }
@@ -36,7 +47,8 @@ export interface Role {
 export class Process extends SimulatedMachine {
   cluster!: Client;
   isStopping = false;
-  readonly role: Role;
+  /** Is read at each start. */
+  role: Role;
   readonly #world: Processes;
 
   constructor(world: Processes, number: number, role: Role) {
@@ -46,26 +58,33 @@ export class Process extends SimulatedMachine {
   }
 
   override kill(how: 'process' | 'power' = 'process'): void {
-    super.kill(how);
     const { directory } = this.role;
-    if (directory?.holder !== this) return;
-    directory.holder = directory.socket = undefined;
-    if (how === 'power') directory.files = directory.files.afterPowerCut(this.#world.random);
+    const isHolder = directory?.holder === this;
+    // A power cut must not change the disk under another process.
+    super.kill(isHolder ? how : 'process');
+    if (isHolder) directory.holder = directory.socket = undefined;
   }
 
-  override get diskIsFull(): boolean {
-    return this.role.directory?.files.isFull === true;
+  override restart(disk: 'kept' | 'empty' = 'kept'): void {
+    this.kill();
+    if (disk === 'empty') this.role.directory?.remove();
+    super.restart();
   }
-  override set diskIsFull(isFull: boolean) {
-    if (this.role.directory) this.role.directory.files.isFull = isFull;
+
+  override get disk(): SimulatedFileSystem {
+    return this.role.directory?.files ?? super.disk;
+  }
+  override set disk(files: SimulatedFileSystem) {
+    if (this.role.directory) this.role.directory.files = files;
   }
 
   protected boot(env: SimEnv) {
-    const { directory, options, reachesOnly } = this.role;
+    const { directory, options, tuning, reachesOnly } = this.role;
     const listeners = new Listeners(env.streams);
     const own = this.hostOf(env, listeners);
     const host = serviceHostOf(env, {
       ...own,
+      tuning,
       ...(directory && this.#devicesOf(directory, env, own, listeners)),
       connect: (address: string) =>
         own.connect(address === (reachesOnly ?? address) ? address : this.grpcAddress, 'any' as never),
@@ -97,7 +116,7 @@ export class Process extends SimulatedMachine {
       raise: async (generation: number) => void (directory.generation = generation),
     };
     return {
-      nodeId: directory.id,
+      nodeId: () => directory.nodeId,
       files,
       swim: { ...own.swim, generationFile, outwardHost: socket.split(':')[0] },
       listen: (_: string, accept: never) => own.listen(this.grpcAddress, accept),
