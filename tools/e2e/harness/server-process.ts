@@ -3,6 +3,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { isProcessRunning } from '@engram/kernel/node';
 import { request } from 'undici';
 import { endWithThisProcess } from './end-with-this-process.js';
 import { freePorts } from './free-ports.js';
@@ -129,6 +130,15 @@ export function engramCommand(from: Program): readonly string[] {
 export function nodeOfAgents(dataDirectory: string): number {
   return (JSON.parse(readFileSync(resolve(dataDirectory, 'local-access.json'), 'utf8')) as { readonly pid: number })
     .pid;
+}
+
+/** Kills that node, and waits for its end. Until then it may write into a directory that a test is removing. */
+export async function killNodeOfAgents(dataDirectory: string): Promise<void> {
+  if (!existsSync(resolve(dataDirectory, 'local-access.json'))) return;
+  const pid = nodeOfAgents(dataDirectory);
+  if (isProcessRunning(pid)) process.kill(pid, 'SIGKILL');
+  // In a container without an init, it stays as a zombie.
+  for (let looks = 0; looks < 200 && isProcessRunning(pid); looks++) await pause(10);
 }
 
 /** Keeps the last 64 KiB of a process's output. A log file, if there is one, receives all of it. */

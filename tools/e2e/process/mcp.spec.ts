@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { Client } from '@modelcontextprotocol/client';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { afterEach, expect, test } from 'vitest';
-import { engramCommand, nodeOfAgents } from '../harness/server-process.js';
+import { engramCommand, killNodeOfAgents, nodeOfAgents } from '../harness/server-process.js';
 
 const root = mkdtempSync(join(tmpdir(), 'engram-mcp-'));
 const agents: Agent[] = [];
@@ -67,7 +67,7 @@ test('eight agents start at once and lose nothing, while one of them is suspende
   expect(memories).toContainEqual(expect.objectContaining({ written_by: 'agent-7' }));
   const found = await call(others[6]!, 'recall', { query: 'which ships are in the harbour?', limit: 100 });
   expect(found['memories']).toHaveLength(8 + 7 * 5 + 1);
-  process.kill(nodeOfAgents(join(root, 'data')), 'SIGTERM');
+  await killNodeOfAgents(join(root, 'data'));
 });
 
 test('a backup goes into a new data directory, and calls are answered although the input ends behind them', () => {
@@ -99,7 +99,7 @@ test('a backup goes into a new data directory, and calls are answered although t
     5: expect.stringContaining('1290384756102938471'),
     batch: expect.stringContaining('request of its own'),
   });
-  process.kill(nodeOfAgents(join(root, 'data')), 'SIGKILL');
+  await killNodeOfAgents(join(root, 'data'));
 });
 
 test('a client that engram setup has configured gets the tools, and its next session begins with what it remembered', async ({
@@ -135,5 +135,5 @@ test('a client that engram setup has configured gets the tools, and its next ses
   await expect
     .poll(answer, { timeout: 60_000 })
     .toMatch(/^{"hookSpecificOutput":.*The lamp of the lighthouse is tested on Mondays"}}\n$/);
-  process.kill(nodeOfAgents(join(home, 'data')), 'SIGKILL');
+  await killNodeOfAgents(join(home, 'data'));
 });

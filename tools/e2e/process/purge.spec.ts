@@ -7,7 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { ReplicatedSpace } from '../harness/replicated-space.js';
-import { engramCommand, nodeOfAgents, startServerProcess } from '../harness/server-process.js';
+import { engramCommand, killNodeOfAgents, startServerProcess } from '../harness/server-process.js';
 
 const secret = 'swordfish';
 
@@ -116,7 +116,7 @@ test('a purge that names no node reaches the node of the agents as well as the o
   onTestFinished(async () => void (await here.kill('SIGKILL')));
   for (const directory of [ofAgents, join(home, 'data')]) {
     await run('store', secret, '--id', 'gone', '--data-dir', directory);
-    if (directory === ofAgents) onTestFinished(() => void process.kill(nodeOfAgents(ofAgents), 'SIGKILL'));
+    if (directory === ofAgents) onTestFinished(() => killNodeOfAgents(ofAgents));
     await run('forget', 'gone', '--data-dir', directory);
     expect(filesWithSecret(directory)).not.toEqual([]);
   }

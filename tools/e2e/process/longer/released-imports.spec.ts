@@ -5,12 +5,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
+import { killNodeOfAgents } from '../../harness/server-process.js';
 import { buildRelease } from '../../releases/build-release.js';
 import { root } from '../../releases/releases.js';
 
 test('its notes and chats sync without duplicates, and what was forgotten stays away', async () => {
   const home = mkdtempSync(join(tmpdir(), 'engram-imports-'));
-  onTestFinished(() => rmSync(home, { recursive: true, maxRetries: 5 }));
+  onTestFinished(async () => {
+    await killNodeOfAgents(join(home, 'data'));
+    rmSync(home, { recursive: true, maxRetries: 5 });
+  });
   const options = { cwd: home, env: { PATH: process.env['PATH'], HOME: home } };
   const commandOf =
     (checkout: string) =>
