@@ -27,6 +27,14 @@ for (const { manifest, file, contents } of readTarballs()) {
   expect(`${name}: publint`, messages.length === 0, messages.map((one) => formatMessage(one, manifest)).join('\n'));
 
   if (!exports) continue;
+  // Nitro copies the file that its bundler resolves, and Node.js then looks for its own.
+  const divided = Object.entries(exports).filter(([, files]) =>
+    [files.module, files.require?.module, files.require?.['module-sync']].some(
+      (file) => file && file !== files.default,
+    ),
+  );
+  expect(`${name}: bundlers and Node.js resolve each entry to the same file`, divided.length === 0, divided);
+
   const withoutSource = contents
     .filter((path) => path.endsWith('.d.ts') && !path.startsWith('dist/cjs/'))
     .filter((path) => {

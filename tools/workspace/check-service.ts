@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -14,11 +14,16 @@ import { request } from 'undici';
 import { freePorts } from '../e2e/harness/free-ports.js';
 import { until } from '../e2e/orchestrators/programs.js';
 import { expect, forbidRegistry, run } from './check.mjs';
-import { installArguments } from './tarballs.mjs';
+import { installArguments, readTarballs } from './tarballs.mjs';
 
 const tools =
   `express@5.3.0 express-session@1.19.0 express-rate-limit@8.7.6 jest@30.2.0 vitest@3.2.4 vite@6.4.1 esbuild@0.27.7
-  next@16.5.3 react@19.3.1 react-dom@19.3.1 pm2@7.0.4`.split(/\s+/);
+  next@16.5.3 react@19.3.1 react-dom@19.3.1 pm2@7.0.4 nitropack@2.14.0 fastify@5.12.10 @fastify/cookie@11.0.2
+  @fastify/session@11.2.2 @nestjs/core@12.7.0 @nestjs/common@12.7.0 @nestjs/platform-express@12.7.0 class-validator@0.15.1
+  class-transformer@0.5.1 fast-check@4 socket.io-adapter@2`.split(/\s+/);
+const libraries = readTarballs()
+  .map(({ manifest }) => manifest)
+  .filter(({ exports }) => exports);
 const patienceSeconds = 300;
 
 type Order = { user?: string; order: number; loaded: string; pid: number; holdsNode: boolean };
@@ -65,6 +70,35 @@ const cases: Record<string, () => Promise<unknown>> = {
     await Promise.all([finish('pm2 reload server'), meetWorkers(user, seen)]);
     await user(({ holdsNode }) => holdsNode);
   },
+  nest: async () => (await serve('node nest.mjs'))(({ order }) => order === 3),
+  vite: async () => assert.equal(await finish('node vite.mjs'), '0\n'),
+  async fastify() {
+    const unwanted = join(project, 'node_modules/express-session');
+    renameSync(unwanted, `${unwanted}-away`);
+    try {
+      await finish('node --no-experimental-require-module --require @engram/cluster/express-session --eval 0');
+      await finish('esbuild --bundle --platform=node fastify.cjs --outfile=bundled.cjs');
+      await (await serve('node fastify.cjs'))();
+    } finally {
+      renameSync(`${unwanted}-away`, unwanted);
+    }
+  },
+  /** Its output has only the files that it has traced, so it runs outside the project. */
+  async nitro() {
+    const entries = libraries.flatMap(({ name, exports }) =>
+      Object.keys(exports)
+        .filter((path) => path !== './package.json')
+        .map((path) => name + path.slice(1)),
+    );
+    const imports = entries.map((name, at) => `import * as entry${at} from '${name}';\n`).join('');
+    const route = `export default defineEventHandler(() => [${entries.map((_, at) => `entry${at}`)}].map(Object.keys));`;
+    writeFileSync(join(project, 'routes/api/entries.mjs'), imports + route);
+    writeFileSync(join(project, 'nitro.config.mjs'), "export default { compatibilityDate: '2026-01-01' };");
+    await finish('nitro build');
+    cpSync(join(project, '.output'), join(home, 'nitro'), { recursive: true, verbatimSymlinks: true });
+    await (await serve('HOST=127.0.0.1 node nitro/server/index.mjs', home))();
+    assert.equal(JSON.parse((await post('entries')).text).length, entries.length);
+  },
   'next-dev': () => serve('next dev --hostname 127.0.0.1').then(editTwice),
   async 'next-build'() {
     assert.doesNotMatch(await finish('next build'), /warning/i);
@@ -105,13 +139,15 @@ try {
 async function install(): Promise<void> {
   cpSync(join(import.meta.dirname, 'consumers/service'), project, { recursive: true });
   for (const number of [1, 2, 3, 4]) cpSync(join(project, 'suite.cjs'), join(project, `${number}.test.js`));
+  cpSync(join(project, 'fake-timers.cjs'), join(project, 'fake-timers.test.js'));
   writeFileSync(join(project, 'next.config.js'), 'exports.experimental = { cpus: 3 };');
   if (existsSync(join(project, 'package-lock.json'))) return;
   const registry = await forbidRegistry();
   writeFileSync(join(project, 'package.json'), '{"private":true}');
   writeFileSync(join(project, '.npmrc'), registry.npmrc);
   const flags = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts'];
-  const installed = await run('npm', [...installArguments('npm', ['cluster']), ...tools, ...flags], { cwd: project });
+  const names = libraries.map(({ name }) => name.slice('@engram/'.length));
+  const installed = await run('npm', [...installArguments('npm', names), ...tools, ...flags], { cwd: project });
   registry.close();
   assert.equal(installed.status, 0, installed.stderr);
 }

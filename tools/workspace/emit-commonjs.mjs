@@ -4,7 +4,7 @@
  * It has no source maps: Node.js and bundlers take the ES modules, and every user would install them.
  */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join, sep } from 'node:path';
+import { join, resolve, sep } from 'node:path';
 import { build } from 'tsup';
 
 /**
@@ -46,10 +46,12 @@ const importMetaUrl = 'import-meta-url';
 const keepImports = (inlined) => ({
   name: 'keep-imports',
   setup({ onResolve, onLoad }) {
+    const { imports = {} } = JSON.parse(readFileSync('package.json', 'utf8'));
     onResolve({ filter: /./ }, ({ path, kind }) => {
       if (path === importMetaUrl) return { path, namespace: importMetaUrl, sideEffects: false };
       if (kind === 'entry-point' || inlined.includes(path)) return undefined;
-      // `#name` stands for the package `name` everywhere but in a bundler, which takes the ES modules.
+      if (typeof imports[path] === 'string') return { path: resolve(imports[path]) };
+      // With conditions, `#name` stands for the package `name` everywhere but in a bundler, which takes the ES modules.
       return { path: path.replace(/^#/, ''), external: true };
     });
     onLoad({ filter: /./, namespace: importMetaUrl }, () => ({

@@ -146,7 +146,7 @@ export class Stores {
     this.#lanes.set(key, lane);
     store.waiting = lane.waiting.add(store);
     // Calls of the same turn of the event loop go together.
-    if (lane.waiting.size === 1 || lane.waiting.size === batchMax) queueMicrotask(() => this.#flush(key));
+    if (lane.waiting.size === 1 || lane.waiting.size === batchMax) void Promise.resolve().then(() => this.#flush(key));
   }
 
   #flush(key: string): void {

@@ -12,10 +12,12 @@ import { partsOf } from '@engram/kernel/internal/node';
 import { unlessAborted } from '@engram/kernel/node';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
 import type { Turn, TurnOptions } from '../node/turns/turn.js';
+import { schedulesStore } from '../open/client/scope.js';
 import type { Cluster } from '../open/cluster.js';
 import { checkName, checkNode, hostOf, isCluster } from './adapter-store.js';
 import { AgreedClock } from './schedule/agreed-clock.js';
 import { cronTimetable } from './schedule/cron-timetable.js';
+import { whileNewest } from './schedule/newest-schedule.js';
 import { nextTick, withTick, type StartedTicks } from './schedule/started-ticks.js';
 
 /** One run of a job. Its signal aborts when this node stops leading the schedule. */
@@ -44,12 +46,10 @@ const retryMs = 1_000;
 /** A node that is cut off just after its claim still starts the tick if it is back within this time. */
 const claimMs = 300_000;
 
-/** The names of the schedules that each node follows. */
-const followed = new WeakMap<Cluster | ClusterNodeHandle, Set<string>>();
-
 /**
  * Starts `job` once for each tick of a cron pattern, on one of the nodes that call this with the same name. A tick is recorded
  * before it starts, so a run that crashes or throws is not repeated. Ticks wait for the previous run and for a majority.
+ * In one process, a newer schedule replaces an older one of its name.
  *
  * @param pattern Five fields, or six with the seconds first.
  */
@@ -68,28 +68,21 @@ export function schedule(
     if (typeof given !== 'function') throw new OptionsError(what, `must be a function, not ${describeValue(given)}`);
   const host = hostOf(node);
   const timetable = cronTimetable(pattern, timeZone, host.now());
-  const store = node.store<StartedTicks>('engram:schedules');
-  const names = followed.get(node) ?? new Set();
-  // Two jobs of one name would share their ticks, and only one of them would run.
-  if (names.has(name))
-    throw new OptionsError(
-      'name',
-      `${describeValue(name)} has a schedule on this node already; stop that, or use another`,
-    );
-  followed.set(node, names.add(name));
+  const store = node.store<StartedTicks>(schedulesStore);
+  const key = (isCluster(node) && node.scope?.nameOf(name)) || name;
   const agreed = isCluster(node) ? { now: () => node.timeOfDay(), follow: () => undefined } : AgreedClock.of(node.swim);
   const monotonic = partsOf(host).clock;
   const beganAtMs = nowMs(monotonic);
 
   /** Returns the tick that this node must start. If there is none yet, it waits for a while. */
   async function claim(signal: AbortSignal): Promise<number | undefined> {
-    const { value: started = [], version = 0 } = (await unlessAborted(store.getEntry(name), signal)) ?? {};
+    const { value: started = [], version = 0 } = (await unlessAborted(store.getEntry(key), signal)) ?? {};
     const now = await agreed.now();
     const tick = nextTick(timetable, started, now - (nowMs(monotonic) - beganAtMs), now);
     if (tick > now) await host.sleep(Math.min(Math.ceil(tick - now) + 1, pauseMsMax), { signal });
     if (tick > now || signal.aborted) return undefined;
     const next = withTick(timetable, started, tick);
-    return (await store.set(name, next, { ifVersion: version, timeoutMs: claimMs })) ? tick : undefined;
+    return (await store.set(key, next, { ifVersion: version, timeoutMs: claimMs })) ? tick : undefined;
   }
 
   async function lead({ signal, token }: Turn): Promise<void> {
@@ -104,17 +97,14 @@ export function schedule(
     }
   }
 
-  const stopping = new AbortController();
-  stopping.signal.addEventListener('abort', () => names.delete(name));
-  void agreed.follow(stopping.signal);
-  const ended = node
-    .lead(`schedule:${name}`, lead, { signal: stopping.signal, leaseMs })
-    .catch((error: unknown) => void (stopping.signal.aborted || onError(error)))
-    .finally(() => stopping.abort());
-  return {
-    stop() {
-      stopping.abort();
-      return ended;
-    },
-  };
+  let wasSuspended = false;
+  const stop = whileNewest(node, name, (signal) => {
+    const mayBeClosed = wasSuspended;
+    wasSuspended = true;
+    void agreed.follow(signal);
+    return node.lead(`schedule:${name}`, lead, { signal, leaseMs }).catch((error: unknown) => {
+      if (!signal.aborted && !(mayBeClosed && (error as EngramError).code === 'shutting_down')) onError(error);
+    });
+  });
+  return { stop };
 }

@@ -2,6 +2,7 @@ import type { ServiceHost } from '@engram/kernel/node';
 import type { Store } from '../node/store/store.js';
 import type { LockAttempt, Turn, TurnOptions } from '../node/turns/turn.js';
 import type { CallMetrics } from '../node/watch/call-watch.js';
+import type { Scope } from './client/scope.js';
 
 /** When a call of `lead` or `lock` gives up, and how long a silent holder keeps the name. */
 export interface ClusterLockOptions extends TurnOptions {
@@ -60,6 +61,8 @@ export interface Cluster extends AsyncDisposable {
   close(): Promise<void>;
   /** The machine that this process runs on. */
   readonly host: ServiceHost;
+  /** @internal */
+  readonly scope?: Pick<Scope, 'place' | 'nameOf'>;
   /** The time of day by the clocks of the nodes, never ahead of them. @internal */
   timeOfDay(): Promise<number>;
   /** What `socketIoAdapter` sends its messages through. @internal */

@@ -2,8 +2,9 @@ import { lookup } from 'node:dns/promises';
 import { resolve } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import timers from 'node:timers';
-import { instant, msBetween, type Clock, type Instant } from '@engram/kernel';
-import { jsonSafe } from '@engram/kernel/internal/node';
+import tls from 'node:tls';
+import { instant, msBetween, OptionsError, type Clock, type Instant } from '@engram/kernel';
+import { hasPskSuite, jsonSafe, pskWarning } from '@engram/kernel/internal/node';
 import { pskSocket } from '../node/tls/psk-socket.js';
 import { connectTcp } from '../node/transport/tcp.js';
 import type { Devices } from './devices.js';
@@ -46,6 +47,15 @@ const write = (details: object, message: string): void =>
 
 export const lookUp: Devices['lookUp'] = async (host) =>
   (await lookup(host, { all: true })).map(({ address }) => address);
+
+/** @throws OptionsError where every connection to a peer would fail */
+export function checkRuntime(): void {
+  if (hasPskSuite(tls.getCiphers?.() ?? []) && pskWarning() === undefined) return;
+  throw new OptionsError(
+    'peers',
+    'need TLS with pre-shared keys, which this runtime lacks; use Node.js without FIPS mode, or Bun 1.5 or newer',
+  );
+}
 
 export function machineDevices(hold: Devices['hold']): Devices {
   return {

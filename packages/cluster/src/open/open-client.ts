@@ -2,7 +2,7 @@ import { after } from '@engram/kernel';
 import { partsOf, resolveHost } from '@engram/kernel/internal/service-host';
 import { Client } from './client/client.js';
 import type { Devices } from './devices.js';
-import { machineDevices } from './machine-devices.js';
+import { checkRuntime, machineDevices } from './machine-devices.js';
 import { settingsOf, sourceOf, type OpenClusterOptions } from './options.js';
 
 const unusedNodeMs = 10_000;
@@ -11,6 +11,7 @@ const unusedNodeMs = 10_000;
 export function openClient(options: OpenClusterOptions = {}, hold: Devices['hold']): Client {
   const checked = settingsOf(options);
   const host = resolveHost(options.host);
+  if (checked.peers && partsOf(host).isReal) checkRuntime();
   const devices = partsOf<{ clusterDevices: Devices }>(host).clusterDevices ?? machineDevices(hold);
   const directory = checked.directory && devices.absolutePath(checked.directory);
   const { log = devices.log } = options;
@@ -19,6 +20,11 @@ export function openClient(options: OpenClusterOptions = {}, hold: Devices['hold
     log.warn(
       {},
       `openCluster has neither peers nor a directory, so its store is in ${directory}, and other machines or containers will not share it. Set peers and key, or name the directory if one machine is what you want.`,
+    );
+  if (checked.cluster && !directory && !checked.prefix)
+    log.warn(
+      { cluster: checked.cluster },
+      'a client ignores the option cluster, and shares its stores, locks and schedules with all clients of its peers; use the option prefix to keep services apart',
     );
   if (checked.peers && directory)
     after(devices.clock, unusedNodeMs, () => {

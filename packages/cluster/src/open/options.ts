@@ -15,6 +15,11 @@ export interface OpenClusterOptions {
   readonly key?: string | undefined;
   /** Where this machine keeps its data. With `peers`, it makes this process a node. @default '.engram' without `peers` */
   readonly directory?: string | undefined;
+  /**
+   * Keeps the stores, locks, schedules and topics of this service apart from those of others on the same nodes. It has up to 32
+   * bytes, and no slash. @default none
+   */
+  readonly prefix?: string | undefined;
   /** For a node: how many nodes form a new cluster. @default the number of `peers`; 3 for a single name or a source */
   readonly expect?: number | undefined;
   /** For a node: `host:port` to listen on. Replication uses the next port. @default its entry of `peers` */
@@ -37,7 +42,10 @@ export interface OpenClusterOptions {
 
 /** The checked options. They can be sent to a thread. */
 export interface Settings
-  extends Pick<OpenClusterOptions, 'directory' | 'expect' | 'advertise' | 'zone' | 'storeBytesMax' | 'cluster'> {
+  extends Pick<
+    OpenClusterOptions,
+    'directory' | 'prefix' | 'expect' | 'advertise' | 'zone' | 'storeBytesMax' | 'cluster'
+  > {
   /** Undefined on one machine, and empty with a source. */
   readonly peers: readonly Address[] | undefined;
   readonly keys: readonly string[];
@@ -54,6 +62,7 @@ export function settingsOf(options: OpenClusterOptions): Settings {
     peers: true,
     key: true,
     directory: true,
+    prefix: true,
     expect: true,
     listen: true,
     advertise: true,
@@ -64,7 +73,7 @@ export function settingsOf(options: OpenClusterOptions): Settings {
     log: true,
     host: true,
   });
-  const text = (name: 'directory' | 'listen' | 'advertise' | 'zone' | 'cluster'): string | undefined => {
+  const text = (name: 'directory' | 'prefix' | 'listen' | 'advertise' | 'zone' | 'cluster'): string | undefined => {
     const given = options[name] ?? '';
     if (typeof given === 'string') return given || undefined;
     throw new OptionsError(name, `must be text, not ${describeValue(given)}`);
@@ -91,6 +100,7 @@ export function settingsOf(options: OpenClusterOptions): Settings {
     peers,
     keys: peers ? keysOf(options.key) : [],
     directory: text('directory') ?? (peers ? undefined : defaultDirectory),
+    prefix: checkedPrefix(text('prefix')),
     expect,
     listen: listen === undefined ? undefined : addressOf('listen', listen),
     advertise: text('advertise'),
@@ -111,6 +121,12 @@ export function addressOf(option: string, text: string): Address {
   // A URL of Redis may have a password.
   const given = text.includes('://') ? 'a URL' : describeValue(text);
   throw new OptionsError(option, `must have the form host, host:port or [IPv6]:port, not ${given}`);
+}
+
+/** A slash ends the prefix, so no name under one prefix equals a name under another. */
+function checkedPrefix(prefix: string | undefined): string | undefined {
+  if (prefix === undefined || (Buffer.byteLength(prefix) <= 32 && !/[/\p{Surrogate}]/u.test(prefix))) return prefix;
+  throw new OptionsError('prefix', `must be a text of up to 32 bytes without a slash, not ${describeValue(prefix)}`);
 }
 
 function peersOf(given: unknown): readonly Address[] | undefined {

@@ -80,14 +80,15 @@ test('a schedule without a majority gives up its lead at once, and blames no job
   expect(errors).toEqual([]);
 });
 
-test('a node refuses a second schedule of one name until the first is stopped', async () => {
-  const { cluster, schedules, follow, expectEachOnce } = await scheduled();
-  const [machine] = cluster.nodes;
-  await expect(cluster.settle(follow(machine))).rejects.toThrow('"job" has a schedule on this node already');
-  await cluster.settle(machine.within(() => schedules[0].stop()));
-  await cluster.settle(follow(machine));
+test('a second schedule of one name replaces the first, and costs no tick', async () => {
+  const { cluster, runs, follow, expectEachOnce } = await scheduled();
+  const newer = await cluster.settle(Promise.all(cluster.nodes.map(follow)));
   await cluster.run(3_000);
   expectEachOnce();
+  await cluster.settle(Promise.all(cluster.nodes.map((machine, at) => machine.within(() => newer[at].stop()))));
+  runs.length = 0;
+  await cluster.run(3_000);
+  expect(runs).toEqual([]);
 });
 
 test('a leave, a stop and a job that throws cost no tick', async () => {

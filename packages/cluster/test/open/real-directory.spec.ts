@@ -20,10 +20,10 @@ test('handles share a directory with a long path, and one takes over, under fake
 }, async () => {
   const directory = join(await scratch(), 'long'.repeat(30));
   const [first, second] = [opened({ directory }), opened({ directory })];
-  vi.useFakeTimers();
+  vi.useFakeTimers({ toFake: ['setTimeout', 'setInterval', 'setImmediate', 'Date', 'performance', 'queueMicrotask'] });
   onTestFinished(() => void vi.useRealTimers());
   await first.ready();
-  await first.store().increment('count');
+  await first.lock('count', () => first.store().increment('count'));
   await second.ready();
   expect([first, second].map((each) => each.metrics().holdsNode)).toEqual([true, false]);
   const closed = first.close();

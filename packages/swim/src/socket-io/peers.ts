@@ -124,7 +124,7 @@ export class Peers<Message> {
   }
 
   ask(message: Message, question: Question): void {
-    if (this.#isAlone) return queueMicrotask(() => question.onEnd?.(undefined));
+    if (this.#isAlone) return void Promise.resolve().then(() => question.onEnd?.(undefined));
     const id = ++this.#count;
     const bytes = encodeLine({ message, id });
     this.withMembers((names) => {
@@ -147,7 +147,7 @@ export class Peers<Message> {
   }
 
   #awaitReplies(id: number, names: readonly string[], question: Question): void {
-    if (names.length === 0) return queueMicrotask(() => question.onEnd?.(undefined));
+    if (names.length === 0) return void Promise.resolve().then(() => question.onEnd?.(undefined));
     const awaited = new Set(names);
     const cancelTimeout = after(this.#host.clock, question.timeoutMs, () => {
       const text = `${[...awaited].join(', ')} did not respond within ${question.timeoutMs} ms.`;

@@ -18,7 +18,31 @@ test.each([
   expect(unpackValue(packValue(value))).toEqual(value);
 });
 
+class Seat {
+  colour = '#fff';
+  soldAt = new Date(5);
+}
+class Order extends Seat {
+  seats = [new Seat()];
+}
+class Card {
+  #number = 1;
+  static numberOf = (card) => card.#number;
+}
+
+test('an instance with only public fields comes back as a plain object', () => {
+  const seat = { colour: '#fff', soldAt: new Date(5) };
+  expect(unpackValue(packValue(new Order()))).toStrictEqual({ ...seat, seats: [seat] });
+});
+
 test.each([
+  ['lose its private fields', new (class extends Card {})()],
+  ['lose its member', new (class extends URL {})('http://localhost')],
+  ['lose its member', new RangeError('x')],
+  ['lose its member', Float32Array.of(1)],
+  ['lose its member size', Object.create({ size: 1 })],
+  ['lose its hidden field id', Object.defineProperty(new Seat(), 'id', { value: 1 })],
+  ['lose its hidden field Symbol(id)', Object.assign(new Seat(), { [Symbol('id')]: 1 })],
   ['must not be undefined', undefined],
   ['has a symbol;', Symbol()],
   ['levels deep', nested(102, (inner) => [inner])],

@@ -5,6 +5,7 @@ import { Packr } from '@engram/kernel/internal/packr';
 import { numberIn, packNumber } from '../../core/store/commands.js';
 import { evictableMark } from '../../core/store/name-usage.js';
 import type { Binary } from '../../core/store/rows.js';
+import { lostWithClass } from './plain-instance.js';
 import { unpackTextRecord } from './text-record.js';
 
 export const valueBytesMax = 1024 * 1024;
@@ -68,22 +69,25 @@ function copied(whole: unknown, replace: (text: string | 0) => unknown): unknown
     const inner = (each: unknown): unknown => copy(each, depth + 1, name);
     if (Array.isArray(value)) return Array.from(value, inner);
     const prototype: unknown = Object.getPrototypeOf(value);
-    if (prototype === null || Object.getPrototypeOf(prototype) === null)
-      return Object.fromEntries(Object.entries(value).map(([key, each]) => [replace(key), copy(each, depth + 1, key)]));
+    if (prototype === null || Object.getPrototypeOf(prototype) === null) return fieldsOf(value, depth);
     if (types.isDate(value)) return new Date(value.getTime());
     if (types.isUint8Array(value)) return new Uint8Array(value);
     if (types.isSet(value)) return new Set(Array.from(value, inner));
     if (types.isMap(value)) return new Map(Array.from(value, ([key, each]) => [inner(key), inner(each)]));
-    throw unfit(`an instance of ${value.constructor?.name}`, name);
+    const lost = lostWithClass(value);
+    if (lost === undefined) return fieldsOf(value, depth);
+    throw unfit(`an instance of ${value.constructor?.name}`, name, `, which would lose its ${lost}`);
   };
+  const fieldsOf = (value: object, depth: number): object =>
+    Object.fromEntries(Object.entries(value).map(([key, each]) => [replace(key), copy(each, depth + 1, key)]));
   return copy(whole, 0, '');
 }
 
-function unfit(what: string, property: string): OptionsError {
+function unfit(what: string, property: string, why = ''): OptionsError {
   const where = property && ` in ${describeValue(property)}`;
   return new OptionsError(
     'value',
-    `has ${what}${where}; use plain objects, arrays, primitives, Date, Map, Set and bytes`,
+    `has ${what}${where}${why}; use plain objects, arrays, primitives, Date, Map, Set and bytes`,
   );
 }
 

@@ -104,7 +104,10 @@ export class TurnCalls implements TakesTurns {
     this.#holder = ports.holder ?? 'node';
     ports.channel.listen(({ kind, name, token }) =>
       // A function begins outside of the event of the core. Its signal aborts inside, before the core sends anything.
-      kind === 'turn-began' ? queueMicrotask(() => this.#begin(name, token)) : this.#check(this.#lines.get(name)),
+      // The fake timers of Jest replace queueMicrotask.
+      kind === 'turn-began'
+        ? void Promise.resolve().then(() => this.#begin(name, token))
+        : this.#check(this.#lines.get(name)),
     );
   }
 

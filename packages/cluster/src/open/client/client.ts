@@ -14,6 +14,7 @@ import { Bus } from './bus.js';
 import type { ConnectionsPorts } from './connections.js';
 import { Leases } from './leases.js';
 import { closedError, Router } from './router.js';
+import { Scope } from './scope.js';
 
 const callMs = 10_000;
 /** As long as `io.close()` waits for a process that takes no messages. */
@@ -25,6 +26,7 @@ type Work<Result> = (turn: Turn) => Result | PromiseLike<Result>;
 /** Assembles what `openCluster` returns. It is a client in every role: a node that it holds is reached like any other. */
 export class Client implements Cluster {
   readonly host: ServiceHost;
+  readonly scope: Scope;
   readonly storePorts: NamedStorePorts;
   readonly #ports: ConnectionsPorts;
   readonly #router: Router;
@@ -43,6 +45,7 @@ export class Client implements Cluster {
     const { devices, log, settings } = ports;
     const { clock } = devices;
     this.host = host;
+    this.scope = new Scope(settings);
     this.#ports = ports;
     this.#router = new Router(ports);
     this.#calls = new OpenCalls(clock);
@@ -77,19 +80,19 @@ export class Client implements Cluster {
   }
 
   store<Value>(name = ''): Store<Value> {
-    return new NamedStore(name, this.storePorts);
+    return new NamedStore(this.scope.storeNameOf(name), this.storePorts);
   }
 
   lock<Result>(name: string, work: Work<Result>, options?: ClusterLockOptions): Promise<Result> {
-    return this.#takeTurn('lock', name, () => this.#turns.lock(name, work, options));
+    return this.#takeTurn('lock', name, (scoped) => this.#turns.lock(scoped, work, options));
   }
 
   tryLock<Result>(name: string, work: Work<Result>, options?: ClusterLockOptions): Promise<LockAttempt<Result>> {
-    return this.#takeTurn('tryLock', name, () => this.#turns.tryLock(name, work, options));
+    return this.#takeTurn('tryLock', name, (scoped) => this.#turns.tryLock(scoped, work, options));
   }
 
   lead(name: string, work: Work<unknown>, options?: ClusterLockOptions): Promise<void> {
-    return this.#takeTurn('lead', name, () => this.#turns.lead(name, work, options));
+    return this.#takeTurn('lead', name, (scoped) => this.#turns.lead(scoped, work, options));
   }
 
   async ready(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
@@ -119,7 +122,8 @@ export class Client implements Cluster {
 
   busOf(topic: string): Bus {
     const { devices, log } = this.#ports;
-    if (!this.#buses.has(topic)) this.#buses.set(topic, new Bus(topic, this.host, this.#router, devices, log));
+    if (!this.#buses.has(topic))
+      this.#buses.set(topic, new Bus(this.scope.nameOf(topic), this.host, this.#router, devices, log));
     return this.#buses.get(topic)!;
   }
 
@@ -150,9 +154,10 @@ export class Client implements Cluster {
   }
 
   /** A call ends after its release, so that a process which exits next leaves no lease behind. */
-  #takeTurn<Result>(method: string, name: string, call: () => Promise<Result>): Promise<Result> {
+  #takeTurn<Result>(method: string, given: string, call: (name: string) => Promise<Result>): Promise<Result> {
+    const name = this.scope.nameOf(given);
     return this.#callWatch
-      .run(method, name, () => call().finally(() => this.#leases.released(keyOfTurn(name))))
+      .run(method, name, () => call(name).finally(() => this.#leases.released(keyOfTurn(name))))
       .finally(this.#ports.devices.keepAlive());
   }
 
