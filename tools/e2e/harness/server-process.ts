@@ -3,7 +3,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { isProcessRunning } from '@engram/kernel/node';
+import { isProcessRunning } from '@engram/kernel/internal/node';
 import { request } from 'undici';
 import { endWithThisProcess } from './end-with-this-process.js';
 import { freePorts } from './free-ports.js';

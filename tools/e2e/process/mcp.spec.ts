@@ -70,7 +70,7 @@ test('eight agents start at once and lose nothing, while one of them is suspende
   await killNodeOfAgents(join(root, 'data'));
 });
 
-test('a backup goes into a new data directory, and calls are answered although the input ends behind them', () => {
+test('a backup goes into a new data directory, and calls are answered although the input ends behind them', async () => {
   const engram = (input: string, ...args: string[]): string =>
     execFileSync(process.execPath, [...engramCommand('build'), ...args, '--data-dir', join(root, 'data')], {
       input,
