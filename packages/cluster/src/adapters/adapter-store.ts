@@ -4,6 +4,7 @@ import { describeValue, OptionsError, wrongArgument } from '@engram/kernel';
 import { systemHost, type ServiceHost } from '@engram/kernel/node';
 import { checkTimeout } from '../node/calls/open-calls.js';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
+import type { NamedStore } from '../node/store/named-store.js';
 import type { Store, StoreReadOptions } from '../node/store/store.js';
 import type { Cluster } from '../open/cluster.js';
 
@@ -29,6 +30,12 @@ export const isCluster = (node: Cluster | ClusterNodeHandle): node is Cluster =>
 /** A program may pass an object of its own that has only `store`. */
 export const hostOf = (node: Cluster | ClusterNodeHandle): ServiceHost =>
   isCluster(node) ? node.host : (node.swim?.host ?? systemHost);
+
+/** A page should not wait for a cluster that is known to be down. */
+export function storeOf<Value>(node: Cluster | ClusterNodeHandle, name: string): NamedStore<Value> {
+  const store = node.store(name) as NamedStore<Value>;
+  return store.failingFast?.() ?? store;
+}
 
 export function checkName(name: string): void {
   if (typeof name !== 'string' || name === '' || Buffer.byteLength(name) > 200)

@@ -10,7 +10,6 @@
 import { checkOptions, describeValue, OptionsError } from '@engram/kernel';
 import { unknownLimit } from '../core/store/tallies.js';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
-import type { NamedStore } from '../node/store/named-store.js';
 import type { StoreEntry } from '../node/store/store.js';
 import type { Cluster } from '../open/cluster.js';
 import {
@@ -21,6 +20,7 @@ import {
   hostOf,
   isCluster,
   storeKeyOf,
+  storeOf,
   type AdapterOptions,
 } from './adapter-store.js';
 
@@ -88,7 +88,7 @@ export function rateLimitStore(
     throw new OptionsError('durable', `must be true or false, not ${describeValue(durable)}`);
   if (durable === false && !isCluster(node)) throw new OptionsError('durable', 'can be false only with openCluster');
   const prefix = `express-rate-limit:${name}`;
-  const store = node.store(prefix) as NamedStore<number>;
+  const store = storeOf<number>(node, prefix);
   const call = callOptionsOf(options);
   const host = hostOf(node);
   let [window, hasLimiter] = [{ ...call, ttlMs: 60_000 }, false];

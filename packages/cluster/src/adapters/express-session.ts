@@ -12,7 +12,6 @@ import { checkOptions, describeValue, OptionsError } from '@engram/kernel';
 import { Store as BaseStore, type SessionData } from 'express-session';
 import { Chain } from '../node/calls/chain.js';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
-import type { NamedStore } from '../node/store/named-store.js';
 import type { Store } from '../node/store/store.js';
 import type { Cluster } from '../open/cluster.js';
 import {
@@ -22,6 +21,7 @@ import {
   deleteAll,
   hostOf,
   readOptionsOf,
+  storeOf,
   type AdapterOptions,
 } from './adapter-store.js';
 import { holdResponse } from './session/hold-response.js';
@@ -64,7 +64,7 @@ export function sessionStore(node: Cluster | ClusterNodeHandle, options: Session
   checkName(name);
   if (!(typeof ttlMs === 'number' && ttlMs > 0))
     throw new OptionsError('ttlMs', `must be a positive number, not ${describeValue(ttlMs)}`);
-  const [store, call] = [node.store(`express-session:${name}`) as NamedStore<Row>, callOptionsOf(options)];
+  const [store, call] = [storeOf<Row>(node, `express-session:${name}`), callOptionsOf(options)];
   return new ClusterSessionStore(
     store,
     new SessionRows(store, ttlMs, call, readOptionsOf(node, call), hostOf(node)),

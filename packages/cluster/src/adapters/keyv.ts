@@ -18,6 +18,7 @@ import {
   deleteAll,
   readOptionsOf,
   storeKeyOf,
+  storeOf,
   type AdapterOptions,
 } from './adapter-store.js';
 
@@ -123,6 +124,6 @@ class ClusterKeyvStore extends EventEmitter implements KeyvStore {
   }
 
   #store(): NamedStore<Row> {
-    return this.#node.store(`keyv:${this.namespace ?? ''}`) as NamedStore<Row>;
+    return storeOf<Row>(this.#node, `keyv:${this.namespace ?? ''}`);
   }
 }

@@ -23,6 +23,18 @@ export interface ClusterMetrics {
   readonly calls: Readonly<Record<string, CallMetrics>>;
 }
 
+/** The state of the cluster, as this process finds it. Later releases may add fields. */
+export interface ClusterHealth {
+  /** Whether a node responds to this process, and accepts it. */
+  readonly isReachable: boolean;
+  /** Whether the voters and all partitions have a majority, which reads and writes need. */
+  readonly hasMajority: boolean;
+  /** Whether they keep it if any one node fails. */
+  readonly canLoseNode: boolean;
+  /** Why `hasMajority` is false, for a person. */
+  readonly problem: string | undefined;
+}
+
 /** What `openCluster` returns. Later releases may add members, so do not implement it. */
 export interface Cluster extends AsyncDisposable {
   /** Keys and values that all processes share. Each name has keys of its own. */
@@ -55,6 +67,8 @@ export interface Cluster extends AsyncDisposable {
    * @throws EngramError for what waiting cannot mend, such as a wrong key; or the reason of the signal
    */
   ready(options?: { readonly signal?: AbortSignal }): Promise<void>;
+  /** Asks the nodes how the cluster is. An outage is a result, which takes `timeoutMs`, 2000 by default. */
+  health(options?: { readonly timeoutMs?: number }): Promise<ClusterHealth>;
   /** Returns the counters of this process. It asks no node, and opens nothing. */
   metrics(): ClusterMetrics;
   /** Lets open calls finish, releases the locks, and stops the node if this process holds it. No data depends on it. */

@@ -13,7 +13,7 @@ export interface LocalStarts {
 }
 
 export const defaultTimeoutMs = 10_000;
-const startTimeoutMs = 60_000;
+export const startTimeoutMs = 60_000;
 
 /** A call without a timeout of its own gets more time if it meets a start, whether that begins before it or later. */
 export function timeLimitOf(clock: Clock, timeoutMs: number | undefined, local: LocalStarts = {}): TimeLimit {

@@ -1,4 +1,4 @@
-import type { Clock, Log, NodeId, Random } from '@engram/kernel';
+import type { Clock, EngramError, Log, NodeId, Random } from '@engram/kernel';
 import type { Command } from '../../core/store/commands.js';
 import type { OpenCalls } from '../calls/open-calls.js';
 import type { LocalStarts } from '../calls/time-limit.js';
@@ -12,11 +12,15 @@ export interface Primaries extends LocalStarts {
   readonly nodes: readonly NodeId[];
   /** Whether the cluster is known to have a format without sequences. */
   readonly lacksSequences?: boolean;
+  /** Why no partition takes calls, if that is known without an attempt. */
+  readonly outage?: EngramError | undefined;
+  /** What a long outage has left of a timeout, or of the default one. Undefined without such an outage. */
+  leftOf?(timeoutMs: number | undefined): number | undefined;
   /** @throws EngramError if no call can be sent now */
   primaryOf(partition: number): NodeId;
   /** Makes one attempt. @throws EngramError For a write, `details.indeterminate` says whether the primary may have acted. */
   send(primary: NodeId, partition: number, command: Command, timeoutMs: number): Promise<Response>;
-  /** Resolves when another attempt may succeed, and at the latest after the limit. */
+  /** Resolves when another attempt may succeed, or after the limit. During an `outage` it may take longer. */
   changed(limitMs: number): Promise<void>;
 }
 

@@ -46,12 +46,19 @@ export class NamedStore<Value> implements Store<Value> {
   readonly #name: string;
   readonly #prefix: Binary;
   readonly #ports: NamedStorePorts;
+  #failsFast = false;
 
   constructor(name: string, ports: NamedStorePorts) {
     const bytes = binaryOf('name', name, nameBytesMax);
     this.#name = name;
     this.#prefix = String.fromCharCode(bytes.length) + bytes;
     this.#ports = ports;
+  }
+
+  /** Makes this object count its timeouts from the start of a known outage. */
+  failingFast(): this {
+    this.#failsFast = true;
+    return this;
   }
 
   async get(key: string, options?: StoreReadOptions): Promise<Value | undefined> {
@@ -265,7 +272,7 @@ export class NamedStore<Value> implements Store<Value> {
 
   #timeoutOf({ timeoutMs }: ValueOptions): number | undefined {
     if (timeoutMs !== undefined) checkTimeout(timeoutMs);
-    return timeoutMs;
+    return (this.#failsFast ? this.#ports.primaries.leftOf?.(timeoutMs) : undefined) ?? timeoutMs;
   }
 
   #keyOf(key: string): Binary {

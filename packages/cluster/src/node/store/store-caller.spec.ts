@@ -35,7 +35,7 @@ function storeWith(fates = [], overrides = {}, shareBytes = 1e7) {
         : resultOf('done', rows.get(command.key, 0))),
       now: 0,
     });
-    if (command.verb === 'time') return run();
+    if (command.key === '') return run();
     sent.push(command.steps?.length ?? command.verb);
     return (fates.shift() ?? passes)(run);
   }
@@ -269,6 +269,7 @@ test('a caller asks for the time once, stamps writes with it, keeps the stamp of
   const [clock, commands] = [new SteppedClock(), []];
   const fates = [passes, refused, lost, passes, passes, passes];
   const send = async (_primary, _partition, { verb, number, lowestOpen, beganAt }) => {
+    if (verb === 'get') return { now: 1_000 + clock.ms };
     commands.push(verb === 'set' ? `${number} ${lowestOpen} ${beganAt}` : verb);
     return fates.shift()(() => ({ now: 1_000 + clock.ms }));
   };

@@ -6,6 +6,7 @@ import { defaultTimeoutMs, timeLimitOf, type TimeLimit } from '../calls/time-lim
 import { Attempts } from './attempts.js';
 import type { CallerPorts } from './caller-ports.js';
 import { dropEnded, takeGroup, type Call, type Hold, type KeyQueue } from './key-queue.js';
+import { firstPauseMs, nextPauseMs, ParkedCalls, type Expire } from './parked-calls.js';
 import { commandBytes, type Response } from './store-codec.js';
 
 const openCallsMax = 100_000;
@@ -36,6 +37,7 @@ class Route {
   /** The partition's time minus this node's monotonic time, as of the last response. */
   timeOffset: number | undefined;
   askingTime: Promise<unknown> | undefined;
+  parked: ParkedCalls | undefined;
 }
 
 /** Makes a call out of turn. It may end after its timeout. */
@@ -75,8 +77,12 @@ export class StoreCaller {
     work: (call: DirectCall, release: () => void) => Promise<Result>,
   ): Promise<Result> {
     const call: DirectCall = (request, limit) => this.#open(partition, request, limit);
+    this.#countCall();
     return new Promise((resolve, reject) => {
-      const hold: Hold = () => new Promise((release) => void work(call, release).then(resolve, reject).then(release));
+      const hold: Hold = () => {
+        this.#openCalls--;
+        return new Promise((release) => void work(call, release).then(resolve, reject).then(release));
+      };
       this.#enqueue(partition, key, hold);
     });
   }
@@ -95,13 +101,7 @@ export class StoreCaller {
 
   /** @param timeoutMs Undefined for a direct call. */
   #open(partition: number, request: Request, limit: TimeLimit, timeoutMs?: number): Promise<Response> {
-    if (this.#openCalls >= openCallsMax || this.#openBytes >= openBytesMax)
-      throw new EngramError(
-        'overloaded',
-        `${this.#openCalls} calls of the store wait in this process, with ${this.#openBytes} bytes.`,
-        { hint: 'Await some calls before you make more.' },
-      );
-    this.#openCalls++;
+    this.#countCall();
     this.#openBytes += commandBytes(request);
     return new Promise((resolve, reject) => {
       const { calls, primaries } = this.#ports;
@@ -119,6 +119,16 @@ export class StoreCaller {
       else if (isTally(request)) this.#enqueue(partition, request.key, async () => this.#readAlone(partition, call));
       else this.#readAlone(partition, call);
     });
+  }
+
+  #countCall(): void {
+    if (this.#openCalls >= openCallsMax || this.#openBytes >= openBytesMax)
+      throw new EngramError(
+        'overloaded',
+        `${this.#openCalls} calls of the store wait in this process, with ${this.#openBytes} bytes.`,
+        { hint: this.#ports.primaries.outage?.message ?? 'Await some calls before you make more.' },
+      );
+    this.#openCalls++;
   }
 
   /** The commonest call waits for no other, and succeeds at once. This spares it the promises of `#drain` and `#repeat`. */
@@ -155,7 +165,10 @@ export class StoreCaller {
   }
 
   #enqueue(partition: number, key: Binary, next: Call | Hold): void {
-    if (this.#queues.get(key)?.push(next)) return;
+    if (this.#queues.get(key)?.push(next)) {
+      if (typeof next !== 'function') this.#routes[partition]?.parked?.sweepBefore(next.limit.endsAtMs);
+      return;
+    }
     const queue = [next];
     this.#queues.set(key, queue);
     void this.#drain(partition, queue, key);
@@ -199,7 +212,7 @@ export class StoreCaller {
     const number = writes ? route.nextNumber++ : group[0]!.number;
     let [isInDoubt, beganAt] = [false, 0];
     if (writes) route.open.add(number);
-    for (let pauseMs = 10; ; pauseMs = Math.min(2 * pauseMs, 200), first = undefined) {
+    for (let pauseMs = firstPauseMs; ; pauseMs = nextPauseMs(pauseMs), first = undefined) {
       let [isSent, isTooOld] = [false, false];
       const endsAtMs = group.reduce((last, { limit }) => Math.max(last, limit.endsAtMs), -Infinity);
       try {
@@ -218,11 +231,9 @@ export class StoreCaller {
       } catch (error) {
         isInDoubt ||= isSent && error instanceof EngramError && error.details['indeterminate'] === true;
         // A write in doubt keeps its time, so it stays too old.
-        const mayRepeat = this.#mayRepeat(error) && !(isTooOld && isInDoubt);
-        this.#failUpTo(mayRepeat ? nowMs(host.clock) + pauseMs : Infinity, group, error, isInDoubt);
-        if (mayRepeat) this.#failUpTo(nowMs(host.clock) + pauseMs, queue, error, false);
-        dropEnded(queue);
-        if (group.some(({ isOver }) => !isOver)) await primaries.changed(pauseMs);
+        if (this.#mayRepeat(error) && !(isTooOld && isInDoubt))
+          await this.#park(partition, route, pauseMs, this.#expiryOf(group, queue, error, isInDoubt));
+        else this.#failUpTo(Infinity, group, error, isInDoubt);
         this.#failUpTo(nowMs(host.clock), group, error, isInDoubt);
       }
       const left = group.filter(({ isOver }) => !isOver);
@@ -235,6 +246,37 @@ export class StoreCaller {
     if (isInDoubt) route.abandoned = Math.max(route.abandoned, number);
     route.open.delete(number);
     while (route.lowestOpen < route.nextNumber && !route.open.has(route.lowestOpen)) route.lowestOpen++;
+  }
+
+  #expiryOf(group: readonly Call[], queue: KeyQueue, own: unknown, isInDoubt: boolean): Expire {
+    return (timeMs, error = own) => {
+      const endsAtMs = Math.min(
+        this.#failUpTo(timeMs, group, error, isInDoubt),
+        this.#failUpTo(timeMs, queue, error, false),
+      );
+      dropEnded(queue);
+      return group.some(({ isOver }) => !isOver) ? endsAtMs : undefined;
+    };
+  }
+
+  #park(partition: number, route: Route, pauseMs: number, expire: Expire): Promise<void> | undefined {
+    const { host, primaries } = this.#ports;
+    const endsAtMs = expire(nowMs(host.clock) + pauseMs, undefined);
+    if (endsAtMs === undefined) return undefined;
+    if (!route.parked || route.parked.isDone)
+      route.parked = new ParkedCalls(
+        { clock: host.clock, primaries, probe: () => this.#probe(partition, route) },
+        pauseMs,
+      );
+    return route.parked.wait(endsAtMs, expire);
+  }
+
+  /** Reads a key that no store has, which a majority must confirm. */
+  #probe(partition: number, route: Route): Promise<unknown> {
+    const command = this.#commandOf(requestOf('get', ''), route, -1, 0);
+    return this.#attempt(partition, route, command, nowMs(this.#ports.host.clock) + defaultTimeoutMs).catch((error) => {
+      if (this.#mayRepeat(error)) throw error;
+    });
   }
 
   #answer(group: readonly Call[], { steps }: Request, response: Response): void {
@@ -252,13 +294,19 @@ export class StoreCaller {
     return error.retryable || (error.code === 'log_failed' && primaries.nodes.length !== 1);
   }
 
-  /** Rejects the calls whose time ends by then. */
-  #failUpTo(timeMs: number, calls: Readonly<KeyQueue>, error: unknown, isInDoubt: boolean): void {
-    for (const call of calls)
-      if (typeof call !== 'function' && call.limit.endsAtMs <= timeMs)
+  /** Rejects the calls whose time ends by then. Returns when the first of the others ends. */
+  #failUpTo(timeMs: number, calls: Readonly<KeyQueue>, error: unknown, isInDoubt: boolean): number {
+    let firstEndMs = Infinity;
+    for (const call of calls) {
+      if (typeof call === 'function' || call.isOver) continue;
+      const { endsAtMs } = call.limit;
+      if (endsAtMs > timeMs) firstEndMs = Math.min(firstEndMs, endsAtMs);
+      else
         this.#close(call)?.reject(
           error instanceof EngramError ? failureOf(error, isInDoubt && isWrite(call.request)) : error,
         );
+    }
+    return firstEndMs;
   }
 
   #commandOf(

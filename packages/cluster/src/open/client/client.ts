@@ -2,21 +2,23 @@ import { checkOptions, EngramError, nowMs, type NodeId } from '@engram/kernel';
 import { checkSignal, partsOf } from '@engram/kernel/internal/node';
 import { sleep, unlessAborted, type ServiceHost } from '@engram/kernel/node';
 import { Advice } from '../../node/advice/advice.js';
-import { OpenCalls } from '../../node/calls/open-calls.js';
+import { checkTimeout, OpenCalls } from '../../node/calls/open-calls.js';
 import { NamedStore, namedStorePorts, type NamedStorePorts } from '../../node/store/named-store.js';
 import type { Store } from '../../node/store/store.js';
 import { keyOfTurn, TurnCalls } from '../../node/turns/turn-calls.js';
 import type { LockAttempt, Turn } from '../../node/turns/turn.js';
 import { CallWatch } from '../../node/watch/call-watch.js';
-import type { Cluster, ClusterLockOptions, ClusterMetrics } from '../cluster.js';
+import type { Cluster, ClusterHealth, ClusterLockOptions, ClusterMetrics } from '../cluster.js';
 import type { Call, ResultOf } from '../protocol/messages.js';
 import { Bus } from './bus.js';
 import type { ConnectionsPorts } from './connections.js';
+import { healthOf } from './health.js';
 import { Leases } from './leases.js';
 import { closedError, Router } from './router.js';
 import { Scope } from './scope.js';
 
 const callMs = 10_000;
+const healthMs = 2_000;
 /** As long as `io.close()` waits for a process that takes no messages. */
 const drainMs = 2_000;
 const advice = /* @__PURE__ */ new Advice('service');
@@ -47,11 +49,12 @@ export class Client implements Cluster {
     this.host = host;
     this.scope = new Scope(settings);
     this.#ports = ports;
-    this.#router = new Router(ports);
+    const random = partsOf(host).newRandom();
+    this.#router = new Router(ports, random.fork('reconnect'));
     this.#calls = new OpenCalls(clock);
     this.#callWatch = new CallWatch('client' as NodeId, clock, advice);
     const store = namedStorePorts({
-      host: { clock, random: partsOf(host).newRandom() },
+      host: { clock, random },
       log,
       partitions: settings.partitions,
       primaries: this.#router,
@@ -101,6 +104,14 @@ export class Client implements Cluster {
     checkSignal(signal);
     const ready = this.#router.retry(Infinity, async () => void (signal?.aborted || (await this.#checkReady())));
     await unlessAborted(ready.catch(advice.rethrow), signal).finally(this.#ports.devices.keepAlive());
+  }
+
+  async health(options: { readonly timeoutMs?: number } = {}): Promise<ClusterHealth> {
+    checkOptions('health', options, { timeoutMs: true });
+    const [{ timeoutMs = healthMs }, { devices }] = [options, this.#ports];
+    checkTimeout(timeoutMs);
+    const health = await healthOf(this.#router, devices.clock, timeoutMs).finally(devices.keepAlive());
+    return { ...health, problem: health.problem && advice.text(health.problem) };
   }
 
   metrics(): ClusterMetrics {

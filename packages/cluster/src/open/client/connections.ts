@@ -5,7 +5,7 @@ import type { Devices, HeldNode } from '../devices.js';
 import type { Settings } from '../options.js';
 import { FrameBatcher } from '../protocol/frame-batcher.js';
 import type { View } from '../protocol/messages.js';
-import type { Link } from './link.js';
+import { hasMajority, type Link } from './link.js';
 import { Seeds } from './seeds.js';
 import { Target } from './target.js';
 
@@ -33,6 +33,8 @@ export class Connections {
   readonly #ports: ConnectionsPorts;
   readonly #onChanged: () => void;
   readonly #remote = new Map<string, Target>();
+  /** Targets whose address is being dialed anew, each with that address. They last as long as their links. */
+  readonly #setAside = new Map<Target, string>();
   readonly #batcher: FrameBatcher;
   readonly #seeds: Seeds | undefined;
   #held: HeldNode | undefined;
@@ -53,6 +55,14 @@ export class Connections {
     return this.#held?.isRunning === true;
   }
 
+  get isDialing(): boolean {
+    return this.#seeds?.isLookingUp === true || this.#targets.some(({ isBusy, link }) => isBusy && !link?.view);
+  }
+
+  get #targets(): Target[] {
+    return [...(this.local ? [this.local] : []), ...this.#setAside.keys(), ...this.#remote.values()];
+  }
+
   /** Begins the attempts that are due. @param isUrgent Whether calls fail. */
   dial(isUrgent: boolean): void {
     if (this.#isClosed) return;
@@ -63,18 +73,60 @@ export class Connections {
     // Other machines need the node of this directory, also while this process makes no call.
     if (this.local)
       this.#stopStandingBy ??= every(devices.clock, standByEveryMs, () => this.local!.dial(standByEveryMs));
-    if (isUrgent) this.#seeds?.refresh(() => this.dial(true));
+    if (isUrgent) this.#seeds?.refresh(() => (this.#dialRemote(true), this.#onChanged()));
+    this.#dialRemote(isUrgent);
+  }
+
+  #dialRemote(isUrgent: boolean): void {
+    if (this.#isClosed) return;
     const listed = [...this.links.values()].flatMap(({ view }) => view!.nodes).filter(({ id }) => !this.links.has(id));
     const missing = new Set(listed.flatMap(({ address }) => address ?? []));
     const wanted = new Set([...missing, ...(this.#seeds?.addresses ?? [])]);
     for (const [address, { isBusy }] of this.#remote) if (!isBusy && !wanted.has(address)) this.#remote.delete(address);
+    const needsAnotherNode = isUrgent && (listed.length > 0 || ![...this.links.values()].some(hasMajority));
     for (const address of wanted) {
-      const target = this.#remote.get(address) ?? this.#targetOf(() => devices.connect(address), true);
-      this.#remote.set(address, target);
+      const view = this.#remote.get(address)?.link?.view;
+      if (needsAnotherNode && view && !view.nodes.some((each) => each.address === address)) this.#vacate(address);
+      const target = this.#targetAt(address);
       // An address of a load balancer may lead to another node next time.
       const isAlias = !missing.has(address) && this.links.has(target.node!);
       if (isUrgent || !isAlias) target.dial(isUrgent ? pausesMs.urgent : pausesMs.relaxed);
     }
+  }
+
+  #targetAt(address: string): Target {
+    if (!this.#remote.has(address))
+      this.#remote.set(
+        address,
+        this.#targetOf(() => this.#ports.devices.connect(address), true),
+      );
+    return this.#remote.get(address)!;
+  }
+
+  /** Makes room for a second connection to an address. The first stays, because it may be the best there is. */
+  #vacate(address: string): void {
+    this.#setAside.set(this.#remote.get(address)!, address);
+    this.#remote.delete(address);
+  }
+
+  /** What has silenced one link may have silenced all, so they are probed together. */
+  #doubted(target: Target): void {
+    if (this.#isClosed) return;
+    if (!target.link?.isSilent) return this.links.forEach((link) => link.probe());
+    const address = this.#addressOf(target)!;
+    if (this.#remote.get(address)?.link?.view) this.#vacate(address);
+    this.#targetAt(address).dial(0);
+  }
+
+  /** A node that has only stalled responds on its old connection first. */
+  #replaces(target: Target, old: Link): boolean {
+    const isAtItsAddress = ([{ link }, address]: [Target, string]): boolean =>
+      link === old && this.#remote.get(address) === target;
+    return old.isSilent && [...this.#setAside].some(isAtItsAddress);
+  }
+
+  #addressOf(target: Target): string | undefined {
+    return this.#setAside.get(target) ?? [...this.#remote].find(([, each]) => each === target)?.[0];
   }
 
   /** Why there is no link. */
@@ -106,7 +158,7 @@ export class Connections {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#stopStandingBy?.();
-    await Promise.all([this.local, ...this.#remote.values()].map(async (target) => target?.close()));
+    await Promise.all(this.#targets.map((target) => target.close()));
     await this.#held?.stop();
     await this.#ports.source?.close?.();
   }
@@ -137,17 +189,21 @@ export class Connections {
       batcher: this.#batcher,
       open,
       changed: () => this.#changed(target),
+      doubted: isRemote ? () => this.#doubted(target) : undefined,
     });
     return target;
   }
 
   #changed(target: Target): void {
     const { link } = target;
+    if (!link) this.#setAside.delete(target);
     const objection = link?.view && this.#objectionTo(link.view, target);
     if (objection) return link.close(objection);
+    for (const { link: old } of this.#setAside.keys())
+      if (link?.view && old && this.#replaces(target, old)) old.close(new Error('its connection was lost'));
     this.links.clear();
-    for (const each of [this.local, ...this.#remote.values()])
-      if (each?.link?.view && !this.links.has(each.node!)) this.links.set(each.node!, each.link);
+    for (const each of this.#targets)
+      if (each.link?.view && !this.links.has(each.node!)) this.links.set(each.node!, each.link);
     if (this.links.size > 0) this.isVacant = false;
     this.#report(target);
     this.#onChanged();
@@ -171,7 +227,9 @@ export class Connections {
         },
       );
     if (target === this.local) return undefined;
-    const others = [...this.links.values()].filter((link) => link !== target.link).map(({ view }) => view!);
+    const others = [...this.links.values()]
+      .filter((link) => link !== target.link && !this.#replaces(target, link))
+      .map(({ view }) => view!);
     if (others.some((other) => other.node === node)) return new Error('this process has a connection to that node');
     const foreign = others.find((other) => clusterId && other.clusterId && other.clusterId !== clusterId);
     return (

@@ -1,4 +1,4 @@
-import { EngramError, every, type Clock } from '@engram/kernel';
+import { after, EngramError, every, type Clock } from '@engram/kernel';
 import type { ByteStream } from '@engram/peers';
 import { Channel } from '../protocol/channel.js';
 import type { FrameBatcher } from '../protocol/frame-batcher.js';
@@ -19,6 +19,11 @@ const tickMs = 1_000;
 const silentTicksMax = 4;
 /** Before a NAT forgets the connection. */
 const idleTicksMax = 60;
+/** While a node owes a response, its silence is checked this often. */
+const checkMs = 250;
+const [checksUntilDoubt, checksUntilSilent] = [2, 4];
+/** A ping waits behind the requests, so each check allows a slow network for this many of their bytes. */
+const bytesPerCheck = 16 * 1024;
 const ping: Frame = { kind: 'ping', id: 0, body: Buffer.alloc(0) };
 
 export interface LinkPorts {
@@ -29,11 +34,15 @@ export interface LinkPorts {
 
 export interface LinkListener {
   viewChanged(): void;
+  /** A response is overdue. Called again once the link `isSilent`. */
+  readonly doubted?: (() => void) | undefined;
   /** Called once, and last. */
   closed(why: Error): void;
 }
 
 interface OpenRequest {
+  readonly kind: Frame['kind'];
+  readonly bytes: number;
   readonly isWrite: boolean;
   decode(body: Buffer): unknown;
   resolve(result: unknown): void;
@@ -41,10 +50,15 @@ interface OpenRequest {
   pushed?(body: Buffer): void;
 }
 
+export const hasMajority = ({ view }: Link): boolean => view !== undefined && view.version > 0 && !view.lacksMajority;
+
 /** A client's connection to one node. */
 export class Link {
   /** Undefined until the node has responded, and once the link is closed. */
   view: View | undefined;
+  /** Whether even a ping is overdue. The node may stall, or a NAT may have forgotten this connection. */
+  isSilent = false;
+  readonly #clock: Clock;
   readonly #stream: ByteStream;
   readonly #batcher: FrameBatcher;
   /** By id. A request gets one response, after which its id is free. */
@@ -55,8 +69,12 @@ export class Link {
   #channel: Channel | undefined;
   #silentTicks = 0;
   #idleTicks = 0;
+  /** The checks since this end has asked for something. It is -1 if the node has been heard since. */
+  #owedChecks = -1;
+  #cancelCheck: (() => void) | undefined;
 
   constructor(stream: ByteStream, { clock, secrets, batcher }: LinkPorts, listener: LinkListener) {
+    this.#clock = clock;
     this.#stream = stream;
     this.#batcher = batcher;
     this.#listener = listener;
@@ -64,7 +82,11 @@ export class Link {
     greetNode(stream, secrets).then(
       (greeted) => {
         this.#channel = new Channel(greeted, batcher, {
-          heard: () => (this.#silentTicks = 0),
+          heard: () => {
+            this.#silentTicks = 0;
+            this.#owedChecks = -1;
+            this.isSilent = false;
+          },
           received: (frame) => this.#receive(frame),
           closed: (reason) => this.close(new Error(reason)),
         });
@@ -85,7 +107,8 @@ export class Link {
       const isAlone = this.#isIdle && this.#batcher.isQuiet;
       const id = this.#freeIds.pop() ?? this.#requests.length;
       this.#idleTicks = 0;
-      this.#requests[id] = { isWrite, decode, resolve, reject };
+      this.#requests[id] = { kind, bytes: body.length, isWrite, decode, resolve, reject };
+      if (this.#owedChecks < 0) this.#expectResponse(0);
       this.#channel!.send({ kind, id, body }, isAlone);
     });
   }
@@ -111,19 +134,22 @@ export class Link {
     this.#channel!.send(ping);
   }
 
+  /** Asks for a sign of life, unless that has been done. */
+  probe(): void {
+    if (!this.view || this.#owedChecks >= checksUntilDoubt) return;
+    this.#expectResponse(checksUntilDoubt);
+    this.#channel!.send(ping);
+  }
+
   close(why: Error): void {
     const [listener, node] = [this.#listener, this.view?.node];
     if (!listener) return;
     this.#listener = this.view = undefined;
     this.#stopTicking();
+    this.#cancelCheck?.();
     if (this.#channel) this.#channel.close(why.message);
     else this.#stream.destroy();
-    for (const { isWrite, reject } of this.#requests.splice(0).filter((request) => request !== undefined))
-      reject(
-        new EngramError('unavailable', `Node ${node} did not respond: ${why.message}.`, {
-          details: { node, ...(isWrite && { indeterminate: true }) },
-        }),
-      );
+    rejectAll(this.#requests.splice(0), node, why.message);
     listener.closed(why);
   }
 
@@ -133,7 +159,15 @@ export class Link {
 
   #receive({ kind, id, body }: Frame): void {
     if (kind === 'view') {
+      const hadMajority = hasMajority(this);
       this.view = decodeView(body);
+      // Their ids stay taken until the node responds, which may take longer than the calls have.
+      if (hadMajority && this.view.lacksMajority)
+        rejectAll(
+          this.#requests.filter((request) => request?.kind === 'store'),
+          this.view.node,
+          'it reaches no majority',
+        );
       return this.#listener?.viewChanged();
     }
     const request = this.#requests[id];
@@ -145,10 +179,37 @@ export class Link {
     this.#freeIds.push(id);
   }
 
+  #expectResponse(checks: number): void {
+    this.#owedChecks = checks;
+    if (this.#listener?.doubted) this.#cancelCheck ??= after(this.#clock, checkMs, this.#check);
+  }
+
+  readonly #check = (): void => {
+    this.#cancelCheck = undefined;
+    if (this.#owedChecks < 0) return;
+    const checks = this.#owedChecks + 1;
+    if (checks === checksUntilDoubt) this.probe();
+    else if (checks >= checksUntilSilent && checks >= checksUntilSilent + this.#checksForSending) this.isSilent = true;
+    else return this.#expectResponse(checks);
+    this.#listener?.doubted?.();
+  };
+
+  get #checksForSending(): number {
+    return Math.floor(this.#requests.reduce((sum, request) => sum + (request?.bytes ?? 0), 0) / bytesPerCheck);
+  }
+
   #tick(): void {
-    if (this.view && this.#isIdle) {
+    if (this.view && this.#isIdle && this.#owedChecks < 0) {
       if (++this.#idleTicks >= idleTicksMax) this.close(new Error('the connection was idle'));
     } else if (++this.#silentTicks >= silentTicksMax) this.close(new Error('it has been silent for seconds'));
     else if (this.#silentTicks === 2) this.#channel?.send(ping);
   }
+}
+
+function rejectAll(requests: readonly (OpenRequest | undefined)[], node: string | undefined, why: string): void {
+  const errorOf = (details: object): EngramError =>
+    new EngramError('unavailable', `Node ${node} did not respond: ${why}.`, { details: { node, ...details } });
+  let ofReads: EngramError | undefined, ofWrites: EngramError | undefined;
+  for (const request of requests)
+    request?.reject(request.isWrite ? (ofWrites ??= errorOf({ indeterminate: true })) : (ofReads ??= errorOf({})));
 }

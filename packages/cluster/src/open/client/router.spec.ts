@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import { EngramError } from '@engram/kernel';
+import { EngramError, Random } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { failure, recordedLog, SteppedClock, tracked } from '../../../test/stand-ins.js';
 import { settingsOf } from '../options.js';
@@ -20,10 +20,11 @@ async function clientOf(hosts, peers = Object.keys(hosts)) {
     const [node] = address.split(':');
     dialed.push(`${node}${clock.ms}`);
     if (!hosts[node] || hosts[node] instanceof Error) throw hosts[node] ?? new Error('refused');
-    const stream = (streams[node] = new EventEmitter());
+    const stream = new EventEmitter();
+    streams[node] ??= stream;
     stream.send = (kind, body, id = 0) => stream.emit('data', encodeFrames([{ kind, id, body: encodeJson(body) }]));
     stream.show = (more) => stream.send('view', { ...usual, node, ...hosts[node], ...more });
-    stream.destroy = () => delete streams[node];
+    stream.destroy = () => streams[node] === stream && delete streams[node];
     stream.write = () => {
       queueMicrotask(() => stream.emit('data', Buffer.from('\x82ENGRAM\n\x01\0', 'latin1')));
       stream.write = (bytes) => {
@@ -34,7 +35,7 @@ async function clientOf(hosts, peers = Object.keys(hosts)) {
     return stream;
   }
   const devices = { clock, connect, lookUp: async (host) => [host], encrypt: (stream) => stream };
-  const router = new Router({ settings: settingsOf({ peers, key, partitions: 2 }), devices, log });
+  const router = new Router({ settings: settingsOf({ peers, key, partitions: 2 }), devices, log }, Random.fromSeed(1));
   const dial = (isUrgent, ms = 0) => (router.connections.dial(isUrgent), clock.pass(ms));
   await dial(true);
   const primary = () => (async () => router.primaryOf(0))().catch(({ code, message }) => `${code} ${message}`);
@@ -136,8 +137,9 @@ test('each long outage is reported once', async () => {
     clock
       .pass(ms)
       .then(primary)
+      .then(() => clock.pass(400))
       .then(() => log.lines.length);
-  expect([await after(0), await after(9_999), await after(1), await after(20_000)]).toEqual([0, 0, 1, 1]);
+  expect([await after(0), await after(9_000), await after(500), await after(20_000)]).toEqual([0, 0, 1, 1]);
   hosts.a = {};
   await after(500);
   await clock.pass();

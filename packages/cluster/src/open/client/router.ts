@@ -1,13 +1,14 @@
-import { after, EngramError, nowMs, OptionsError, type NodeId } from '@engram/kernel';
+import { after, EngramError, nowMs, OptionsError, type NodeId, type Random } from '@engram/kernel';
+import { Reconnect, remindMs } from '../../core/client/reconnect.js';
 import { isWrite, type Command } from '../../core/store/commands.js';
-import { timeLimitOf } from '../../node/calls/time-limit.js';
+import { defaultTimeoutMs, startTimeoutMs, timeLimitOf } from '../../node/calls/time-limit.js';
 import type { Primaries } from '../../node/store/caller-ports.js';
+import { firstPauseMs, nextPauseMs } from '../../node/store/parked-calls.js';
 import { decodeResponse, encodeRequest, type Response } from '../../node/store/store-codec.js';
 import { clientFormat, type View } from '../protocol/messages.js';
 import { Connections, type ConnectionsPorts } from './connections.js';
-import type { Link } from './link.js';
+import { hasMajority, type Link } from './link.js';
 
-const warnAfterMs = 10_000;
 const keepLinksEveryMs = 1_000;
 
 /**
@@ -25,10 +26,16 @@ export class Router implements Primaries {
   #forwarders: readonly Link[] = [];
   #forwarded = 0;
   #keepLinksAtMs = -Infinity;
-  /** When an outage is reported. Infinity once it is. */
-  #warnAtMs: number | undefined;
+  readonly #reconnect: Reconnect;
+  #cancelRound: (() => void) | undefined;
+  /** Whether a linked node has a majority. */
+  #isServed = false;
+  #linkCount = 0;
+  /** All calls share it until something changes, because an error costs more than a call. */
+  #failure: EngramError | undefined;
 
-  constructor(ports: ConnectionsPorts) {
+  constructor(ports: ConnectionsPorts, random: Random) {
+    this.#reconnect = new Reconnect(random);
     this.#ports = ports;
     this.connections = new Connections(ports, () => this.#linksChanged());
   }
@@ -50,6 +57,26 @@ export class Router implements Primaries {
     return this.#view?.nodes.map(({ id }) => id) ?? [];
   }
 
+  get outage(): EngramError | undefined {
+    return this.#isServed ? undefined : (this.#failure ??= this.#describeFailure());
+  }
+
+  leftOf(timeoutMs: number | undefined): number | undefined {
+    if (this.#isServed) return undefined;
+    const wholeMs = timeoutMs ?? (this.isStarting ? startTimeoutMs : defaultTimeoutMs);
+    return this.#reconnect.leftOf(wholeMs, nowMs(this.#ports.devices.clock));
+  }
+
+  /** What a call would meet now, if waiting cannot mend it. */
+  refusal(): Error | undefined {
+    try {
+      this.linkTo(this.primaryOf(0));
+      return undefined;
+    } catch (error) {
+      return (error as EngramError).retryable && !this.isClosing ? undefined : (error as Error);
+    }
+  }
+
   primaryOf(partition: number): NodeId {
     if (this.isClosing) throw closedError();
     const view = this.#view;
@@ -64,6 +91,7 @@ export class Router implements Primaries {
   }
 
   send(primary: NodeId, partition: number, command: Command): Promise<Response> {
+    if (!this.#isServed) throw this.#outage();
     return this.linkTo(primary).request('store', encodeRequest(partition, command), isWrite(command), decodeResponse);
   }
 
@@ -72,7 +100,6 @@ export class Router implements Primaries {
     this.#keepLinks();
     const direct = this.connections.links.get(primary);
     if (direct) return direct;
-    this.connections.dial(false);
     // They take turns, because one of them may be cut off.
     return this.#forwarders[this.#forwarded++ % this.#forwarders.length]!;
   }
@@ -86,8 +113,18 @@ export class Router implements Primaries {
     throw this.#outage();
   }
 
+  /** Tells the reconnect loop that a call has failed, or still waits. */
+  reconnect(): void {
+    if (!this.isClosing && this.#reconnect.wanted(nowMs(this.#ports.devices.clock))) this.#round();
+  }
+
   changed(limitMs: number): Promise<void> {
-    this.connections.dial(true);
+    this.reconnect();
+    return this.pause(this.#isServed ? limitMs : remindMs);
+  }
+
+  /** Resolves when the links have changed in a way that matters to a call, or after the limit. */
+  pause(limitMs: number): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {
         cancel();
@@ -103,19 +140,23 @@ export class Router implements Primaries {
   async retry<Result>(timeoutMs: number | undefined, attempt: () => Promise<Result>): Promise<Result> {
     const { clock } = this.#ports.devices;
     const limit = timeLimitOf(clock, timeoutMs, this);
-    for (let pauseMs = 10; ; pauseMs = Math.min(2 * pauseMs, 200)) {
+    for (let pauseMs = firstPauseMs; ; pauseMs = nextPauseMs(pauseMs)) {
       try {
         return await attempt();
       } catch (error) {
         if (!(error instanceof EngramError && error.retryable) || this.isClosing || nowMs(clock) >= limit.endsAtMs)
           throw error;
-        await this.changed(pauseMs);
+        this.reconnect();
+        await this.pause(
+          this.#linkCount > 0 ? pauseMs : Math.max(0, Math.min(remindMs, limit.endsAtMs - nowMs(clock))),
+        );
       }
     }
   }
 
   close(): Promise<void> {
     this.isClosing = true;
+    this.#cancelRound?.();
     for (const wake of this.#waiting) wake();
     return this.connections.close();
   }
@@ -129,35 +170,54 @@ export class Router implements Primaries {
     for (const link of this.connections.links.values()) link.keepOpen();
   }
 
-  #outage(): EngramError {
+  #round(): void {
     const { devices, log } = this.#ports;
-    this.connections.dial(true);
+    const { outage, connections } = this;
+    const state = !outage ? 'served' : outage.retryable ? 'down' : 'refused';
+    for (const effect of this.#reconnect.round({ state, isDialing: connections.isDialing }, nowMs(devices.clock))) {
+      if (effect.kind === 'next-round') this.#cancelRound = after(devices.clock, effect.inMs, () => this.#round());
+      else if (effect.kind === 'dial') connections.dial(true);
+      else log.warn({ hint: outage!.hint }, `calls wait for the cluster. ${outage!.message}`);
+    }
+    // A new attempt may end a refusal.
+    if (state !== 'down') this.#failure = undefined;
+  }
+
+  #outage(): EngramError {
+    this.reconnect();
+    return (this.#failure ??= this.#describeFailure());
+  }
+
+  #describeFailure(): EngramError {
+    if (this.#view?.lacksMajority)
+      return new EngramError('unavailable', `Node ${this.#view.node} reaches no majority of its cluster.`, {
+        hint: 'Start or reconnect the other nodes. `engram-cluster status` shows which are absent.',
+      });
     const view = this.#view ? undefined : this.connections.links.values().next().value?.view;
-    const error = view
+    return view
       ? new EngramError('not_ready', `Node ${view.node} is not ready: ${view.problem}.`, {
           hint: view.hasFailed
             ? 'Remove the cause, and start that node again.'
             : 'Start the other nodes. A process with a directory starts its node at its first call, such as ready().',
         })
       : this.connections.failure;
-    if (nowMs(devices.clock) >= (this.#warnAtMs ??= nowMs(devices.clock) + warnAfterMs)) {
-      this.#warnAtMs = Infinity;
-      log.warn({ hint: error.hint }, `calls wait for the cluster. ${error.message}`);
-    }
-    return error;
   }
 
   #linksChanged(): void {
-    const [earlier, links] = [this.#view, [...this.connections.links.values()]];
+    const [earlier, wasServed, earlierCount] = [this.#view, this.#isServed, this.#linkCount];
+    const all = [...this.connections.links.values()];
+    [this.#isServed, this.#linkCount, this.#failure] = [all.some(hasMajority), all.length, undefined];
+    const links = this.#isServed ? all.filter(hasMajority) : all;
     const newest = Math.max(1, ...links.map(({ view }) => view!.version));
     this.#forwarders = links.filter(({ view }) => view!.version === newest);
     const view = (this.#view = this.#forwarders[0]?.view);
-    if (view) this.#warnAtMs = undefined;
+    if (this.#isServed) this.#reconnect.served();
     this.#keepLinksAtMs = -Infinity;
     if (view && earlier && view.version !== earlier.version)
       for (const partition of view.primaries.keys())
         if (primaryIn(view, partition) !== primaryIn(earlier, partition)) this.onPrimaryChanged?.(partition);
-    if (view?.version !== earlier?.version) for (const wake of this.#waiting) wake();
+    const isNews = view?.version !== earlier?.version || this.#isServed !== wasServed || all.length > earlierCount;
+    if (isNews || this.outage?.retryable === false) for (const wake of this.#waiting) wake();
   }
 }
 

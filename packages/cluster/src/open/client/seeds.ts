@@ -44,6 +44,10 @@ export class Seeds {
     return this.#seeds.flatMap(({ failure }) => failure ?? []);
   }
 
+  get isLookingUp(): boolean {
+    return this.#seeds.some(({ dueAtMs }) => dueAtMs === Infinity);
+  }
+
   /** Begins the look-ups that are due. A name that fails keeps its last addresses. */
   refresh(onFound: () => void): void {
     for (const seed of this.#seeds)

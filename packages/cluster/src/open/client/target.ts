@@ -8,6 +8,8 @@ export interface TargetPorts extends LinkPorts {
   open(): ByteStream | Promise<ByteStream>;
   /** The link has a new view or is closed, or an attempt has failed. */
   changed(): void;
+  /** As in `LinkListener`. */
+  readonly doubted?: (() => void) | undefined;
 }
 
 /** An address or a directory at which a node may listen. It has one link at most, and pauses between attempts. */
@@ -67,6 +69,7 @@ export class Target {
         // The loss of a link that has worked is no reason to pause.
         if (this.link) this.#failures = -1;
       },
+      doubted: this.#ports.doubted,
       closed: (why) => this.#failed(why),
     });
   }

@@ -164,6 +164,7 @@ export class NodeService implements ClientService {
       version: map?.version ?? 0,
       problem: map ? undefined : (failure ?? `it waits for: ${this.#parts.node.waitsFor}`),
       ...(failure !== undefined && { hasFailed: true }),
+      ...(map && this.#hasPeers && !driver.hasQuorum() && { lacksMajority: true }),
       format: map?.format?.number ?? 1,
       nodes: ids.map((each) => ({ id: each, address: serving.find(({ name }) => name === each)?.address })),
       primaries: map?.table.map(({ primary }) => ids.indexOf(primary)) ?? [],

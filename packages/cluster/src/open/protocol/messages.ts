@@ -24,6 +24,8 @@ export interface View {
   readonly problem: string | undefined;
   /** Set if waiting does not end that problem. */
   readonly hasFailed?: true;
+  /** Set while the node has a map, but has not heard a majority for seconds. Nodes of 0.5.0 never set it. */
+  readonly lacksMajority?: true;
   readonly format: number;
   /** The roster. Only a node that runs and serves clients has an address. */
   readonly nodes: readonly { readonly id: NodeId; readonly address: string | undefined }[];

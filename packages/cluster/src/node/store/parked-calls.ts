@@ -1,0 +1,107 @@
+import { after, nowMs, type Clock } from '@engram/kernel';
+import type { Primaries } from './caller-ports.js';
+
+export const firstPauseMs = 10;
+export const nextPauseMs = (pauseMs: number): number => Math.min(2 * pauseMs, 200);
+/** After this time another probe is sent, which may take another way. A late response still counts. */
+const probeMs = 2_000;
+const resumedPerTurn = 32;
+
+export interface ParkingPorts {
+  readonly clock: Clock;
+  readonly primaries: Pick<Primaries, 'changed' | 'outage'>;
+  /** Rejects if the partition takes no calls, and waiting may help. */
+  probe(): Promise<unknown>;
+}
+
+/**
+ * Rejects those of a waiter's calls whose time ends by `timeMs`. Returns when the next one ends, or undefined if the wait is over.
+ *
+ * @param error What has failed since the waiter's own attempt, if anything.
+ */
+export type Expire = (timeMs: number, error: unknown) => number | undefined;
+
+interface Waiter {
+  readonly expire: Expire;
+  readonly resume: () => void;
+}
+
+/**
+ * The calls of one partition that wait for their next attempt. One probe retries for all of them, and one timer ends those
+ * that run out of time. Once a probe succeeds they resume in their order, and this object is done.
+ */
+export class ParkedCalls {
+  isDone = false;
+  readonly #ports: ParkingPorts;
+  #waiters: Waiter[] = [];
+  #pauseMs: number;
+  #error: unknown;
+  #firstEndMs = Infinity;
+  #cancelSweep: (() => void) | undefined;
+  #cancelProbe: (() => void) | undefined;
+
+  constructor(ports: ParkingPorts, pauseMs: number) {
+    this.#ports = ports;
+    this.#pauseMs = pauseMs;
+    void this.#probeUntilDone();
+  }
+
+  wait(endsAtMs: number, expire: Expire): Promise<void> {
+    this.sweepBefore(endsAtMs);
+    return new Promise((resume) => void this.#waiters.push({ expire, resume }));
+  }
+
+  /** A call ends ahead of its deadline, whose error would say neither why it has failed nor that it has changed nothing. */
+  sweepBefore(endsAtMs: number): void {
+    if (this.isDone || endsAtMs >= this.#firstEndMs) return;
+    const { clock } = this.#ports;
+    this.#firstEndMs = endsAtMs;
+    this.#cancelSweep?.();
+    this.#cancelSweep = after(clock, Math.max(0, endsAtMs - firstPauseMs - nowMs(clock)), () => this.#sweep());
+  }
+
+  async #probeUntilDone(): Promise<void> {
+    const { clock, primaries, probe } = this.#ports;
+    for (await primaries.changed(this.#pauseMs); !this.isDone; await primaries.changed(this.#pauseMs)) {
+      await new Promise<void>((goOn) => {
+        const cancel = (this.#cancelProbe = after(clock, probeMs, goOn));
+        void probe()
+          .then(
+            () => this.#resumeAll(),
+            (error: unknown) => (this.#error = error),
+          )
+          .then(() => (cancel(), goOn()));
+      });
+      if (this.isDone) return;
+      this.#pauseMs = nextPauseMs(this.#pauseMs);
+    }
+  }
+
+  /** It also ends the calls that would not see another probe, so sweeps are no more frequent than probes. */
+  #sweep(): void {
+    const { clock, primaries } = this.#ports;
+    const [timeMs, error] = [nowMs(clock) + firstPauseMs + this.#pauseMs, primaries.outage ?? this.#error];
+    let firstEndMs = (this.#firstEndMs = Infinity);
+    this.#waiters = this.#waiters.filter(({ expire, resume }) => {
+      const endsAtMs = expire(timeMs, error);
+      if (endsAtMs === undefined) resume();
+      else firstEndMs = Math.min(firstEndMs, endsAtMs);
+      return endsAtMs !== undefined;
+    });
+    if (this.#waiters.length === 0) this.#resumeAll();
+    else this.sweepBefore(firstEndMs);
+  }
+
+  #resumeAll(): void {
+    this.isDone = true;
+    this.#cancelSweep?.();
+    this.#cancelProbe?.();
+    const waiters = this.#waiters.splice(0);
+    const resumeFrom = (first: number): void => {
+      const end = first + resumedPerTurn;
+      for (const { resume } of waiters.slice(first, end)) resume();
+      if (end < waiters.length) this.#ports.clock.soon(() => resumeFrom(end));
+    };
+    resumeFrom(0);
+  }
+}
