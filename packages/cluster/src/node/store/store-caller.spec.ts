@@ -268,8 +268,8 @@ test.each(['get', 'set'])('a scan waits for a %s under its prefix, and only whil
 test('a caller asks for the time once, stamps writes with it, keeps the stamp of one in doubt, and frees its receipts', async () => {
   const [clock, commands] = [new SteppedClock(), []];
   const fates = [passes, refused, lost, passes, passes, passes];
-  const send = async (_primary, _partition, { verb, number, lowestOpen, beganAt }) => {
-    if (verb === 'get') return { now: 1_000 + clock.ms };
+  const send = async (_primary, _partition, { verb, key, number, lowestOpen, beganAt }) => {
+    if (key === '' && verb === 'get') return { now: 1_000 + clock.ms };
     commands.push(verb === 'set' ? `${number} ${lowestOpen} ${beganAt}` : verb);
     return fates.shift()(() => ({ now: 1_000 + clock.ms }));
   };

@@ -73,7 +73,7 @@ function leading() {
     waitsFor: 'peers',
     peers: { observe: ({ onMembers }) => node.on('members', onMembers) },
     membership: { reachable, formation: () => ({ clusterId: 'one' }) },
-    driver: { answerCall() {}, map: () => map },
+    driver: { hasQuorum: () => true, answerCall() {}, map: () => map },
   });
   const handle = {
     id: 'a',
@@ -107,7 +107,7 @@ test.each([
     },
   ],
   [{ failure: 'disk' }, { problem: 'disk', hasFailed: true }],
-  [{ driver: { map() {} } }, { problem: 'it waits for: peers' }],
+  [{ driver: { hasQuorum: () => true, map() {} } }, { problem: 'it waits for: peers' }],
 ])('the view of a node with %o', (changes, expected) => {
   const { node, service } = leading();
   Object.assign(node, changes);
