@@ -35,15 +35,18 @@ test('the command reads, dumps and restores the store of a running program', { t
   const restore = (text: string | Buffer, ...flags: string[]) =>
     writeFile(file, text).then(() => at('restore', file, ...flags));
   for (const [damaged, words] of [
-    [dump.replace('{"keys":2}', ''), 'cut short'],
-    [dump.replace('{"keys":2}', '{"keys":3}'), 'in place of 3'],
+    [dump.replace(/{"keys".*/, ''), 'cut short'],
+    [dump.replace('"keys":2', '"keys":3'), 'in place of 3'],
+    [dump.replace('"key":"a"', '"key":"b"'), 'checksum'],
+    [dump.replace('"lastToken":', '"lastToken":-'), 'checksum'],
     [dump.replace('"value":"', '"value":"AAAA'), 'line 2: this line is damaged'],
     [dump.replace('"version":1', '"version":2'), 'newer release'],
     [dump + dump, 'follows the end'],
     ['REDIS0011', 'not a dump'],
   ])
     expect(await restore(damaged)).toEqual([2, expect.stringContaining(words)]);
-  expect(await restore(dump.replace(/"expiresAt":\d+/, '"expiresAt":1'))).toEqual([
+  const withoutChecksum = dump.replace(/{"keys".*/, '{"keys":2}');
+  expect(await restore(withoutChecksum.replace(/"expiresAt":\d+/, '"expiresAt":1'))).toEqual([
     0,
     expect.stringContaining('1 that have expired, and 1 that exist'),
   ]);

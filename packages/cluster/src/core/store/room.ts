@@ -16,7 +16,12 @@ const grantedNames = new Set(['engram:locks', 'engram:schedules']);
 const bytesOf = (key: Binary, value: Binary | undefined): number =>
   value === undefined ? 0 : rowOverheadBytes + key.length + value.length;
 
-/** The rule of format 4. */
+/** How far locks and schedules may have taken a partition beyond its share. */
+export function grantedBytesOf({ usage }: Rows): number {
+  return [...grantedNames].reduce((sum, name) => sum + Math.min(usage.lasting.get(name) ?? 0, grantedBytes), 0);
+}
+
+/** The rule of format 4, and of a restore into the reserve. */
 export function firstComeRoom(roomBytes: number): MakeRoom {
   return (key, value, present) => {
     const growth = bytesOf(key, value) - bytesOf(key, present?.value);

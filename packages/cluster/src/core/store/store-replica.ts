@@ -33,7 +33,7 @@ export interface Link extends Descent {
 export interface Batch extends Stamp, Link {
   /** The partition's share of the bound, less its bytes before this batch. */
   readonly roomBytes: number;
-  /** False in format 4. */
+  /** False in format 4, and for a restore into the reserve. */
   readonly sharesRoom: boolean;
   /** Keeps versions from repeating after a recovery has lost some. */
   readonly versionsAbove: number;

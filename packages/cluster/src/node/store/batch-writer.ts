@@ -1,6 +1,8 @@
 import { EngramError, nowMs } from '@engram/kernel';
 import { storeFormat } from '../../core/cluster-formats.js';
 import { sequencesFormat, type Command, type Request, type Result } from '../../core/store/commands.js';
+import { usesReserve, withPlainCondition } from '../../core/store/restoring.js';
+import { grantedBytesOf } from '../../core/store/room.js';
 import { never } from '../../core/store/rows.js';
 import { isSame, type Batch, type BatchId, type StoreReplica } from '../../core/store/store-replica.js';
 import { timeAfter } from '../../core/store/store-time.js';
@@ -42,6 +44,7 @@ export class BatchWriter {
   #last: BatchId | undefined;
   /** Followers run a batch when the next one arrives, and keep what it has removed until then. */
   #hasFreed = false;
+  #versionsAbove = 0;
 
   constructor(partition: number, ports: WriterPorts) {
     this.#partition = partition;
@@ -81,6 +84,13 @@ export class BatchWriter {
   /** Resolves when a batch with the present time has run. */
   tick(): Promise<unknown> {
     return this.#enqueue(undefined);
+  }
+
+  /** Resolves when all further versions are above this one. */
+  async raiseVersions(version: number): Promise<void> {
+    if (version <= this.replica.image.version) return;
+    this.#versionsAbove = Math.max(this.#versionsAbove, version);
+    await this.tick();
   }
 
   get #epoch(): number | undefined {
@@ -123,7 +133,11 @@ export class BatchWriter {
   #take(): readonly Waiting[] {
     let bytes = 0;
     const last = this.#waiting.findIndex(
-      ({ command }, at) => (bytes += command ? commandBytes(command) : 0) >= batchBytes || at + 1 >= batchCommandsMax,
+      ({ command }, at) =>
+        (bytes += command ? commandBytes(command) : 0) >= batchBytes ||
+        at + 1 >= batchCommandsMax ||
+        // A batch has one rule for its room.
+        isRestoring(command) !== isRestoring(this.#waiting[at + 1]?.command),
     );
     return this.#waiting.splice(0, last < 0 ? Infinity : last + 1);
   }
@@ -162,6 +176,7 @@ export class BatchWriter {
     const { head, rows } = replica.image;
     const parent = branch?.at(-1) ?? head;
     const { firstExpiry } = replica;
+    const restores = isRestoring(commands[0]);
     const batch: Batch = {
       epoch,
       number: replica.nextNumber,
@@ -169,10 +184,12 @@ export class BatchWriter {
       committed: head,
       now: Math.max(parent.now, this.now),
       zeroAt: this.#zeroAt(),
-      roomBytes: bytesMax / partitions - rows.bytes,
-      sharesRoom: node.driver.mayWrite(sequencesFormat),
-      versionsAbove: branch ? firstVersionsAbove(epoch, replica.image, branch, this.#timeOfDayMs()) : 0,
-      commands,
+      roomBytes: bytesMax / partitions - rows.bytes + (restores ? grantedBytesOf(rows) : 0),
+      sharesRoom: !restores && node.driver.mayWrite(sequencesFormat),
+      versionsAbove: branch
+        ? firstVersionsAbove(epoch, replica.image, branch, this.#timeOfDayMs())
+        : this.#versionsAbove,
+      commands: restores ? commands.map(withPlainCondition) : commands,
       receivedAtMs: nowMs(host.clock),
     };
     const writes = [...(branch ?? []), batch].map((each) => ({
@@ -205,6 +222,7 @@ export class BatchWriter {
   }
 }
 
+const isRestoring = (command: Command | undefined): boolean => command !== undefined && usesReserve(command);
 const deletes = ({ verb, steps }: Request): boolean => steps?.some(deletes) ?? verb === 'delete';
 
 export function unconfirmed(partition: number, cause?: unknown): EngramError {

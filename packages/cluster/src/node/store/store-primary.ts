@@ -8,6 +8,7 @@ import {
   type Command,
   type Result,
 } from '../../core/store/commands.js';
+import { raisedVersionMax, raisesVersions } from '../../core/store/restoring.js';
 import { never, type Binary } from '../../core/store/rows.js';
 import { Scans } from '../../core/store/scans.js';
 import type { Unsaved } from '../../core/store/tallies.js';
@@ -97,7 +98,7 @@ export class StorePrimary {
     // Programs written for Redis respond without awaiting a write, and expect the next request to see it on any process.
     if ((verb === 'get' || isHit) && this.#writing.has(key)) await this.#writing.get(key)!.catch(() => undefined);
     if (writer.settledIn === undefined) await writer.tick();
-    if (verb === 'time') return resultOf('done');
+    if (verb === 'time') return command.value === raisesVersions ? this.#raiseVersions(command) : resultOf('done');
     if (verb === 'await-change') return resultOf((await this.#awaitChange(command)) ? 'done' : 'unmet');
     if (isHit && !countsHits) return resultOf('unmet');
     // A tally begins from a row that no write is about to change.
@@ -113,6 +114,12 @@ export class StorePrimary {
     if (epoch === undefined || !(await this.#ports.node.driver.checkEpoch(this.#partition, epoch)))
       throw unconfirmed(this.#partition);
     return result;
+  }
+
+  async #raiseVersions({ ifVersion }: Command): Promise<Result> {
+    if (!Number.isInteger(ifVersion) || ifVersion > raisedVersionMax) return resultOf('out-of-range');
+    await this.writer.raiseVersions(ifVersion);
+    return { ...resultOf('done'), version: this.writer.replica.image.version };
   }
 
   /** The epoch of this primary, if it has every committed batch and no successor can have begun. */

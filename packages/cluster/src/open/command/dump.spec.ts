@@ -12,7 +12,10 @@ import { dumpToFile, restore } from './dump.js';
 
 const clientOf = (call) => ({
   timeOfDay: () => 1e9,
-  storePorts: { partitions: 1, caller: { call: (_partition, request) => call(request) } },
+  storePorts: {
+    partitions: 1,
+    caller: { call: (_partition, request) => (request.verb === 'time' ? { version: 2e12 } : call(request)) },
+  },
 });
 const holding = (...rows) =>
   clientOf(() => ({
@@ -48,7 +51,7 @@ test('a dump is ASCII, leaves locks out, and gives expiries by the clocks of the
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line)),
-  ).toEqual(dumpOf({ key: 'é' }, { store: '', expiresAt: expect.closeTo(1.02e9, -6) }));
+  ).toMatchObject(dumpOf({ key: 'é' }, { store: '', expiresAt: expect.closeTo(1.02e9, -6) }));
 });
 
 test('a dump that fails leaves the earlier one, and nothing else', async () => {
@@ -63,7 +66,11 @@ test('a dump that fails leaves the earlier one, and nothing else', async () => {
 });
 
 test.each([
-  ['dump', [], dumpOf().map((line) => JSON.stringify(line))],
+  [
+    'dump',
+    [],
+    [JSON.stringify(header), expect.stringMatching(/^{"keys":0,"lastToken":2000000000000,"sha256":"\w{64}"}$/)],
+  ],
   ['list', ['\x01bk', '\x01ak', '\x01bl'], ['a\t1', 'b\t2']],
 ])('%s prints the keys %j', async (name, keys, expected) => {
   const lines = [];
@@ -89,6 +96,8 @@ test.each([
   ['newer release', [{ ...header, version: 2 }]],
   ['cut short', [header, row]],
   ['1 keys in place of 2', [header, row, { keys: 2 }]],
+  ['does not match its checksum', [header, row, { keys: 1, sha256: '' }]],
+  ...['7', 0.5, 2 ** 53].map((lastToken) => ['line 3: this line is damaged', [header, { keys: 0, lastToken }]]),
   ['follows the end', [...dumpOf(), row]],
   ...[
     { store: 7 },
@@ -126,6 +135,14 @@ test.each([
   expect([counts, sent]).toMatchObject([{ restored: 0, expired: 0, present: 0, [count]: 1 }, expected]);
 });
 
+test('a primary of 0.5.0 neither passes a full store for a present key, nor its tokens for raised', async () => {
+  const client = clientOf(({ ifVersion }) => ({ outcome: ifVersion === 0 ? 'full' : 'unmet' }));
+  await expect(restore(client, await fileOf(dumpOf({})), false)).rejects.toThrow('store is full');
+  expect(await restore(client, await fileOf([header, { keys: 0, lastToken: 3e12 }]), false)).toMatchObject({
+    hasRaisedTokens: false,
+  });
+});
+
 test.each(
   [
     [2_048, '\x01'],
@@ -136,7 +153,7 @@ test.each(
   const path = await fileOf(dumpOf(...Array.from({ length: count + 1 }, () => ({ value }))));
   await expect(
     restore(
-      clientOf(() => (writes++, { outcome: 'full' })),
+      clientOf(({ ifVersion }) => ((writes += Number(ifVersion === 0)), { outcome: 'full' })),
       path,
       false,
     ),

@@ -1,21 +1,25 @@
 /**
  * A dump has one line of JSON for each key, between a header and a count. A value is MessagePack in base64, and `expiresAt` is in
- * milliseconds since 1970, by the clocks of the nodes.
+ * milliseconds since 1970, by the clocks of the nodes. `lastToken` is at or above every fencing token so far. `sha256` covers
+ * the lines before it and `lastToken`, each with a line feed. Release 0.5.0 neither writes nor reads these two.
  *
  * ```text
  * {"dump":"engram-store","version":1}
  * {"store":"carts","key":"ann","value":"o3RlYQ==","expiresAt":1767225600000}
- * {"keys":1}
+ * {"keys":1,"lastToken":1767225000000000,"sha256":"…"}
  * ```
  */
+import { createHash } from 'node:crypto';
 import { open, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { getSystemErrorMap } from 'node:util';
 import { EngramError, isWellFormed, type SpaceId } from '@engram/kernel';
 import { replaceFile, syncDirectory } from '@engram/kernel/internal/node';
 import { partitionOf } from '@engram/placement/core';
-import { anyVersion } from '../../core/store/commands.js';
+import { anyVersion, type Result } from '../../core/store/commands.js';
+import { intoReserve, raisedVersionMax, raisesVersions } from '../../core/store/restoring.js';
 import { never, type Binary } from '../../core/store/rows.js';
+import { versionAt } from '../../core/store/versions.js';
 import { RowScan } from '../../node/store/row-scan.js';
 import { requestOf } from '../../node/store/store-caller.js';
 import { packedBytesMax, unpackValue } from '../../node/store/store-values.js';
@@ -25,6 +29,8 @@ import { lockPrefix } from '../protocol/messages.js';
 const header = { dump: 'engram-store', version: 1 };
 const callMs = 30_000;
 const [writesAtOnce, bytesAtOnce] = [2_048, 8 * 1024 * 1024];
+/** For the tokens that a store has granted since its dump, if its versions are ahead of the clock. A recovery skips as many. */
+const skippedTokens = 2 ** 26;
 
 interface DumpedRow {
   readonly store: string;
@@ -42,6 +48,14 @@ const asciiJson = (value: object): string =>
 async function clockOf(client: Client): Promise<() => number> {
   const offset = (await client.timeOfDay()) - performance.now();
   return () => offset + performance.now();
+}
+
+/** Tokens are versions. Resolves to the last version of each partition, or to 0 where the primary runs 0.5.0. */
+function raiseVersions({ storePorts: { caller, partitions } }: Client, above: number): Promise<number[]> {
+  const request = requestOf('time', '', raisesVersions, above);
+  return Promise.all(
+    Array.from({ length: partitions }, async (_, at) => (await caller.call(at, request, callMs)).version),
+  );
 }
 
 /** The rows of all stores. Locks are left out, because they belong to running processes. */
@@ -62,13 +76,18 @@ export async function* rowsOf(client: Client): AsyncIterable<readonly DumpedRow[
 
 export async function* dumpLines(client: Client): AsyncIterable<readonly string[]> {
   let keys = 0;
-  yield [JSON.stringify(header)];
+  const hash = createHash('sha256');
+  const hashed = (lines: readonly string[]): readonly string[] => (hash.update(`${lines.join('\n')}\n`), lines);
+  yield hashed([JSON.stringify(header)]);
   for await (const rows of rowsOf(client)) {
     keys += rows.length;
     if (rows.length > 0)
-      yield rows.map((row) => asciiJson({ ...row, value: Buffer.from(row.value, 'latin1').toString('base64') }));
+      yield hashed(
+        rows.map((row) => asciiJson({ ...row, value: Buffer.from(row.value, 'latin1').toString('base64') })),
+      );
   }
-  yield [JSON.stringify({ keys })];
+  const lastToken = Math.max(versionAt(await client.timeOfDay()), ...(await raiseVersions(client, 0)));
+  yield [JSON.stringify({ keys, lastToken, sha256: hash.update(`${lastToken}\n`).digest('hex') })];
 }
 
 /** An earlier file is replaced only by a whole dump. Resolves to the number of keys. */
@@ -98,18 +117,25 @@ export async function restore(
   client: Client,
   path: string,
   overwrites: boolean,
-): Promise<Record<'restored' | 'expired' | 'present', number>> {
+): Promise<Record<'restored' | 'expired' | 'present', number> & { readonly hasRaisedTokens: boolean }> {
   if (!(await stat(path).catch(cannot('read', path))).isFile()) throw noFile(path);
-  await readDump(path, () => undefined);
+  const lastToken = await readDump(path, () => undefined);
   const { caller, partitions } = client.storePorts;
   const timeOfDay = await clockOf(client);
+  const tokensAbove = Math.max(lastToken + skippedTokens, versionAt(timeOfDay()));
+  const hasRaisedTokens = (await raiseVersions(client, tokensAbove)).every((version) => version >= tokensAbove);
   const counts = { restored: 0, expired: 0, present: 0 };
   async function write({ store, key, value, expiresAt }: DumpedRow): Promise<void> {
     const ttlMs = expiresAt === undefined ? never : expiresAt - timeOfDay();
     if (ttlMs <= 0) return void counts.expired++;
     const stored = String.fromCharCode(Buffer.byteLength(store)) + binaryOf(store + key);
-    const request = requestOf('set', stored, value, overwrites ? anyVersion : 0, ttlMs);
-    const { outcome } = await caller.call(partitionOf(key as SpaceId, partitions), request, callMs);
+    const partition = partitionOf(key as SpaceId, partitions);
+    const set = async (ifVersion: number): Promise<Result['outcome']> =>
+      (await caller.call(partition, requestOf('set', stored, value, ifVersion, ttlMs), callMs)).outcome;
+    const [plain, reserved] = overwrites ? [anyVersion, intoReserve.always] : [0, intoReserve.ifAbsent];
+    let outcome = await set(plain);
+    // After `unmet`, only a plain write tells a key that has just appeared from a primary of 0.5.0.
+    if (outcome === 'full' && (outcome = await set(reserved)) === 'unmet') outcome = await set(plain);
     if (outcome !== 'full') return void counts[outcome === 'done' ? 'restored' : 'present']++;
     throw new EngramError('capacity_exhausted', `The store is full after about ${counts.restored} keys of ${path}.`, {
       hint: 'Raise storeBytesMax on all nodes, and restore again.',
@@ -123,12 +149,14 @@ export async function restore(
     (row) => (rows.push(row) >= writesAtOnce || (bytes += row.value.length) >= bytesAtOnce) && flush(),
   );
   await flush();
-  return counts;
+  return { ...counts, hasRaisedTokens };
 }
 
-async function readDump(path: string, take: (row: DumpedRow) => unknown): Promise<void> {
+/** Resolves to the last token, or to 0 if the dump names none. */
+async function readDump(path: string, take: (row: DumpedRow) => unknown): Promise<number> {
   const file = await open(path).catch(cannot('read', path));
-  let [number, keys, part] = [0, 0, 'header' as 'header' | 'rows' | 'end'];
+  const hash = createHash('sha256');
+  let [number, keys, lastToken, part] = [0, 0, 0, 'header' as 'header' | 'rows' | 'end'];
   const refusal = (why: string): EngramError =>
     new EngramError('invalid_argument', `${path}, line ${number}: ${why}.`, {
       hint: 'Nothing was restored. Use the whole, uncompressed file that `engram-cluster dump FILE` has written.',
@@ -147,6 +175,11 @@ async function readDump(path: string, take: (row: DumpedRow) => unknown): Promis
       } else if (part === 'end') throw refusal('something follows the end of the dump');
       else if ('keys' in line) {
         if (line['keys'] !== keys) throw refusal(`the dump has ${keys} keys in place of ${line['keys']}`);
+        lastToken = (line['lastToken'] ?? 0) as number;
+        if ('sha256' in line && line['sha256'] !== hash.update(`${lastToken}\n`).digest('hex'))
+          throw refusal('the dump does not match its checksum. If you have edited it, remove "sha256" from this line');
+        if (!Number.isInteger(lastToken) || lastToken + skippedTokens > raisedVersionMax)
+          throw refusal('this line is damaged');
         part = 'end';
       } else {
         const row = rowOf(line);
@@ -154,8 +187,10 @@ async function readDump(path: string, take: (row: DumpedRow) => unknown): Promis
         keys++;
         await take(row);
       }
+      if (part === 'rows') hash.update(`${text.trim()}\n`);
     }
     if (part !== 'end') throw refusal('the dump is cut short');
+    return lastToken;
   } finally {
     await file.close();
   }
