@@ -1,7 +1,7 @@
 /** Which restore a cluster is in, or has behind it. All nodes see the same. */
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
-import { readText, writeDurably, type ClusterDriver } from '@engram/cluster/internal/node';
+import { filesOfDirectory, readText, writeDurably, type ClusterDriver } from '@engram/cluster/internal/node';
 import { restoreRecordNames, type NodeHost } from '@engram/engine/internal/open-node';
 
 /** A restore that has begun. */
@@ -51,7 +51,7 @@ export function knownState(driver: Pick<ClusterDriver, 'map'>): RestoreState | u
 /** A node that runs alone keeps it in its data directory. */
 export function recordOfNode(
   dataDirectory: string,
-  files?: NodeHost['files'],
+  files: NodeHost['files'] = filesOfDirectory(dataDirectory),
   onChange?: () => Promise<void>,
 ): RestoreRecord {
   const file = join(dataDirectory, restoreRecordNames.file);

@@ -5,9 +5,15 @@
  */
 import { createHash } from 'node:crypto';
 import { mkdir, readdir, readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { EngramError, textStart } from '@engram/kernel';
-import { isDiskFull, removePath } from '@engram/kernel/internal/node';
+import {
+  guardedFiles,
+  guardOfDirectory,
+  isDiskFull,
+  removePath,
+  type DirectoryGuard,
+} from '@engram/kernel/internal/node';
 import { nextTurn } from '@engram/kernel/node';
 import { createWhole, nodeFileSystem, writeFully, type LogFile } from '@engram/replication';
 import type { Permission } from './roles.js';
@@ -84,6 +90,7 @@ const start: AuditHead = { seq: 0, chain: '' };
 
 export class AuditLog {
   readonly #directory: string;
+  readonly #guard: DirectoryGuard | undefined;
   readonly #wallClockMs: () => number;
   readonly #makeRoom: (() => Promise<void>) | undefined;
   #head = start;
@@ -104,6 +111,7 @@ export class AuditLog {
   private constructor(directory: string, wallClockMs: () => number, makeRoom?: () => Promise<void>) {
     this.#makeRoom = makeRoom;
     this.#directory = directory;
+    this.#guard = guardOfDirectory(dirname(directory));
     this.#wallClockMs = wallClockMs;
   }
 
@@ -224,6 +232,7 @@ export class AuditLog {
             .map(({ line }) => line)
             .join(''),
         );
+        this.#guard?.check();
         await writeFully(file, text, this.#bytes);
         await file.dataSync();
         this.#bytes += text.byteLength;
@@ -240,7 +249,7 @@ export class AuditLog {
     await this.#file?.close();
     const path = join(this.#directory, `audit-${String(before.seq + 1).padStart(12, '0')}.log`);
     const first = Buffer.from(`${JSON.stringify({ follows: before })}\n`);
-    await createWhole(nodeFileSystem, this.#directory, path, first);
+    await createWhole(guardedFiles(nodeFileSystem, this.#guard), this.#directory, path, first);
     this.#file = await nodeFileSystem.openForWriting(path);
     this.#bytes = first.byteLength;
     const files = await filesIn(this.#directory);

@@ -1,7 +1,14 @@
 /** Where the keys of clients are kept: in a file of a node that runs alone, or in the cluster. */
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { EngramError, type Log } from '@engram/kernel';
-import { readText, writeDurably, type ReplicatedValue, type ReplicatedValues } from '@engram/cluster/internal/node';
+import {
+  filesOfDirectory,
+  readText,
+  writeDurably,
+  type ReplicatedValue,
+  type ReplicatedValues,
+} from '@engram/cluster/internal/node';
+import type { LogFileSystem } from '@engram/replication';
 import { apiKeyOf, storedKey, type ApiKey } from './api-key.js';
 
 export interface KeyStore {
@@ -22,12 +29,14 @@ const fileName = 'keys.json';
 /** The keys of a node that runs alone, in a file that only the user of the node can read. */
 export class KeyFile implements KeyStore {
   readonly #path: string;
+  readonly #files: LogFileSystem;
   #keys: ReadonlyMap<string, ApiKey>;
   /** Resolves when the changes before have ended. */
   #turn: Promise<unknown> = Promise.resolve();
 
   private constructor(path: string, keys: ReadonlyMap<string, ApiKey>) {
     this.#path = path;
+    this.#files = filesOfDirectory(dirname(path));
     this.#keys = keys;
   }
 
@@ -49,7 +58,7 @@ export class KeyFile implements KeyStore {
       if (key === undefined) keys.delete(id);
       else keys.set(id, key);
       const stored = Object.fromEntries([...keys].map(([each, value]) => [each, storedKey(value)]));
-      await writeDurably(this.#path, `${JSON.stringify(stored, null, 1)}\n`);
+      await writeDurably(this.#path, `${JSON.stringify(stored, null, 1)}\n`, this.#files);
       this.#keys = keys;
     });
     this.#turn = changed.catch(() => undefined);

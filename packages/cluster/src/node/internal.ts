@@ -80,7 +80,7 @@ export {
   type RecoveredNode,
   type SurveyedNode,
 } from './storage/recover-cluster.js';
-export { readText, writeDurably } from './storage/durable-file.js';
+export { filesOfDirectory, readText, writeDurably } from './storage/durable-file.js';
 
 // Certificates.
 export {

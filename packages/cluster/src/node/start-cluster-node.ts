@@ -1,5 +1,5 @@
 import { checkOptions, describeValue, EngramError, every, HybridClock, nowMs, OptionsError } from '@engram/kernel';
-import { methodsInContextOfCaller, resolveHost } from '@engram/kernel/internal/node';
+import { guardedFiles, guardOfLock, methodsInContextOfCaller, resolveHost } from '@engram/kernel/internal/node';
 import { CloseStack, type ServiceHost } from '@engram/kernel/node';
 import { openWriteAheadLog, type Lsn, type WriteAheadLog } from '@engram/replication';
 import { ackLevels, type AckLevel, type SessionToken } from '@engram/replication/core';
@@ -61,7 +61,7 @@ export async function startClusterNode(options: ClusterNodeOptions, state?: Stat
 
 /** The same on another host, such as a simulated one, with a node that shows its driver. */
 export async function startClusterNodeOn(
-  host: Host,
+  machine: Host,
   options: ClusterNodeOptions,
   state: StateMachine | undefined,
   tuning: NodeTuning = {},
@@ -72,7 +72,7 @@ export async function startClusterNodeOn(
       waitForDirectoryMs: true,
       storeBytesMax: true,
     }),
-    storeBytesMax: storeBytesMaxOf(options, host.memoryLimits?.()),
+    storeBytesMax: storeBytesMaxOf(options, machine.memoryLimits?.()),
     host: resolveHost(options.host),
   };
   const advice = new Advice(tuning.audience ?? 'library');
@@ -80,9 +80,10 @@ export async function startClusterNodeOn(
   if (state !== undefined) checkStateMachineMethods(state);
   const directory = await waitForDirectory(
     resolved.host,
-    () => host.openDirectory(options.dataDirectory, resolved.id, tuning.formats),
+    () => machine.openDirectory(options.dataDirectory, resolved.id, tuning.formats),
     options.waitForDirectoryMs,
   ).catch(advice.rethrow);
+  const host = { ...machine, files: guardedFiles(machine.files, guardOfLock(directory.release)) };
   return CloseStack.opening(async (opened) => {
     opened.defer(() => directory.release());
     await checkLogExists(directory, host.files);

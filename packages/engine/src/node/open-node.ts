@@ -13,12 +13,14 @@ import {
   clusterConflict,
   clusterOfDirectory,
   fillingReason,
+  openDataDirectory,
   ReplicatingNode,
   type ClusterDriver,
   type DataDirectory,
   type Host,
 } from '@engram/cluster/internal/node';
 import type { Clock, Log } from '@engram/kernel';
+import { guardedFiles, guardOfLock } from '@engram/kernel/internal/node';
 import { CloseStack, within } from '@engram/kernel/node';
 import type { StoreDatabase } from '@engram/memory';
 import { openEngine, type CommitLogContext, type Engine, type EngineOptions } from './engine/index.js';
@@ -84,7 +86,7 @@ export interface OpenedNode {
  * @throws EngramError `data_directory_locked`, `log_damaged`, `store_damaged`, `address_in_use`, `id_conflict`. Nothing stays open
  *   then.
  */
-export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<OpenedNode> {
+export function openNode(machine: NodeHost, options: OpenNodeOptions): Promise<OpenedNode> {
   const { cluster: settings, reports } = options;
   return CloseStack.opening(async (stack) => {
     let opening: OpeningNode | undefined;
@@ -92,10 +94,17 @@ export function openNode(host: NodeHost, options: OpenNodeOptions): Promise<Open
     stack.use(settings?.membership.tls);
     // The port for other nodes closes after the engine, which completes its writes first.
     const afterEngine = stack.use(new CloseStack());
+    const { dataDirectory, nodeId, directory: given } = options.engine;
+    const directory =
+      machine.simulated?.directory ??
+      given ??
+      (await openDataDirectory(dataDirectory, nodeId, machine.random.fork('node-id')));
+    const host = { ...machine, files: guardedFiles(machine.files, guardOfLock(directory.release)) };
     const ram = host.ram && new RamGuard(host.ram, host.clock, options.engine.log);
     const engine = stack.use(
       await openEngine({
         ...engineOn(host, { ...options.engine, memory: { ...options.engine.memory, ...(ram && { ram }) } }),
+        directory,
         ...(settings && {
           commitLog: async (parts) => {
             const observer = replicationReports(reports, (type, detail) => membership?.recordEvent(type, detail));
@@ -220,7 +229,6 @@ function engineOn(host: NodeHost, options: OpenNodeOptions['engine']): EngineOpt
     wallClockMs: host.wallClockMs,
     ...(simulated && {
       clock,
-      directory: simulated.directory,
       wal: { ...options.wal, clock, fileSystem: host.files, random: random.fork('log') },
       memory: { ...options.memory, clock, database: simulated.database },
     }),

@@ -1,11 +1,14 @@
-import { mkdir, open, readFile } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
+import { open, readFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
 import {
+  guardOfLock,
   lockForWriting,
+  makeDirectoryDurably,
   removePath,
   replaceFile,
   syncDirectory,
   syncFile,
+  withGuard,
   type MapDisk,
 } from '@engram/kernel/internal/node';
 import { excludeEarlierRelease } from './earlier-release.js';
@@ -13,7 +16,7 @@ import { excludeEarlierRelease } from './earlier-release.js';
 /** The disk of this machine. */
 export const systemDisk: MapDisk = {
   resolve,
-  createDirectory,
+  createDirectory: makeDirectoryDurably,
   lock: lockMap,
   read: (path) => readFile(path),
   async open(path, flags) {
@@ -34,19 +37,12 @@ async function lockMap(path: string): Promise<() => Promise<void>> {
   const unlock = await lockForWriting(`${path}.lock`, path);
   try {
     const admit = await excludeEarlierRelease(`${path}.lock`, path);
-    return async () => {
+    return withGuard(async () => {
       await admit?.();
       await unlock();
-    };
+    }, guardOfLock(unlock));
   } catch (error) {
     await unlock();
     throw error;
   }
-}
-
-async function createDirectory(path: string): Promise<void> {
-  const first = await mkdir(path, { recursive: true });
-  if (first === undefined) return;
-  for (let created = path; created.length >= first.length; created = dirname(created))
-    await syncDirectory(dirname(created));
 }

@@ -1,6 +1,6 @@
 import { dirname, join } from 'node:path';
 import { after, describeValue, EngramError, nowMs, OptionsError } from '@engram/kernel';
-import { isDiskFull, type AppendedFile, type HostParts, type MapDisk } from '@engram/kernel/internal/node';
+import { guardOfLock, isDiskFull, type AppendedFile, type HostParts, type MapDisk } from '@engram/kernel/internal/node';
 import type { MapRecords } from '../core/map-records.js';
 import { creationsTree, nameOf, type Change, type RecordId } from '../core/map-trees.js';
 import { deltaTreeOf, readTree } from '../core/push-messages.js';
@@ -184,6 +184,7 @@ export class MapFile {
         ...(actorJson === this.#savedActor ? [] : actor),
         ...[...changed.values()].flatMap((unsaved) => this.#linesOf(unsaved)),
       ]);
+      guardOfLock(this.#unlock)?.check(this.#path);
       this.#savedActor = actorJson;
     } catch (error) {
       await this.#file?.close().catch(() => undefined);
@@ -213,12 +214,16 @@ export class MapFile {
   async #rewrite(): Promise<void> {
     const [format, actor] = [this.#neededFormat, this.#actorLines()];
     const temporary = `${this.#path}.new`;
+    const guard = guardOfLock(this.#unlock);
+    guard?.check();
     const file = await this.#disk.open(temporary, 'w');
+    if (guard) await guard.share(temporary);
     try {
       this.#bytes = await this.#append(file, headerOf(this.#name, format), this.#allLines(actor)).finally(() =>
         file.close(),
       );
     } catch (error) {
+      guard?.check();
       await this.#disk.remove(temporary);
       throw error;
     }
@@ -226,8 +231,10 @@ export class MapFile {
     if (this.#neededFormat > format) return this.#rewrite();
     // Windows does not replace a file that is open.
     await this.#file?.close();
+    guard?.check();
     await this.#disk.replace(temporary, this.#path);
     await this.#disk.syncDirectory(dirname(this.#path));
+    guard?.check();
     this.#file = await this.#disk.open(this.#path, 'a');
     this.#format = format;
     this.#savedActor = JSON.stringify(actor);

@@ -29,6 +29,7 @@ export { isBrokenPipe, isDiskFull } from './system/error-codes.js';
 export {
   fileIdentity,
   isOpenToOthers,
+  makeDirectoryDurably,
   removePath,
   replaceFile,
   replaceFileSync,
@@ -38,7 +39,17 @@ export {
   syncName,
 } from './system/files.js';
 export { openLocked } from './system/lock.js';
-export { lockFileName, lockForWriting, type Unlock } from './system/writer-lock.js';
+export {
+  guardOf,
+  guardOfDirectory,
+  lockedFileAt,
+  lossOf,
+  lostDirectoryError,
+  type DirectoryGuard,
+  type LockedFile,
+} from './system/directory-guard.js';
+export { guardedFiles } from './system/guarded-files.js';
+export { guardOfLock, holderOf, lockFileName, lockForWriting, withGuard, type Unlock } from './system/writer-lock.js';
 export { ipv6Zone, multicastBindAddress } from './system/network.js';
 export { isProcessRunning, stopSignals, type StopSignal } from './system/processes.js';
 export { expandHome } from './system/paths.js';

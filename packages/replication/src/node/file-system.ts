@@ -1,11 +1,12 @@
 import { constants, write } from 'node:fs';
-import { open, readdir, readFile, mkdir, stat, unlink } from 'node:fs/promises';
+import { open, readdir, readFile, stat, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isError } from '@engram/kernel/internal/realms';
 import {
   diskSpace,
   lockFileName,
   lockForWriting,
+  makeDirectoryDurably,
   replaceFile,
   retryWhileBusy,
   syncDirectory,
@@ -64,7 +65,7 @@ export interface LogFileSystem {
 
 /** The file system of the machine. */
 export const nodeFileSystem: LogFileSystem = {
-  makeDirectory: async (path) => void (await mkdir(path, { recursive: true, mode: 0o700 })),
+  makeDirectory: (path) => makeDirectoryDurably(path, 0o700),
   lock: (directory) => lockForWriting(join(directory, lockFileName), `The log in ${directory}`),
   list: (directory) => readdir(directory),
   readWhole: (path) => retryWhileBusy(() => readFile(path)),

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { checkOptions, EngramError, describeValue } from '@engram/kernel';
+import { guardedFiles, guardOfLock } from '@engram/kernel/internal/node';
 import { systemRandom } from '@engram/kernel/node';
 import {
   CLEAN_SHUTDOWN_FILE,
@@ -76,7 +77,7 @@ export async function salvageLog(directory: string, options: SalvageOptions = {}
   const known = lsn(options.knownDurableLsn ?? 0);
   const unlock = dryRun ? undefined : await lockLog(fileSystem, directory);
   try {
-    return await salvageLocked(fileSystem, directory, known, dryRun);
+    return await salvageLocked(guardedFiles(fileSystem, guardOfLock(unlock)), directory, known, dryRun);
   } finally {
     await unlock?.();
   }

@@ -1,8 +1,8 @@
-import { mkdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { EngramError } from '@engram/kernel';
+import { guardOfDirectory, makeDirectoryDurably, type DirectoryGuard } from '@engram/kernel/internal/node';
 import { generationMax, generationStepMax } from '../core/index.js';
-import { machineFiles } from './text-files.js';
+import { machineFiles, writeWhole } from './text-files.js';
 import { codeOf } from './udp-transport.js';
 
 /**
@@ -13,12 +13,14 @@ import { codeOf } from './udp-transport.js';
 export class GenerationFile {
   readonly #directory: string;
   readonly #path: string;
+  readonly #guard: DirectoryGuard | undefined;
   #written = 0;
   #writing: Promise<void> = Promise.resolve();
 
   constructor(directory: string) {
     this.#directory = directory && resolve(directory);
     this.#path = join(this.#directory, 'swim-epoch');
+    this.#guard = guardOfDirectory(this.#directory);
   }
 
   /**
@@ -31,7 +33,7 @@ export class GenerationFile {
    */
   async next(floor: number): Promise<number> {
     try {
-      await mkdir(this.#directory, { recursive: true, mode: 0o700 });
+      await makeDirectoryDurably(this.#directory, 0o700);
       const next = Math.max(floor, (await this.#read()) + 1);
       const generation = next > floor + generationStepMax ? floor + generationStepMax / 2 : next;
       await this.raise(generation);
@@ -61,7 +63,7 @@ export class GenerationFile {
   }
 
   async #write(generation: number): Promise<void> {
-    await machineFiles.write(this.#path, `${generation}\n`);
+    await writeWhole(this.#path, `${generation}\n`, this.#guard);
     this.#written = generation;
   }
 }

@@ -1,6 +1,6 @@
 import { open, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { replaceFile, syncDirectory, syncFile } from '@engram/kernel/internal/node';
+import { removePath, replaceFile, syncDirectory, syncFile, type DirectoryGuard } from '@engram/kernel/internal/node';
 import { codeOf } from './udp-transport.js';
 
 /** Small files that are read and written whole. */
@@ -18,16 +18,23 @@ export const machineFiles: TextFiles = {
       throw error;
     }),
 
-  async write(path, text) {
-    const beside = `${path}.new`;
-    const file = await open(beside, 'w', 0o600);
-    try {
-      await file.writeFile(text);
-      await syncFile(file);
-    } finally {
-      await file.close();
-    }
-    await replaceFile(beside, path);
-    await syncDirectory(dirname(path));
-  },
+  write: (path, text) => writeWhole(path, text),
 };
+
+export async function writeWhole(path: string, text: string, guard?: DirectoryGuard): Promise<void> {
+  const beside = `${path}.new`;
+  guard?.check();
+  // Another user's process may have left it.
+  if (guard) await removePath(beside, { force: true });
+  const file = await open(beside, 'w', 0o600);
+  try {
+    await guard?.share(beside);
+    await file.writeFile(text);
+    await syncFile(file);
+  } finally {
+    await file.close();
+  }
+  guard?.check();
+  await replaceFile(beside, path);
+  await syncDirectory(dirname(path));
+}

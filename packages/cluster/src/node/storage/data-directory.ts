@@ -8,6 +8,7 @@
  *   swim-epoch       generation of the latest start of a cluster node; written by membership
  *   swim-peers.json  last known addresses of other nodes; written by membership, and safe to lose
  *   cluster.json     the cluster that the node belongs to, or its votes while one was formed; written by membership
+ *   settings.json    what every process that holds a directory of `openCluster` follows
  *   recovery.json    the era of a library node whose cluster was recovered
  *   wal/             the write-ahead log: all acknowledged writes
  *   store/           the embedded store: the entries of the log that were applied
@@ -26,9 +27,9 @@
 import { mkdir, readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { EngramError, parseNodeId, type NodeId, type Random } from '@engram/kernel';
-import { replaceFile, syncDirectory } from '@engram/kernel/internal/node';
+import { guardedFiles, guardOfLock, replaceFile, syncDirectory, syncName } from '@engram/kernel/internal/node';
 import type { ClusterFormat } from '@engram/placement';
-import type { LogFileSystem } from '@engram/replication';
+import { nodeFileSystem, type LogFileSystem } from '@engram/replication';
 import { formatProblem, readableFormats, type ReadableFormats } from '../../core/index.js';
 import { lockDirectory } from './directory-lock.js';
 import { copyDurably, readText, writeDurably } from './durable-file.js';
@@ -71,7 +72,10 @@ export async function openDataDirectory(
   const unlock = await lockDirectory(root);
   try {
     const isNew = !(await readdir(root)).includes('node.json') && !(await holdsData(root));
-    const identity = await loadOrCreateIdentity(root, nodeId, random, formats);
+    // Whoever has made the directory, its name must be durable before anything in it is.
+    if (isNew) await syncName(root);
+    const files = guardedFiles(nodeFileSystem, guardOfLock(unlock));
+    const identity = await loadOrCreateIdentity(root, nodeId, random, formats, files);
     return {
       path: root,
       walPath: join(root, 'wal'),
@@ -136,6 +140,7 @@ async function makeDirectory(path: string): Promise<void> {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || dirname(path) === path) throw error;
     // Another process may create the parent at the same moment.
     if (!(await isDirectory(dirname(path)))) await makeDirectory(dirname(path));
+    await syncName(dirname(path));
     await mkdir(path, { mode: 0o700 }).catch((again: NodeJS.ErrnoException) => {
       if (again.code !== 'EEXIST') throw again;
     });
@@ -176,6 +181,7 @@ async function loadOrCreateIdentity(
   configured: NodeId | undefined,
   random: Random,
   formats: ReadableFormats,
+  files: LogFileSystem,
 ): Promise<NodeId> {
   const file = identityFile(root);
   const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
@@ -193,7 +199,7 @@ async function loadOrCreateIdentity(
       );
     }
     const nodeId = configured ?? parseNodeId(`node-${Buffer.from(random.bytes(5)).toString('hex')}`);
-    await recordFormat(root, nodeId, undefined);
+    await recordFormat(root, nodeId, undefined, files);
     return nodeId;
   }
   const { format, nodeId } = parseIdentity(file, text);

@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { lockFileName } from '@engram/kernel/internal/node';
+import { guardedFiles, guardOfDirectory, lockFileName } from '@engram/kernel/internal/node';
 import { createWhole, nodeFileSystem, type LogFileSystem } from '@engram/replication';
 
 /**
@@ -9,6 +9,11 @@ import { createWhole, nodeFileSystem, type LogFileSystem } from '@engram/replica
  */
 export function writeDurably(file: string, text: string, files: LogFileSystem = nodeFileSystem): Promise<void> {
   return createWhole(files, dirname(file), file, Buffer.from(text));
+}
+
+/** The machine's files, for a part of a node that has just locked this data directory. They change nothing in its replacement. */
+export function filesOfDirectory(dataDirectory: string): LogFileSystem {
+  return guardedFiles(nodeFileSystem, guardOfDirectory(dataDirectory));
 }
 
 /** Copies a file or a directory, each file as {@link writeDurably} writes it. */

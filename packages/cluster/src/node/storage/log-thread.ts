@@ -4,7 +4,7 @@
  */
 import { constants } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { retryWhileBusy } from '@engram/kernel/internal/node';
+import { guardOfLock, retryWhileBusy, withGuard } from '@engram/kernel/internal/node';
 import type { LogFile, LogFileSystem } from '@engram/replication';
 import type { Host } from '../host.js';
 import { FileThread } from './file-thread.js';
@@ -39,7 +39,8 @@ export function withLogThread(host: Host): Host {
       try {
         const thread = new FileThread();
         threads.set(directory.walPath, thread).set(join(directory.path, 'cluster'), thread);
-        return { ...directory, release: () => thread.close().finally(() => directory.release()) };
+        const release = (): Promise<void> => thread.close().finally(() => directory.release());
+        return { ...directory, release: withGuard(release, guardOfLock(directory.release)) };
       } catch {
         return directory;
       }

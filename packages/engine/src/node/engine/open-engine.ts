@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EngramError, type Hlc, type MemoryId, type SpaceId } from '@engram/kernel';
+import { guardedFiles, guardOfLock } from '@engram/kernel/internal/node';
 import { SingleNodeFormat } from '@engram/cluster/internal/membership';
 import {
   checkLogExists,
@@ -27,17 +28,18 @@ import { SpacePartitions } from './space-partitions.js';
  * @throws EngramError `data_directory_locked`, `log_damaged`, `store_damaged`, `invalid_config`. The data is then
  *   unchanged.
  */
-export async function openEngine(options: EngineOptions): Promise<Engine> {
+export async function openEngine(given: EngineOptions): Promise<Engine> {
   const directory =
-    options.directory ??
-    (await openDataDirectory(options.dataDirectory, options.nodeId, options.random.fork('node-id')));
+    given.directory ?? (await openDataDirectory(given.dataDirectory, given.nodeId, given.random.fork('node-id')));
+  const fileSystem = guardedFiles(given.wal?.fileSystem ?? nodeFileSystem, guardOfLock(directory.release));
+  const options = { ...given, wal: { ...given.wal, fileSystem } };
   try {
-    await makeRoomToStart(options.wal?.fileSystem ?? nodeFileSystem, directory.path);
+    await makeRoomToStart(fileSystem, directory.path);
     // The store opens first. Entries that it has applied were durable, which tells a lost end of the log from a torn
     // one.
     const partitions = new SpacePartitions(options.partitions);
     // In a cluster, another replica has what is damaged here.
-    const mayRepair = (await clusterOfDirectory(directory.path, options.wal?.fileSystem)) !== undefined;
+    const mayRepair = (await clusterOfDirectory(directory.path, fileSystem)) !== undefined;
     let opened: Engine | undefined;
     const open = (): Promise<MemoryStore> =>
       openMemoryStore({
@@ -79,8 +81,8 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
     });
     try {
       makeRoomForLog(store, options);
-      await checkLogExists(directory, options.wal?.fileSystem);
-      if (options.commitLog) await checkProvisionalLogExists(directory.path, options.wal?.fileSystem ?? nodeFileSystem);
+      await checkLogExists(directory, fileSystem);
+      if (options.commitLog) await checkProvisionalLogExists(directory.path, fileSystem);
       const log = await openWriteAheadLog({
         // Replicas need the old entries at once. A node that runs alone verifies them while it serves.
         skipsApplied: options.commitLog ? undefined : { hlcHighWater: store.applied.hlc as Hlc },
@@ -92,10 +94,7 @@ export async function openEngine(options: EngineOptions): Promise<Engine> {
         await replay(log, store, options.log);
         const engine = new Engine(options, directory, log, store, partitions);
         const alone: CommitLogFactory = async (parts) =>
-          new LocalCommitLog(
-            parts,
-            await SingleNodeFormat.open(directory, log.recovery.nextLsn === 1, options.wal?.fileSystem),
-          );
+          new LocalCommitLog(parts, await SingleNodeFormat.open(directory, log.recovery.nextLsn === 1, fileSystem));
         const openLog = options.commitLog ?? alone;
         await engine.openCommitLog(options.aroundCommitLog?.(openLog) ?? openLog);
         return (opened = engine);

@@ -1,6 +1,6 @@
 import { fdatasync, fsync, renameSync, type BigIntStats, type RmOptions, type Stats } from 'node:fs';
-import { open, rename, rm, type FileHandle } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { mkdir, open, rename, rm, type FileHandle } from 'node:fs/promises';
+import { dirname, resolve, toNamespacedPath } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 
 /** The pauses between attempts, about five seconds in all. They differ, so that they cannot keep step with a poller. */
@@ -91,6 +91,15 @@ export function syncName(path: string): Promise<void> {
   return syncDirectory(dirname(path)).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'EACCES' && error.code !== 'EPERM') throw error;
   });
+}
+
+/** Creates a directory and its parents, and makes their names durable. */
+export async function makeDirectoryDurably(path: string, mode = 0o777): Promise<void> {
+  const first = await mkdir(path && resolve(path), { recursive: true, mode });
+  if (first === undefined) return;
+  // On Windows, some versions of Node.js return the long form of the path.
+  const isNew = (each: string): boolean => toNamespacedPath(each).length >= toNamespacedPath(first).length;
+  for (let each = resolve(path); isNew(each) && each !== dirname(each); each = dirname(each)) await syncName(each);
 }
 
 /**

@@ -17,13 +17,17 @@ const pauseMsMax = 80;
 const pathBytesMax = 100;
 
 /** Returns the function that stops listening, or undefined if another process listens for this file. */
-export async function listenAlone(file: string): Promise<(() => Promise<void>) | undefined> {
+export async function listenAlone(
+  file: string,
+  share?: (socket: string) => Promise<void>,
+): Promise<(() => Promise<void>) | undefined> {
   for (let attempt = 1; attempt <= attemptsMax; attempt++) {
     if (attempt > 1) await pause(randomInt(pauseMsMax));
     const name = `${prefixOf(file)}${randomBytes(6).toString('hex')}`;
     const stop = await listen(dirname(file), name);
     let isAlone = false;
     try {
+      await share?.(join(dirname(file), name));
       // Between bind and listen, another process may have taken this socket for a dead one and removed it.
       isAlone = !(await hasListener(file, name)) && (await readdir(dirname(file))).includes(name);
     } finally {

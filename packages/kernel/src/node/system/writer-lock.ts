@@ -1,8 +1,11 @@
 /** The lock that gives a directory one writer. Every library that writes files takes it. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { readFile, type FileHandle } from 'node:fs/promises';
 import { EngramError } from '../../errors.js';
+import { guardOf, lockedFileAt, type DirectoryGuard } from './directory-guard.js';
+import { giveToOwnerOfDirectory, isRoot } from './file-owner.js';
 import { fileIdentity } from './files.js';
 import { openLocked, openLockFile } from './lock.js';
 import { hasListener, listenAlone } from './socket-lock.js';
@@ -10,8 +13,7 @@ import { hasListener, listenAlone } from './socket-lock.js';
 /** Releases a lock. Further calls do nothing. */
 export type Unlock = () => Promise<void>;
 
-/** The lock file of a directory. Whatever else the lock puts there has a name that begins like this. */
-export const lockFileName = 'engram.lock';
+export { lockFileName } from './directory-guard.js';
 
 const flockMsMax = 30_000;
 
@@ -32,21 +34,43 @@ export async function lockForWriting(
   lockDescriptor?: (fd: number) => boolean,
 ): Promise<Unlock> {
   const isLocked = lockDescriptor !== undefined || process.platform === 'darwin' || process.platform === 'win32';
+  const isMadeByRoot = isRoot() && !existsSync(file);
   const handle = await (isLocked ? openLocked(file, lockDescriptor!) : openLockFile(file));
   if (handle === undefined) throw await inUse(file, what);
   try {
+    if (isMadeByRoot) await giveToOwnerOfDirectory(file);
+    const guard = guardOf(lockedFileAt(file));
     const outcome = isLocked ? 'locked' : await flock(handle);
     if (outcome === 'held') throw await inUse(file, what);
-    if (outcome === 'unavailable') return await lockWithoutFlock(handle, file, what);
+    if (outcome === 'unavailable') return withGuard(await lockWithoutFlock(handle, file, what, guard), guard);
     // The note comes before the check, and the reverse in `lockWithoutFlock`, so at least one of the two sees the other.
     await writeNote(handle, `pid ${process.pid}, since ${new Date().toISOString()}\n${await placeOf(handle)}\n`);
-    if (isLocked || !(await hasListener(file))) return unlockOf(handle, () => writeNote(handle, ''));
+    if (isLocked || !(await hasListener(file)))
+      return withGuard(
+        unlockOf(handle, () => writeNote(handle, '')),
+        guard,
+      );
     await writeNote(handle, '');
     throw await inUse(file, what);
   } catch (error) {
     await handle.close();
     throw error;
   }
+}
+
+/** A guard travels with the function that unlocks, so that it passes through every interface that returns one. */
+export function withGuard(unlock: Unlock, guard: DirectoryGuard | undefined): Unlock {
+  return Object.assign(unlock, { guard });
+}
+
+/** Undefined for a lock that has none, such as that of a user's own file system. */
+export function guardOfLock(unlock: Unlock | undefined): DirectoryGuard | undefined {
+  return (unlock as { readonly guard?: DirectoryGuard } | undefined)?.guard;
+}
+
+/** The process that has locked a file: `pid 7, since …`. Undefined if it is unknown, as always on Windows. */
+export async function holderOf(file: string): Promise<string | undefined> {
+  return (await readFile(file, 'utf8').catch(() => '')).split('\n')[0] || undefined;
 }
 
 /**
@@ -71,8 +95,13 @@ async function flock({ fd }: FileHandle): Promise<'locked' | 'held' | 'unavailab
 }
 
 /** For an image without `flock`, or a process that may not start programs. */
-async function lockWithoutFlock(handle: FileHandle, file: string, what: string): Promise<Unlock> {
-  const stop = await listenAlone(file);
+async function lockWithoutFlock(
+  handle: FileHandle,
+  file: string,
+  what: string,
+  guard: DirectoryGuard,
+): Promise<Unlock> {
+  const stop = await listenAlone(file, guard.share);
   if (stop === undefined) throw await inUse(file, what);
   const unlock = unlockOf(handle, stop);
   try {
@@ -108,7 +137,7 @@ function unlockOf(handle: FileHandle, beforeClose: () => Promise<void>): Unlock 
 }
 
 async function inUse(file: string, what: string): Promise<EngramError> {
-  const [holder] = (await readFile(file, 'utf8').catch(() => '')).split('\n');
+  const holder = await holderOf(file);
   return new EngramError(
     'data_directory_locked',
     `${what} is in use by another engram process${holder ? ` (${holder})` : ''}.`,

@@ -5,13 +5,16 @@ import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
 import { isError } from '@engram/kernel/internal/realms';
 import {
   diskSpace,
+  guardOfLock,
   isDiskFull,
   isOutOfMemory,
   lockFileName,
   lockForWriting,
+  makeDirectoryDurably,
   outOfMemory,
   retryWhileBusy,
   syncDirectory,
+  type DirectoryGuard,
   type Unlock,
 } from '@engram/kernel/internal/node';
 import { open as openLmdb, type Database as Table, type Key as AnyKey, type RootDatabase } from 'lmdb';
@@ -159,7 +162,7 @@ export class Database {
    * @param beforeCheck Called if there are segments, before the check of the pages blocks the thread.
    */
   static async open(directory: string, beforeCheck?: () => void): Promise<Database> {
-    const unlock = await mkdir(directory, { recursive: true })
+    const unlock = await makeDirectoryDurably(directory)
       .then(() => lockForWriting(join(directory, lockFileName), `The store in ${directory}`))
       .catch((error: unknown) => {
         throw error instanceof EngramError ? error : openFailure(error, directory);
@@ -281,7 +284,7 @@ export class Database {
       signal.throwIfAborted();
       const differences = this.#keys!.sums.differences((await readKeys(this.directory, signal)).found);
       if (differences === undefined) throw damaged('the store', 'has more damaged keys than can be repaired');
-      await removeCopy(this.directory);
+      await this.#removeCopy();
       await mkdir(place, { mode: 0o700 });
       const copy = openRoot(place);
       const { ledger, ...done } = await copyWithKeys(this.directory, copy, this.#keys!, differences, signal)
@@ -295,7 +298,7 @@ export class Database {
       await this.#syncRename();
       return done;
     };
-    return this.#inOrder(repair).finally(() => removeCopy(this.directory));
+    return this.#inOrder(repair).finally(() => this.#removeCopy());
   }
 
   applied(): AppliedRecord {
@@ -376,7 +379,7 @@ export class Database {
   get segments(): SegmentStorage {
     const range = { start: segmentKeyPrefix, end: `${segmentKeyPrefix}${afterEveryId}` };
     return {
-      files: segmentFilesOf(this.directory),
+      files: segmentFilesOf(this.directory, guardOfLock(this.#unlock)),
       digestOf: (space) => this.#digests.get(space) ?? 0,
       records: () => this.#state.getRange(range).map(({ key, value }) => [key, value] as const),
     };
@@ -442,6 +445,7 @@ export class Database {
 
   /** @param given For a copy: what the original has done, and `itsKeys` the keys that it has since. */
   async #transact(overlay: Overlay, given?: DeletionStep, itsKeys?: KeyLedger): Promise<DeletionStep> {
+    this.#checkDirectory();
     try {
       if (this.#isRenameUnsynced) await this.#syncRename();
       const step = given ?? nextDeletionStep(this.#deletionTables, this.#unfinished, overlay);
@@ -502,7 +506,7 @@ export class Database {
     };
     const rewriting = this.#rewrite(signal)
       .catch(fail)
-      .finally(() => removeCopy(this.directory))
+      .finally(() => this.#removeCopy())
       .finally(() => (this.#hasTwoFiles = false))
       .catch(async (error: unknown) => {
         if (!mayOverwrite || codeOf(error) !== 'disk_full' || !(await this.#areKeysIntact(signal))) throw error;
@@ -519,6 +523,7 @@ export class Database {
       return { pin: this.#root.useReadTransaction(), removals: this.#removals };
     });
     const path = join(this.directory, dataFile);
+    this.#checkDirectory();
     await overwriteRemains(path, (work) => this.#inOrder(work), signal).finally(() => pin.done());
     // The next commit records that. A restart before it only repeats the purge.
     if (this.#removals === removals) this.#hasRemains = false;
@@ -529,9 +534,10 @@ export class Database {
     await this.#rewriting;
     // The copy would keep forgotten text under a damaged key.
     if (!(await this.#areKeysIntact(signal))) await this.#repairKeys(signal);
-    await removeCopy(this.directory);
+    await this.#removeCopy();
     const tables = await this.#inOrder(async () => rawTables(this.#root));
     await checkRoomForCopy(tables, this.directory, signal);
+    this.#checkDirectory();
     const copy = await Database.#openLocked(copyDirectory(this.directory));
     copy.#keys = undefined;
     try {
@@ -544,6 +550,7 @@ export class Database {
       const isMark = (table: string, key: unknown): boolean => table === 'state' && key === cleanKey;
       await copyTables(tables, copiedTables, this.directory, isMark, signal);
       this.#hasTwoFiles = true;
+      this.#checkDirectory();
       await keepOldFile(this.directory);
       await this.#inOrder(async () => {
         this.#copy = undefined;
@@ -567,6 +574,7 @@ export class Database {
    */
   async #replaceFile(by: string): Promise<void> {
     await ownTurn();
+    this.#checkDirectory();
     await this.#root.close();
     this.#unmapped.close();
     try {
@@ -575,6 +583,15 @@ export class Database {
     } finally {
       this.#attach(openRoot(this.directory));
     }
+  }
+
+  #checkDirectory(): void {
+    guardOfLock(this.#unlock)?.check(join(this.directory, dataFile));
+  }
+
+  async #removeCopy(): Promise<void> {
+    this.#checkDirectory();
+    await removeCopy(this.directory);
   }
 
   async #syncRename(): Promise<void> {
@@ -716,7 +733,8 @@ export function fileOf(database: StoreDatabase): string | undefined {
   return database instanceof Database ? resolve(database.directory, dataFile) : undefined;
 }
 
-const segmentFilesOf = (directory: string): SegmentFiles => segmentFilesIn(join(directory, 'segments'));
+const segmentFilesOf = (directory: string, guard?: DirectoryGuard): SegmentFiles =>
+  segmentFilesIn(join(directory, 'segments'), guard);
 
 function openRoot(directory: string): RootDatabase {
   // Event-turn batching would add writes whose failures no caller can await.

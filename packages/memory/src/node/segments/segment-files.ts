@@ -2,7 +2,7 @@ import { closeSync, openSync, readdirSync, readSync, readv } from 'node:fs';
 import { mkdir, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { diskSpace, removePath } from '@engram/kernel/internal/node';
+import { diskSpace, removePath, type DirectoryGuard } from '@engram/kernel/internal/node';
 
 /** Fills the target with the next bytes of a file. Throws if the file ends before that. */
 export type ReadInto = (target: Uint8Array) => void;
@@ -36,7 +36,7 @@ const reserveBytes = 256 * 2 ** 20;
 const batchBytes = 16 * 2 ** 20;
 
 /** The files are not synced: that would delay the syncs of the log, and a checksum finds those that a power failure has cut. */
-export function segmentFilesIn(directory: string): SegmentFiles {
+export function segmentFilesIn(directory: string, guard?: DirectoryGuard): SegmentFiles {
   const pathOf = (file: number): string => pathIn(directory, file);
   return {
     list() {
@@ -49,6 +49,7 @@ export function segmentFilesIn(directory: string): SegmentFiles {
       }
     },
     async write(file, bytes, chunks) {
+      guard?.check();
       await mkdir(directory, { recursive: true, mode: 0o700 });
       const { freeBytes } = await diskSpace(directory);
       if (freeBytes < 2 * bytes + reserveBytes) throw new Error(`the disk of ${directory} has too little room`);
@@ -68,7 +69,10 @@ export function segmentFilesIn(directory: string): SegmentFiles {
         reader.close();
       }
     },
-    remove: (file) => removePath(pathOf(file), { force: true }),
+    async remove(file) {
+      guard?.check();
+      await removePath(pathOf(file), { force: true });
+    },
   };
 }
 

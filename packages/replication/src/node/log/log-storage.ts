@@ -1,5 +1,6 @@
 import { dirname, join } from 'node:path';
 import { assert, EngramError, OptionsError } from '@engram/kernel';
+import { guardedFiles, guardOfLock } from '@engram/kernel/internal/node';
 import type { CloseStack } from '@engram/kernel/node';
 import { lsn, parseSegmentFileName, plus, type LogEntry, type LoggedEntry, type Lsn } from '../../core/index.js';
 import { EntryPlaces, type EntryPlace } from '../../core/log/entry-places.js';
@@ -35,10 +36,11 @@ export class LogStorage {
   #tailBytes = 0;
 
   static async open(settings: LogSettings, stack: CloseStack): Promise<LogStorage> {
-    const { directory, files, clock, random, tuning } = settings;
-    await attempt(`creating ${directory}`, files.makeDirectory(directory));
-    const unlock = await lockLog(files, directory);
+    const { directory, clock, random, tuning } = settings;
+    await attempt(`creating ${directory}`, settings.files.makeDirectory(directory));
+    const unlock = await lockLog(settings.files, directory);
     if (unlock) stack.defer(unlock);
+    const files = guardedFiles(settings.files, guardOfLock(unlock));
     if ((await attempt(`listing ${directory}`, files.list(directory))).some((name) => parseSegmentFileName(name)))
       throw new OptionsError('directory', `names ${directory}, whose log only openWriteAheadLog can open`);
     const file = new StateFile(files, directory);
