@@ -1,18 +1,10 @@
-import { after } from '@engram/kernel';
-import {
-  awaitChangeMs,
-  isTally,
-  isWrite,
-  resultOf,
-  underLease,
-  type Command,
-  type Result,
-} from '../../core/store/commands.js';
+import { isTally, isWrite, resultOf, underLease, type Command, type Result } from '../../core/store/commands.js';
 import { raisedVersionMax, raisesVersions } from '../../core/store/restoring.js';
 import { never, type Binary } from '../../core/store/rows.js';
 import { Scans } from '../../core/store/scans.js';
 import type { Unsaved } from '../../core/store/tallies.js';
 import { BatchWriter, unconfirmed, type WriterPorts } from './batch-writer.js';
+import { ChangeWaits } from './change-waits.js';
 import { HitCounter } from './hit-counter.js';
 import { randomId, type StoreCaller } from './store-caller.js';
 import { encodePage, type KeyedRow, type Response } from './store-codec.js';
@@ -28,7 +20,7 @@ export class StorePrimary {
   readonly writer: BatchWriter;
   readonly #partition: number;
   readonly #ports: WriterPorts;
-  readonly #watchers = new Map<Binary, Set<() => void>>();
+  readonly #waits: ChangeWaits;
   /** By key, the last write that has arrived and not ended. */
   readonly #writing = new Map<Binary, Promise<unknown>>();
   readonly #scans = new Scans();
@@ -40,6 +32,12 @@ export class StorePrimary {
     this.writer = new BatchWriter(partition, ports);
     this.#partition = partition;
     this.#ports = ports;
+    this.#waits = new ChangeWaits({
+      clock: ports.host.clock,
+      isClosing: () => ports.node.isClosing,
+      now: () => this.writer.now,
+      rowOf: (key) => this.#get(key),
+    });
   }
 
   /** @param countsHits Whether hits may be counted in RAM. */
@@ -64,7 +62,7 @@ export class StorePrimary {
   }
 
   wakeWatchers(): void {
-    for (const key of this.#watchers.keys()) this.#wake(key);
+    this.#waits.wakeAll();
   }
 
   async saveHits(which: Unsaved): Promise<void> {
@@ -87,7 +85,7 @@ export class StorePrimary {
       return await writing;
     } finally {
       if (this.#writing.get(command.key) === writing) this.#writing.delete(command.key);
-      if (this.#watchers.size > 0) this.#wake(command.key);
+      this.#waits.wake(command.key);
     }
   }
 
@@ -99,7 +97,7 @@ export class StorePrimary {
     if ((verb === 'get' || isHit) && this.#writing.has(key)) await this.#writing.get(key)!.catch(() => undefined);
     if (writer.settledIn === undefined) await writer.tick();
     if (verb === 'time') return command.value === raisesVersions ? this.#raiseVersions(command) : resultOf('done');
-    if (verb === 'await-change') return resultOf((await this.#awaitChange(command)) ? 'done' : 'unmet');
+    if (verb === 'await-change') return this.#waits.serve(command);
     if (isHit && !countsHits) return resultOf('unmet');
     // A tally begins from a row that no write is about to change.
     if (isHit && verb !== 'tally-refused' && this.#writing.has(key)) return this.#read(command, countsHits);
@@ -152,27 +150,5 @@ export class StorePrimary {
     }
     const isFull = bytes >= pageBytes || page.length === pageKeysMax;
     return resultOf(isFull ? 'full' : 'done', { value: encodePage(page), version: 0, expiresAt: never });
-  }
-
-  /** Resolves to whether the key may have changed. Only a read can confirm that. */
-  async #awaitChange({ key, ifVersion }: Command): Promise<boolean> {
-    const { version, expiresAt } = this.#get(key);
-    if (version !== ifVersion || this.#ports.node.isClosing) return true;
-    const watchers = this.#watchers.get(key) ?? new Set();
-    return new Promise((resolve) => {
-      const wake = (mayHaveChanged = true): void => {
-        cancel();
-        watchers.delete(wake);
-        if (watchers.size === 0) this.#watchers.delete(key);
-        resolve(mayHaveChanged);
-      };
-      const waitMs = Math.min(awaitChangeMs, Math.max(1, Math.ceil(expiresAt - this.writer.now)));
-      const cancel = after(this.#ports.host.clock, waitMs, () => wake(waitMs < awaitChangeMs));
-      this.#watchers.set(key, watchers.add(wake));
-    });
-  }
-
-  #wake(key: Binary): void {
-    for (const wake of this.#watchers.get(key) ?? []) wake();
   }
 }

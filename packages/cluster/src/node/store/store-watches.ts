@@ -4,11 +4,12 @@ import { sleep } from '@engram/kernel/node';
 import { awaitChangeMs, type Request } from '../../core/store/commands.js';
 import type { Binary } from '../../core/store/rows.js';
 import type { CallerPorts } from './caller-ports.js';
+import { ChangePolls } from './change-polls.js';
 import { requestOf, type StoreCaller } from './store-caller.js';
 import type { Response } from './store-codec.js';
 
-/** Each key has a call in flight, and a stream takes 1024. */
-const keysMax = 1_000;
+/** Below what a node takes in polls from one process. */
+const [keysMax, keyBytesMax] = [50_000, 6 * 1024 * 1024];
 const callMs = awaitChangeMs + 5_000;
 const retryMs = 200;
 
@@ -24,37 +25,59 @@ interface WatchedKey {
   wake?: () => void;
 }
 
-/** The watches of this process. Those of one key share a long poll at its primary, and a read after each change. */
+/** The watches of this process. Those of one key share a wait for its change, and a read after each one. */
 export class StoreWatches {
   readonly #ports: CallerPorts;
   readonly #caller: StoreCaller;
   readonly #keys = new Map<Binary, WatchedKey>();
+  readonly #polls: ChangePolls;
+  /** Of the keys that have a watch. Others may still wait for their last read. */
+  readonly #watched = { keys: 0, bytes: 0 };
   #hasWarned = false;
 
   constructor(ports: CallerPorts, caller: StoreCaller) {
     this.#ports = ports;
     this.#caller = caller;
+    this.#polls = new ChangePolls({
+      clock: ports.host.clock,
+      isClosing: () => ports.primaries.isClosing,
+      call: (partition, request) => this.#call(partition, request),
+    });
   }
 
   /** Returns a function that ends the watch. @throws EngramError `overloaded` */
   add(partition: number, key: Binary, report: Watch['report']): () => void {
     const known = this.#keys.get(key);
-    if (!known && this.#keys.size >= keysMax)
-      throw new EngramError('overloaded', `A process can watch at most ${keysMax} keys of the store.`, {
-        hint: `End some watches. A key counts for up to ${awaitChangeMs / 1_000} s after its last one.`,
-      });
+    if (!known?.watches.size) this.#count(key);
     const watched = known ?? { watches: new Set() };
     const watch: Watch = { report: inContextOfCaller(report) };
     watched.watches.add(watch);
     this.#keys.set(key, watched);
     if (known) known.wake?.();
     else void this.#follow(partition, key, watched);
-    return () => void watched.watches.delete(watch);
+    return () => {
+      if (!watched.watches.delete(watch) || watched.watches.size > 0) return;
+      this.#watched.keys--;
+      this.#watched.bytes -= key.length;
+      watched.wake?.();
+    };
+  }
+
+  #count(key: Binary): void {
+    if (this.#watched.keys >= keysMax || this.#watched.bytes + key.length > keyBytesMax)
+      throw new EngramError(
+        'overloaded',
+        `A process can watch at most ${keysMax} keys of the store, of ${keyBytesMax} bytes in all.`,
+        {
+          hint: 'End some watches, with the function that watch returns.',
+        },
+      );
+    this.#watched.keys++;
+    this.#watched.bytes += key.length;
   }
 
   async #follow(partition: number, key: Binary, watched: WatchedKey): Promise<void> {
     const { watches } = watched;
-    let poll: Promise<void> | undefined;
     while (watches.size > 0 && !this.#ports.primaries.isClosing) {
       const woken = new Promise<void>((resolve) => (watched.wake = resolve));
       // A watch that begins later may know of a newer value than this read returns.
@@ -62,19 +85,12 @@ export class StoreWatches {
       const response = await this.#call(partition, requestOf('get', key));
       if (!response) continue;
       for (const watch of earlier) if (watches.has(watch)) void this.#report(watch, response);
-      if (watches.size === 0 && !poll) break;
-      poll ??= this.#awaitChange(partition, key, response.version, watches).then(() => {
-        poll = undefined;
-        watched.wake?.();
-      });
+      if (watches.size === 0) break;
+      const endWait = this.#polls.wait(partition, key, response.version, watched.wake!);
       await woken;
+      endWait();
     }
     this.#keys.delete(key);
-  }
-
-  async #awaitChange(partition: number, key: Binary, version: number, watches: ReadonlySet<Watch>): Promise<void> {
-    const request = requestOf('await-change', key, '', version);
-    while (watches.size > 0) if ((await this.#call(partition, request))?.outcome !== 'unmet') return;
   }
 
   /** After a failure, pauses and returns undefined. */

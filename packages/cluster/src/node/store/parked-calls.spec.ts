@@ -1,0 +1,59 @@
+import { EngramError, Random } from '@engram/kernel';
+import { sleep } from '@engram/kernel/node';
+import { expect, test } from 'vitest';
+import { SteppedClock, tracked } from '../../../test/stand-ins.js';
+import { OpenCalls } from '../calls/open-calls.js';
+import { requestOf, StoreCaller } from './store-caller.js';
+
+const down = () => Promise.reject(new EngramError('unavailable', 'down'));
+const up = async () => ({ outcome: 'done', now: 0 });
+
+function calling() {
+  const [clock, sent, primary] = [new SteppedClock(), [], { respond: down }];
+  const send = (_primary, _partition, { key }) => (sent.push(key), primary.respond());
+  const primaries = { nodes: [], primaryOf: () => 'a', send, changed: (ms) => sleep(clock, ms) };
+  const host = { clock, random: Random.fromSeed(1) };
+  const caller = new StoreCaller({ host, partitions: 1, primaries, calls: new OpenCalls(clock) });
+  const call = (verb, key, timeoutMs) => tracked(caller.call(0, requestOf(verb, key), timeoutMs).then(() => 'done'));
+  return { clock, sent, primary, caller, call };
+}
+
+test.each(['get', 'set'])(
+  'waiting calls of %s share one probe, and resume in order over several turns',
+  async (verb) => {
+    const { clock, sent, primary, call } = calling();
+    const keys = Array.from({ length: 100 }, (_, at) => `k${at}`);
+    for (const key of keys) call(verb, key);
+    await clock.pass(1_000, 200);
+    sent.length = 0;
+    await clock.pass(1_000, 200);
+    expect(sent.splice(0)).toEqual(Array(5).fill(''));
+    primary.respond = up;
+    await clock.pass(200);
+    expect(sent).toHaveLength(1 + 32);
+    await clock.pass(3, 1);
+    expect(sent).toEqual(['', ...keys]);
+  },
+);
+
+test('each waiting call ends at its own time and not in doubt, and the probes end with the last', async () => {
+  const { clock, call } = calling();
+  const calls = [call('set', 'a', 1_500), call('set', 'b', 900)];
+  await clock.pass();
+  calls.push(call('set', 'a', 300));
+  const after = (ms) => clock.pass(ms, 50).then(() => calls.map(({ state }) => state).join());
+  expect([await after(300), await after(600), await after(900), clock.pending]).toEqual([
+    'open,open,unavailable',
+    'open,unavailable,unavailable',
+    'unavailable,unavailable,unavailable',
+    0,
+  ]);
+});
+
+test('a probe that hangs is followed by another', async () => {
+  const { clock, primary, call } = calling();
+  const read = call('get', 'a');
+  primary.respond = () => ((primary.respond = up), new Promise(() => {}));
+  await clock.pass(3_000, 500);
+  expect(read.state).toBe('done');
+});
