@@ -4,11 +4,11 @@
  */
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { chmod, mkdir, mkdtemp, open, readFile, rm, rmdir, symlink, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp, open, readFile, rm, rmdir, stat, symlink, writeFile } from 'node:fs/promises';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
-import { replaceFile } from '@engram/kernel/internal/node';
+import { holderOf, lockFileName, replaceFile, type DirectoryGuard } from '@engram/kernel/internal/node';
 
 /** The system cuts the path of a socket after about 100 bytes, silently. */
 const folderBytesMax = 80;
@@ -27,10 +27,17 @@ export async function connectLocal(directory: string, platform = process.platfor
   } catch (cause) {
     if (!['EACCES', 'EPERM'].includes((cause as NodeJS.ErrnoException).code ?? '')) return undefined;
     throw new EngramError('invalid_config', `This user may not use the directory ${directory}.`, {
-      hint: 'Run all its processes as the user that owns it, or choose another directory.',
+      hint: `Run all its processes as one user, or give that user all its files: chown -R USER ${directory}`,
       cause,
     });
   }
+}
+
+/** Names the process that holds the directory, or has held it last. On Windows, a locked file cannot be read. */
+export async function localHolder(directory: string, platform = process.platform): Promise<string | undefined> {
+  if (platform !== 'win32') return holderOf(join(directory, lockFileName));
+  const pipe = await readFile(join(directory, 'local', 'socket'), 'utf8').catch(() => '');
+  return /pid-\d+/.exec(pipe)?.[0].replace('-', ' ');
 }
 
 /** The caller must have locked the directory. Resolves to a function that stops listening. */
@@ -38,20 +45,28 @@ export async function listenLocal(
   directory: string,
   accept: (socket: Socket) => void,
   platform = process.platform,
+  guard?: DirectoryGuard,
 ): Promise<() => void> {
   const folder = join(directory, 'local');
   // Node.js deletes a socket's first name when it closes, and by then `socket` may be that of the next holder.
   const name = randomUUID().slice(0, 8);
   const server = createServer(accept).on('error', () => undefined);
   const listenAt = (path: string): Promise<unknown> => once(server.listen({ path, exclusive: true }), 'listening');
+  guard?.check();
   try {
-    await mkdir(folder, { recursive: true });
-    await chmod(folder, 0o700);
+    await mkdir(folder, { recursive: true, mode: 0o700 });
+    // A user who has come in through the group cannot change the mode.
+    await chmod(folder, 0o700).catch(async (error: unknown) => {
+      if ((await stat(folder)).mode & 0o007) throw error;
+    });
+    await guard?.share(folder);
     if (platform === 'win32') {
-      const pipe = `\\\\.\\pipe\\engram-${randomUUID()}`;
+      const pipe = `\\\\.\\pipe\\engram-pid-${process.pid}-${randomUUID()}`;
       await listenAt(pipe);
       await writeFile(join(folder, name), pipe);
     } else await withShortPath(folder, platform, (short) => listenAt(join(short, name)));
+    await guard?.share(join(folder, name));
+    guard?.check();
     await replaceFile(join(folder, name), join(folder, 'socket'));
     return () => void server.close();
   } catch (cause) {

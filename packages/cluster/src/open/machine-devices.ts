@@ -1,5 +1,6 @@
 import { lookup } from 'node:dns/promises';
-import { resolve } from 'node:path';
+import { readFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import timers from 'node:timers';
 import tls from 'node:tls';
@@ -8,7 +9,8 @@ import { hasPskSuite, jsonSafe, pskWarning } from '@engram/kernel/internal/node'
 import { pskSocket } from '../node/tls/psk-socket.js';
 import { connectTcp } from '../node/transport/tcp.js';
 import type { Devices } from './devices.js';
-import { connectLocal } from './local-socket.js';
+import { settingsFileOf } from './directory-settings.js';
+import { connectLocal, localHolder } from './local-socket.js';
 
 // The fake timers of a test runner replace the global ones, and would make every call hang.
 const { setTimeout, clearTimeout, setImmediate, setInterval } = timers;
@@ -57,6 +59,17 @@ export function checkRuntime(): void {
   );
 }
 
+const readDirectory: Devices['readDirectory'] = async (directory) => {
+  const [nodeId, settings, holder] = await Promise.all([
+    readFile(join(directory, 'node.json'), 'utf8')
+      .then((text) => (JSON.parse(text) as { node_id?: string }).node_id)
+      .catch(({ code }: NodeJS.ErrnoException) => (code === 'ENOENT' ? '' : undefined)),
+    readFile(settingsFileOf(directory), 'utf8').catch(() => undefined),
+    localHolder(directory),
+  ]);
+  return { nodeId, settings, holder };
+};
+
 export function machineDevices(hold: Devices['hold']): Devices {
   return {
     clock,
@@ -67,6 +80,7 @@ export function machineDevices(hold: Devices['hold']): Devices {
     absolutePath: resolve,
     lookUp,
     connect: (address) => connectTcp(address).unref(),
+    readDirectory,
     connectLocal,
     hold,
   };

@@ -4,28 +4,22 @@ import { Client } from './client/client.js';
 import type { Devices } from './devices.js';
 import { checkRuntime, machineDevices } from './machine-devices.js';
 import { settingsOf, sourceOf, type OpenClusterOptions } from './options.js';
+import { productionWarnings } from './production-warnings.js';
 
 const unusedNodeMs = 10_000;
 
 /** `openCluster`, with a way to start a node on this machine. It warns of the mistakes that no call would show. */
-export function openClient(options: OpenClusterOptions = {}, hold: Devices['hold']): Client {
+export function openClient(options: OpenClusterOptions = {}, hold: Devices['hold'], isCommand = false): Client {
   const checked = settingsOf(options);
   const host = resolveHost(options.host);
   if (checked.peers && partsOf(host).isReal) checkRuntime();
   const devices = partsOf<{ clusterDevices: Devices }>(host).clusterDevices ?? machineDevices(hold);
   const directory = checked.directory && devices.absolutePath(checked.directory);
   const { log = devices.log } = options;
-  const client = new Client({ settings: { ...checked, directory }, source: sourceOf(options), devices, log }, host);
-  if (!checked.peers && !options.directory && process.env['NODE_ENV'] === 'production')
-    log.warn(
-      {},
-      `openCluster has neither peers nor a directory, so its store is in ${directory}, and other machines or containers will not share it. Set peers and key, or name the directory if one machine is what you want.`,
-    );
-  if (checked.cluster && !directory && !checked.prefix)
-    log.warn(
-      { cluster: checked.cluster },
-      'a client ignores the option cluster, and shares its stores, locks and schedules with all clients of its peers; use the option prefix to keep services apart',
-    );
+  const settings = { ...checked, directory, isCommand };
+  const client = new Client({ settings, source: sourceOf(options), devices, log }, host);
+  if (!checked.peers && !isCommand && process.env['NODE_ENV'] === 'production')
+    for (const warning of productionWarnings(options, directory!)) log.warn({}, warning);
   if (checked.peers && directory)
     after(devices.clock, unusedNodeMs, () => {
       if (client.isUnused)

@@ -2,13 +2,17 @@
 import { EventEmitter } from 'node:events';
 import { posix } from 'node:path';
 import { isDnsName, isLoopback, parseAddress, parseNodeId, type Clock, type Log } from '@engram/kernel';
+import { guardOfLock } from '@engram/kernel/internal/node';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { SimEnv } from '@engram/kernel/sim';
 import type { ByteStream } from '@engram/peers';
 import type { Host } from '../node/host.js';
 import type { NodeTuning } from '../node/node-tuning.js';
+import { readText } from '../node/storage/durable-file.js';
+import { defaultStoreBytes } from '../node/store/default-bound.js';
 import type { Devices } from '../open/devices.js';
-import { startServingNode } from '../open/node/serving-node.js';
+import { settingsFileOf } from '../open/directory-settings.js';
+import { lockedDirectory, startHoldingNode } from '../open/node/holding-node.js';
 
 /** How the processes of a directory reach its node. */
 export interface LocalSockets {
@@ -21,6 +25,8 @@ export interface SimulatedParts extends Host {
   readonly tuning?: NodeTuning;
   /** @default the machine's */
   readonly nodeId?: () => string;
+  /** The files as a process sees them that has no lock. @default `files` */
+  readonly presentFiles?: () => Host['files'];
   /** @default only this process has the directories */
   readonly localSockets?: LocalSockets;
 }
@@ -42,27 +48,44 @@ export function simulatedDevices(env: SimEnv, parts: SimulatedParts, serviceHost
     keepAlive: () => () => undefined,
     absolutePath: (path) => posix.resolve('/', path),
     connect: (address) => parts.connect(address, parseNodeId('any')),
+    readDirectory: async (directory) => ({
+      nodeId: nodeId(),
+      settings: await readText(settingsFileOf(directory), parts.presentFiles?.() ?? parts.files).catch(() => undefined),
+    }),
     connectLocal: localSockets.connect,
     async hold(order) {
       const own = parseAddress(env.address)!;
       // A real machine has all loopback addresses, but `simulateService` gives each machine one of them.
       const listen = order.settings.listen ?? (isLoopback(own.host) ? own : undefined);
       const settings = { ...order.settings, listen };
-      const stop = await startServingNode(
+      const id = parseNodeId(nodeId());
+      const { walPath, release } = await parts.openDirectory(settings.directory, id);
+      const guard = guardOfLock(release);
+      const node = await startHoldingNode(
         { ...order, settings },
         {
-          id: nodeId(),
-          host: { ...parts, random: parts.random.fork(`start ${starts++}`) },
+          id,
+          guard,
+          fittingBytes: defaultStoreBytes(parts.memoryLimits?.()),
+          host: {
+            ...parts,
+            openDirectory: lockedDirectory(walPath, guard),
+            random: parts.random.fork(`start ${starts++}`),
+          },
           serviceHost: serviceHost(),
           tuning: parts.tuning,
           encrypt,
           lookUp,
           ownIps: [own.host],
           alone: { listen: env.address, key: Buffer.alloc(32, 1).toString('base64') },
-          listenLocal: (accept) => localSockets.listen(order.settings.directory, accept),
+          listenLocal: async (accept) => (guard?.check(), localSockets.listen(settings.directory, accept)),
         },
-      );
-      const held = { isRunning: true, stop: (): Promise<void> => stop().finally(() => (held.isRunning = false)) };
+      ).catch(async (error: unknown) => {
+        await release();
+        throw error;
+      });
+      const ended = node.ended.finally(release).finally((): void => void (held.isRunning = false));
+      const held = { isRunning: true, ended, stop: async (): Promise<void> => void (node.stop(), await ended) };
       return held;
     },
   };

@@ -72,6 +72,7 @@ test('a directory that cannot be made fails the call at once', async () => {
 test.each([
   [{ peers: '', directory: '' }, 1],
   [{ directory: '.engram' }, 0],
+  [{ peers: '', key, directory: 'data' }, 1],
   [{ peers: 'store', key }, 0],
 ])('in production, %j is warned of %i times', (options, times) => {
   const log = { info: vi.fn(), warn: vi.fn(), error: vi.fn() };

@@ -47,11 +47,16 @@ function opened(options, given) {
     lookUp: async (name) => [name],
     keepAlive: () => (world.holds++, () => void world.holds--),
     connect: () => connect({ keys: [remote.key], encrypt }),
+    readDirectory: async () => ({}),
     connectLocal: async () => (world.isRunning ? connect() : undefined),
     async hold() {
       if (world.refusal) throw new EngramError(world.refusal, '/data is in use by process 7.');
       world.starts++;
-      return Object.assign(world, { isRunning: true, stop: () => (world.isRunning = false) });
+      return Object.assign(world, {
+        isRunning: true,
+        ended: new Promise(() => undefined),
+        stop: () => (world.isRunning = false),
+      });
     },
   };
   const host = hostOn(clock, { clusterDevices });

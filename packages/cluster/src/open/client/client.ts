@@ -75,6 +75,8 @@ export class Client implements Cluster {
       mapChanged: (limitMs) => sleep(clock, Math.min(limitMs, 5)),
     });
     this.#leases.onRefused = (name, error) => this.#turns.refuse(name, error);
+    const { directory } = this.#router.connections;
+    if (directory && !settings.peers) directory.onLost = () => this.#leases.loseAll();
   }
 
   /** Whether nothing has been opened or closed so far. */

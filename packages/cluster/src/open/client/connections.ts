@@ -1,7 +1,8 @@
 import type { DiscoverySource } from '@engram/discovery';
 import { EngramError, every, nowMs, type Log, type NodeId } from '@engram/kernel';
 import type { ByteStream } from '@engram/peers';
-import type { Devices, HeldNode } from '../devices.js';
+import type { Devices } from '../devices.js';
+import { DirectoryUser } from '../directory-user.js';
 import type { Settings } from '../options.js';
 import { FrameBatcher } from '../protocol/frame-batcher.js';
 import type { View } from '../protocol/messages.js';
@@ -25,6 +26,7 @@ export class Connections {
   /** The links that have a view, the local one first. All belong to one cluster. */
   readonly links = new Map<NodeId, Link>();
   readonly local: Target | undefined;
+  readonly directory: DirectoryUser | undefined;
   hasDialed = false;
   /** From when nobody listens at the directory and no other node is linked, until one is. A suspended holder still listens. */
   isVacant = false;
@@ -37,7 +39,6 @@ export class Connections {
   readonly #setAside = new Map<Target, string>();
   readonly #batcher: FrameBatcher;
   readonly #seeds: Seeds | undefined;
-  #held: HeldNode | undefined;
   #stopStandingBy: (() => void) | undefined;
   #reported: string | undefined;
   #isClosed = false;
@@ -46,13 +47,16 @@ export class Connections {
     const { directory, peers = [] } = ports.settings;
     this.#ports = ports;
     this.#onChanged = onChanged;
+    const { settings, source, log, devices } = ports;
+    if (directory !== undefined)
+      this.directory = new DirectoryUser({ settings: { ...settings, directory }, source, log }, devices);
     this.#batcher = new FrameBatcher(ports.devices.clock);
     if (directory === undefined) this.#seeds = new Seeds(peers, ports.source, ports.devices);
-    else this.local = this.#targetOf(() => this.#attach(directory), false);
+    else this.local = this.#targetOf(() => this.#attach(), false);
   }
 
   get holdsNode(): boolean {
-    return this.#held?.isRunning === true;
+    return this.directory?.holdsNode === true;
   }
 
   get isDialing(): boolean {
@@ -132,13 +136,7 @@ export class Connections {
   /** Why there is no link. */
   get failure(): EngramError {
     const { local } = this;
-    if (local) {
-      const why = local.failure?.message ?? 'it has not started yet';
-      const message = `The node of ${this.#ports.settings.directory} cannot be reached: ${why}.`;
-      const hint =
-        'Check that the process which holds the directory is not suspended, runs on this machine, and uses openCluster.';
-      return local.refusal ?? new EngramError('unavailable', message, { hint });
-    }
+    if (local) return local.refusal ?? this.directory!.unreachable(local.failure);
     const targets = [...this.#remote];
     const reasons = targets.map(([address, { failure }]) => `${address}: ${failure?.message ?? 'no response yet'}`);
     // One node may refuse a key that another takes, during a rotation.
@@ -157,27 +155,18 @@ export class Connections {
 
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.directory?.beginClose();
     this.#stopStandingBy?.();
     await Promise.all(this.#targets.map((target) => target.close()));
-    await this.#held?.stop();
+    await this.directory?.close();
     await this.#ports.source?.close?.();
   }
 
-  /** The lock of the directory decides which process holds the node. */
-  async #attach(directory: string): Promise<ByteStream> {
-    const { settings, source, devices, log } = this.#ports;
-    const running = await devices.connectLocal(directory);
-    if (running) return running;
-    if (!this.isVacant && this.links.size === 0) [this.isVacant, this.vacantAtMs] = [true, nowMs(devices.clock)];
-    if (!this.#isClosed)
-      this.#held = await devices
-        .hold({ settings: { ...settings, directory }, source, log })
-        .catch((error: EngramError) => {
-          throw error.code === 'data_directory_locked'
-            ? new Error(error.message.replace(/^.* is (in use.*)\.$/, 'it is $1'))
-            : error;
-        });
-    return (await devices.connectLocal(directory)) ?? Promise.reject(new Error('it has stopped'));
+  #attach(): Promise<ByteStream> {
+    return this.directory!.attach(() => {
+      if (this.isVacant || this.links.size > 0) return;
+      [this.isVacant, this.vacantAtMs] = [true, nowMs(this.#ports.devices.clock)];
+    });
   }
 
   #targetOf(open: () => ByteStream | Promise<ByteStream>, isRemote: boolean): Target {

@@ -110,6 +110,15 @@ export class Leases implements TurnSource {
     if (lease?.token === token) lease.finished.abort();
   }
 
+  /** Ends every turn at once, because the store with their keys is gone. */
+  loseAll(): void {
+    for (const { name, lease } of this.#claims.values()) {
+      if (!lease?.since) continue;
+      lease.since = undefined;
+      this.#listener?.({ kind: 'turn-ended', name, token: lease.token });
+    }
+  }
+
   /** Resolves when the key of a finished turn is deleted. */
   released(name: string): Promise<void> | undefined {
     const claim = this.#claims.get(name);

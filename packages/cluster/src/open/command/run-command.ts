@@ -75,7 +75,7 @@ export async function runCommand(args: readonly string[], { env, stdout, stderr 
     if (directory && !mayCreate && !existsSync(join(directory, 'node.json')))
       throw misused(`There is no store in ${directory}. Name one with --directory, or with --peers.`);
     const log = logTo(stderr, name === 'node');
-    const client = openClient({ ...options, directory, log }, holdDirectory);
+    const client = openClient({ ...options, directory, log }, holdDirectory, name !== 'node');
     const release = keepAlive();
     const print = async (line: string): Promise<void> =>
       void (stdout.write(`${line}\n`) || (await once(stdout, 'drain')));

@@ -21,7 +21,6 @@ export interface NodeSite extends Pick<Devices, 'encrypt' | 'lookUp'> {
   readonly id: string;
   readonly host: Host;
   readonly serviceHost?: ServiceHost;
-  /** Set only by simulations. */
   readonly tuning?: NodeTuning | undefined;
   readonly ownIps: readonly string[];
   /** For a node without peers: an address that no other machine reaches, and a key that nobody else has. */
@@ -30,8 +29,11 @@ export interface NodeSite extends Pick<Devices, 'encrypt' | 'lookUp'> {
   listenLocal(accept: (stream: ByteStream) => void): Promise<() => void>;
 }
 
+/** @param isBroken Whether the node can write nothing any more, so that it ends without a hand-over. */
+type StopNode = (isBroken?: boolean) => Promise<void>;
+
 /** Starts the node of a directory, which serves clients. Resolves to a function that stops it. */
-export async function startServingNode(order: NodeOrder, site: NodeSite): Promise<() => Promise<void>> {
+export async function startServingNode(order: NodeOrder, site: NodeSite): Promise<StopNode> {
   const { peers } = order.settings;
   const resolved = await Promise.all(
     (peers ?? []).map(async (peer) => ({ ...peer, ips: await site.lookUp(peer.host).catch(() => []) })),
@@ -51,7 +53,7 @@ async function startAt(
   addresses: NodeAddresses,
   { settings, source, log }: NodeOrder,
   site: NodeSite,
-): Promise<() => Promise<void>> {
+): Promise<StopNode> {
   const { peers, keys, directory, partitions, zone, cluster, storeBytesMax } = settings;
   let service: NodeService | undefined;
   let node: ClusterNodeHandle | undefined;
@@ -94,9 +96,9 @@ async function startAt(
     const stopListening = await site.listenLocal((stream) =>
       service!.server.accept(stream, new Uint8Array(), undefined),
     );
-    return async () => {
-      await service!.saveHits();
-      if (peers) await node!.leave({ permanent: false, timeoutMs: leaveMs }).catch(() => undefined);
+    return async (isBroken) => {
+      if (!isBroken) await service!.saveHits();
+      if (peers && !isBroken) await node!.leave({ permanent: false, timeoutMs: leaveMs }).catch(() => undefined);
       stopListening();
       service!.close();
       await node!.close();

@@ -5,55 +5,64 @@ import { runInThisContext } from 'node:vm';
 import { MessageChannel, Worker, type MessagePort } from 'node:worker_threads';
 import type { DiscoverySource } from '@engram/discovery';
 import { EngramError, type Log } from '@engram/kernel';
-import { lockFileName } from '@engram/kernel/internal/node';
+import { guardOfLock, lockedFileAt, lockFileName, type DirectoryGuard } from '@engram/kernel/internal/node';
 import { systemRandom } from '@engram/kernel/node';
 import { openDataDirectory } from '../../node/storage/data-directory.js';
 import { defaultStoreBytes, memoryLimits } from '../../node/store/default-bound.js';
-import type { HeldNode, NodeOrder } from '../devices.js';
+import type { HeldNode, NodeEnd, NodeOrder } from '../devices.js';
 import { receivedError, sentError } from '../protocol/messages.js';
 import { threadCode } from './thread-code.js';
 import type { FromThread, SourceCall, ThreadOrder, ToThread } from './thread-messages.js';
 
 /** Invariant: the directory stays locked until the node has ended. */
-export async function holdDirectory({ settings: given, source, log }: NodeOrder): Promise<HeldNode> {
-  // The thread does not see the flags that limit its heap.
-  const settings = { ...given, storeBytesMax: given.storeBytesMax ?? defaultStoreBytes(memoryLimits()) };
+export async function holdDirectory({ settings, source, log }: NodeOrder): Promise<HeldNode> {
   const directory = await openDataDirectory(settings.directory, undefined, systemRandom());
-  await keepOutOfGit(directory.path).catch(() => undefined);
   const { port1: port, port2 } = new MessageChannel();
   const post = (message: ToThread): void => port.postMessage(message);
-  const described = source && { name: source.name, refreshMs: source.refreshMs, timeoutMs: source.timeoutMs };
-  const worker = start(port2, { id: directory.nodeId, walPath: directory.walPath, settings, source: described }, log);
-  let isRunning = false;
+  let worker: Worker | undefined;
+  try {
+    const [lock, guard] = [lockedFileAt(join(directory.path, lockFileName)), guardOfLock(directory.release)!];
+    guard.check();
+    await keepOutOfGit(directory.path, guard).catch(() => undefined);
+    const described = source && { name: source.name, refreshMs: source.refreshMs, timeoutMs: source.timeoutMs };
+    const [{ nodeId: id, walPath }, fittingBytes] = [directory, defaultStoreBytes(memoryLimits())];
+    worker = start(port2, { id, walPath, lock, fittingBytes, settings, source: described }, log);
+  } catch (error) {
+    port.close();
+    await directory.release();
+    throw error;
+  }
+  let isRunning = true;
   let onStarted: (none: undefined) => void;
   const started = new Promise<undefined>((resolve) => (onStarted = resolve));
-  const ended = new Promise<EngramError | undefined>((resolve) => {
+  const released = new Promise<NodeEnd | EngramError>((resolve) => {
     worker?.on('error', (cause) =>
       resolve(new EngramError('internal', `The node's thread has failed: ${cause}`, { cause })),
     );
     port.on('message', (message: FromThread) => {
       if (message.kind === 'started') onStarted(undefined);
-      else if (message.kind === 'ended') resolve(message.error && receivedError(message.error));
+      else if (message.kind === 'ended') resolve(message.end);
+      else if (message.kind === 'start-failed') resolve(receivedError(message.error));
       else if (message.kind === 'log') log[message.level](message.details, message.message);
       else
         ask(source!, message.call)
           .then((result) => post({ kind: 'source', id: message.id, result }))
           .catch((error: unknown) => post({ kind: 'source', id: message.id, error: sentError(error) }));
     });
-  }).then(async (error) => {
-    if (error && isRunning) log.error({ err: error }, 'the node of this process has ended');
-    isRunning = false;
+  }).then(async (end) => {
     port.close();
     await worker?.terminate();
-    await directory.release();
-    return error;
+    await directory.release().catch(() => undefined);
+    isRunning = false;
+    return end;
   });
   port.unref();
   worker?.unref();
-  const error = await Promise.race([started, ended]);
+  const error = await Promise.race([started, released]);
   if (error) throw error;
-  isRunning = true;
+  const ended = released.then((end): NodeEnd => ('kind' in end ? end : { kind: 'failed', reason: end.message }));
   return {
+    ended,
     get isRunning() {
       return isRunning;
     },
@@ -93,7 +102,9 @@ async function ask(source: DiscoverySource, call: SourceCall): Promise<unknown> 
 }
 
 /** A directory that has files of the user is theirs to ignore. */
-async function keepOutOfGit(path: string): Promise<void> {
+async function keepOutOfGit(path: string, guard: DirectoryGuard): Promise<void> {
   const isOurs = (name: string): boolean => name.startsWith(lockFileName) || ['node.json', '.DS_Store'].includes(name);
-  if ((await readdir(path)).every(isOurs)) await writeFile(join(path, '.gitignore'), '*\n');
+  if (!(await readdir(path)).every(isOurs)) return;
+  await writeFile(join(path, '.gitignore'), '*\n');
+  await guard.share(join(path, '.gitignore'));
 }

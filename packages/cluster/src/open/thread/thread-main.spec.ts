@@ -2,6 +2,7 @@ import { EventEmitter, once } from 'node:events';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
+import { lockedFileAt } from '@engram/kernel/internal/node';
 import { expect, onTestFinished, test } from 'vitest';
 import { freeAddress, key, opened, scratch } from '../../../test/open/support.js';
 import { connectLocal } from '../local-socket.js';
@@ -22,7 +23,9 @@ async function started(options, source) {
   });
   const [walPath, settings] = [join(directory, 'wal'), settingsOf({ partitions: 1, key, directory, ...options })];
   await mkdir(walPath);
-  const ended = run(port, { id: 'a', walPath, settings, source });
+  await writeFile(join(directory, 'engram.lock'), '');
+  const lock = lockedFileAt(join(directory, 'engram.lock'));
+  const ended = run(port, { id: 'a', walPath, lock, fittingBytes: 2 ** 28, settings, source });
   const stop = () => (port.emit('message', { kind: 'stop' }), ended);
   onTestFinished(stop);
   await once(port, 'settled');
@@ -42,7 +45,10 @@ test('a node serves its directory within its bound, passes its log on, and leave
   expect(posted).toContainEqual(
     expect.objectContaining({ level: 'warn', message: expect.stringContaining('nearly full') }),
   );
-  expect([posted.at(-1), await connectLocal(directory)]).toEqual([{ kind: 'ended' }, undefined]);
+  expect([posted.at(-1), await connectLocal(directory)]).toEqual([
+    { kind: 'ended', end: { kind: 'stopped' } },
+    undefined,
+  ]);
 });
 
 test('a node calls the source of its application', async () => {
@@ -60,7 +66,7 @@ test('a node that cannot make its socket ends, and frees its port', async () => 
   const [directory, peers] = [await scratch(), await freeAddress()];
   await writeFile(join(directory, 'local'), '');
   expect((await started({ directory, peers })).posted.at(-1)).toMatchObject({
-    kind: 'ended',
+    kind: 'start-failed',
     error: { code: 'invalid_config' },
   });
   expect((await started({ peers })).posted).toContainEqual({ kind: 'started' });

@@ -4,14 +4,14 @@ import { networkInterfaces } from 'node:os';
 import type { MessagePort } from 'node:worker_threads';
 import type { DiscoverySource, SourceCallOptions } from '@engram/discovery';
 import type { Log } from '@engram/kernel';
-import { jsonSafe } from '@engram/kernel/internal/node';
+import { guardOf, jsonSafe } from '@engram/kernel/internal/node';
 import { unlessAborted } from '@engram/kernel/node';
 import { machineHost } from '../../node/host.js';
 import { withLogThread } from '../../node/storage/log-thread.js';
 import { pskSocket } from '../../node/tls/psk-socket.js';
 import { listenLocal } from '../local-socket.js';
 import { lookUp } from '../machine-devices.js';
-import { startServingNode, type NodeSite } from '../node/serving-node.js';
+import { lockedDirectory, startHoldingNode, type HoldingSite } from '../node/holding-node.js';
 import { receivedError, sentError } from '../protocol/messages.js';
 import type { FromThread, SourceCall, ThreadOrder, ToThread } from './thread-messages.js';
 
@@ -25,22 +25,24 @@ export async function run(port: MessagePort, order: ThreadOrder): Promise<void> 
   );
   try {
     const source = order.source && { ...order.source, ...sourceBehind(port) };
-    const stop = await startServingNode({ settings: order.settings, source, log }, siteOf(order));
+    const { stop, ended } = await startHoldingNode({ settings: order.settings, source, log }, siteOf(order));
     post({ kind: 'started' });
-    await toldToStop;
-    await stop();
-    post({ kind: 'ended' });
+    void toldToStop.then(stop);
+    post({ kind: 'ended', end: await ended });
   } catch (error) {
-    post({ kind: 'ended', error: sentError(error) });
+    post({ kind: 'start-failed', error: sentError(error) });
   }
 }
 
-function siteOf({ id, walPath, settings }: ThreadOrder): NodeSite {
+function siteOf({ id, walPath, lock, fittingBytes, settings }: ThreadOrder): HoldingSite {
+  const guard = guardOf(lock);
   return {
     id,
+    guard,
+    fittingBytes,
     host: withLogThread({
       ...machineHost(),
-      openDirectory: async (path) => ({ path, walPath, release: async () => undefined }),
+      openDirectory: lockedDirectory(walPath, guard),
     }),
     encrypt: pskSocket,
     lookUp,
@@ -48,7 +50,7 @@ function siteOf({ id, walPath, settings }: ThreadOrder): NodeSite {
       ? Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address))
       : [],
     alone: { listen: '127.0.0.1:0', key: randomBytes(32).toString('base64') },
-    listenLocal: (accept) => listenLocal(settings.directory, accept),
+    listenLocal: (accept) => listenLocal(settings.directory, accept, process.platform, guard),
   };
 }
 

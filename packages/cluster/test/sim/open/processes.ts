@@ -1,5 +1,6 @@
 /** Processes of `openCluster` in a simulated world. Each has an address of its own, like containers that share a volume. */
 import { EngramError } from '@engram/kernel';
+import { lostDirectoryError, withGuard } from '@engram/kernel/internal/node';
 import type { SimEnv } from '@engram/kernel/sim';
 import { SimulatedFileSystem, slowFileSystem } from '@engram/replication/testing';
 import { openCluster, type OpenClusterOptions } from '../../../src/index.js';
@@ -118,6 +119,7 @@ export class Process extends SimulatedMachine {
     return {
       nodeId: () => directory.nodeId,
       files,
+      presentFiles: () => directory.files,
       swim: { ...own.swim, generationFile, outwardHost: socket.split(':')[0] },
       listen: (_: string, accept: never) => own.listen(this.grpcAddress, accept),
       openDirectory: async (path: string) => {
@@ -125,14 +127,22 @@ export class Process extends SimulatedMachine {
           throw new EngramError('data_directory_locked', `${path} is in use by ${directory.holder.id}.`);
         directory.holder = this;
         directory.starts++;
-        Object.assign(files, slowFileSystem(directory.files, env.clock, own.syncMs));
-        return { path, walPath: `${path}/wal`, release: async () => void (directory.holder = undefined) };
+        const guard = {
+          check: (): void => {
+            if (directory.holder !== this) throw lostDirectoryError(path);
+          },
+          share: async () => undefined,
+        };
+        const lock = async () => withGuard(async () => undefined, guard);
+        Object.assign(files, slowFileSystem(directory.files, env.clock, own.syncMs), { lock });
+        const release = async () => void (directory.holder === this && (directory.holder = undefined));
+        return { path, walPath: `${path}/wal`, release: withGuard(release, guard) };
       },
       localSockets: {
         connect: async () => directory.socket && own.connect(directory.socket, 'any' as never),
         async listen(_: string, accept: never) {
           const { close } = await simulatedListen(listeners.at(socket))((directory.socket = socket), accept);
-          return () => (close(), (directory.socket = undefined));
+          return () => (close(), directory.socket === socket && (directory.socket = undefined));
         },
       },
     };

@@ -1,0 +1,35 @@
+import type { OpenClusterOptions } from './options.js';
+
+/** Directories that a build or an install empties. */
+const outputs = [
+  '.next',
+  '.nuxt',
+  '.output',
+  '.svelte-kit',
+  '.vercel',
+  '.netlify',
+  'node_modules',
+  'dist',
+  'build',
+  'out',
+];
+
+/** What is probably a mistake in a service without peers. @param directory Its absolute path. */
+export function productionWarnings(options: OpenClusterOptions, directory: string): string[] {
+  const unshared = `so its store is in ${directory}, and other machines or containers will not share it.`;
+  const output = directory.split(/[\\/]/).findLast((name) => outputs.includes(name));
+  const warnings: string[] = [];
+  if (options.key)
+    warnings.push(
+      `openCluster has a key but no peers, ${unshared} Set peers, or leave out the key if one machine is what you want.`,
+    );
+  else if (!options.directory)
+    warnings.push(
+      `openCluster has neither peers nor a directory, ${unshared} Set peers and key, or name the directory if one machine is what you want.`,
+    );
+  if (!options.directory && output)
+    warnings.push(
+      `The store of openCluster is inside ${output}, which the next build may delete. Name a directory outside it.`,
+    );
+  return warnings;
+}
