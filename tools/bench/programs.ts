@@ -21,6 +21,7 @@ export const programs: ReadonlyMap<string, { readonly file: string; readonly mea
     owners: { file: 'owners.ts', measures: 'the owners of a key, beside hashring' },
     pages: { file: 'application/pages.ts', measures: 'Express with sessions and a rate limit, beside Redis' },
     clients: { file: 'application/clients.ts', measures: 'a client of openCluster, beside node-redis' },
+    outage: { file: 'application/outage.ts', measures: 'calls that wait through an outage, beside node-redis' },
     retrieval: { file: 'retrieval/main.ts', measures: 'the quality of recall, beside SQLite FTS5 and MiniSearch' },
     scaling: { file: 'scaling.ts', measures: 'the rate of stores in clusters of growing size' },
     store: { file: 'store/main.ts', measures: 'the store of library nodes, beside etcd and Redis' },

@@ -34,7 +34,7 @@ export class Lab {
     if (spawnSync('redis-server', ['--version']).error)
       throw new Error('install redis-server, as .ci/install-programs does');
     mkdirSync(this.#programs, { recursive: true });
-    const entryPoints = ['site.ts', 'caller.ts'].map((name) => join(import.meta.dirname, name));
+    const entryPoints = ['site.ts', 'caller.ts', 'waiter.ts'].map((name) => join(import.meta.dirname, name));
     buildSync({ entryPoints, outdir: this.#programs, outExtension: { '.js': '.mjs' } });
     process.once('exit', () => rmSync(this.#scratch, { recursive: true, force: true, maxRetries: 5 }));
   }
@@ -43,7 +43,7 @@ export class Lab {
     return mkdtempSync(join(this.#scratch, 'data-'));
   }
 
-  start(program: 'site' | 'caller', backend: Backend): ChildProcess {
+  start(program: 'site' | 'caller' | 'waiter', backend: Backend): ChildProcess {
     return this.#spawn([process.execPath, join(this.#programs, `${program}.mjs`), JSON.stringify(backend)], true);
   }
 

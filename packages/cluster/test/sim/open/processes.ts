@@ -2,6 +2,7 @@
 import { EngramError } from '@engram/kernel';
 import { lostDirectoryError, withGuard } from '@engram/kernel/internal/node';
 import type { SimEnv } from '@engram/kernel/sim';
+import type { ByteStream } from '@engram/peers';
 import { SimulatedFileSystem, slowFileSystem } from '@engram/replication/testing';
 import { openCluster, type OpenClusterOptions } from '../../../src/index.js';
 import type { NodeTuning } from '../../../src/node/node-tuning.js';
@@ -43,6 +44,8 @@ export interface Role {
   readonly tuning?: NodeTuning;
   /** Every other address refuses, as behind a port forward. */
   readonly reachesOnly?: string;
+  /** Stands between a client and the network, like a balancer or a NAT. */
+  readonly dial?: (address: string, connect: (address: string) => ByteStream) => ByteStream;
 }
 
 export class Process extends SimulatedMachine {
@@ -80,7 +83,7 @@ export class Process extends SimulatedMachine {
   }
 
   protected boot(env: SimEnv) {
-    const { directory, options, tuning, reachesOnly } = this.role;
+    const { directory, options, tuning, reachesOnly, dial } = this.role;
     const listeners = new Listeners(env.streams);
     const own = this.hostOf(env, listeners);
     const host = serviceHostOf(env, {
@@ -88,6 +91,7 @@ export class Process extends SimulatedMachine {
       tuning,
       ...(directory && this.#devicesOf(directory, env, own, listeners)),
       connect: (address: string) =>
+        dial?.(address, (to) => own.connect(to, 'any' as never)) ??
         own.connect(address === (reachesOnly ?? address) ? address : this.grpcAddress, 'any' as never),
     });
     const cluster = (this.cluster = openCluster({
