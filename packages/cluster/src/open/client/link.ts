@@ -121,7 +121,15 @@ export class Link {
   stream(call: Call, pushed: (body: Buffer) => void, reject: (error: EngramError) => void): (body: Buffer) => void {
     const id = this.#freeIds.pop() ?? this.#requests.length;
     const resolve = (): void => reject(malformed('a result of a stream'));
-    const request = (this.#requests[id] = { isWrite: false, decode: decodeJson, resolve, reject, pushed });
+    const request = (this.#requests[id] = {
+      kind: 'call' as const,
+      bytes: 0,
+      isWrite: false,
+      decode: decodeJson,
+      resolve,
+      reject,
+      pushed,
+    });
     this.#idleTicks = 0;
     this.#channel!.send({ kind: 'call', id, body: encodeJson(call) });
     return (body) => void (this.#requests[id] === request && this.#channel!.send({ kind: 'push', id, body }));
