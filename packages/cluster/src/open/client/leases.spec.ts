@@ -154,11 +154,40 @@ test('a further call looks at the key again, without a second poll or a place in
   b.leases.want('job', true);
   expect(b.leases.isBehind('job')).toBe(false);
   await clock.pass();
+  expect(verbs).toEqual(['get', 'get']);
   b.leases.want('other', true);
-  expect([b.leases.isBehind('job'), b.leases.hasClaims, new Set(verbs)]).toEqual([true, true, new Set(['get'])]);
+  expect([b.leases.isBehind('job'), b.leases.hasClaims]).toEqual([true, true]);
 });
 
-test('a call that gives up while the key is read does not take it', async () => {
+test.each([
+  [0, 'increment'],
+  [1_000, 'increment get delete get increment'],
+])('a free lock whose first write lasts %i ms takes the calls "%s"', async (ms, expected) => {
+  const [{ clock, events, start }, verbs] = [processes(), []];
+  const a = start('a', 3_000, async (go, { verb, key }) => {
+    await undefined;
+    if (key.includes('held:') && verbs.push(verb) === 1) a.sleptMs = ms;
+    return go();
+  });
+  await clock.pass();
+  expect([verbs.join(' '), events]).toEqual([expected, ['a began 0']]);
+});
+
+test('a newcomer gives a free key back to the first in the queue', async () => {
+  const { clock, events, start } = processes();
+  const [a, b] = [start('a'), start('b')];
+  await clock.pass(1_100, 100);
+  b.fate = cutOff;
+  a.finish();
+  await clock.pass();
+  start('c');
+  await clock.pass();
+  b.fate = (go) => go();
+  await clock.pass(100);
+  expect(events).toEqual(['a began 0', 'b began 1200']);
+});
+
+test('a call that gives up at once gets no turn, and leaves no key', async () => {
   const { clock, rows, events, start } = processes();
   start('a').leases.want('job', false);
   await clock.pass();

@@ -27,6 +27,7 @@ const releaseMs = 3_000;
 const retryMs = 100;
 /** How long a free lock is left to the first in its queue, which may have crashed. */
 const firstMs = 500;
+const contendedMax = 1_024;
 
 /** A moment by both clocks. Only the wall clock runs while the machine sleeps. */
 interface Moment {
@@ -68,6 +69,8 @@ export class Leases implements TurnSource {
   readonly #owner: Binary;
   readonly #queues: LockQueues;
   readonly #claims = new Map<string, Claim>();
+  /** The names that others had or wanted lately. Their keys are read before they are written. */
+  readonly #contended = new Set<string>();
   #listener: ((effect: TurnEffect) => void) | undefined;
 
   constructor(store: NamedStorePorts, devices: Devices) {
@@ -107,7 +110,7 @@ export class Leases implements TurnSource {
 
   finish(name: string, token: number): void {
     const lease = this.#claims.get(name)?.lease;
-    if (lease?.token === token) lease.finished.abort();
+    if (lease?.token === token) lease.finished.abort('finished');
   }
 
   /** Ends every turn at once, because the store with their keys is gone. */
@@ -129,7 +132,9 @@ export class Leases implements TurnSource {
     this.#claims.set(claim.name, claim);
     while (claim.wantedMs !== undefined && !this.#store.primaries.isClosing) {
       try {
-        claim.lease = await this.#acquire(claim);
+        claim.lease = await (this.#contended.has(claim.name)
+          ? this.#acquire(claim)
+          : this.#acquireFree(claim, claim.wantedMs));
         if (claim.lease) await (claim.released = this.#hold(claim, claim.lease));
         claim.lease = undefined;
       } catch (error) {
@@ -146,6 +151,16 @@ export class Leases implements TurnSource {
     claim.isQueued = false;
   }
 
+  /** Writes without a read before. `#acquire` gives the key back if another process is next, or if the write has used up much of the lease. */
+  async #acquireFree(claim: Claim, ms: number): Promise<Lease | undefined> {
+    const [lease, place] = await Promise.all([
+      this.#take(claim, ms),
+      this.#queues.place(claim.name).catch(() => undefined),
+    ]);
+    const isNext = place !== undefined && place.first === undefined && !place.isQueued;
+    return lease && isNext && claim.wantedMs === ms && this.#renewalDueMs(lease) > 0 ? lease : this.#acquire(claim);
+  }
+
   /** Takes the key, or waits until that may have become possible. */
   async #acquire(claim: Claim): Promise<Lease | undefined> {
     const [{ value, version }, { isQueued, first }] = await Promise.all([
@@ -154,11 +169,22 @@ export class Leases implements TurnSource {
     ]);
     claim.isQueued = isQueued;
     const ms = claim.wantedMs;
-    // A write whose outcome was unknown has made or kept this key.
+    this.#noteContention(claim.name, version !== 0 || first !== undefined || isQueued || claim.hasWaited === true);
+    // This process has no turn, so the key is from a write that it has not used, or whose outcome was unknown.
     if (value === this.#owner) return void (await this.#call(claim, 'delete', callMs, version));
     claim.isBehind = version !== 0;
     if (ms === undefined) return undefined;
     if (version !== 0 || first !== undefined) return void (await this.#wait(claim, version, first));
+    return this.#take(claim, ms);
+  }
+
+  #noteContention(name: string, isContended: boolean): void {
+    const names = this.#contended;
+    names.delete(name);
+    if (isContended && names.add(name).size > contendedMax) names.delete(names.values().next().value!);
+  }
+
+  async #take(claim: Claim, ms: number): Promise<Lease | undefined> {
     const since = this.#now();
     // Unlike `set`, it returns the version.
     const made = await this.#call(claim, 'increment', callMs, 0, ms);
@@ -213,7 +239,7 @@ export class Leases implements TurnSource {
   async #renew(claim: Claim, lease: Lease): Promise<boolean> {
     const { signal } = lease.finished;
     for (let isRenewed = false; ; isRenewed = true) {
-      const dueMs = this.#leftMs(lease) - (usedShare - 1 / 3) * lease.ms;
+      const dueMs = this.#renewalDueMs(lease);
       await sleep(this.#devices.clock, Math.max(isRenewed ? 10 : 0, Math.ceil(dueMs)), signal);
       const leftMs = this.#leftMs(lease);
       if (signal.aborted || leftMs <= 0 || this.#store.primaries.isClosing) return isRenewed;
@@ -231,6 +257,10 @@ export class Leases implements TurnSource {
   async #ownVersion(claim: Claim, timeoutMs: number): Promise<number | undefined> {
     const { value, version } = await this.#call(claim, 'get', timeoutMs);
     return value === this.#owner ? version : undefined;
+  }
+
+  #renewalDueMs(lease: Lease): number {
+    return this.#leftMs(lease) - (usedShare - 1 / 3) * lease.ms;
   }
 
   #leftMs(lease: Lease): number {

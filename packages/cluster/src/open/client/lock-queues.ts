@@ -22,7 +22,7 @@ export class LockQueues {
 
   /** Whether this process waits in the queue, and who is first if that is another. */
   async place(name: string): Promise<{ readonly isQueued: boolean; readonly first: number | undefined }> {
-    const queue = (await this.#store.get(`queue:${name}`)) ?? [];
+    const queue = (await this.#store.get(`queue:${name}`, { consistency: 'lease' })) ?? [];
     return { isQueued: queue.includes(this.#self), first: queue[0] === this.#self ? undefined : queue[0] };
   }
 
