@@ -46,3 +46,19 @@ test('an error goes to the callback, or else to the console and the promise', as
 test('a ttl from the environment is refused as text', () => {
   expect(() => sessionsWith({}, { ttlMs: '5' })).toThrow('positive number');
 });
+
+test.each([
+  ['is new', () => {}, []],
+  ['was loaded', (sessions, request) => sessions.createSession(request, { cookie: {} }), ['a']],
+  ['is being saved', (sessions, { session }) => void sessions.set('a', session), ['a']],
+  ['has sent its cookie', (_, { res }) => (res.headersSent = true), ['a']],
+  ['was given another id', (_, request) => (request.sessionID = 'b'), ['b']],
+  ['was unset', (_, request) => (request.session = null), ['a']],
+])('what a login deletes of a session that %s', async (_, act, expected) => {
+  const [deleted, generate] = [[], vi.fn()];
+  const sessions = Object.assign(sessionsWith({ set() {}, delete: async (id) => deleted.push(id) }), { generate });
+  const request = { sessionID: 'a', session: { id: 'a' }, res: { headersSent: false } };
+  act(sessions, request);
+  await promisify(sessions.regenerate).call(sessions, request);
+  expect([deleted, generate.mock.calls]).toEqual([expected, [[request]]]);
+});

@@ -102,6 +102,17 @@ class ClusterSessionStore extends BaseStore {
     return session;
   }
 
+  /** A visitor without a session gets one for the request, which need not be deleted: nobody has stored it or seen its id. */
+  override regenerate(...[request, callback]: Parameters<BaseStore['regenerate']>): void {
+    const { session, sessionID, res } = request;
+    if (!(session?.id === sessionID && res?.headersSent === false && this.#rows.isNew(session)))
+      return super.regenerate(request, callback);
+    void Promise.resolve().then(() => {
+      (this as unknown as typeof request.sessionStore).generate(request);
+      callback(null);
+    });
+  }
+
   set(id: string, session: SessionData, callback?: Callback): Promise<void> {
     const saving = this.#rows.save(id, session);
     holdResponse((session as InRequest)?.req?.res, saving);

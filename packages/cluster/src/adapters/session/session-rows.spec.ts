@@ -44,7 +44,8 @@ async function callsOf(script, stored) {
 
 test.each([
   ['save', 'set 1000'],
-  ['save save', 'set 1000,get'],
+  ['save save', 'set 1000'],
+  ['save wait=10 save', 'set 1000,get'],
   ['save login save', 'set 1000,update 1000'],
   ['maxAge=0 save', 'delete now'],
   ['load copy save', 'get'],

@@ -23,12 +23,17 @@ interface Known {
   readonly attributes?: Attributes;
   /** Undefined until a save has succeeded. */
   data?: string | undefined;
+  /** When this object made the row. express-session saves a regenerated session again at the end of its request. */
+  createdAtMs?: number;
   /** Spares a second read. It serves one save or renewal, which may outdate it. */
   read?: { readonly entry: StoreEntry<Row>; readonly atMs: number } | undefined;
 }
 
 /** Throws if the present row must not be replaced. */
 type Check = (present: Row | undefined) => void;
+
+/** For a session that a wrapper of the store has loaded. It fits no id. */
+const foreign: Known = { id: '', wasStored: false };
 
 /** An expiry that would move by less than this share of the ttl stays, so that most requests write nothing. */
 const renewalShare = 0.01;
@@ -70,15 +75,19 @@ export class SessionRows {
   }
 
   copied(loaded: object, copy: object): void {
-    const known = this.#known.get(loaded);
-    if (known) this.#known.set(copy, known);
+    this.#known.set(copy, this.#known.get(loaded) ?? foreign);
+  }
+
+  /** Whether this object was neither made from a stored session, nor passed to `save`. */
+  isNew(session: object): boolean {
+    return this.#known.get(session) === undefined;
   }
 
   async save(id: string, session: SessionData, check?: Check): Promise<void> {
     const [row, before, ttlMs] = [rowOf(session), this.#knownOf(id, session), this.#ttlOf(session)];
     const known: Known = { id, wasStored: before?.wasStored ?? false, cookie: row.cookie };
     this.#known.set(session, known);
-    if (!known.wasStored && ttlMs > 0) await this.#store.set(id, row, { ...this.#options, ttlMs });
+    if (!known.wasStored && ttlMs > 0) known.createdAtMs = await this.#create(id, row, ttlMs);
     // With `resave`, a request that changed nothing would undo what another one has changed meanwhile.
     else if (before?.data === row.data) await this.#renew(id, row.cookie, before, ttlMs, check);
     else await this.#update(id, row, before, ttlMs, check);
@@ -120,9 +129,16 @@ export class SessionRows {
     await this.#renew(id, cookieOf(session), this.#knownOf(id, session), this.#ttlOf(session));
   }
 
+  async #create(id: string, row: Row, ttlMs: number): Promise<number> {
+    const atMs = this.#host.now();
+    await this.#store.set(id, row, { ...this.#options, ttlMs });
+    return atMs;
+  }
+
   async #renew(id: string, cookie: string, known: Known | undefined, ttlMs: number, check?: Check): Promise<void> {
     const loaded = known?.cookie;
     if (ttlMs <= 0 || (loaded && !areAlike(cookie, loaded))) return this.#update(id, { cookie }, known, ttlMs, check);
+    if (!check && this.#host.now() - (known?.createdAtMs ?? -Infinity) < ttlMs * renewalShare) return;
     const entry = (!check && this.#takeRead(known)) || (await this.#store.getEntry(id, this.#readOptions));
     check?.(entry?.value);
     if (!entry) return;
