@@ -9,7 +9,14 @@
  * @packageDocumentation
  */
 export { openCluster } from './open/open-cluster.js';
-export type { Cluster, ClusterHealth, ClusterLockOptions, ClusterMetrics } from './open/cluster.js';
+export type {
+  Cluster,
+  ClusterHealth,
+  ClusterLockOptions,
+  ClusterMetrics,
+  PublishOptions,
+  SubscribeOptions,
+} from './open/cluster.js';
 export type { OpenClusterOptions } from './open/options.js';
 export { startClusterNode } from './node/start-cluster-node.js';
 export type { ClusterNodeLog, ClusterNodeOptions, NodeCertificateFiles } from './node/cluster-node-options.js';

@@ -13,6 +13,18 @@ export interface ClusterLockOptions extends TurnOptions {
   readonly leaseMs?: number | undefined;
 }
 
+/** When a call of `publish` gives up. */
+export interface PublishOptions {
+  /** How long the call retries, in milliseconds. @default 10000 */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** When a call of `subscribe` gives up, and who is told of lost messages. */
+export interface SubscribeOptions extends PublishOptions {
+  /** Called when the subscription works again after an interruption, before any later message. Some may be missing. */
+  readonly onMissed?: (() => unknown) | undefined;
+}
+
 /** What one process knows of its use of the cluster. Later releases may add fields. */
 export interface ClusterMetrics {
   /** Whether the node of the directory runs in this process. */
@@ -61,6 +73,22 @@ export interface Cluster extends AsyncDisposable {
    * called again when this process leads again. Resolves when `work` returns while it leads, and at `close`.
    */
   lead(name: string, work: (turn: Turn) => unknown, options?: ClusterLockOptions): Promise<void>;
+  /**
+   * Sends text or bytes, up to 1 MiB, to the present subscribers of the topic in all processes, and returns their number.
+   * Each gets it at most once, after the earlier messages of this process. It is not stored.
+   *
+   * @throws EngramError `deadline_exceeded`, with `details.indeterminate` if it may have been sent; `payload_too_large`, `overloaded`
+   */
+  publish(topic: string, message: string | Uint8Array, options?: PublishOptions): Promise<number>;
+  /**
+   * Calls `listener` with each message that is published once this has resolved: text as a string, and bytes as a `Buffer`.
+   * Returns a function that ends the subscription at once, and resolves when `publish` no longer counts it.
+   */
+  subscribe<Message extends string | Uint8Array = string | Uint8Array>(
+    topic: string,
+    listener: (message: Message) => unknown,
+    options?: SubscribeOptions,
+  ): Promise<() => Promise<void>>;
   /**
    * Connects, and resolves when the cluster takes writes. With a directory, it also waits until that node has caught up.
    *

@@ -1,4 +1,5 @@
 /** Runs generated programs on our adapters and on those of Redis. ADAPTERS.md lists the differences that the generators leave out. */
+import { hash } from 'node:crypto';
 import { Random } from '@engram/kernel';
 import KeyvRedis from '@keyv/redis';
 import { RedisStore as RedisSessions } from 'connect-redis';
@@ -57,7 +58,48 @@ describe.each([
     const ours = nodes.map((node) => keyvOf(keyvStore(node)));
     expect(await useCaches(ours, Random.fromSeed(seed))).toEqual(await useCaches(theirs, Random.fromSeed(seed)));
   });
+
+  if (start === realClients)
+    test.each(all)('subscribers hear the same, and are counted alike, with seed %i', async (seed) => {
+      const theirs = {
+        publish: (topic, message) => client.publish(topic, message),
+        async subscribe(topic, listener) {
+          const connection = await client.duplicate().connect();
+          await connection.subscribe(topic, listener, true);
+          return () => connection.unsubscribe(topic).then(() => connection.close());
+        },
+      };
+      expect(await useTopics(nodes, Random.fromSeed(seed))).toEqual(
+        await useTopics(
+          nodes.map(() => theirs),
+          Random.fromSeed(seed),
+        ),
+      );
+    });
 });
+
+/** In each round, a subscription begins or ends, and one process publishes several messages without awaiting any. */
+async function useTopics(processes, random) {
+  const topic = () => random.pick(['a', 'a', 'a*', 'ü \n', '/long'.repeat(100)]);
+  const message = () => random.pick([`${random.uint32()}`, '', '\ufeff😀\0', Buffer.of(255, 0), 'x'.repeat(700_000)]);
+  const [counts, heard, ends] = [[], [], []];
+  for (let round = 0; round < 20; round++) {
+    if (ends.length > 0 && random.chance(0.3)) await ends.splice(random.below(ends.length), 1)[0]();
+    else {
+      const own = (heard[heard.length] = []);
+      ends.push(await random.pick(processes).subscribe(topic(), (each) => own.push(hash('sha1', each))));
+    }
+    const sender = random.pick(processes);
+    counts.push(
+      ...(await Promise.all(Array.from({ length: random.below(6) }, () => sender.publish(topic(), message())))),
+    );
+    await expect
+      .poll(() => heard.flat().length, { interval: 1, timeout: 20_000 })
+      .toBe(counts.reduce((a, b) => a + b, 0));
+  }
+  await Promise.all(ends.map((end) => end()));
+  return { counts, heard };
+}
 
 /** Nothing awaits a reset, or the taking back of a skipped request. So a client that causes them stays with its process. */
 async function hitLimits(stores, random) {

@@ -15,7 +15,7 @@ export interface Batch {
 export const queueBytesMax = 64 * 1024 * 1024;
 
 const version = 1;
-const headerBytes = 14;
+export const headerBytes = 14;
 
 export function encodeBatch({ sender, number, continues, bytes }: Batch): Buffer {
   const header = Buffer.alloc(headerBytes);
@@ -25,6 +25,42 @@ export function encodeBatch({ sender, number, continues, bytes }: Batch): Buffer
   header.writeUIntBE(number, 8, 6);
   return Buffer.concat([header, bytes]);
 }
+
+/** Gives the members that get the same lines the same batch, which a bus can then send once. */
+export class SharedBatches {
+  readonly #nextId: () => Pick<Batch, 'sender' | 'number'>;
+  #last:
+    | {
+        readonly pieces: readonly Buffer[];
+        readonly continues: boolean;
+        readonly batch: Buffer;
+        readonly members: Set<string>;
+      }
+    | undefined;
+
+  constructor(nextId: () => Pick<Batch, 'sender' | 'number'>) {
+    this.#nextId = nextId;
+  }
+
+  /** Only the newest batch is shared, and once with each member, so the numbers that a member gets rise. */
+  batchOf(member: string, pieces: readonly Buffer[], continues: boolean): Buffer {
+    let last = this.#last;
+    if (last?.continues !== continues || last.members.has(member) || !areSame(last.pieces, pieces)) {
+      const bytes = pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces);
+      last = this.#last = {
+        pieces,
+        continues,
+        batch: encodeBatch({ ...this.#nextId(), continues, bytes }),
+        members: new Set(),
+      };
+    }
+    last.members.add(member);
+    return last.batch;
+  }
+}
+
+const areSame = (pieces: readonly Buffer[], others: readonly Buffer[]): boolean =>
+  pieces.length === others.length && pieces.every((piece, at) => piece === others[at] || piece.equals(others[at]!));
 
 export function decodeBatch(request: Uint8Array): Batch {
   const whole = Buffer.from(request.buffer, request.byteOffset, request.length);

@@ -13,15 +13,20 @@ export interface AdapterBus {
   readonly joining?: Promise<void> | undefined;
   /** Lets the bus put off its own end while messages are unsent. */
   drainWhile?(isSending: () => boolean): void;
+  /** Whether a request with `confirmsLater` has resolved, and may not have reached the member yet. */
+  isUnconfirmed?(member: string): boolean;
   on(
     type: 'dead' | 'left' | 'restarted',
     listener: (event: { readonly member: { readonly name: string } }) => void,
   ): () => void;
-  /** Rejects with an `EngramError`: `route_not_found` if the member has no handler for the topic. */
+  /**
+   * Rejects with an `EngramError`: `route_not_found` if the member has no handler for the topic. A bus that has `isUnconfirmed`
+   * takes `confirmsLater`: it may then resolve at once, and itself repeats the bytes until they have arrived, in order.
+   */
   request(
     member: string,
     bytes: Uint8Array,
-    options: { readonly topic: string; readonly signal: AbortSignal },
+    options: { readonly topic: string; readonly signal: AbortSignal; readonly confirmsLater?: boolean },
   ): Promise<unknown>;
   handle(
     handler: (bytes: Uint8Array, context: { readonly from: string }) => Promise<void>,

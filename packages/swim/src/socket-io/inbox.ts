@@ -39,6 +39,11 @@ export class Inbox {
     return (this.#delivered = this.#delivered.then(() => this.#deliverAll(lines)));
   }
 
+  /** Frees the beginning of a line whose sender has gone. */
+  dropPieces(): void {
+    if (this.#bytes > 0) this.#pieces = undefined;
+  }
+
   async #deliverAll(lines: readonly Buffer[]): Promise<void> {
     let sinceMs = nowMs(this.#host.clock);
     for (const line of lines) {

@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { EngramError, ManualClock, nowMs } from '@engram/kernel';
 import { expect, test } from 'vitest';
-import { decodeBatch, queueBytesMax } from './batch.js';
+import { decodeBatch, queueBytesMax, SharedBatches } from './batch.js';
 import { Outbox } from './outbox.js';
 
 /** `refusalOf` returns the code and the details with which an attempt fails. */
@@ -9,7 +9,7 @@ function outboxWith(refusalOf) {
   const [clock, events, times] = [new ManualClock(), [], []];
   const outbox = new Outbox({
     host: { clock, backgroundClock: clock },
-    nextId: () => ({ sender: 1, number: 1 }),
+    batches: new SharedBatches(() => ({ sender: 1, number: 1 })),
     async request(batch) {
       const { bytes, continues } = decodeBatch(batch);
       const [code, details] = refusalOf(times.push(nowMs(clock)), bytes) || [];

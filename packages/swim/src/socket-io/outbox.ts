@@ -1,14 +1,14 @@
 import { EngramError, nowMs } from '@engram/kernel';
 import type { HostParts } from '@engram/kernel/internal/node';
 import { sleep } from '@engram/kernel/node';
-import { encodeBatch, queueBytesMax, type Batch } from './batch.js';
+import { headerBytes, queueBytesMax, type SharedBatches } from './batch.js';
 import { newline } from './lines.js';
 
 export interface OutboxPorts {
   readonly host: HostParts;
   readonly member: string;
   request(bytes: Uint8Array, signal: AbortSignal): Promise<unknown>;
-  nextId(): Pick<Batch, 'sender' | 'number'>;
+  readonly batches: SharedBatches;
   /** Nothing takes requests at the member's address. */
   onAbsent(): void;
   /** This process's own node has left or is closed. */
@@ -63,27 +63,30 @@ export class Outbox {
     let [count, size] = [0, 0];
     while (count < this.#lines.length && size < this.#batchBytes) size += this.#lines[count++]!.length;
     const taken = this.#lines.splice(0, count);
-    if (size > this.#batchBytes) this.#lines.unshift(taken.at(-1)!.subarray(this.#batchBytes - size));
-    size = Math.min(size, this.#batchBytes);
-    this.#bytes -= size;
-    return Buffer.concat(taken, size);
+    if (size > this.#batchBytes) {
+      const line = taken.pop()!;
+      taken.push(line.subarray(0, this.#batchBytes - size));
+      this.#lines.unshift(line.subarray(this.#batchBytes - size));
+    }
+    this.#bytes -= Math.min(size, this.#batchBytes);
+    return this.#ports.batches.batchOf(this.#ports.member, taken, this.#continues);
   }
 
-  async #send(bytes: Buffer): Promise<void> {
-    const { host, member, request, nextId, onAbsent, onNodeStopped, onError } = this.#ports;
+  async #send(batch: Buffer): Promise<void> {
+    const { host, member, request, onAbsent, onNodeStopped, onError } = this.#ports;
     const { signal } = this.#closing;
-    const batch = encodeBatch({ ...nextId(), continues: this.#continues, bytes });
+    const size = batch.length - headerBytes;
     const endsAtMs = nowMs(host.clock) + giveUpMs;
     for (let pauseMs = 10; !signal.aborted; pauseMs = Math.min(2 * pauseMs, retryMsMax)) {
       const waiting = this.#lines.length;
       try {
         await request(batch, signal);
-        if (bytes.length > 0) this.#continues = bytes.at(-1) !== newline;
+        if (size > 0) this.#continues = batch.at(-1) !== newline;
         return;
       } catch (error) {
         if (signal.aborted) return;
         const { code, details } = error as EngramError;
-        if (code === 'payload_too_large' && bytes.length > 1) return this.#putBack(bytes);
+        if (code === 'payload_too_large' && size > 1) return this.#putBack(batch.subarray(headerBytes));
         if (code === 'not_ready' || (code === 'shutting_down' && !details['member'])) onNodeStopped(error);
         const hasNoAdapter = code === 'route_not_found' || code === 'precondition_failed' || code === 'shutting_down';
         if (hasNoAdapter || (code === 'unavailable' && details['mayHaveRun'] === false)) onAbsent();

@@ -101,7 +101,7 @@ test.each([
   ['fate:b:hangs tell members:ac tell', 'c<m'],
   ['asked:q asked:bad', 'b<answer.,b<Error: bug.,!bug'],
   ['told:b told:c told:b', 'b,c'],
-  ['told:x told:x told:b told:x', 'x,b,x'],
+  ['told:x told:x told:b told:x', 'x,b'],
   ['members:a joining tell ask busy members:ab joined tell', 'true,b<m,b<q,b<m'],
   ['members:a joining ask joined', 'end'],
   ['joining half half half half joined', '!overloaded,[],[],[b],[b]'],

@@ -1,7 +1,7 @@
 import { after, EngramError, nowMs, wrongArgument } from '@engram/kernel';
 import { partsOf, type HostParts } from '@engram/kernel/internal/node';
 import { sleep } from '@engram/kernel/node';
-import { decodeBatch, queueBytesMax } from './batch.js';
+import { decodeBatch, queueBytesMax, SharedBatches } from './batch.js';
 import type { AdapterBus } from './bus.js';
 import { Inbox } from './inbox.js';
 import { decodeLine, encodeLine } from './lines.js';
@@ -39,6 +39,7 @@ type Line<Message> =
 /** A member that is killed after it has got a question is noticed by a request that fails. */
 const checkEveryMs = 200;
 const flushMs = 2_000;
+const goneInboxesMax = 1_000;
 
 /** A closed server still sends, and a member reads one stream per node and topic. So the next server continues that stream. */
 const streams = new WeakMap<AdapterBus, Map<string, unknown>>();
@@ -58,6 +59,7 @@ export class Peers<Message> {
   readonly #inboxes = new Map<string, Inbox>();
   readonly #questions = new Map<number, OpenQuestion>();
   readonly #sender: number;
+  readonly #batches = new SharedBatches(() => ({ sender: this.#sender, number: ++this.#count }));
   /** Numbers batches and questions. It begins at random, so that a reply to an earlier process fits no question. */
   #count: number;
   #cancelCheck: (() => void) | undefined;
@@ -163,6 +165,8 @@ export class Peers<Message> {
   /** Waits for open questions and unsent messages, so that the node can leave next. Questions that take too long end with the replies that they have. */
   async close(): Promise<void> {
     this.#state = 'closing';
+    // From now on each request waits for its member, and so for those before it.
+    for (const [name, outbox] of this.#outboxes) if (this.#swim.isUnconfirmed?.(name)) outbox.push(Buffer.alloc(0));
     if (this.#held) await this.#swim.joining;
     if (this.#isFlushing || this.#names.length > 0) await this.#flush();
     if (this.#state === 'closing') this.#state = 'closed';
@@ -300,8 +304,12 @@ export class Peers<Message> {
     outbox = new Outbox({
       host: this.#host,
       member,
-      request: (bytes, signal) => this.#swim.request(member, bytes, { topic: this.#topic, signal }),
-      nextId: () => ({ sender: this.#sender, number: ++this.#count }),
+      request: (bytes, signal) => {
+        const [swim, topic] = [this.#swim, this.#topic];
+        const confirmsLater = swim.isUnconfirmed !== undefined && this.#state === 'open';
+        return swim.request(member, bytes, confirmsLater ? { topic, signal, confirmsLater } : { topic, signal });
+      },
+      batches: this.#batches,
       onAbsent: () => this.#absent(member),
       onNodeStopped: (error) => this.#onNodeStopped(member, error),
       onIdle: () => this.#releaseIfUnused(),
@@ -311,11 +319,13 @@ export class Peers<Message> {
     return outbox;
   }
 
-  /** The inbox of a dead member stays while swim knows it, because it may be alive and repeat a batch. */
+  /** The inbox of a member that has gone stays, because it may be alive and repeat its batches. */
   #inboxOf(member: string): Inbox {
     let inbox = this.#inboxes.get(member);
     if (inbox) return inbox;
-    for (const name of this.#inboxes.keys()) if (!this.#swim.members.get(name)) this.#inboxes.delete(name);
+    const gone = [...this.#inboxes].filter(([name]) => !this.#swim.members.get(name));
+    for (const [, each] of gone) each.dropPieces();
+    for (const [name] of gone.slice(0, -goneInboxesMax)) this.#inboxes.delete(name);
     inbox = new Inbox(this.#host, (line) => void this.#receive(member, line).catch(this.#onError));
     this.#inboxes.set(member, inbox);
     return inbox;

@@ -289,7 +289,7 @@ function entryOf<Value>({ value, version, expiresAt, now }: Response): StoreEntr
   };
 }
 
-function binaryOf(what: string, text: unknown, bytesMax: number): Binary {
+export function binaryOf(what: string, text: unknown, bytesMax: number): Binary {
   if (typeof text !== 'string') throw new OptionsError(what, `must be text, not ${describeValue(text)}`);
   const bytes = Buffer.byteLength(text);
   if (bytes > bytesMax)
@@ -324,6 +324,6 @@ function versionOf(options: StoreSetOptions): number {
   );
 }
 
-function checkFunction(name: string, given: unknown): void {
+export function checkFunction(name: string, given: unknown): void {
   if (typeof given !== 'function') throw new OptionsError(name, `must be a function, not ${describeValue(given)}`);
 }

@@ -1,11 +1,20 @@
-import { expect, test } from 'vitest';
+import { EngramError } from '@engram/kernel';
+import { expect, test, vi } from 'vitest';
 import { failure, recordedLog, SteppedClock, tracked } from '../../../test/stand-ins.js';
 import { Bus } from './bus.js';
 
 function subscribing() {
   const [clock, log, calls, events] = [new SteppedClock(), recordedLog(), [], []];
   const call = (made) => new Promise((resolve) => calls.push({ ...made, resolve }));
-  const router = { primaryOf() {}, linkTo: () => ({ call }), changed() {} };
+  // The feed fails once, and then waits for ever. So all messages go through the mailboxes.
+  const stream = () => {
+    throw new EngramError('unavailable', 'no feed');
+  };
+  const router = {
+    primaryOf() {},
+    linkTo: () => ({ call, stream }),
+    changed: vi.fn().mockReturnValueOnce(new Promise(() => {})),
+  };
   const bus = new Bus('t', { randomUUID: () => 'a' }, router, { clock, keepAlive: () => () => {} }, log);
   for (const type of ['left', 'dead']) bus.on(type, ({ member }) => events.push(`${member.name} ${type}`));
   bus.on('left', () => events.push('unwanted'))();

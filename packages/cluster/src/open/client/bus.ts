@@ -1,7 +1,8 @@
 import { after, EngramError, type Log } from '@engram/kernel';
-import { unlessAborted, type ServiceHost } from '@engram/kernel/node';
+import type { ServiceHost } from '@engram/kernel/node';
 import type { Devices } from '../devices.js';
 import { hubPartition, type Delivery, type HubCall, type ResultOf } from '../protocol/messages.js';
+import { Lanes } from './lanes.js';
 import { closedError, type Router } from './router.js';
 
 const joinMs = 10_000;
@@ -10,22 +11,27 @@ const rejoinMs = 3_000;
 const retryMs = 100;
 
 type Handler = (bytes: Uint8Array, context: { readonly from: string }) => Promise<void>;
+type RequestOptions = { readonly signal: AbortSignal; readonly confirmsLater?: boolean };
 type Member = { readonly name: string };
 
-/** The `AdapterBus` of `@engram/swim/socket.io` for one topic: its members and messages come from the cluster's hub. */
+/** The `AdapterBus` of `@engram/swim/socket.io` for one topic: its members come from the cluster's hub, which it polls. */
 export class Bus {
   readonly name: string;
   readonly host: ServiceHost;
   readonly members = { reachable: [] as readonly Member[], get: (name: string): boolean => this.#names.has(name) };
-  isSending = (): boolean => false;
   readonly #topic: string;
   readonly #router: Router;
   readonly #devices: Devices;
   readonly #log: Log;
   readonly #onLeft = new Set<(event: { readonly member: Member }) => void>();
+  readonly #lanes: Lanes;
+  #isSending = (): boolean => false;
+  #handler: Handler | undefined;
+  /** Ends the wait for the present poll, so that the next tells the hub a new address. */
+  #pollAgain: (() => void) | undefined;
   #names = new Set<string>();
   #listed: readonly string[] = [];
-  /** Members from before that, which the hub has not listed yet. */
+  /** Members that the hub has not listed yet: those of an earlier hub, and those whose first message was faster. */
   #awaited: readonly string[] = [];
   #cancelAwaiting: (() => void) | undefined;
   #joining: Promise<void> | undefined;
@@ -38,6 +44,14 @@ export class Bus {
     this.#router = router;
     this.#devices = devices;
     this.#log = log;
+    this.#lanes = new Lanes({
+      name: this.name,
+      router,
+      devices,
+      post: (member, bytes) => this.#post(member, bytes),
+      take: (from, bytes) => this.#take(from, bytes),
+      addressChanged: () => this.#pollAgain?.(),
+    });
   }
 
   /** The adapter asks only when it has something to send. */
@@ -46,7 +60,16 @@ export class Bus {
   }
 
   drainWhile(isSending: () => boolean): void {
-    this.isSending = isSending;
+    this.#isSending = isSending;
+  }
+
+  /** For a client that closes: it hurries the confirmations. */
+  isSending(): boolean {
+    return this.#lanes.settle() || this.#isSending();
+  }
+
+  isUnconfirmed(member: string): boolean {
+    return this.#lanes.isUnconfirmed(member);
   }
 
   on(type: string, listener: (event: { readonly member: Member }) => void): () => void {
@@ -54,17 +77,10 @@ export class Bus {
     return () => void this.#onLeft.delete(listener);
   }
 
-  async request(member: string, bytes: Uint8Array, { signal }: { readonly signal: AbortSignal }): Promise<unknown> {
-    if (this.#router.isClosing) throw closedError();
-    if (!this.#names.has(member)) throw new EngramError('route_not_found', `${member} has left.`);
-    const base64 = Buffer.from(bytes).toString('base64');
-    const posted = this.#call({ method: 'post', topic: this.#topic, member, from: this.name, base64 }).catch(
-      (cause: Error) => {
-        // The adapter would take the stop of a node for that of this process.
-        throw new EngramError('unavailable', cause.message, { cause });
-      },
-    );
-    return unlessAborted(posted, signal).finally(this.#devices.keepAlive());
+  request(member: string, bytes: Buffer, { signal, confirmsLater = false }: RequestOptions): Promise<unknown> {
+    if (this.#router.isClosing) return Promise.reject(closedError());
+    if (!this.#names.has(member)) return Promise.reject(new EngramError('route_not_found', `${member} has left.`));
+    return this.#lanes.send(member, bytes, signal, confirmsLater);
   }
 
   handle(handler: Handler): () => void {
@@ -74,27 +90,52 @@ export class Bus {
       void this.#follow(handler, stopping.signal, () => (cancel(), resolve()));
     }).then(() => void (this.#joining === joining && (this.#joining = undefined)));
     this.#joining = joining;
+    this.#handler = handler;
+    this.#lanes.open();
     return () => {
       stopping.abort();
+      this.#lanes.close();
       this.#call({ method: 'unsubscribe', topic: this.#topic, member: this.name, poll: this.#polls }).catch(
         () => undefined,
       );
     };
   }
 
+  #post(member: string, bytes: Buffer): Promise<unknown> {
+    return this.#call({ method: 'post', topic: this.#topic, member, from: this.name, base64: bytes.toString('base64') })
+      .catch((cause: Error) => {
+        // The adapter would take the stop of a node for that of this process.
+        throw new EngramError('unavailable', cause.message, { cause });
+      })
+      .finally(this.#devices.keepAlive());
+  }
+
+  #take(from: string, bytes: Buffer): Promise<void> {
+    if (!this.#names.has(from)) {
+      this.#await([...this.#awaited, from]);
+      this.#setMembers(this.#listed, this.#awaited);
+    }
+    return this.#handler!(bytes, { from });
+  }
+
   async #follow(handler: Handler, signal: AbortSignal, onJoined: () => void): Promise<void> {
     let [stamp, taken, hasWarned] = ['', [] as number[], false];
     while (!signal.aborted && !this.#router.isClosing) {
       try {
-        const delivery = await this.#call({
+        const polled = this.#call({
           method: 'receive',
           topic: this.#topic,
           member: this.name,
           poll: ++this.#polls,
           stamp,
           taken,
+          address: this.#lanes.address,
         });
-        if (signal.aborted) break;
+        const delivery = await new Promise<Delivery | void>((resolve, reject) => {
+          this.#pollAgain = resolve;
+          polled.then(resolve, reject);
+        });
+        if (!delivery || signal.aborted) continue;
         this.#noteMembers(delivery, stamp);
         onJoined();
         [stamp, taken] = [delivery.stamp, delivery.messages.map(({ id }) => id)];
@@ -114,25 +155,30 @@ export class Bus {
     onJoined();
   }
 
-  #noteMembers({ stamp, members }: Delivery, earlierStamp: string): void {
+  #noteMembers({ stamp, members, addresses = {} }: Delivery, earlierStamp: string): void {
     if (!members) return;
-    if (this.#names.size > 0 && hubOf(stamp) !== hubOf(earlierStamp)) {
-      this.#awaited = [...this.#names];
-      this.#cancelAwaiting?.();
-      this.#cancelAwaiting = after(this.#devices.clock, rejoinMs, () => this.#setMembers(this.#listed, []));
-    }
+    if (this.#names.size > 0 && hubOf(stamp) !== hubOf(earlierStamp)) this.#await([...this.#names]);
     this.#setMembers(
       members,
       this.#awaited.filter((name) => !members.includes(name)),
     );
+    this.#lanes.setAddresses(addresses);
+  }
+
+  #await(names: readonly string[]): void {
+    this.#awaited = names;
+    this.#cancelAwaiting?.();
+    this.#cancelAwaiting = after(this.#devices.clock, rejoinMs, () => this.#setMembers(this.#listed, []));
   }
 
   #setMembers(listed: readonly string[], awaited: readonly string[]): void {
     const earlier = this.members.reachable;
     [this.#listed, this.#awaited, this.#names] = [listed, awaited, new Set([...listed, ...awaited])];
     this.members.reachable = [...this.#names].map((name) => ({ name }));
-    for (const member of earlier)
-      if (!this.#names.has(member.name)) for (const listener of this.#onLeft) listener({ member });
+    for (const member of earlier.filter(({ name }) => !this.#names.has(name))) {
+      this.#lanes.drop(member.name);
+      for (const listener of this.#onLeft) listener({ member });
+    }
   }
 
   async #call<Made extends HubCall>(call: Made): Promise<ResultOf<Made>> {

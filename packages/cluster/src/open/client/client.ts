@@ -8,13 +8,21 @@ import type { Store } from '../../node/store/store.js';
 import { keyOfTurn, TurnCalls } from '../../node/turns/turn-calls.js';
 import type { LockAttempt, Turn } from '../../node/turns/turn.js';
 import { CallWatch } from '../../node/watch/call-watch.js';
-import type { Cluster, ClusterHealth, ClusterLockOptions, ClusterMetrics } from '../cluster.js';
+import type {
+  Cluster,
+  ClusterHealth,
+  ClusterLockOptions,
+  ClusterMetrics,
+  PublishOptions,
+  SubscribeOptions,
+} from '../cluster.js';
 import type { Call, ResultOf } from '../protocol/messages.js';
 import { Bus } from './bus.js';
 import type { ConnectionsPorts } from './connections.js';
 import { healthOf } from './health.js';
 import { Leases } from './leases.js';
 import { closedError, Router } from './router.js';
+import { Topics } from './topics.js';
 import { Scope } from './scope.js';
 
 const callMs = 10_000;
@@ -41,6 +49,7 @@ export class Client implements Cluster {
   readonly #watches = new Set<() => void>();
   /** Counts the calls of the store that begin from now on. Undefined once they are refused. */
   #storeCalls: { open: number } | undefined = { open: 0 };
+  #topics: Topics | undefined;
   #closed: Promise<void> | undefined;
 
   constructor(ports: ConnectionsPorts, host: ServiceHost) {
@@ -98,6 +107,22 @@ export class Client implements Cluster {
 
   lead(name: string, work: Work<unknown>, options?: ClusterLockOptions): Promise<void> {
     return this.#takeTurn('lead', name, (scoped) => this.#turns.lead(scoped, work, options));
+  }
+
+  publish(topic: string, message: string | Uint8Array, options?: PublishOptions): Promise<number> {
+    return this.#callStore('publish', topic, () =>
+      this.#openTopics().publish(this.scope.nameOf(topic), message, options),
+    );
+  }
+
+  subscribe<Message>(
+    topic: string,
+    listener: (message: Message) => unknown,
+    options?: SubscribeOptions,
+  ): Promise<() => Promise<void>> {
+    return this.#callStore('subscribe', topic, () =>
+      this.#openTopics().subscribe(this.scope.nameOf(topic), listener as (message: unknown) => unknown, options),
+    );
   }
 
   async ready(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
@@ -158,6 +183,11 @@ export class Client implements Cluster {
     if (!metrics.isReady || !metrics.hasQuorum) throw new EngramError('not_ready', `Node ${node} is not ready.`);
   }
 
+  #openTopics(): Topics {
+    const [{ devices, log }, router, calls] = [this.#ports, this.#router, this.#calls];
+    return (this.#topics ??= new Topics({ sender: this.host.randomUUID(), router, calls, devices, log }));
+  }
+
   #callStore<Result>(method: string, name: unknown, call: () => Promise<Result>): Promise<Result> {
     const calls = this.#storeCalls;
     if (!calls) return Promise.reject(closedError());
@@ -199,6 +229,7 @@ export class Client implements Cluster {
       this.#storeCalls = next;
       await waitWhile(() => calls.open > 0, endsAtMs);
     }
+    this.#topics?.close();
     const isSending = (): boolean => [...this.#buses.values()].some((bus) => bus.isSending());
     await waitWhile(isSending, nowMs(clock) + drainMs);
     if (isSending()) this.#ports.log.warn({}, 'the last messages of Socket.IO may not have reached every process');

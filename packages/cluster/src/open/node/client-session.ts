@@ -7,12 +7,14 @@ import { Channel } from '../protocol/channel.js';
 import { FrameBatcher } from '../protocol/frame-batcher.js';
 import { malformed, type Frame } from '../protocol/frames.js';
 import { decodeCall, encodeJson, sentError, type Call } from '../protocol/messages.js';
+import { feedEnded, type FeedEnd } from './broker.js';
 
 /** What one connection may have open: of calls that the node works on, and as much again of those that wait for a change. */
 export const clientBounds = { calls: 2_048, bytes: 16 * 1024 * 1024 };
 /** While this much waits for a client, it gets an error in place of what it reads. At twice as much, it is cut off. */
 const unsentBytesMax = 8 * 1024 * 1024;
 const subscriptionsMax = 64;
+const feedsMax = 2 * subscriptionsMax;
 const keyBytesMax = 1 + 255 + 1_024;
 /** Replicas walk through the numbers between a caller's oldest and newest write. */
 const numbersApartMax = 2 ** 24;
@@ -25,6 +27,7 @@ export interface ClientService {
   storeAtOnce(partition: number, command: Command): Buffer | undefined;
   store(partition: number, command: Command): Promise<Buffer>;
   call(call: Call): Promise<Buffer>;
+  openFeed(client: FeedEnd): FeedEnd;
 }
 
 /** A node's connection to one client. It bounds what that client can cost, and never waits for it. */
@@ -37,6 +40,8 @@ export class ClientSession {
   readonly subscriptions = new Map<string, Call<'unsubscribe'>>();
   readonly #channel: Channel;
   readonly #service: ClientService;
+  /** By the id of their call. */
+  readonly #feeds = new Map<number, FeedEnd>();
   readonly #working = { calls: 0, bytes: 0 };
   readonly #waiting = { calls: 0, bytes: 0 };
 
@@ -45,7 +50,10 @@ export class ClientSession {
     this.#channel = new Channel(stream, new FrameBatcher(clock), {
       heard: () => (this.silentRounds = 0),
       received: (frame) => this.#receive(frame),
-      closed: onClosed,
+      closed: (reason) => {
+        for (const feed of this.#feeds.values()) feed.end(feedEnded(reason));
+        onClosed();
+      },
     });
   }
 
@@ -60,6 +68,7 @@ export class ClientSession {
   #receive(frame: Frame): void {
     this.isProven = true;
     if (frame.kind === 'ping') return this.sendView(this.#service.view());
+    if (frame.kind === 'push') return this.#feeds.get(frame.id)?.push(frame.body);
     if (frame.kind === 'store') {
       const { partition, command } = decodeRequest(frame.body);
       if (!isBelow(partition, this.#service.partitions) || !isSound(command)) throw malformed('an impossible command');
@@ -71,10 +80,24 @@ export class ClientSession {
     }
     if (frame.kind !== 'call') throw malformed('a frame that only nodes send');
     const call = decodeCall(frame.body);
+    if (call.method === 'feed') return this.#openFeed(frame.id);
     if (call.method === 'receive' || call.method === 'unsubscribe') this.#noteSubscription(call);
     this.#serve(frame, call.method === 'receive' || call.method === 'post' ? 'wait' : 'write', () =>
       this.#service.call(call),
     );
+  }
+
+  #openFeed(id: number): void {
+    if (this.#feeds.has(id) || this.#feeds.size >= feedsMax) throw malformed('too many feeds');
+    try {
+      const feed = this.#service.openFeed({
+        push: (body) => this.#send({ kind: 'push', id, body }),
+        end: (why) => void (this.#feeds.delete(id) && this.#refuse(id, why)),
+      });
+      this.#feeds.set(id, feed);
+    } catch (error) {
+      this.#refuse(id, error);
+    }
   }
 
   #noteSubscription({ method, topic, member, poll }: Call<'receive' | 'unsubscribe'>): void {

@@ -17,6 +17,7 @@ interface Mailbox {
   readonly messages: Map<number, Message>;
   bytes: number;
   poll: number;
+  address?: string | undefined;
   /** Ends the poll that waits. */
   wake?: (() => void) | undefined;
   cancelTimer?: () => void;
@@ -28,8 +29,8 @@ interface Topic {
 }
 
 /**
- * Passes messages between clients, for Socket.IO. It keeps a message only while its sender waits, and senders repeat what
- * was not taken. So another hub can take its place at any time, without any state.
+ * Lists the servers of Socket.IO, and has a mailbox for the messages that the broker cannot push to them. It keeps a message only
+ * while its sender waits, and senders repeat what was not taken. So another hub can take its place at any time, without any state.
  */
 export class Hub {
   readonly #clock: Clock;
@@ -61,6 +62,8 @@ export class Hub {
     if (call.poll <= mailbox.poll) throw superseded();
     mailbox.poll = call.poll;
     mailbox.wake?.();
+    if (mailbox.address !== call.address) this.#membersChanged(topic);
+    mailbox.address = call.address;
     for (const id of call.taken) mailbox.messages.get(id)?.settle();
     if (mailbox.messages.size === 0 && call.stamp === topic.stamp)
       await new Promise<void>((resolve) => this.#setTimer(mailbox, (mailbox.wake = resolve)));
@@ -75,7 +78,7 @@ export class Hub {
     return {
       stamp: topic.stamp,
       messages,
-      ...(call.stamp !== topic.stamp && { members: [...topic.mailboxes.keys()] }),
+      ...(call.stamp !== topic.stamp && listingOf(topic)),
     };
   }
 
@@ -128,6 +131,11 @@ export class Hub {
   #mailboxOf({ topic, member }: Subscriber): Mailbox | undefined {
     return this.#topics.get(topic)?.mailboxes.get(member);
   }
+}
+
+function listingOf({ mailboxes }: Topic): Pick<Delivery, 'members' | 'addresses'> {
+  const addresses = [...mailboxes].flatMap(([member, { address }]) => (address ? [[member, address]] : []));
+  return { members: [...mailboxes.keys()], ...(addresses.length > 0 && { addresses: Object.fromEntries(addresses) }) };
 }
 
 const superseded = (): EngramError => new EngramError('unavailable', 'This subscription has moved or ended.');

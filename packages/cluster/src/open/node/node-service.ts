@@ -16,9 +16,11 @@ import {
   type NodeStatus,
   type View,
 } from '../protocol/messages.js';
+import type { FeedEnd } from './broker.js';
 import { ClientServer } from './client-server.js';
 import type { ClientService } from './client-session.js';
 import { Hub, hubWaitMs } from './hub.js';
+import { NodeFeeds } from './node-feeds.js';
 
 const servingMark = '+clients';
 /** The version that a node publishes if it serves clients. */
@@ -33,6 +35,7 @@ export class NodeService implements ClientService {
   readonly #parts: NodeParts;
   readonly #host: Host;
   readonly #hasPeers: boolean;
+  readonly #feeds: NodeFeeds;
   #hub: Hub | undefined;
   #view: Buffer | undefined;
   #isRefreshDue = false;
@@ -45,6 +48,7 @@ export class NodeService implements ClientService {
     this.partitions = partitions;
     this.server = new ClientServer(this, host.clock);
     answerPeers(node, 'Hub', (request) => this.#atHub(decodeCall(request) as HubCall, false));
+    this.#feeds = new NodeFeeds(parts, host);
     const refresh = (): void => this.#refreshSoon();
     node.peers.observe({ onJoined: refresh, onMembers: refresh, onCheck: refresh });
     node.on('lease-changed', refresh);
@@ -103,6 +107,10 @@ export class NodeService implements ClientService {
     }
   }
 
+  openFeed(client: FeedEnd): FeedEnd {
+    return this.#feeds.open(client);
+  }
+
   /** A stop does not wait long for a majority that may be gone. */
   saveHits(): Promise<unknown> {
     return Promise.race([this.#parts.store.stopCountingHits(), sleep(this.#host.clock, saveHitsMs)]);
@@ -138,6 +146,7 @@ export class NodeService implements ClientService {
   }
 
   #closeHub(): void {
+    this.#feeds.endAll();
     this.#hub?.close();
     this.#hub = undefined;
   }

@@ -55,6 +55,8 @@ export interface Delivery {
   readonly stamp: string;
   /** Absent if the stamp is the one that the subscriber knows. */
   readonly members?: readonly string[];
+  /** Comes with `members`: the topics at which they take pushed messages. */
+  readonly addresses?: Readonly<Record<string, string>>;
   readonly messages: readonly { readonly id: number; readonly from: string; readonly base64: string }[];
 }
 
@@ -64,9 +66,16 @@ export interface Methods {
   time(none: object): number;
   recover(options: { readonly dryRun: boolean }): Omit<RecoveryReport, 'stateOf'>;
   finalize(none: object): boolean;
+  /** Opens a feed, and fails at its end. Release 0.5.0 lacks it. */
+  feed(none: object): never;
   /** Waits for messages, and confirms the messages `taken`. `poll` counts these calls of the subscriber. */
   receive(
-    poll: Subscriber & { readonly poll: number; readonly stamp: string; readonly taken: readonly number[] },
+    poll: Subscriber & {
+      readonly poll: number;
+      readonly stamp: string;
+      readonly taken: readonly number[];
+      readonly address?: string | undefined;
+    },
   ): Delivery;
   /** Returns when the member has taken the message. */
   post(message: Subscriber & { readonly from: string; readonly base64: string }): null;
@@ -86,7 +95,16 @@ const isName: Check = (value) => typeof value === 'string' && value.length <= 25
 const subscriber = { topic: isName, member: isName };
 const argumentsOf = new Map<unknown, Record<string, Check>>([
   ['recover', { dryRun: (value) => typeof value === 'boolean' }],
-  ['receive', { ...subscriber, poll: Number.isSafeInteger, stamp: isName, taken: Array.isArray }],
+  [
+    'receive',
+    {
+      ...subscriber,
+      poll: Number.isSafeInteger,
+      stamp: isName,
+      taken: Array.isArray,
+      address: (value = '') => isName(value),
+    },
+  ],
   ['post', { ...subscriber, from: isName, base64: isText }],
   ['unsubscribe', { ...subscriber, poll: Number.isSafeInteger }],
 ]);
