@@ -19,7 +19,7 @@ export class DirectoryUser {
   /** The process whose node has accepted the latest connection. */
   #holder: string | undefined;
   #failure: string | undefined;
-  #looks: Promise<unknown> = Promise.resolve();
+  #looks: Promise<DirectoryState> = Promise.resolve({});
   #isClosed = false;
 
   constructor(order: NodeOrder, devices: Devices) {
