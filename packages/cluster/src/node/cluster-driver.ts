@@ -614,6 +614,11 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     return this.#writes.write(writes, level);
   }
 
+  /** For a writer that collects its operations until they can leave. See `WriteRounds.next`. @internal */
+  nextRound(): Promise<void> | undefined {
+    return this.#running?.performer.rounds.next();
+  }
+
   /** Resolves when all earlier writes of the partition have reached `level`. For a write that is repeated. */
   confirm(partition: number, level: AckLevel): Promise<Durability> {
     return this.#writes.confirm(partition, level);

@@ -15,6 +15,7 @@ import { LogCursors } from '../storage/log-cursors.js';
 import { PendingRequests, type RequestOutcome } from '../calls/pending-requests.js';
 import type { ReviewedState, ReplicatedState, StateSnapshot } from './replicated-state.js';
 import type { StateStore } from '../storage/state-store.js';
+import { WriteRounds } from './write-rounds.js';
 
 type EffectOf<K extends ReplicationEffect['kind']> = Extract<ReplicationEffect, { kind: K }>;
 
@@ -69,6 +70,8 @@ const mergedBytesMax = 8 * 1024 * 1024;
 export class ReplicationPerformer {
   /** Requests of `ask` without an answer. @internal */
   readonly requests: PendingRequests;
+  /** @internal */
+  readonly rounds: WriteRounds;
   readonly #parts: ReplicatedParts;
   readonly #state: StateStore;
   readonly #streams: PeerStreams;
@@ -81,6 +84,7 @@ export class ReplicationPerformer {
   /** The latest record of each partition. An older record must never overwrite it, not even in a retry. */
   readonly #latest = new Map<number, ReplicaRecord>();
   #appends: AppendEvent[] = [];
+  #isDispatchDue = false;
   #records: { readonly id: number; readonly partition: number }[] = [];
   #recording: Promise<void> | undefined;
   #lastLogError: EngramError | undefined;
@@ -101,6 +105,7 @@ export class ReplicationPerformer {
     this.#options = options;
     this.#clock = options.clock ?? backgroundClock;
     this.requests = new PendingRequests(options.clock);
+    this.rounds = new WriteRounds(this.#clock);
     this.#walks = new LogCursors(parts.log);
   }
 
@@ -146,6 +151,7 @@ export class ReplicationPerformer {
       case 'refused':
       case 'position-reached':
       case 'position-timeout':
+        this.rounds.ended(effect.request);
         return this.requests.settle(effect);
       default:
         return this.#options.onReport(effect);
@@ -153,13 +159,19 @@ export class ReplicationPerformer {
   }
 
   /**
-   * Appends entries and returns the answer of replication. Appends of one turn of the event loop go there together,
-   * because they then share a write to the disk.
+   * Appends entries and returns the answer of replication. Appends of one round, or of one turn of the event loop, go there
+   * together and in their order.
    */
-  append(entries: Omit<AppendEvent, 'kind' | 'request'>): Promise<RequestOutcome> {
+  append({ partition, entries, level }: Omit<AppendEvent, 'kind' | 'request'>): Promise<RequestOutcome> {
     return this.requests.open((request) => {
-      this.#appends.push({ kind: 'append', request, ...entries });
-      if (this.#appends.length === 1) this.#clock.soon(() => this.#dispatchAppends());
+      this.#appends.push({ kind: 'append', request, partition, entries, level });
+      if (this.#isDispatchDue) return;
+      // A round waits for other nodes, which a local write must not.
+      const round = level === 'local' ? undefined : this.rounds.next();
+      if (round === undefined) {
+        this.#isDispatchDue = true;
+        this.#clock.soon(() => this.#dispatchAppends());
+      } else if (this.#appends.length === 1) void round.then(() => this.#dispatchAppends());
     });
   }
 
@@ -170,9 +182,11 @@ export class ReplicationPerformer {
   }
 
   #dispatchAppends(): void {
+    this.#isDispatchDue = false;
     if (this.#appends.length === 0) return;
     const appends = this.#appends;
     this.#appends = [];
+    for (const { request, partition } of appends) this.rounds.began(request, partition);
     this.#dispatch({ kind: 'appends', appends });
   }
 
@@ -192,6 +206,7 @@ export class ReplicationPerformer {
   async close(error: EngramError): Promise<void> {
     this.#stopped = true;
     this.requests.close(error);
+    this.rounds.stopWaiting();
     await Promise.all([...this.#underWay]);
     await this.#walks.close();
   }

@@ -108,10 +108,10 @@ export class BatchWriter {
     this.#isBusy = true;
     let taken: readonly Waiting[] = [];
     try {
-      // The other calls of the same frame join the batch.
-      await Promise.resolve();
       do {
         taken = [];
+        // Even without a round to wait for, the other calls of the same frame join the batch.
+        await this.#ports.node.driver.nextRound();
         if (!this.#ports.clocks.areKnown) await this.#ports.clocks.refresh();
         this.#ports.node.driver.checkWritable(this.#partition);
         const epoch = this.settledIn ?? (await this.#settle());
