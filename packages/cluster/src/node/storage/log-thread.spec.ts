@@ -1,11 +1,12 @@
 import { execFileSync } from 'node:child_process';
-import { closeSync, mkdirSync, openSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { scratch } from '../../../test/open/support.js';
 import { machineHost } from '../host.js';
 import { startClusterNode } from '../start-cluster-node.js';
+import { FileThread } from './file-thread.js';
 import { withLogThread } from './log-thread.js';
 
 test("a node writes while every thread of libuv's pool is taken", { timeout: 60_000 }, async (context) => {
@@ -41,4 +42,17 @@ test('files on the thread keep their bytes and the codes of their errors', async
   expect([await file.read(read, 2), String(read)]).toEqual([2, 'cd..']);
   await file.close();
   await expect(file.dataSync()).rejects.toThrow('fd');
+});
+
+test('writes of any length keep their order on the thread, also after one has failed', async () => {
+  const thread = new FileThread();
+  onTestFinished(() => thread.close());
+  const path = join(await scratch(), 'file');
+  const [fd, readOnly] = [await thread.call<number>('open', path, 'w'), await thread.call<number>('open', path, 'r')];
+  await expect(thread.write(readOnly, Buffer.from('x'), 0)).rejects.toMatchObject({ syscall: 'write' });
+  for (const length of [0, 2 ** 18, 2 ** 18 + 1])
+    expect(await thread.write(fd, Buffer.alloc(length, '.'), 0)).toBe(length);
+  const writes = ['aaa', 'bb', 'c'].map((text) => thread.write(fd, Buffer.from(text), 1));
+  expect(await Promise.all([...writes, thread.call('ftruncate', fd, 5)])).toEqual([3, 2, 1, undefined]);
+  expect(readFileSync(path, 'utf8')).toBe('.cba.');
 });

@@ -53,9 +53,7 @@ async function openOn(thread: FileThread, path: string, flags: 'wx+' | 'r+'): Pr
   // Another file may get the number of a closed descriptor, so later calls must fail for the lack of one.
   const close = async (): Promise<void> =>
     void (await Promise.all(fds.splice(0).map((fd) => thread.call('close', fd))));
-  // A view would be sent with its whole buffer.
-  const writeTo = (index: number) => (bytes: Uint8Array, offset: number) =>
-    thread.call<number>('write', fds[index], new Uint8Array(bytes), 0, bytes.length, offset);
+  const writeTo = (index: number) => (bytes: Uint8Array, offset: number) => thread.write(fds[index], bytes, offset);
   try {
     // Only on Linux is such a write as durable as a sync.
     if (flags === 'r+' && process.platform === 'linux')
