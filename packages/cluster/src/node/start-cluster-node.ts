@@ -40,7 +40,7 @@ import { SlowSnapshots } from './storage/slow-snapshots.js';
 import { waitForDirectory } from './storage/wait-for-directory.js';
 import { NodeStore } from './store/node-store.js';
 import { noStateMachineError, StoreAlone } from './store/store-alone.js';
-import { escaped } from './store/store-codec.js';
+import { escaped, kindOf } from './store/store-codec.js';
 import { StoreState } from './store/store-state.js';
 import type { Store } from './store/store.js';
 import { withStore } from './store/with-store.js';
@@ -140,6 +140,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
       nodeId: options.id,
       dataDirectory: directory.path,
       partitionOf: options.partitionOf,
+      isBuiltIn: (operation) => kindOf(operation) === 'batch',
       slowSnapshots: new SlowSnapshots(host.clock, options.log),
       backlogBytesMax: tuning.backlogBytesMax ?? backlogBytesMax,
       files: host.files,

@@ -136,7 +136,8 @@ export async function writeAll(file: Pick<LogFile, 'write'>, bytes: Uint8Array, 
  */
 export async function createWhole(
   fileSystem: LogFileSystem,
-  directory: string,
+  /** The directory to sync. Without it, a crash may undo the rename until the caller has synced it. */
+  directory: string | undefined,
   path: string,
   bytes: Uint8Array,
 ): Promise<void> {
@@ -154,7 +155,7 @@ export async function createWhole(
     throw error;
   }
   try {
-    await fileSystem.syncDirectory(directory);
+    if (directory !== undefined) await fileSystem.syncDirectory(directory);
   } catch (error) {
     // The file has its final name, but the rename may not be durable. This error must not look like a full disk, so
     // it hides the original error code.

@@ -7,7 +7,10 @@ export const receiptMs = 600_000;
 interface Caller {
   lowestOpen: number;
   expiresAt: number;
-  readonly results: Map<number, Result>;
+  /** The result that came last, and the number of its call. Most callers have no other, and a Map is slow to change. */
+  last: Result | undefined;
+  lastNumber: number;
+  earlier: Map<number, Result> | undefined;
 }
 
 export type SavedReceipts = readonly [caller: number, lowestOpen: number, expiresAt: number, [number, Result][]][];
@@ -19,7 +22,7 @@ export class Receipts {
 
   constructor(saved: SavedReceipts = []) {
     for (const [caller, lowestOpen, expiresAt, results] of saved) {
-      this.#callers.set(caller, { lowestOpen, expiresAt, results: new Map(results) });
+      this.#callers.set(caller, { lowestOpen, expiresAt, last: undefined, lastNumber: -1, earlier: new Map(results) });
       this.#firstExpiry = Math.min(this.#firstExpiry, expiresAt);
     }
   }
@@ -30,26 +33,34 @@ export class Receipts {
   }
 
   save(): SavedReceipts {
-    return [...this.#callers].map(([id, { lowestOpen, expiresAt, results }]) => [
+    return [...this.#callers].map(([id, { lowestOpen, expiresAt, last, lastNumber, earlier = [] }]) => [
       id,
       lowestOpen,
       expiresAt,
-      [...results],
+      last ? [...earlier, [lastNumber, last]] : [...earlier],
     ]);
   }
 
   once({ caller: id, number, lowestOpen, beganAt }: CallId, now: number, run: () => Result): Result {
     let caller = this.#callers.get(id);
-    const known = caller?.results.get(number);
+    const known = caller?.lastNumber === number ? caller.last : caller?.earlier?.get(number);
     if (known) return known;
     if (number < (caller?.lowestOpen ?? 0) || beganAt + receiptMs <= now) return resultOf('too-old');
-    if (!caller) this.#callers.set(id, (caller = { lowestOpen, expiresAt: 0, results: new Map() }));
+    if (!caller)
+      this.#callers.set(
+        id,
+        (caller = { lowestOpen, expiresAt: 0, last: undefined, lastNumber: -1, earlier: undefined }),
+      );
     caller.expiresAt = Math.max(caller.expiresAt, beganAt + receiptMs);
     this.#firstExpiry = Math.min(this.#firstExpiry, caller.expiresAt);
-    while (caller.lowestOpen < lowestOpen && caller.results.size > 0) caller.results.delete(caller.lowestOpen++);
+    while (caller.lowestOpen < lowestOpen && caller.earlier?.size) caller.earlier.delete(caller.lowestOpen++);
+    if (caller.earlier?.size === 0) caller.earlier = undefined;
     caller.lowestOpen = Math.max(caller.lowestOpen, lowestOpen);
     const result = run();
-    caller.results.set(number, result);
+    if (caller.last && caller.lastNumber >= caller.lowestOpen)
+      (caller.earlier ??= new Map()).set(caller.lastNumber, caller.last);
+    caller.last = result;
+    caller.lastNumber = number;
     return result;
   }
 

@@ -95,6 +95,8 @@ export class StoreReplica {
   /** Whether this replica, given these batches, could run all that they report as committed. */
   canRun(coming: readonly Link[]): boolean {
     const { head } = this.#image;
+    // Usually one batch comes, and reports the head or the one batch after it.
+    if (coming.length === 1 && (isSame(coming[0]!.committed, head) || this.#isNext(coming[0]!.committed))) return true;
     const last = coming.reduce<BatchId>((last, { committed }) => (isAfter(committed, last) ? committed : last), head);
     return branchOf([...this.#pending, ...coming].sort(byRank), head, last) !== undefined;
   }
@@ -102,7 +104,8 @@ export class StoreReplica {
   accept(batch: Batch): void {
     const before = this.#pending.findLastIndex((each) => !isAfter(each, batch));
     if (!isAfter(batch, this.#pending[before] ?? this.#image.head)) return;
-    this.#pending.splice(before + 1, 0, batch);
+    if (before + 1 === this.#pending.length) this.#pending.push(batch);
+    else this.#pending.splice(before + 1, 0, batch);
     this.commit(batch.committed);
   }
 
@@ -118,6 +121,7 @@ export class StoreReplica {
   commit(id: BatchId): readonly Result[] | undefined {
     if (isAfter(id, this.#committed)) this.#committed = { epoch: id.epoch, number: id.number };
     if (!this.isForked) return undefined;
+    if (isSame(id, this.#committed) && this.#isNext(id)) return this.#run(this.#pending.shift()!);
     const results = this.#branchTo(this.#committed)?.map((batch) => this.#run(batch));
     this.#dropPassed();
     return isSame(id, this.#committed) ? results?.at(-1) : undefined;
@@ -134,6 +138,12 @@ export class StoreReplica {
 
   get nextNumber(): number {
     return (this.#pending.at(-1) ?? this.#image.head).number + 1;
+  }
+
+  /** Whether this is the lowest pending batch, and a child of the head. */
+  #isNext(id: BatchId): boolean {
+    const first = this.#pending[0];
+    return first !== undefined && isSame(first, id) && isSame(first.parent, this.#image.head);
   }
 
   #branchTo(tip: BatchId): readonly Batch[] | undefined {

@@ -40,6 +40,8 @@ export class CheckpointedState implements ReplicatedState {
   readonly #state: StateMachine;
   readonly #directory: string;
   readonly #files: LogFileSystem;
+  /** Checkpoints whose entries the log still has share one sync of the directory, before the inventory lists them. */
+  #hasUnsyncedNames = true;
   readonly #inventory: Inventory;
   readonly #options: CheckpointedStateOptions;
   /** Partitions that have changed since their last checkpoint. */
@@ -124,7 +126,7 @@ export class CheckpointedState implements ReplicatedState {
   }
 
   apply(entries: readonly AppliedEntry[]): void {
-    const { nodeId, observe } = this.#options;
+    const { nodeId, observe, isBuiltIn } = this.#options;
     const given: Entry[] = [];
     const loggedBytes = this.#loggedBytes;
     for (const { origin, hlc, partition, operation } of entries) {
@@ -132,7 +134,7 @@ export class CheckpointedState implements ReplicatedState {
       this.#loggedBytes += entryOverheadBytes + (operation?.length ?? 0);
       if (operation === undefined) continue;
       this.#changed.add(partition);
-      given.push({ partition, payload: copyOf(operation) });
+      given.push({ partition, payload: isBuiltIn?.(operation) ? operation : copyOf(operation) });
     }
     if (given.length > 0) this.#applyNow(given);
     this.#applied = entries.at(-1)?.lsn ?? this.#applied;
@@ -143,6 +145,7 @@ export class CheckpointedState implements ReplicatedState {
   }
 
   check(operation: Uint8Array): void {
+    if (this.#options.isBuiltIn?.(operation)) return;
     this.#scope.runInAsyncScope(() => this.#state.check?.(copyOf(operation)));
   }
 
@@ -195,7 +198,7 @@ export class CheckpointedState implements ReplicatedState {
       const wasMerged = this.#merged.delete(partition);
       if (wasMerged) this.#savingMerged = partition;
       try {
-        await this.#write(partition, this.#partsOf(partition));
+        await this.#write(partition, this.#partsOf(partition), !wasMerged);
       } catch (error) {
         this.#changed.add(partition);
         if (wasMerged) this.#merged.add(partition);
@@ -204,16 +207,24 @@ export class CheckpointedState implements ReplicatedState {
         this.#savingMerged = undefined;
       }
     }
+    if (this.#hasUnsyncedNames) await this.#files.syncDirectory(this.#directory);
+    this.#hasUnsyncedNames = false;
     await this.#inventory.save(this.#checkpoints, durableLsn);
   }
 
-  async #write(partition: number, parts: readonly Uint8Array[]): Promise<void> {
+  async #write(partition: number, parts: readonly Uint8Array[], isInLog = false): Promise<void> {
     const lsn = this.#applied;
     const bytes = join32(parts, headerBytes);
     bytes.writeUInt8(version, 0);
     bytes.writeBigUInt64LE(BigInt(lsn), 5);
     bytes.writeUInt32LE(crc32(bytes.subarray(5)), 1);
-    await createWhole(this.#files, this.#directory, join(this.#directory, String(partition)), bytes);
+    this.#hasUnsyncedNames ||= isInLog;
+    await createWhole(
+      this.#files,
+      isInLog ? undefined : this.#directory,
+      join(this.#directory, String(partition)),
+      bytes,
+    );
     this.#checkpoints.set(partition, { lsn, bytes: bytes.length });
   }
 
@@ -296,6 +307,8 @@ export interface CheckpointedStateOptions {
   partitionOf(key: string, scanned: number): number;
   /** When `onBacklog` is called. @default never */
   readonly backlogBytesMax?: number;
+  /** Whether an entry is one that the program never sees. It needs no check and no copy. */
+  readonly isBuiltIn?: (operation: Uint8Array) => boolean;
   /** @default snapshots are not timed */
   readonly slowSnapshots?: SlowSnapshots;
   /** Records a time stamp of another node, so that later stamps of this node are higher. */

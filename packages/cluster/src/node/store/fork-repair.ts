@@ -47,8 +47,9 @@ export class ForkRepair {
       // The log wraps each batch with its first position. One that has diverged from there is no acknowledged write.
       const isNew = read.kind === 'reappended' && read.original.epoch === epoch && read.original.seq === seq;
       if (!isNew || kindOf(read.operation) !== 'batch') continue;
-      if (!coming.has(partition)) coming.set(partition, []);
-      coming.get(partition)!.push(decodeLink(read.operation));
+      const link = decodeLink(read.operation);
+      if (coming.has(partition)) coming.get(partition)!.push(link);
+      else coming.set(partition, [link]);
     }
     for (const [partition, links] of coming) this.#keepCommitted(partition, links);
     for (const [partition, links] of coming)

@@ -29,10 +29,11 @@ export const epochOpenPayload: Uint8Array = Uint8Array.of(marker, version, kinds
 /** Returns the payload of a reappended entry, which contains its original position. */
 export function reappendedPayload(original: Position, operation: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(takenUpHeaderBytes + operation.length);
-  bytes.set([marker, version, kinds['reappended']]);
-  const view = new DataView(bytes.buffer);
-  view.setBigUint64(3, BigInt(original.epoch), true);
-  view.setBigUint64(11, BigInt(original.seq), true);
+  bytes[0] = marker;
+  bytes[1] = version;
+  bytes[2] = kinds['reappended'];
+  setUint64(bytes, 3, original.epoch);
+  setUint64(bytes, 11, original.seq);
   bytes.set(operation, takenUpHeaderBytes);
   return bytes;
 }
@@ -71,7 +72,17 @@ export function readPayload(payload: Uint8Array): EntryPayload {
     );
   }
   if (payload[2] === kinds['epoch-open']) return { kind: 'epoch-open' };
-  const view = new DataView(payload.buffer, payload.byteOffset, payload.length);
-  const original = { epoch: Number(view.getBigUint64(3, true)), seq: Number(view.getBigUint64(11, true)) };
+  const original = { epoch: uint64At(payload, 3), seq: uint64At(payload, 11) };
   return { kind: 'reappended', original, operation: payload.subarray(takenUpHeaderBytes) };
+}
+
+// Every entry of the store passes here several times, and a DataView would cost more than all the rest.
+function uint64At(bytes: Uint8Array, at: number): number {
+  let number = 0;
+  for (let index = 7; index >= 0; index--) number = number * 256 + bytes[at + index]!;
+  return number;
+}
+
+function setUint64(zeros: Uint8Array, at: number, number: number): void {
+  for (let rest = number; rest > 0; rest = Math.floor(rest / 256)) zeros[at++] = rest % 256;
 }
