@@ -1,13 +1,12 @@
-import { parseNodeId } from '@engram/kernel';
+import { parseNodeId, Random } from '@engram/kernel';
 import { openWriteAheadLog } from '@engram/replication';
 import { SimulatedFileSystem } from '@engram/replication/testing';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { StateMachine } from '../state-machine.js';
 import { CheckpointedState } from './checkpointed-state.js';
 
 /** A state machine whose snapshot has these parts. */
-async function holding(parts: readonly string[]): Promise<CheckpointedState> {
-  const files = new SimulatedFileSystem();
+async function holding(parts: readonly string[], files = new SimulatedFileSystem()): Promise<CheckpointedState> {
   const machine: StateMachine = {
     apply: () => undefined,
     merge: () => undefined,
@@ -50,4 +49,16 @@ test.each([
   ['fewer parts', ['abcd']],
 ])('a snapshot that is continued by a node with %s begins again, so that nothing is missing', async (_, parts) => {
   expect(await received(['a', 'b', 'c', 'd'], parts)).toBe(`ab${parts.join('')}`);
+});
+
+test('the checkpoints of a flush survive a power cut, also if its first sync of the directory has failed', async () => {
+  const files = new SimulatedFileSystem();
+  const state = await holding(['a'], files);
+  state.apply([0, 1, 2].map((partition) => ({ partition, lsn: partition + 1, operation: Buffer.from('a') })) as never);
+  vi.spyOn(files, 'syncDirectory').mockRejectedValueOnce(new Error('no sync'));
+  await expect(state.flush()).rejects.toThrow('no sync');
+  expect(state.durableLsn).toBe(0);
+  await state.flush();
+  for (const seed of [1, 2, 3])
+    expect(await files.afterPowerCut(Random.fromSeed(seed)).list('/data/checkpoints')).toEqual(['0', '1', '2']);
 });

@@ -26,6 +26,7 @@ function alone() {
     leads: yes,
     isAlive: yes,
     checkEpoch: yes,
+    nextRound: () => undefined,
     checkWritable() {},
     confirm() {},
     answerCall() {},

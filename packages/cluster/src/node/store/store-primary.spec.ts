@@ -20,6 +20,7 @@ function primaryAlone() {
     mayWrite: (format) => format <= driver.format,
     leads: () => true,
     checkEpoch: () => true,
+    nextRound: () => undefined,
     checkWritable() {},
     confirm() {},
     acknowledge: () => ({ token: { epoch: driver.epoch } }),
