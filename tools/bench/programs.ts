@@ -24,7 +24,7 @@ export const programs: ReadonlyMap<string, { readonly file: string; readonly mea
     outage: { file: 'application/outage.ts', measures: 'calls that wait through an outage, beside node-redis' },
     retrieval: { file: 'retrieval/main.ts', measures: 'the quality of recall, beside SQLite FTS5 and MiniSearch' },
     scaling: { file: 'scaling.ts', measures: 'the rate of stores in clusters of growing size' },
-    store: { file: 'store/main.ts', measures: 'the store of library nodes, beside etcd and Redis' },
+    store: { file: 'store/main.ts', measures: 'the store of openCluster, beside etcd and Redis' },
     takeover: { file: 'takeover/main.ts', measures: 'the time until a killed leader is replaced, beside etcd' },
   }),
 );

@@ -13,13 +13,15 @@ import { root } from '../../e2e/releases/releases.js';
 import { complaintAboutBuild } from '../build-check.js';
 import { schedulerSeconds } from '../process-facts.js';
 
-/** How a process reaches its store: a URL of Redis, or options of `openCluster`. */
+/** How a process reaches its store: a URL of Redis or etcd, or options of `openCluster`. */
 export type Backend = string | { readonly peers?: string; readonly key?: string; readonly directory?: string };
 
 export interface Servers<Reached extends Backend = Backend> {
   readonly backend: Reached;
   readonly servers: readonly ChildProcess[];
 }
+
+const programs = { site: 'site.ts', caller: 'caller.ts', waiter: 'waiter.ts', store: '../store/service.ts' };
 
 export class Lab {
   /** Added to the environment of each further process. */
@@ -34,8 +36,16 @@ export class Lab {
     if (spawnSync('redis-server', ['--version']).error)
       throw new Error('install redis-server, as .ci/install-programs does');
     mkdirSync(this.#programs, { recursive: true });
-    const entryPoints = ['site.ts', 'caller.ts', 'waiter.ts'].map((name) => join(import.meta.dirname, name));
-    buildSync({ entryPoints, outdir: this.#programs, outExtension: { '.js': '.mjs' } });
+    buildSync({
+      absWorkingDir: import.meta.dirname,
+      entryPoints: programs,
+      bundle: true,
+      packages: 'external',
+      platform: 'node',
+      format: 'esm',
+      outdir: this.#programs,
+      outExtension: { '.js': '.mjs' },
+    });
     process.once('exit', () => rmSync(this.#scratch, { recursive: true, force: true, maxRetries: 5 }));
   }
 
@@ -43,14 +53,15 @@ export class Lab {
     return mkdtempSync(join(this.#scratch, 'data-'));
   }
 
-  start(program: 'site' | 'caller' | 'waiter', backend: Backend): ChildProcess {
+  start(program: keyof typeof programs, backend: Backend): ChildProcess {
     return this.#spawn([process.execPath, join(this.#programs, `${program}.mjs`), JSON.stringify(backend)], true);
   }
 
-  /** A primary with two asynchronous replicas, which all sync once a second. */
-  async redis(): Promise<Servers<string>> {
+  /** A primary with two asynchronous replicas, which all sync once a second, or else each write. */
+  async redis(how?: 'synced'): Promise<Servers<string>> {
     const ports = (await freePorts(3)).map(String);
     const flags = ['--bind', '127.0.0.1', '--save', '', '--appendonly', 'yes', '--repl-diskless-sync-delay', '0'];
+    if (how === 'synced') flags.push('--appendfsync', 'always', '--auto-aof-rewrite-percentage', '0');
     const servers = ports.map((port, at) =>
       this.#spawn([
         'redis-server',
@@ -65,15 +76,18 @@ export class Lab {
     return { backend: `redis://127.0.0.1:${ports[0]}`, servers };
   }
 
-  async peers(): Promise<{ readonly peers: string; readonly key: string }> {
-    return { peers: (await freePorts(3)).map((port) => `127.0.0.1:${port}`).join(), key: generateKey() };
+  async peers(count = 3): Promise<{ readonly peers: string; readonly key: string }> {
+    return { peers: (await freePorts(count)).map((port) => `127.0.0.1:${port}`).join(), key: generateKey() };
   }
 
-  async plainNodes(): Promise<Servers> {
-    const backend = await this.peers();
+  async plainNodes(count = 3): Promise<Servers> {
+    const backend = await this.peers(count);
     const command = [process.execPath, join(root, 'packages/cluster/dist/open/command/main.js'), 'node', '--directory'];
     const env = { PEERS: backend.peers, CLUSTER_KEY: backend.key };
-    return { backend, servers: [1, 2, 3].map(() => this.#spawn([...command, this.directory()], false, env)) };
+    return {
+      backend,
+      servers: Array.from({ length: count }, () => this.#spawn([...command, this.directory()], false, env)),
+    };
   }
 
   async endAll(): Promise<void> {
@@ -94,5 +108,5 @@ export class Lab {
 
 export const end = async (child: ChildProcess): Promise<unknown> => child.kill('SIGKILL') && once(child, 'exit');
 
-export const cpuMsOf = (processes: readonly ChildProcess[]): number =>
+export const cpuMsOf = (processes: readonly Pick<ChildProcess, 'pid'>[]): number =>
   processes.reduce((sum, { pid }) => sum + 1_000 * schedulerSeconds(pid!).running, 0);

@@ -6,7 +6,7 @@ import type { PeerServer, PeerSystem } from './peer-cluster.js';
 
 /** Members with the default configuration. They get the same memories as Engram, each under a key of its own. */
 export async function etcdSystem(
-  world: BenchContext,
+  world: Pick<BenchContext, 'directory'>,
   memories: readonly Buffer[],
   servers: number,
 ): Promise<PeerSystem> {

@@ -1,190 +1,164 @@
-/** Three processes call their store, three members of etcd, Redis with two replicas, and one plain Redis, in turns. Then a large store runs beside a small one. */
-import { fork, spawn, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
-import { delimiter, join } from 'node:path';
+/** Three processes each call nodes of `openCluster`, etcd, and Redis with two replicas, in turns. Then a large store runs beside a small one. */
+import type { ChildProcess } from 'node:child_process';
 import { parseArgs } from 'node:util';
-import { generateKey } from '@engram/swim';
-import { endWithThisProcess } from '../../e2e/harness/end-with-this-process.js';
-import { freePorts } from '../../e2e/harness/free-ports.js';
-import { installFromConda } from '../../e2e/orchestrators/install.js';
-import { installTool } from '../../workspace/node-versions.mjs';
+import { missing } from '../../e2e/harness/local-servers.js';
+import { cpuMsOf, Lab, type Backend } from '../application/lab.js';
 import { ask } from '../ask.js';
-import { BenchContext, quickSizes } from '../bench-context.js';
-import { createCorpus } from '../corpus.js';
 import { etcdSystem } from '../peers/etcd-system.js';
 import { PeerCluster } from '../peers/peer-cluster.js';
+import { residentBytes } from '../process-facts.js';
 import { median, pairedRatio } from '../ratio.js';
 import { runIsolated } from '../run-isolated.js';
-import { value, type Target } from './clients.js';
+import { value } from './clients.js';
 import type { Load, Measured } from './service.js';
 
-type Service = readonly ChildProcess[];
+interface System {
+  readonly clients: readonly ChildProcess[];
+  readonly servers: readonly Pick<ChildProcess, 'pid'>[];
+}
 
+/** CPU times are per call: of all processes, and of the busiest server. */
+type Run = Measured & { readonly cpuMicros: number; readonly busiestMicros: number };
+/** A load, and the figures that it gives, by their titles. */
+type Rows = readonly [Load, Readonly<Record<string, keyof Run>>];
+
+const parts = { peers: comparePeers, nodes: compareNodes, sizes: compareSizes };
 const { values } = parseArgs({
   options: {
-    rounds: { type: 'string', default: '3' },
-    only: { type: 'string' },
+    rounds: { type: 'string', default: '5' },
+    only: { type: 'string', default: Object.keys(parts).join() },
     keys: { type: 'string', default: '1000000' },
+    'warm-up': { type: 'string', default: '80000' },
     isolated: { type: 'boolean', default: false },
   },
 });
-const [rounds, manyKeys, fewKeys] = [Number(values.rounds), Number(values.keys), 1_000];
-const hasValidKeys = Number.isInteger(manyKeys) && manyKeys > fewKeys && manyKeys <= 1e6;
-if (!Number.isInteger(rounds) || rounds < 1 || !hasValidKeys || ![undefined, 'peers', 'sizes'].includes(values.only))
+const [rounds, warmUpCalls] = [Number(values.rounds), Number(values['warm-up'])];
+const [fewKeys, manyKeys] = [1_000, Number(values.keys)];
+const chosen = values.only.split(',') as (keyof typeof parts)[];
+const hasValidCounts = [rounds, warmUpCalls, manyKeys - fewKeys].every((count) => Number.isInteger(count) && count > 0);
+if (!hasValidCounts || manyKeys > 1e6 || !chosen.every((part) => Object.hasOwn(parts, part)))
   throw new Error(
-    'npm run bench -- store [--only peers|sizes] [--rounds 3] [--keys 1000000], with more than 1000 keys and at most a million',
+    'npm run bench -- store [--only peers,nodes,sizes] [--rounds 5] [--warm-up 80000] [--keys 1000000], with more than 1000 keys and at most a million',
   );
+
 const sets: Load = { verb: 'set', callers: 64, keys: fewKeys };
-const loads: Readonly<Record<string, Load>> = {
-  'sets per second, 64 callers': sets,
-  'gets per second, 64 callers': { ...sets, verb: 'get' },
-  'gets under the lease per second, 64 callers': { ...sets, verb: 'getUnderLease' },
-  'increments of one key per second, 64 callers': { verb: 'increment', callers: 64, keys: 1 },
-  'p50 of a set in ms, one caller': { ...sets, callers: 1 },
-};
-const installClients = async () =>
-  [await installTool('etcd3', '1.1.2'), await installTool('ioredis', '6.2.0')] as const;
-const children: ChildProcess[] = [];
+const manySets: Rows = [
+  sets,
+  {
+    'sets per second, 64 callers': 'perSecond',
+    'CPU per set in µs, clients included': 'cpuMicros',
+    'CPU per set in µs, on the busiest server': 'busiestMicros',
+  },
+];
+const loneSets: Rows = [{ ...sets, callers: 1 }, { 'p50 of a set in ms, one caller': 'p50Ms' }];
 
 if (values.isolated) {
-  if (values.only !== 'sizes') await inWorld(comparePeers);
-  if (values.only !== 'peers') await inWorld(compareSizes);
-} else {
-  if (values.only !== 'sizes') {
-    await installClients();
-    const programs = installFromConda('store-peers', { etcd: 'etcd', 'redis-server': 'redis-server>=7.2' });
-    process.env['PATH'] = `${programs}${delimiter}${process.env['PATH']}`;
-  }
-  await runIsolated();
-}
+  const lab = new Lab();
+  for (const part of chosen) await parts[part](lab).finally(() => lab.endAll());
+} else await runIsolated();
 
-async function inWorld(compare: (world: BenchContext) => Promise<void>): Promise<void> {
-  const world = new BenchContext(quickSizes, createCorpus(1, '1'), () => undefined);
+async function comparePeers(lab: Lab): Promise<void> {
+  if (missing('etcd')) throw new Error(missing('etcd'));
+  const etcd = await PeerCluster.start(await etcdSystem(lab, [], 3));
   try {
-    await compare(world);
+    const [urls, leader] = [etcd.servers.map(({ url }) => url), (await etcd.victim(0)).at];
+    const { backend, servers } = await lab.redis('synced');
+    const peers = {
+      "etcd's leader": await withClients(lab, etcd.servers, () => urls[leader]!),
+      'any member of etcd': await withClients(lab, etcd.servers, (at) => urls[at]!),
+      Redis: await withClients(lab, servers, () => backend),
+    };
+    const store = await startStore(lab);
+    await printTable({ store, ...peers }, [
+      manySets,
+      loneSets,
+      [{ ...sets, verb: 'get' }, { 'gets per second, 64 callers': 'perSecond' }],
+      [{ ...sets, verb: 'getUnderLease' }, { "the same with `consistency: 'lease'`": 'perSecond' }],
+    ]);
+    await printTable({ store, Redis: peers.Redis }, [
+      [{ ...sets, verb: 'increment', keys: 1 }, { 'increments of one key per second, 64 callers': 'perSecond' }],
+    ]);
   } finally {
-    await endChildren();
-    await world.close();
-  }
-}
-
-async function comparePeers(world: BenchContext): Promise<void> {
-  const [etcdClient, redisClient] = await installClients();
-  const etcd = await PeerCluster.start(await etcdSystem(world, [Buffer.from(value)], 3));
-  try {
-    const synced = ['--appendonly', 'yes', '--appendfsync', 'always', '--repl-diskless-sync-delay', '0'];
-    const [primary, plain] = [await startRedis(world, synced), await startRedis(world, [])];
-    await Promise.all([1, 2].map(() => startRedis(world, [...synced, '--replicaof', ...primary.split(':')])));
-    const services = [
-      await startStore(world),
-      await startService((at) => ({ system: 'etcd', address: etcd.servers[at]!.url, clientDirectory: etcdClient })),
-      await startService(() => ({ system: 'redis', address: primary, clientDirectory: redisClient })),
-      await startService(() => ({ system: 'plain redis', address: plain, clientDirectory: redisClient })),
-      await startService(() => ({ system: 'minimal redis', address: primary })),
-      await startService((at) => ({ system: 'minimal etcd', address: etcd.servers[at]!.url })),
-    ];
-    console.log(
-      '| | store | ÷ etcd through etcd3 | ÷ replicated Redis | ÷ one plain Redis | ÷ replicated Redis through a minimal client | ÷ etcd through a minimal client |\n|---|--:|--:|--:|--:|--:|--:|',
-    );
-    for (const [title, load] of Object.entries(loads)) {
-      const able = load.verb === 'increment' ? services.slice(0, -1) : services;
-      const runs = await inTurns(able.map((service) => [service, load]));
-      const figures = runs.map((each) => each.map(({ perSecond, p50Ms }) => (load.callers > 1 ? perSecond : p50Ms)));
-      const ratios = figures.slice(1).map((peer) => pairedRatio(figures[0]!, peer).value.toFixed(2));
-      console.log(`| ${title} | ${median(figures[0]!).toFixed(load.callers > 1 ? 0 : 2)} | ${ratios.join(' | ')} |`);
-    }
-  } finally {
-    await endChildren();
     await etcd.close();
   }
 }
 
+async function compareNodes(lab: Lab): Promise<void> {
+  const [five, three] = await Promise.all([startStore(lab, 5), startStore(lab)]);
+  await printTable({ 'five nodes': five, 'three nodes': three }, [manySets, loneSets]);
+}
+
 /** The large store writes so much in one go that it rewrites all its checkpoints. The small one runs before and after it. */
-async function compareSizes(world: BenchContext): Promise<void> {
-  const [small, large] = [await startStore(world), await startStore(world)];
-  const before = await ask<number>(large[0]!, 'heap');
+async function compareSizes(lab: Lab): Promise<void> {
+  const [small, large] = [await startStore(lab), await startStore(lab)];
+  const ramBytes = (): number => median(large.servers.map(({ pid }) => residentBytes(pid!).total));
+  const before = ramBytes();
   await measure(large, { ...sets, callers: 3_000, keys: manyKeys });
-  const overhead = ((await ask<number>(large[0]!, 'heap')) - before) / manyKeys - 'key0000000'.length - value.length;
   const calls = Math.ceil(manyKeys / 2);
   const first = await measure(small, { ...sets, calls: calls / 4 });
   const many = await measure(large, { ...sets, keys: manyKeys, calls });
+  const overhead = (ramBytes() - before) / manyKeys - 'key0000000'.length - value.length;
   const last = await measure(small, { ...sets, calls: calls / 4 });
-  console.log(
-    '| keys | sets per second | CPU of a set in µs | CPU of the longest turn in ms | longest delay of the event loop in ms |\n|--:|--:|--:|--:|--:|',
-  );
-  for (const [keys, run] of [
-    [fewKeys, first],
-    [manyKeys, many],
-    [fewKeys, last],
-  ] as const)
-    console.log(
-      `| ${[keys, run.perSecond, (1_000 * run.cpuMs) / run.calls, run.longestTurnMs, run.longestDelayMs].map(Math.round).join(' | ')} |`,
-    );
+  console.log('\n| keys | sets per second | CPU per set in µs | longest set in ms |\n|--:|--:|--:|--:|');
+  for (const run of [first, many, last]) {
+    const row = [run === many ? manyKeys : fewKeys, run.perSecond, run.cpuMicros, run.longestMs];
+    console.log(`| ${row.map(Math.round).join(' | ')} |`);
+  }
   console.log(
     `sets with ${manyKeys} keys ÷ with ${fewKeys}: ${((2 * many.perSecond) / (first.perSecond + last.perSecond)).toFixed(2)}`,
   );
-  console.log(`RAM per key, beyond its bytes: ${overhead.toFixed(0)} bytes`);
+  console.log(`resident memory of a node per key, beyond its bytes: ${overhead.toFixed(0)} bytes`);
 }
 
-/** The first round warms up. */
-async function inTurns(sides: readonly (readonly [Service, Load])[]): Promise<Measured[][]> {
-  const runs = sides.map((): Measured[] => []);
-  for (let round = 0; round <= rounds; round++)
-    for (const [at, [service, load]] of sides.entries())
-      runs[at]!.push(await measure(service, { ...load, seconds: 1.5 }));
-  return runs.map((each) => each.slice(1));
+/** Prints the figures of the first system, and their ratios to those of the others. A first round warms up. */
+async function printTable(systems: Readonly<Record<string, System>>, table: readonly Rows[]): Promise<void> {
+  const names = Object.keys(systems);
+  console.log(`\n| | ${names.join(' | ÷ ')} |\n|---|${'--:|'.repeat(names.length)}`);
+  for (const [load, rows] of table) {
+    const runs = names.map((): Run[] => []);
+    for (let round = 0; round <= rounds; round++)
+      for (const [at, system] of Object.values(systems).entries())
+        runs[at]!.push(await measure(system, { ...load, seconds: load === sets ? 1.5 : 0.5 }));
+    for (const [title, figure] of Object.entries(rows)) {
+      const [own, ...others] = runs.map((each) => each.slice(1).map((run) => run[figure]));
+      const ratios = others.map((other) => pairedRatio(own!, other).value.toFixed(2));
+      console.log(`| ${title} | ${median(own!).toFixed(figure === 'p50Ms' ? 2 : 0)} | ${ratios.join(' | ')} |`);
+    }
+  }
 }
 
-async function measure(service: Service, load: Load): Promise<Measured> {
-  const all = await Promise.all(service.map((child) => ask<Measured>(child, load)));
-  const sum = (name: keyof Measured): number => all.reduce((total, each) => total + each[name], 0);
+async function measure({ clients, servers }: System, load: Load): Promise<Run> {
+  const cpuMs = (): number[] => [...servers, ...clients].map((each) => cpuMsOf([each]));
+  const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each);
+  const before = cpuMs();
+  const all = await Promise.all(clients.map((client, own) => ask<Measured>(client, { load, own })));
+  const calls = sum(all.map((each) => each.calls));
+  const micros = cpuMs().map((ms, at) => (1_000 * (ms - before[at]!)) / calls);
   return {
-    calls: sum('calls'),
-    cpuMs: sum('cpuMs'),
-    perSecond: sum('perSecond'),
+    calls,
+    perSecond: sum(all.map((each) => each.perSecond)),
     p50Ms: all[0]!.p50Ms,
-    longestDelayMs: Math.max(...all.map(({ longestDelayMs }) => longestDelayMs)),
-    longestTurnMs: Math.max(...all.map(({ longestTurnMs }) => longestTurnMs)),
+    longestMs: Math.max(...all.map((each) => each.longestMs)),
+    cpuMicros: sum(micros),
+    busiestMicros: Math.max(...micros.slice(0, servers.length)),
   };
 }
 
-async function startStore(world: BenchContext): Promise<Service> {
-  const [seeds, keys] = [(await freePorts(3)).map((port) => `127.0.0.1:${port}`), [generateKey()]];
-  return startService((at) => ({
-    system: 'store',
-    options: { id: `node-${at}`, dataDirectory: world.directory(), listen: seeds[at]!, join: seeds, keys },
-  }));
+async function startStore(lab: Lab, nodes = 3): Promise<System> {
+  const { backend, servers } = await lab.plainNodes(nodes);
+  return withClients(lab, servers, () => backend, warmUpCalls);
 }
 
-/** Writes every key, so often that the code is compiled. */
-async function startService(targetOf: (at: number) => Target): Promise<Service> {
-  const options = { execArgv: [...process.execArgv, '--expose-gc'] };
-  const service = [0, 1, 2].map((at) =>
-    owned(fork(join(import.meta.dirname, 'service.ts'), [`${at}`, JSON.stringify(targetOf(at))], options)),
-  );
-  await Promise.all(service.map((child) => ask(child)));
-  for (let pass = 0; pass < 30; pass++) await measure(service, sets);
-  return service;
-}
-
-async function startRedis(world: BenchContext, flags: readonly string[]): Promise<string> {
-  const [port] = await freePorts(1);
-  const common = ['--bind', '127.0.0.1', '--port', `${port}`, '--dir', world.directory(), '--save', ''];
-  owned(spawn('redis-server', [...common, ...flags], { stdio: 'ignore' }));
-  return `127.0.0.1:${port}`;
-}
-
-function owned(child: ChildProcess): ChildProcess {
-  endWithThisProcess(child);
-  children.push(child);
-  return child;
-}
-
-async function endChildren(): Promise<void> {
-  await Promise.all(
-    children
-      .splice(0)
-      .reverse()
-      .map(async (child) => child.kill('SIGKILL') && once(child, 'exit')),
-  );
+/** Writes every key, and then so often that the code is compiled. */
+async function withClients(
+  lab: Lab,
+  servers: System['servers'],
+  backendOf: (at: number) => Backend,
+  calls = warmUpCalls / 10,
+): Promise<System> {
+  const system = { servers, clients: [0, 1, 2].map((at) => lab.start('store', backendOf(at))) };
+  await Promise.all(system.clients.map((client) => ask(client)));
+  await measure(system, sets);
+  await measure(system, { ...sets, calls });
+  return system;
 }

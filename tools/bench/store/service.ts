@@ -1,6 +1,4 @@
 /** One of the three processes of a service. It runs the loads that it is sent. */
-import { readFileSync } from 'node:fs';
-import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { connect, undecoded, value, type Caller } from './clients.js';
 
 export interface Load {
@@ -15,24 +13,18 @@ export interface Load {
 
 export interface Measured {
   readonly calls: number;
-  readonly cpuMs: number;
   readonly perSecond: number;
   readonly p50Ms: number;
-  readonly longestDelayMs: number;
-  /** The most CPU time of the main thread between two runs of a timer. A delay also counts the wait for a core. */
-  readonly longestTurnMs: number;
+  readonly longestMs: number;
 }
 
 process.on('disconnect', () => process.exit());
-const own = Number(process.argv[2]);
-const callerOf = await connect(JSON.parse(process.argv[3]!));
+const client = await connect(JSON.parse(process.argv[2]!));
 
-const mainThreadMs = (): number => Number.parseInt(readFileSync('/proc/thread-self/schedstat', 'latin1'), 10) / 1e6;
-
-async function measure({ verb, callers, keys, seconds, calls }: Load): Promise<Measured> {
-  const [delay, tookMs, beganAt] = [monitorEventLoopDelay({ resolution: 5 }), [] as number[], performance.now()];
+/** @param own The number of this process. */
+async function measure({ verb, callers, keys, seconds, calls }: Load, own: number): Promise<Measured> {
+  const [call, tookMs, beganAt] = [client[verb] ?? client.get!, [] as number[], performance.now()];
   const run = async (caller: number): Promise<void> => {
-    const call = callerOf(caller)[verb] ?? callerOf(caller).get!;
     for (
       let next = caller;
       seconds ? performance.now() < beganAt + 1_000 * seconds : next < (calls ?? keys);
@@ -45,34 +37,11 @@ async function measure({ verb, callers, keys, seconds, calls }: Load): Promise<M
       tookMs.push(performance.now() - at);
     }
   };
-  const cpuBefore = process.cpuUsage();
-  let [usedMs, longestTurnMs] = [mainThreadMs(), 0];
-  const timer = setInterval(() => (longestTurnMs = Math.max(longestTurnMs, -usedMs + (usedMs = mainThreadMs()))), 5);
-  delay.enable();
   await Promise.all([...Array(callers).keys()].filter((caller) => caller % 3 === own).map(run));
-  delay.disable();
-  clearInterval(timer);
   const perSecond = (1_000 * tookMs.length) / (performance.now() - beganAt);
-  const { user, system } = process.cpuUsage(cpuBefore);
-  return {
-    calls: tookMs.length,
-    cpuMs: (user + system) / 1_000,
-    perSecond,
-    p50Ms: tookMs.sort((a, b) => a - b)[tookMs.length >> 1] ?? 0,
-    longestDelayMs: delay.max / 1e6,
-    longestTurnMs,
-  };
+  const sorted = Float64Array.from(tookMs).sort();
+  return { calls: sorted.length, perSecond, p50Ms: sorted[sorted.length >> 1] ?? 0, longestMs: sorted.at(-1) ?? 0 };
 }
 
-function heapBytes(): number {
-  // The second collection waits until the first has freed its buffers.
-  globalThis.gc!();
-  globalThis.gc!();
-  const { heapUsed, arrayBuffers } = process.memoryUsage();
-  return heapUsed + arrayBuffers;
-}
-
-process.on('message', async (load: Load | 'heap') =>
-  process.send!(load === 'heap' ? heapBytes() : await measure(load)),
-);
+process.on('message', async ({ load, own }: { load: Load; own: number }) => process.send!(await measure(load, own)));
 process.send!('ready');
