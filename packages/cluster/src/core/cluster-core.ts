@@ -53,6 +53,8 @@ import { SteppingDown } from './stepping-down.js';
 import type { DiskCondition } from './disk-watch.js';
 import { TableBatches } from './leaving/table-batches.js';
 import { Leaves, type LeavesPorts } from './leaving/leaves.js';
+import { NamedMembers, type MemberRules } from './members/named-members.js';
+import { mayVote } from './members/seats.js';
 import { ControllerDuties } from './controller-duties.js';
 import { AdminDispatcher } from './admin-dispatcher.js';
 import { MoveTargets, type StalledTarget } from './move-targets.js';
@@ -105,7 +107,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   readonly #ticks: Ticks;
   readonly #steppingDown: SteppingDown;
   readonly #batches: TableBatches;
-  readonly #leaves: Leaves;
+  readonly #leaves: MemberRules;
   readonly #commands: AdminCommandQueue;
   readonly #admin: AdminDispatcher;
   readonly #source: MapSource;
@@ -132,7 +134,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       distrusted: (from, claim, now) => this.#refused.add(from, claim, now),
     };
     const self = { id: this.#id, storageId: this.#storageId };
-    const { isExternal, lease } = this.#options;
+    const { isExternal, lease, seating } = this.#options;
     this.#external = isExternal
       ? new ExternalCoordinator(self, start.acceptor, lease, random.fork('register'), {
           ...ports,
@@ -176,6 +178,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       neighbours: this.#neighbours,
       outbox: this.#outbox,
       mayBeExcluded: () => start.mayBeExcluded?.() === true,
+      mayVote: (node) => !seating || mayVote(node, this.#map!),
       mapOutdated: (version, now) => this.#source.outdatedBy(version, now),
       validUntil: (validUntil, now) => this.#replicas.handle({ kind: 'lease', validUntil }, now),
     });
@@ -248,7 +251,9 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       isInCharge: (map) => this.#duties.isInCharge(map),
     };
     const stored = start.acceptor?.accepted?.state.value.roster.find(({ storageId }) => storageId === this.#storageId);
-    this.#leaves = new Leaves(this.#options.absentNodes, start.fresh, leavesPorts, this.#options, stored);
+    this.#leaves = seating
+      ? new NamedMembers(seating, this.#options.probationMs, leavesPorts)
+      : new Leaves(this.#options.absentNodes, start.fresh, leavesPorts, this.#options, stored);
     this.#source = new MapSource(
       {
         coordinator: this.#coordinator,
@@ -388,6 +393,10 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   /** How far this node and others have got with leaving. @internal */
   get leaves(): Pick<Leaves, 'outcome' | 'awaited' | 'yields'> {
     return this.#leaves;
+  }
+  /** Whether the user names the members. @internal */
+  get hasNamedMembers(): boolean {
+    return this.#options.seating !== false;
   }
   /** @deprecated Use `leaves`. @internal */
   get isFindingStandIns(): boolean {

@@ -5,6 +5,7 @@ import type { ReplicationOptions, ReplicationStart } from '@engram/replication/c
 import { readableFormats, type ReadableFormats } from './cluster-formats.js';
 import type { BootstrapPolicies, NodeInfo } from './cluster-messages.js';
 import { lostAfterMs } from './controller.js';
+import type { Seating } from './members/named-members.js';
 
 /** What a node reads from its disk at the start, and the information that it publishes about itself. */
 export interface ClusterCoreStart {
@@ -49,6 +50,8 @@ export interface ClusterCoreOptions {
   readonly expectsCluster?: boolean;
   /** Whether one node leads all partitions while every node holds all of them. @default false @internal */
   readonly gathersPrimaries?: boolean;
+  /** Set if the user names the members. Probation and `absentNodes` do not apply then. @default false @internal */
+  readonly seating?: Seating | false;
   /** What becomes of an absent node when another one joins. @default 'await' */
   readonly absentNodes?: 'await' | 'replace' | 'forget';
   /** How long the bootstrapping node waits for the expected nodes. @default 5_000 */
@@ -73,6 +76,7 @@ export function resolveCoreOptions(options: ClusterCoreOptions): Required<Cluste
     expectsNoOthers: false,
     expectsCluster: false,
     gathersPrimaries: false,
+    seating: false as Seating | false,
     absentNodes: 'await' as const,
     bootstrapWaitMs: 5_000,
     formats: readableFormats,

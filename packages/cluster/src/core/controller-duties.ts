@@ -16,13 +16,14 @@ import { hasHandOver, holdersIn, stillVacating } from './leaving/leave-marks.js'
 import { canRegainMajority, withCopiesReached, withProven } from './leaving/newcomers.js';
 import type { TableBatches } from './leaving/table-batches.js';
 import type { MapWriter } from './map-writer.js';
+import { mayVote, relievedIn, stayingIn } from './members/seats.js';
 import type { MoveTargets } from './move-targets.js';
 import type { NodeDirectory } from './node-directory.js';
 import type { Outbox } from './outbox.js';
 import { hasEnoughReplicas } from './recovery/next-step.js';
 import type { Ticks } from './rest.js';
 import type { RoomDirectory } from './room-directory.js';
-import { withoutLocations } from './voter-spread.js';
+import { areThreeSafer, withoutLocations } from './voter-spread.js';
 
 /** How often the controller compares the table with the planned one. */
 const planEveryMs = 1_000;
@@ -31,7 +32,9 @@ const hurriedPlanEveryMs = 150;
 /** How long membership must be unchanged before missing replicas are created. Balance waits for `stabilizationMs`. */
 const missingCalmMs = 1_000;
 
-type DutyOptions = Required<Pick<ClusterCoreOptions, 'founding' | 'lostMs' | 'stabilizationMs' | 'gathersPrimaries'>>;
+type DutyOptions = Required<
+  Pick<ClusterCoreOptions, 'founding' | 'lostMs' | 'stabilizationMs' | 'gathersPrimaries' | 'seating'>
+>;
 
 interface DutyPorts {
   readonly id: NodeId;
@@ -93,7 +96,7 @@ export class ControllerDuties {
       const failing = failedPrimaries(map, (id) => signs.has(id));
       return failovers.startFor(failing, map, now);
     }
-    const isLost = (id: NodeId): boolean => this.#isLost(id, now);
+    const isLost = this.#lostIn(map, now);
     const voters = this.#nextVoters(map, now, isLost);
     if (voters) return writer.change(this.#withUrgentMoves(map, contentOf(map), now), voters, now);
     const failed = failedPrimaries(map, (id) => signs.has(id) || neighbours.isLost(id, now));
@@ -111,18 +114,21 @@ export class ControllerDuties {
     const { id: self, batches, writer } = this.#ports;
     const content = batches.next(map, now);
     if (!content) return false;
-    const voters =
-      this.controllerOf(map) === self ? this.#nextVoters(map, now, (id) => this.#isLost(id, now)) : undefined;
+    const voters = this.controllerOf(map) === self ? this.#nextVoters(map, now, this.#lostIn(map, now)) : undefined;
     writer.change(this.#withUrgentMoves(map, content, now), voters, now, ({ kind }, at) => {
       if (kind === 'completed') batches.chosen(now, at);
     });
     return true;
   }
 
-  /** Nobody waits for a newcomer. */
-  #isLost(id: NodeId, now: Instant): boolean {
+  /** Whose votes and replicas move to others. Nobody waits for a newcomer, nor long for a named member that has a spare. */
+  #lostIn(map: ClusterMap, now: Instant): (node: NodeId) => boolean {
     const { neighbours } = this.#ports;
-    return neighbours.isNewcomer(id) ? neighbours.isLost(id, now) : neighbours.isGoneFor(this.#options.lostMs, id, now);
+    const { seating, stabilizationMs, lostMs } = this.#options;
+    if (!seating)
+      return (id) => (neighbours.isNewcomer(id) ? neighbours.isLost(id, now) : neighbours.isGoneFor(lostMs, id, now));
+    const relieved = relievedIn(map, (id) => neighbours.isGoneFor(stabilizationMs, id, now));
+    return (id) => relieved.includes(id);
   }
 
   /** Adds the moves away from vacating nodes that can begin after a change, which saves another one. */
@@ -209,11 +215,16 @@ export class ControllerDuties {
   #nextVoters(map: ClusterMap, now: Instant, isLost?: (node: NodeId) => boolean): readonly Voter[] | undefined {
     const { neighbours } = this.#ports;
     const isFirstStep = map.voters.length === 1;
+    const { seating } = this.#options;
+    const needsFive =
+      seating && map.policies.followersWanted >= 4 && areThreeSafer(stayingIn(map).filter(({ id }) => !isLost?.(id)));
     // A library node of an earlier release is not ready while five nodes have only three voters.
-    const seen = neighbours.lacksTurnLeases ? withoutLocations(map) : map;
+    const seen = neighbours.lacksTurnLeases || needsFive ? withoutLocations(map) : map;
     const voters = nextVoters(
       seen,
-      (id) => (isFirstStep ? neighbours.isCountedOn(id) && this.#ports.mayGetVote(id) : this.#canStore(id)),
+      (id) =>
+        (isFirstStep ? neighbours.isCountedOn(id) && this.#ports.mayGetVote(id) : this.#canStore(id)) &&
+        (!seating || mayVote(id, map)),
       isLost,
       (id) => !neighbours.isCountedOn(id),
     );

@@ -14,6 +14,8 @@ interface NodeLeasePorts {
   readonly neighbours: Pick<NodeDirectory, 'isInRoster' | 'isLost'>;
   readonly outbox: Outbox;
   mayBeExcluded(): boolean;
+  /** False for a node that must catch up before it votes, for which it needs a lease. */
+  mayVote?(node: NodeId): boolean;
   /** A voter has accepted a newer map than this node knows. */
   mapOutdated(version: number, now: Instant): void;
   /** Tells replication when the lease ends. */
@@ -72,7 +74,7 @@ export class NodeLease {
     const { neighbours } = this.#ports;
     this.#awaitsVoters &&=
       msBetween((this.#awaitsVotersSince ??= now), now) < firstVotersMsMax &&
-      outgrowsOneVoter(state, (id) => !neighbours.isLost(id, now));
+      outgrowsOneVoter(state, (id) => !neighbours.isLost(id, now) && this.#ports.mayVote?.(id) !== false);
     this.#awaitsRoster &&= this.#ports.mayBeExcluded();
     // If the roster names another disk for this node, the node must not act for the replicas of that disk.
     if (this.#awaitsVoters || this.#awaitsRoster || !neighbours.isInRoster) return;

@@ -32,7 +32,7 @@ export interface NodeTuning {
   readonly backlogBytesMax?: number;
   readonly core?: Pick<
     ClusterCoreOptions,
-    'stabilizationMs' | 'lostMs' | 'probationMs' | 'absentNodes' | 'gathersPrimaries'
+    'stabilizationMs' | 'lostMs' | 'probationMs' | 'absentNodes' | 'gathersPrimaries' | 'seating'
   >;
   /** How often the state is written to disk and the log truncated, in milliseconds. @default as the log grows */
   readonly checkpointEveryMs?: number;

@@ -64,7 +64,8 @@ export class Readiness {
     const mayBeLost = (node: NodeId): boolean => !isAlive(node) && !map.voters.some(({ id }) => id === node);
     const isDue = (seen: ClusterMap): boolean =>
       Boolean(nextVoters(seen, isAlive) && nextVoters(seen, isAlive, mayBeLost));
-    if (isDue(map) && isDue(withoutLocations(map))) return 'the next voters of the cluster';
+    if (!this.#driver.core?.hasNamedMembers && isDue(map) && isDue(withoutLocations(map)))
+      return 'the next voters of the cluster';
     if (this.#driver.core?.staleVote === 0) return 'its first vote, which stores the map on its disk';
     const holders = map.roster.filter(({ id, state }) => state === 'active' && isAlive(id)).length;
     // Replicas of a failed node count: without a newcomer, they are replaced only after some minutes.

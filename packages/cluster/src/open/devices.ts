@@ -33,6 +33,13 @@ export interface HeldNode {
   stop(): Promise<void>;
 }
 
+/** By what `peers` may name a machine. */
+export interface Machine {
+  readonly hostName: string;
+  /** The addresses of its interfaces. */
+  readonly ownIps: readonly string[];
+}
+
 /** What `openCluster` takes from its machine. Simulations replace this and nothing else. Only `keepAlive` keeps the process alive. */
 export interface Devices {
   readonly clock: Clock;
@@ -42,6 +49,9 @@ export interface Devices {
   /** Keeps the process alive until the returned function is called, once. */
   keepAlive(): () => void;
   absolutePath(path: string): string;
+  machine(): Machine;
+  /** Whether the node of a directory has joined or formed a cluster. */
+  hasCluster(directory: string): Promise<boolean>;
   /** The IP addresses of a host. */
   lookUp(host: string): Promise<readonly string[]>;
   connect(address: string): ByteStream;

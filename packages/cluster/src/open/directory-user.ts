@@ -31,12 +31,12 @@ export class DirectoryUser {
     return this.#held?.isRunning === true;
   }
 
-  /** @param onVacant Called if no node listens. The lock of the directory then decides between the processes that are fit. */
-  async attach(onVacant: () => void): Promise<ByteStream> {
+  /** @param onVacant Called if no node listens, and may refuse. The lock of the directory then decides between the processes that are fit. */
+  async attach(onVacant: () => unknown): Promise<ByteStream> {
     const found = await this.#look();
     const running = await this.#connect(found);
     if (running) return running;
-    onVacant();
+    await onVacant();
     if (!this.#isClosed) await this.#hold(found);
     return (await this.#connect(await this.#look())) ?? Promise.reject(new Error('it has stopped'));
   }

@@ -1,5 +1,6 @@
 import { lookup } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
+import { hostname, networkInterfaces } from 'node:os';
 import { join, resolve } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import timers from 'node:timers';
@@ -70,6 +71,17 @@ const readDirectory: Devices['readDirectory'] = async (directory) => {
   return { nodeId, settings, holder };
 };
 
+export const machine: Devices['machine'] = () => ({
+  hostName: hostname(),
+  ownIps: Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)),
+});
+
+/** A file that cannot be read counts as a member's, so that the start of its node reports the fault. */
+const hasCluster: Devices['hasCluster'] = (directory) =>
+  readFile(join(directory, 'cluster.json'), 'utf8')
+    .then((text) => 'cluster_id' in (JSON.parse(text) as object))
+    .catch(({ code }: NodeJS.ErrnoException) => code !== 'ENOENT');
+
 export function machineDevices(hold: Devices['hold']): Devices {
   return {
     clock,
@@ -78,6 +90,8 @@ export function machineDevices(hold: Devices['hold']): Devices {
     wallClockMs,
     keepAlive,
     absolutePath: resolve,
+    machine,
+    hasCluster,
     lookUp,
     connect: (address) => connectTcp(address).unref(),
     readDirectory,

@@ -9,6 +9,7 @@ import type { ByteStream } from '@engram/peers';
 import type { Host } from '../node/host.js';
 import type { NodeTuning } from '../node/node-tuning.js';
 import { readText } from '../node/storage/durable-file.js';
+import { clusterOfDirectory } from '../node/storage/formation-file.js';
 import { defaultStoreBytes } from '../node/store/default-bound.js';
 import type { Devices } from '../open/devices.js';
 import { settingsFileOf } from '../open/directory-settings.js';
@@ -38,6 +39,7 @@ export function simulatedDevices(env: SimEnv, parts: SimulatedParts, serviceHost
     isDnsName(host)
       ? Promise.reject(new Error(`a simulation has no DNS for ${host}; use the addresses that start receives`))
       : [host];
+  const machine = { hostName: env.id, ownIps: [parseAddress(env.address)!.host] };
   let starts = 0;
   return {
     clock: env.clock,
@@ -47,6 +49,8 @@ export function simulatedDevices(env: SimEnv, parts: SimulatedParts, serviceHost
     wallClockMs: () => env.wallClockMs(),
     keepAlive: () => () => undefined,
     absolutePath: (path) => posix.resolve('/', path),
+    machine: () => machine,
+    hasCluster: async (path) => (await clusterOfDirectory(path, parts.presentFiles?.() ?? parts.files)) !== undefined,
     connect: (address) => parts.connect(address, parseNodeId('any')),
     readDirectory: async (directory) => ({
       nodeId: nodeId(),
@@ -76,7 +80,7 @@ export function simulatedDevices(env: SimEnv, parts: SimulatedParts, serviceHost
           tuning: parts.tuning,
           encrypt,
           lookUp,
-          ownIps: [own.host],
+          ...machine,
           alone: { listen: env.address, key: Buffer.alloc(32, 1).toString('base64') },
           listenLocal: async (accept) => (guard?.check(), localSockets.listen(settings.directory, accept)),
         },

@@ -43,6 +43,7 @@ function opened(options, given) {
     clock,
     log,
     encrypt,
+    hasCluster: async () => true,
     absolutePath: (path) => path,
     lookUp: async (name) => [name],
     keepAlive: () => (world.holds++, () => void world.holds--),

@@ -1,4 +1,4 @@
-import { checkOptions, EngramError, nowMs, type NodeId } from '@engram/kernel';
+import { checkOptions, EngramError, nowMs, type Clock, type NodeId } from '@engram/kernel';
 import { checkSignal, partsOf } from '@engram/kernel/internal/node';
 import { sleep, unlessAborted, type ServiceHost } from '@engram/kernel/node';
 import { Advice } from '../../node/advice/advice.js';
@@ -91,6 +91,15 @@ export class Client implements Cluster {
   /** Whether nothing has been opened or closed so far. */
   get isUnused(): boolean {
     return !this.#router.connections.hasDialed && !this.#closed;
+  }
+
+  /** Why this process is only a client although it has a directory. */
+  get whyNoMember(): string | undefined {
+    return this.#router.connections.outsider.reason;
+  }
+
+  get clock(): Clock {
+    return this.#ports.devices.clock;
   }
 
   store<Value>(name = ''): Store<Value> {

@@ -7,6 +7,7 @@ import type { Settings } from '../options.js';
 import { FrameBatcher } from '../protocol/frame-batcher.js';
 import type { View } from '../protocol/messages.js';
 import { hasMajority, type Link } from './link.js';
+import { Outsider } from './outsider.js';
 import { Seeds } from './seeds.js';
 import { Target } from './target.js';
 
@@ -25,8 +26,8 @@ export interface ConnectionsPorts {
 export class Connections {
   /** The links that have a view, the local one first. All belong to one cluster. */
   readonly links = new Map<NodeId, Link>();
-  readonly local: Target | undefined;
   readonly directory: DirectoryUser | undefined;
+  readonly outsider: Outsider;
   hasDialed = false;
   /** From when nobody listens at the directory and no other node is linked, until one is. A suspended holder still listens. */
   isVacant = false;
@@ -38,7 +39,8 @@ export class Connections {
   /** Targets whose address is being dialed anew, each with that address. They last as long as their links. */
   readonly #setAside = new Map<Target, string>();
   readonly #batcher: FrameBatcher;
-  readonly #seeds: Seeds | undefined;
+  readonly #peers: Seeds;
+  readonly #atDirectory: Target | undefined;
   #stopStandingBy: (() => void) | undefined;
   #reported: string | undefined;
   #isClosed = false;
@@ -51,8 +53,18 @@ export class Connections {
     if (directory !== undefined)
       this.directory = new DirectoryUser({ settings: { ...settings, directory }, source, log }, devices);
     this.#batcher = new FrameBatcher(ports.devices.clock);
-    if (directory === undefined) this.#seeds = new Seeds(peers, ports.source, ports.devices);
-    else this.local = this.#targetOf(() => this.#attach(), false);
+    this.outsider = new Outsider(ports);
+    this.#peers = new Seeds(peers, ports.source, ports.devices);
+    if (directory !== undefined) this.#atDirectory = this.#targetOf(() => this.#attach(), false);
+  }
+
+  /** The node of the directory, unless this process is only a client. */
+  get local(): Target | undefined {
+    return this.outsider.reason === undefined ? this.#atDirectory : undefined;
+  }
+
+  get #seeds(): Seeds | undefined {
+    return this.local ? undefined : this.#peers;
   }
 
   get holdsNode(): boolean {
@@ -76,7 +88,7 @@ export class Connections {
     if (!settings.peers) return;
     // Other machines need the node of this directory, also while this process makes no call.
     if (this.local)
-      this.#stopStandingBy ??= every(devices.clock, standByEveryMs, () => this.local!.dial(standByEveryMs));
+      this.#stopStandingBy ??= every(devices.clock, standByEveryMs, () => this.#atDirectory!.dial(standByEveryMs));
     if (isUrgent) this.#seeds?.refresh(() => (this.#dialRemote(true), this.#onChanged()));
     this.#dialRemote(isUrgent);
   }
@@ -157,13 +169,14 @@ export class Connections {
     this.#isClosed = true;
     this.directory?.beginClose();
     this.#stopStandingBy?.();
-    await Promise.all(this.#targets.map((target) => target.close()));
+    await Promise.all([...new Set([this.#atDirectory, ...this.#targets])].map(async (target) => target?.close()));
     await this.directory?.close();
     await this.#ports.source?.close?.();
   }
 
   #attach(): Promise<ByteStream> {
-    return this.directory!.attach(() => {
+    return this.directory!.attach(async () => {
+      await this.outsider.check(this.#ports.settings.directory!);
       if (this.isVacant || this.links.size > 0) return;
       [this.isVacant, this.vacantAtMs] = [true, nowMs(this.#ports.devices.clock)];
     });
@@ -190,6 +203,7 @@ export class Connections {
     if (objection) return link.close(objection);
     for (const { link: old } of this.#setAside.keys())
       if (link?.view && old && this.#replaces(target, old)) old.close(new Error('its connection was lost'));
+    if (link?.view) this.outsider.sees(link.view, target === this.#atDirectory);
     this.links.clear();
     for (const each of this.#targets)
       if (each.link?.view && !this.links.has(each.node!)) this.links.set(each.node!, each.link);
@@ -205,7 +219,7 @@ export class Connections {
     this.#ports.log.error({ hint: refusal.hint }, `node ${node} cannot be used: ${refusal.message}`);
   }
 
-  #objectionTo({ node, hasPeers, clusterId }: View, target: Target): Error | undefined {
+  #objectionTo({ node, hasPeers, clusterId, isRemoved }: View, target: Target): Error | undefined {
     const { peers, directory } = this.#ports.settings;
     if (peers && !hasPeers)
       return new EngramError(
@@ -215,7 +229,8 @@ export class Connections {
           hint: 'Stop that process, and give all processes of a directory the same settings.',
         },
       );
-    if (target === this.local) return undefined;
+    if (target === this.#atDirectory) return undefined;
+    if (isRemoved) return new Error('it was removed from the cluster');
     const others = [...this.links.values()]
       .filter((link) => link !== target.link && !this.#replaces(target, link))
       .map(({ view }) => view!);

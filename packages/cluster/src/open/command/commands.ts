@@ -1,8 +1,10 @@
 import { inspect, isDeepStrictEqual } from 'node:util';
 import type { Log } from '@engram/kernel';
 import type { Client } from '../client/client.js';
+import { removalsMax } from '../protocol/messages.js';
 import { dumpLines, dumpToFile, restore, rowsOf } from './dump.js';
 import { runPlainNode } from './plain-node.js';
+import { removeMembers } from './remove.js';
 import type { Flags } from './run-command.js';
 import { statusReport } from './status-report.js';
 
@@ -59,6 +61,15 @@ export const commands: Readonly<Record<string, Command>> = {
           {},
           'Nodes of 0.5.0 may grant lower fencing tokens than the dumped store. Upgrade them, and restore again.',
         );
+    },
+  },
+  remove: {
+    operands: [1, removalsMax],
+    flags: ['yes'],
+    async run({ client, operands, flags, print }) {
+      const onWait = (what: string): Promise<void> => print(`Waiting for ${what}.`);
+      const ids = await removeMembers(client, operands, { force: flags.yes, onWait });
+      await print(`Removed ${ids.join(', ')}. Stop each, take it out of peers, and delete its directory.`);
     },
   },
   recover: { operands: [0, 0], flags: ['yes'], run: recover },

@@ -65,7 +65,7 @@ export async function runPlainNode(client: Client, http: string | undefined, log
       const status = await unlessAborted(client.ask({ method: 'status' }), signal).catch((error: EngramError) => {
         if (!signal.aborted && !error.retryable) throw error;
       });
-      if (!status) continue;
+      if (!status || client.whyNoMember) continue;
       const { node, failure, metrics } = status;
       if (failure !== undefined || metrics.hasFailed) {
         log.error({ node, failure }, 'the node has failed, and stops');
@@ -88,6 +88,7 @@ async function respond(path: string, client: Client): Promise<readonly [code: nu
   if (path === '/livez') return [200, 'alive'];
   if (path !== '/readyz' && path !== '/metrics') return [404, 'This node serves /livez, /readyz and /metrics.'];
   const status = await client.ask({ method: 'status' });
+  if (client.whyNoMember) return [503, client.whyNoMember];
   if (path === '/readyz')
     return status.metrics.isReady ? [200, 'ready'] : [503, status.failure ?? `waits for: ${status.waitsFor}`];
   const lines = gauges.map(([short, help, read]) => {

@@ -18,6 +18,7 @@ const usage = `Usage: engram-cluster COMMAND [OPTIONS]
   delete [STORE] KEY      Deletes a key. Exits with 1 if there is none.
   dump [FILE]             Writes all keys with their expiry to a file, or to standard output.
   restore FILE            Adds the keys of a dump. With --overwrite, it also replaces those that exist.
+  remove MEMBER...        Moves the data of members to the others. To leave fewer than three, add --yes.
   recover                 Shows what a recovery from a lost majority would give up. --yes carries it out.
   finalize                Ends an upgrade. No node can go back afterwards.
 

@@ -4,19 +4,28 @@ import { clientFormat, type NodeStatus } from '../protocol/messages.js';
 export function statusReport(status: NodeStatus): { readonly lines: readonly string[]; readonly isServing: boolean } {
   const { node, format, clients, members, metrics } = status;
   const problem = problemOf(status);
-  const lines = [
-    `According to ${node}, ${problem ?? 'the cluster takes writes'}.`,
-    ...members.map(({ id, address, state }) => `  ${id}  ${address}  ${state}`),
-  ];
+  const lines = [`According to ${node}, ${problem ?? 'the cluster takes writes'}.`, ...memberLines(status)];
   const { total, underReplicated } = metrics.partitions;
   // A follower applies its last batch late, so its count of keys would look like a loss.
   if (total > 0)
     lines.push(
-      `Format: ${format ?? 'unknown'}. Partitions: ${total}, of which ${underReplicated} have fewer than three live replicas. Clients of this node: ${clients}.`,
+      `Format: ${format ?? 'unknown'}. Partitions: ${total}, of which ${underReplicated} lack a live replica. Clients of this node: ${clients}.`,
     );
   if (!metrics.hasQuorum && members.some(({ state }) => state === 'dead'))
     lines.push('Start the dead nodes with their disks. If those are lost, run `engram-cluster recover`.');
+  if (metrics.hasQuorum && status.roster?.some(({ runs }) => !runs))
+    lines.push('Start the members that are down. If one is gone for good, run `engram-cluster remove` with its id.');
   return { lines, isServing: problem === undefined };
+}
+
+/** A node without a map, or one of 0.5.0, can only say whom it has met. */
+function memberLines({ members, roster }: NodeStatus): readonly string[] {
+  if (!roster) return members.map(({ id, address, state }) => `  ${id}  ${address}  ${state}`);
+  return roster.map(({ id, seat, votes, replicas }) => {
+    const { address = seat ?? 'unknown', state = 'dead' } = members.find((each) => each.id === id) ?? {};
+    const name = seat === undefined || seat === address ? '' : `, listed as ${seat}`;
+    return `  ${id}  ${address}  ${state}  ${replicas} replicas${votes ? ', votes' : ''}${name}`;
+  });
 }
 
 function problemOf({ failure, lostMajority, waitsFor, format = 0, metrics }: NodeStatus): string | undefined {

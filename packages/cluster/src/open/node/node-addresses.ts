@@ -2,11 +2,7 @@
 import { formatAddress, isLoopback, isUnspecified, type Address } from '@engram/kernel';
 import type { ClusterNodeOptions } from '../../node/cluster-node-options.js';
 import { defaultPort, type Settings } from '../options.js';
-
-/** An entry of `peers` with its IP addresses, of which it may have none yet. */
-export interface ResolvedPeer extends Address {
-  readonly ips: readonly string[];
-}
+import type { ResolvedPeer } from '../own-entries.js';
 
 export type NodeAddresses = Pick<ClusterNodeOptions, 'listen' | 'listenPeers' | 'advertise' | 'expect'>;
 

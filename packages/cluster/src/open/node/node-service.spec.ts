@@ -139,7 +139,7 @@ test.each(['members', 'lease-changed', 'primary-changed', 'finalize'])(
 );
 
 test.each([
-  ['status', { node: 'a', format: 5, clients: 1, members: [], metrics: {} }],
+  ['status', { node: 'a', format: 5, clients: 1, members: [], metrics: {}, roster: expect.any(Array) }],
   ['recover', { dryRun: true }],
   ['finalize', true],
   ['time', 5],

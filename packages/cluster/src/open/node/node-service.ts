@@ -1,5 +1,6 @@
 import { EngramError } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
+import { seatOf } from '../../core/members/seats.js';
 import type { Command } from '../../core/store/commands.js';
 import { answerPeers, callPeer } from '../../node/calls/peer-calls.js';
 import type { Host } from '../../node/host.js';
@@ -20,6 +21,7 @@ import type { FeedEnd } from './broker.js';
 import { ClientServer } from './client-server.js';
 import type { ClientService } from './client-session.js';
 import { Hub, hubWaitMs } from './hub.js';
+import { recordedMembers, serveRemoval } from './member-calls.js';
 import { NodeFeeds } from './node-feeds.js';
 
 const servingMark = '+clients';
@@ -52,6 +54,7 @@ export class NodeService implements ClientService {
     const refresh = (): void => this.#refreshSoon();
     node.peers.observe({ onJoined: refresh, onMembers: refresh, onCheck: refresh });
     node.on('lease-changed', refresh);
+    node.on('failed', refresh);
     node.on('primary-changed', ({ partition }) => {
       if (partition === hubPartition) this.#closeHub();
       refresh();
@@ -83,9 +86,13 @@ export class NodeService implements ClientService {
       case 'unsubscribe':
         return this.#atHub(call, true);
       case 'status':
+        if (this.#parts.node.driver.isRemoved)
+          throw new EngramError('unavailable', `Node ${handle.id} was removed from its cluster.`);
         return encodeJson(this.#status());
       case 'recover':
         return encodeJson(await handle.recover({ dryRun: call.dryRun }));
+      case 'remove':
+        return encodeJson(await serveRemoval(this.#parts.node.driver, call));
       case 'finalize': {
         const hasChanged = await handle.finalizeUpgrade();
         this.#refreshSoon();
@@ -174,8 +181,13 @@ export class NodeService implements ClientService {
       problem: map ? undefined : (failure ?? `it waits for: ${this.#parts.node.waitsFor}`),
       ...(failure !== undefined && { hasFailed: true }),
       ...(map && this.#hasPeers && !driver.hasQuorum() && { lacksMajority: true }),
+      ...(driver.isRemoved && { isRemoved: true }),
       format: map?.format?.number ?? 1,
-      nodes: ids.map((each) => ({ id: each, address: serving.find(({ name }) => name === each)?.address })),
+      nodes: ids.map((each, at) => ({
+        id: each,
+        seat: seatOf(map!.roster[at]!),
+        address: serving.find(({ name }) => name === each)?.address,
+      })),
       primaries: map?.table.map(({ primary }) => ids.indexOf(primary)) ?? [],
     };
   }
@@ -192,6 +204,7 @@ export class NodeService implements ClientService {
       failure,
       lostMajority,
       members: handle.members(),
+      roster: recordedMembers(node.driver),
       metrics: handle.metrics(),
     };
   }

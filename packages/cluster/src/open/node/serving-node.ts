@@ -1,28 +1,27 @@
 import type { DiscoverySource } from '@engram/discovery';
-import { formatAddress, type EngramError, type Address } from '@engram/kernel';
+import { formatAddress, parseAddress, type EngramError, type Address } from '@engram/kernel';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { ByteStream } from '@engram/peers';
+import type { Seating } from '../../core/members/named-members.js';
+import { copiesFor } from '../../core/members/seats.js';
 import type { ClusterNodeHandle } from '../../node/cluster-node.js';
 import type { ClusterNodeOptions } from '../../node/cluster-node-options.js';
 import type { Host } from '../../node/host.js';
 import type { NodeTuning } from '../../node/node-tuning.js';
 import { startClusterNodeOn } from '../../node/start-cluster-node.js';
-import type { Devices, NodeOrder } from '../devices.js';
+import type { Devices, Machine, NodeOrder } from '../devices.js';
 import type { Settings } from '../options.js';
+import { isList, resolveAdvertised, resolvePeers, seatAt } from '../own-entries.js';
 import { isClient } from '../protocol/handshake.js';
 import { nodeAddressesOf, type NodeAddresses } from './node-addresses.js';
 import { NodeService, servingVersion } from './node-service.js';
 
-/** A leave only spares the clients a failover, so it is not worth a long wait. */
-const leaveMs = 5_000;
-
 /** Where a node runs. Its directory is locked already. */
-export interface NodeSite extends Pick<Devices, 'encrypt' | 'lookUp'> {
+export interface NodeSite extends Machine, Pick<Devices, 'encrypt' | 'lookUp'> {
   readonly id: string;
   readonly host: Host;
   readonly serviceHost?: ServiceHost;
   readonly tuning?: NodeTuning | undefined;
-  readonly ownIps: readonly string[];
   /** For a node without peers: an address that no other machine reaches, and a key that nobody else has. */
   readonly alone: { readonly listen: string; readonly key: string };
   /** Resolves to a function that stops listening. */
@@ -35,22 +34,26 @@ type StopNode = (isBroken?: boolean) => Promise<void>;
 /** Starts the node of a directory, which serves clients. Resolves to a function that stops it. */
 export async function startServingNode(order: NodeOrder, site: NodeSite): Promise<StopNode> {
   const { peers } = order.settings;
-  const resolved = await Promise.all(
-    (peers ?? []).map(async (peer) => ({ ...peer, ips: await site.lookUp(peer.host).catch(() => []) })),
-  );
+  const resolved = await resolvePeers(peers ?? [], site.lookUp);
+  const advertised = peers && (await resolveAdvertised(order.settings, site.lookUp));
+  const seatingAt = ({ listen }: NodeAddresses): Seating => ({
+    seat: peers && seatAt(resolved, site, { listen: parseAddress(listen!)!, advertised }),
+    seats: isList(resolved) ? resolved.length : undefined,
+  });
   const choices = peers ? nodeAddressesOf(resolved, site.ownIps, order.settings) : [{ listen: site.alone.listen }];
   for (const addresses of choices.slice(0, -1)) {
     try {
-      return await startAt(addresses, order, site);
+      return await startAt(addresses, seatingAt(addresses), order, site);
     } catch (error) {
       if ((error as EngramError).code !== 'address_in_use') throw error;
     }
   }
-  return startAt(choices.at(-1)!, order, site);
+  return startAt(choices.at(-1)!, seatingAt(choices.at(-1)!), order, site);
 }
 
 async function startAt(
   addresses: NodeAddresses,
+  seating: Seating,
   { settings, source, log }: NodeOrder,
   site: NodeSite,
 ): Promise<StopNode> {
@@ -74,7 +77,7 @@ async function startAt(
     dataDirectory: directory,
     keys: peers ? keys : [site.alone.key],
     ...(source ? { discovery: [source] } : seedsOf(settings, addresses, site)),
-    policies: { partitions },
+    policies: { partitions, replicas: copiesFor(addresses.expect ?? 1) },
     ...(zone !== undefined && { zone }),
     ...(cluster !== undefined && { cluster }),
     ...(storeBytesMax !== undefined && { storeBytesMax }),
@@ -86,7 +89,7 @@ async function startAt(
       ...site.tuning,
       version: servingVersion,
       audience: 'service',
-      core: { gathersPrimaries: true, ...site.tuning?.core },
+      core: { gathersPrimaries: true, seating, ...site.tuning?.core },
       beforeListen: (parts) => {
         service = new NodeService(parts, host, partitions, peers !== undefined);
         site.tuning?.beforeListen?.(parts);
@@ -98,7 +101,7 @@ async function startAt(
     );
     return async (isBroken) => {
       if (!isBroken) await service!.saveHits();
-      if (peers && !isBroken) await node!.leave({ permanent: false, timeoutMs: leaveMs }).catch(() => undefined);
+      if (peers && !isBroken) await node!.leave().catch(() => undefined);
       stopListening();
       service!.close();
       await node!.close();

@@ -11,6 +11,8 @@ export const clientFormat = 5;
 export const hubPartition = 0;
 /** Begins the keys of locks: those of the store `engram:locks`. */
 export const lockPrefix = '\x0cengram:locks';
+/** The most members that one call removes. */
+export const removalsMax = 16;
 
 /** What a node knows of its cluster. */
 export interface View {
@@ -26,11 +28,27 @@ export interface View {
   readonly hasFailed?: true;
   /** Set while the node has a map, but has not heard a majority for seconds. Nodes of 0.5.0 never set it. */
   readonly lacksMajority?: true;
+  /** Set once the node was removed from its cluster. The processes of its directory then use other nodes. */
+  readonly isRemoved?: true;
   readonly format: number;
   /** The roster. Only a node that runs and serves clients has an address. */
-  readonly nodes: readonly { readonly id: NodeId; readonly address: string | undefined }[];
+  readonly nodes: readonly {
+    readonly id: NodeId;
+    readonly address: string | undefined;
+    readonly seat?: string | undefined;
+  }[];
   /** By partition, an index into `nodes`. */
   readonly primaries: readonly number[];
+}
+
+/** A member, as the cluster has recorded it. */
+export interface RecordedMember {
+  readonly id: NodeId;
+  /** Its entry in `peers`, or its host name and port. A node of 0.5.0 records none. */
+  readonly seat: string | undefined;
+  readonly runs: boolean;
+  readonly votes: boolean;
+  readonly replicas: number;
 }
 
 export interface NodeStatus {
@@ -41,6 +59,7 @@ export interface NodeStatus {
   readonly failure: string | undefined;
   readonly lostMajority: LostMajority | undefined;
   readonly members: readonly ClusterMember[];
+  readonly roster?: readonly RecordedMember[] | undefined;
   readonly metrics: ClusterNodeMetrics;
 }
 
@@ -68,6 +87,11 @@ export interface Methods {
   finalize(none: object): boolean;
   /** Opens a feed, and fails at its end. Release 0.5.0 lacks it. */
   feed(none: object): never;
+  /** Is repeated with the `ids` until it waits for nothing. */
+  remove(options: { readonly members: readonly string[]; readonly force: boolean }): {
+    readonly ids: readonly NodeId[];
+    readonly waitsFor: string | undefined;
+  };
   /** Waits for messages, and confirms the messages `taken`. `poll` counts these calls of the subscriber. */
   receive(
     poll: Subscriber & {
@@ -103,6 +127,13 @@ const argumentsOf = new Map<unknown, Record<string, Check>>([
       stamp: isName,
       taken: Array.isArray,
       address: (value = '') => isName(value),
+    },
+  ],
+  [
+    'remove',
+    {
+      members: (all) => Array.isArray(all) && all.length <= removalsMax && all.every(isName),
+      force: (value) => typeof value === 'boolean',
     },
   ],
   ['post', { ...subscriber, from: isName, base64: isText }],

@@ -1,6 +1,5 @@
 /** The program of a node's thread. The build bundles it into the text of `thread-code.ts`. */
 import { randomBytes } from 'node:crypto';
-import { networkInterfaces } from 'node:os';
 import type { MessagePort } from 'node:worker_threads';
 import type { DiscoverySource, SourceCallOptions } from '@engram/discovery';
 import type { Log } from '@engram/kernel';
@@ -10,7 +9,7 @@ import { machineHost } from '../../node/host.js';
 import { withLogThread } from '../../node/storage/log-thread.js';
 import { pskSocket } from '../../node/tls/psk-socket.js';
 import { listenLocal } from '../local-socket.js';
-import { lookUp } from '../machine-devices.js';
+import { lookUp, machine } from '../machine-devices.js';
 import { lockedDirectory, startHoldingNode, type HoldingSite } from '../node/holding-node.js';
 import { receivedError, sentError } from '../protocol/messages.js';
 import type { FromThread, SourceCall, ThreadOrder, ToThread } from './thread-messages.js';
@@ -46,9 +45,7 @@ function siteOf({ id, walPath, lock, fittingBytes, settings }: ThreadOrder): Hol
     }),
     encrypt: pskSocket,
     lookUp,
-    ownIps: settings.peers
-      ? Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address))
-      : [],
+    ...(settings.peers ? machine() : { hostName: '', ownIps: [] }),
     alone: { listen: '127.0.0.1:0', key: randomBytes(32).toString('base64') },
     listenLocal: (accept) => listenLocal(settings.directory, accept, process.platform, guard),
   };
