@@ -1,7 +1,7 @@
 /** Tells clients which node is the primary of a space, so that their next request need not be forwarded. */
-import { createHash } from 'node:crypto';
 import type { PlacementView } from '@engram/cluster/internal/node';
 import type { ClusterId, NodeId, SpaceId } from '@engram/kernel';
+import { fingerprintOf } from '../node-fingerprint.js';
 
 export const primaryHeader = 'x-engram-primary';
 
@@ -51,11 +51,10 @@ export class PrimaryHeader {
     return entries.size === 0 ? undefined : [...entries.values()].join(', ');
   }
 
-  /** A hash, because `GET /` needs no key: it reveals neither the cluster id nor the fingerprint of another node. */
   #fingerprintOf(cluster: ClusterId, node: NodeId): string {
     let fingerprint = this.#fingerprints.get(node);
     if (fingerprint === undefined) {
-      fingerprint = createHash('sha256').update(`${cluster} ${node}`).digest('base64url').slice(0, 16);
+      fingerprint = fingerprintOf(cluster, node);
       this.#fingerprints.set(node, fingerprint);
     }
     return fingerprint;

@@ -32,6 +32,8 @@ import { OpenCalls } from './calls/open-calls.js';
 import { Advice } from './advice/advice.js';
 import { ForeignClusters } from './membership/foreign-clusters.js';
 import { Readiness } from './readiness.js';
+import { checkIsNotExcluded } from './recovery/exclusion.js';
+import { LostNodes } from './recovery/lost-nodes.js';
 import type { ReplicatedState } from './replicas/replicated-state.js';
 import { ReplicatedValues, type ValueHandle, type ValueOptions } from './turns/replicated-value.js';
 import type { ReplicatedParts } from './replicas/replication-performer.js';
@@ -91,12 +93,15 @@ export class ReplicatingNode {
   readonly watch: NodeWatch;
   /** Resolves when the seeds have answered or failed for the first time. @internal */
   seedsContacted: Promise<unknown> | undefined;
+  /** Undefined in the server, which has its own. @internal */
+  foreign?: ForeignClusters;
   readonly #host: Host;
   readonly #settings: NodeSettings;
   readonly #events: NodeEvents;
   readonly #readiness: Readiness;
   readonly #values: ReplicatedValues;
   readonly #stopping = new AbortController();
+  #lostNodes: LostNodes | undefined;
   #listenPeers = '';
   #stopListening: () => void = () => undefined;
 
@@ -123,7 +128,8 @@ export class ReplicatingNode {
       const node = await opening.bind(directory, log.recovery.nextLsn > 1);
       node.peers.observe({ onJoined: (clusterId) => options.log.info({ clusterId }, 'joined cluster') });
       node.#listenPeers = options.listenPeers;
-      new ForeignClusters(node.peers, options.log, () => nowMs(machine.clock)).listen();
+      node.foreign = new ForeignClusters(node.peers, options.log, () => nowMs(machine.clock));
+      node.foreign.listen();
       return node;
     });
   }
@@ -176,6 +182,7 @@ export class ReplicatingNode {
     return {
       driver,
       async bind(directory, hasData) {
+        await checkIsNotExcluded(directory, host.files);
         const shared = {
           host,
           driver,
@@ -187,7 +194,9 @@ export class ReplicatingNode {
           stop: driver.recovery.stop,
         };
         peers = await NodeMembership.open(membership, shared);
-        return (node = new ReplicatingNode(host, settings, driver, peers, events));
+        node = new ReplicatingNode(host, settings, driver, peers, events);
+        node.#lostNodes = new LostNodes({ host, node, directory, log });
+        return node;
       },
     };
   }
@@ -442,6 +451,7 @@ export class ReplicatingNode {
   async close(): Promise<void> {
     this.beginClose();
     await this.peers.close();
+    await this.#lostNodes?.close();
     await this.driver.close();
     this.#stopListening();
     this.#settings.membership.tls?.close();

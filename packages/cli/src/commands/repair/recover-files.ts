@@ -14,6 +14,7 @@ import {
 import { openMemoryStore } from '@engram/memory';
 import { ballotZero, clusterMapCodec, decodeAcceptorState, encodeAcceptorState, partitionOf } from '@engram/placement';
 import type { MapContent, RegisterState } from '@engram/placement';
+import { checkNoMajorityRuns } from './running-majority.js';
 
 interface SurveyFile {
   readonly format: 'engram-survey-1';
@@ -36,6 +37,13 @@ interface PlanFile {
   readonly former_cluster_id: ClusterId;
   readonly storage_ids: Readonly<Record<string, string>>;
   readonly state: string;
+  /** The nodes that are given up, with their last addresses. Plans of 0.5.0 lack it. */
+  readonly lost?: readonly {
+    readonly id: NodeId;
+    readonly storage_id: string;
+    readonly http?: string;
+    readonly grpc?: string;
+  }[];
 }
 
 /** What a recovery keeps and what may be missing. */
@@ -96,12 +104,20 @@ export async function plan(files: readonly string[], output: string): Promise<Lo
     newClusterId(systemRandom()),
     Date.now(),
   );
+  const [newest] = surveys
+    .flatMap(({ accepted }) => (accepted ? stateOf(accepted) : []))
+    .sort((a, b) => b.version - a.version);
+  const givenUp = newest!.value.roster
+    .filter(({ id }) => lost.includes(id))
+    .map(({ id, storageId, addresses }) => ({ ...addresses, id, storage_id: storageId }));
+  await checkNoMajorityRuns(first.cluster_id, givenUp);
   await writeNew(output, {
     format: 'engram-recovery-1',
     cluster: first.cluster,
     former_cluster_id: first.cluster_id,
     storage_ids: Object.fromEntries(surveys.map(({ node, storage_id: id }) => [node, id])),
     state: textOf(state),
+    lost: givenUp,
   } satisfies PlanFile);
   const memories = new Map<string, number>();
   for (const { spaces } of surveys)
@@ -129,11 +145,13 @@ export async function apply(
   file: string,
   dataDirectory: string,
 ): Promise<{ readonly node: string; readonly aside: string }> {
-  const { former_cluster_id: formerClusterId, storage_ids: storageIds, state } = await readPlan(file);
+  const { former_cluster_id: formerClusterId, storage_ids: storageIds, state, lost = [] } = await readPlan(file);
+  await checkNoMajorityRuns(formerClusterId, lost);
   return stopped(dataDirectory, async (directory) => {
     const recovered = {
       formerClusterId,
       state: stateOf(state),
+      lost: lost.flatMap(({ id, storage_id: storageId, grpc }) => (grpc ? { id, storageId, address: grpc } : [])),
       storageIds: new Map(Object.entries(storageIds).map(([node, id]) => [parseNodeId(node), id])),
     };
     return { node: directory.nodeId, aside: await recoverNode(directory, recovered, systemRandom()) };

@@ -62,7 +62,7 @@ test.each([
   ['of its own era', 0, inEra(9), '', { era: 0, holdsLease: true }],
   ['of an earlier release', undefined, inEra(9), '', { era: 0 }],
   ['of a later era', 9, inEra(9), 'asks b,confirms,guards,publishes', { era: 9, isExcluded: false }],
-  ['that has given it up', 9, withoutA, 'asks b,stops,asks b,stops', { era: 0, isExcluded: true }],
+  ['that has given it up', 9, withoutA, 'asks b,guards,stops,asks b', { era: 0, isExcluded: true }],
   ['that has no map yet', 9, { era: 9 }, 'asks b,asks b', { highestEra: 9, isExcluded: false }],
   ['that is excluded', 9, { era: 9, isExcluded: true }, 'asks b', { era: 0 }],
 ])('half a second beside a member %s', async (_, era, survey, expected, own) => {
@@ -87,7 +87,7 @@ test.each([
 });
 
 test.each([
-  [false, 'asks b,stops'],
+  [false, 'asks b,guards,stops'],
   [true, ''],
 ])('with its first map, a node asks those that membership lacks, unless it closes: %s', async (isClosing, expected) => {
   const { clock, node, events } = await meeting(withoutA, { known: null, map() {} });

@@ -11,6 +11,7 @@ import type { MemberMetadata } from '../membership/member-metadata.js';
 import type { ReplicatingNode } from '../replicating-node.js';
 import type { RequestStreams } from '../transport/request-streams.js';
 import { readEra, writeEra } from './era-file.js';
+import { exclude } from './exclusion.js';
 import { decodeSurvey, encodeSurvey } from './survey-codec.js';
 
 const surveyMethod = '/engram.cluster.Recovery/Survey';
@@ -19,8 +20,6 @@ const callMs = 3_000;
 const meetEveryMs = 500;
 const attemptShownMs = 10_000;
 const pollMs = 10;
-const excludedReason =
-  'its cluster was recovered without it; save what you need of its state, then start it with an empty data directory and a recovered node among its seeds';
 
 export interface RecoveryParts {
   readonly host: Host;
@@ -46,7 +45,7 @@ export class RecoveryMember {
   #entering: Promise<void> | undefined;
   #isMeeting = false;
   #hasMetRoster = false;
-  #isExcluded = false;
+  #exclusion: Promise<void> | undefined;
 
   constructor(parts: RecoveryParts) {
     this.parts = parts;
@@ -78,6 +77,7 @@ export class RecoveryMember {
   /** Resolves when nothing more is written to the directory of a node that closes. */
   async close(): Promise<void> {
     await this.#entering?.catch(() => undefined);
+    await this.#exclusion;
   }
 
   /** The other members that are alive or suspect. */
@@ -204,10 +204,7 @@ export class RecoveryMember {
     if (other.isExcluded) this.#excluded.set(name, generation);
     const verdict = meetEra(this.#ownSurvey(), other);
     if (verdict.kind === 'enter') await this.enter(this.#era, other.era, verdict.vote);
-    if (verdict.kind === 'stop') {
-      this.#isExcluded = true;
-      this.parts.node.driver.recovery.stop(excludedReason);
-    }
+    if (verdict.kind === 'stop') await (this.#exclusion ??= exclude(this.parts));
     return other;
   }
 
@@ -228,7 +225,7 @@ export class RecoveryMember {
       newestFormat: driver.newestFormat,
       era: node.membership.era ?? 0,
       highestEra: this.#reservation.highest,
-      isExcluded: this.#isExcluded || driver.isRemoved,
+      isExcluded: this.#exclusion !== undefined || driver.isRemoved,
       failure: this.#failure,
       sees: this.others.map(({ name }) => name),
       holdsLease: core?.holdsLease(host.clock.now()) === true,

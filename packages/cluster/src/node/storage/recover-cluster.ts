@@ -16,6 +16,8 @@ import {
 import { openWriteAheadLog } from '@engram/replication';
 import type { Survivor } from '../../core/index.js';
 import { storedEnds } from '../../core/recovery/stored-ends.js';
+import { exclusionFile } from '../recovery/exclusion.js';
+import { readLostNodes, writeLostNodes } from '../recovery/lost-nodes.js';
 import type { DataDirectory } from './data-directory.js';
 import { copyDurably, readText } from './durable-file.js';
 import { FormationFile } from './formation-file.js';
@@ -72,6 +74,8 @@ export interface RecoveredNode {
   readonly state: RegisterState<MapContent>;
   /** The disks of the survivors. */
   readonly storageIds: ReadonlyMap<NodeId, string>;
+  /** The nodes that are given up, each with the address for other nodes. They are told so if they return. */
+  readonly lost?: readonly { readonly id: NodeId; readonly storageId: string; readonly address: string }[];
 }
 
 /**
@@ -83,7 +87,7 @@ export interface RecoveredNode {
  */
 export async function recoverNode(
   directory: DataDirectory,
-  { formerClusterId, state, storageIds }: RecoveredNode,
+  { formerClusterId, state, storageIds, lost = [] }: RecoveredNode,
   random: Random,
 ): Promise<string> {
   const { path, nodeId } = directory;
@@ -107,10 +111,16 @@ export async function recoverNode(
       await copyDurably(join(path, promisesIn), join(aside, promisesIn));
       await copyDurably(join(path, 'cluster.json'), join(aside, 'cluster.json'));
     }
+    const allLost = [
+      ...(await readLostNodes(path, formerClusterId)),
+      ...lost.map((node) => ({ ...node, clusterId: formerClusterId })),
+    ];
+    if (allLost.length > 0) await writeLostNodes(path, next, allLost);
     // With the new id and the old vote the node reaches no majority, so a crash in between does no harm.
     await new FormationFile(path, cluster, store.storageId).write({ clusterId: next });
     const vote: AcceptorState<MapContent> = { promised: ballotZero, accepted: { ballot: ballotZero, state } };
     await store.putVote(encodeAcceptorState(vote, clusterMapCodec));
+    await liftExclusion(path);
     return aside;
   } finally {
     await store.close();
@@ -118,11 +128,13 @@ export async function recoverNode(
 }
 
 /**
- * Takes the latest recovery back on a stopped node, which then belongs to its former cluster again.
+ * Takes the latest recovery back on a stopped node, which then belongs to its former cluster again. On a node that the
+ * recovery has excluded, it lifts that.
  *
  * @throws EngramError `precondition_failed` when the node was not recovered, or a copy of its old state is incomplete
  */
 export async function undoRecovery({ path, nodeId }: DataDirectory): Promise<void> {
+  if (await liftExclusion(path)) return;
   const aside = await latestAside(path);
   if (aside === undefined)
     throw new EngramError('precondition_failed', `${nodeId} was not recovered, so there is nothing to undo.`, {
@@ -137,6 +149,14 @@ export async function undoRecovery({ path, nodeId }: DataDirectory): Promise<voi
   await syncDirectory(join(path, aside));
   await removePath(join(path, aside), { recursive: true });
   await syncDirectory(path);
+}
+
+/** Returns whether the node was excluded. */
+async function liftExclusion(path: string): Promise<boolean> {
+  if ((await readText(join(path, exclusionFile))) === undefined) return false;
+  await removePath(join(path, exclusionFile), { force: true });
+  await syncDirectory(path);
+  return true;
 }
 
 /**

@@ -1,4 +1,4 @@
-import { nowMs, type Clock, type NodeId } from '@engram/kernel';
+import { nowMs, type Clock, type ClusterId, type NodeId } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/node';
 import {
   type ByteStream,
@@ -119,6 +119,19 @@ export class PeerDialer {
   connectFor(target: NodeId): ByteStream | undefined {
     if (!this.canCall(target)) return undefined;
     return this.#keep(this.#options.relaying!.connectPlain(this.addressOf(target)!, target));
+  }
+
+  /** A dialer that calls one address directly, as a node of a former cluster. @internal */
+  underId(clusterId: ClusterId, address: string): PeerDialer {
+    const { maxMessageBytes, connect, clock } = this.#options;
+    const self = this.#options.self();
+    return new PeerDialer({
+      self: () => self && { ...self, clusterId },
+      addressOf: () => address,
+      maxMessageBytes,
+      connect,
+      clock,
+    });
   }
 
   /** Closes the connections, even those in use. No other one can be opened. */

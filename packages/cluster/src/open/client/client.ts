@@ -18,6 +18,7 @@ import type {
 } from '../cluster.js';
 import type { Call, ResultOf } from '../protocol/messages.js';
 import { Bus } from './bus.js';
+import { withEveryNode, type Respondent } from './census.js';
 import type { ConnectionsPorts } from './connections.js';
 import { healthOf } from './health.js';
 import { Leases } from './leases.js';
@@ -180,6 +181,12 @@ export class Client implements Cluster {
       .retry(undefined, () => this.#router.anyLink().call(call))
       .catch(advice.rethrow)
       .finally(this.#ports.devices.keepAlive());
+  }
+
+  /** Passes all nodes that respond to `use`, once any does. */
+  async withEveryNode<Result>(use: (nodes: readonly Respondent[]) => Result | Promise<Result>): Promise<Result> {
+    await this.ask({ method: 'status' });
+    return withEveryNode(this.#ports, use).catch(advice.rethrow).finally(this.#ports.devices.keepAlive());
   }
 
   async #checkReady(): Promise<void> {

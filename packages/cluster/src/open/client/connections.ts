@@ -6,6 +6,7 @@ import { DirectoryUser } from '../directory-user.js';
 import type { Settings } from '../options.js';
 import { FrameBatcher } from '../protocol/frame-batcher.js';
 import type { View } from '../protocol/messages.js';
+import { ClusterChoice } from './cluster-choice.js';
 import { hasMajority, type Link } from './link.js';
 import { Outsider } from './outsider.js';
 import { Seeds } from './seeds.js';
@@ -24,7 +25,7 @@ export interface ConnectionsPorts {
 
 /** The links of a process: to the node of its directory, which it starts if none runs, and to the nodes on other machines. */
 export class Connections {
-  /** The links that have a view, the local one first. All belong to one cluster. */
+  /** The links that have a view, the local one first. All belong to one cluster, and to its latest era. */
   readonly links = new Map<NodeId, Link>();
   readonly directory: DirectoryUser | undefined;
   readonly outsider: Outsider;
@@ -38,11 +39,12 @@ export class Connections {
   readonly #remote = new Map<string, Target>();
   /** Targets whose address is being dialed anew, each with that address. They last as long as their links. */
   readonly #setAside = new Map<Target, string>();
+  readonly #choice = new ClusterChoice();
   readonly #batcher: FrameBatcher;
   readonly #peers: Seeds;
   readonly #atDirectory: Target | undefined;
   #stopStandingBy: (() => void) | undefined;
-  #reported: string | undefined;
+  readonly #reported = new WeakMap<Target, string>();
   #isClosed = false;
 
   constructor(ports: ConnectionsPorts, onChanged: () => void) {
@@ -89,7 +91,9 @@ export class Connections {
     // Other machines need the node of this directory, also while this process makes no call.
     if (this.local)
       this.#stopStandingBy ??= every(devices.clock, standByEveryMs, () => this.#atDirectory!.dial(standByEveryMs));
-    if (isUrgent) this.#seeds?.refresh(() => (this.#dialRemote(true), this.#onChanged()));
+    if (isUrgent) this.#seeds?.refresh(() => (this.#dialRemote(true), this.#chooseLinks(), this.#onChanged()));
+    // No call would notice that an unused node has gone.
+    if (isUrgent) for (const { link } of this.#targets) if (link?.view && !this.#choice.admits(link.view)) link.probe();
     this.#dialRemote(isUrgent);
   }
 
@@ -143,6 +147,12 @@ export class Connections {
 
   #addressOf(target: Target): string | undefined {
     return this.#setAside.get(target) ?? [...this.#remote].find(([, each]) => each === target)?.[0];
+  }
+
+  /** Why nodes that respond are not used. */
+  get objection(): EngramError | undefined {
+    const objections = this.#targets.flatMap(({ link }) => (link?.view && this.#choice.objectionTo(link.view)) ?? []);
+    return this.#choice.conflict ?? objections[0];
   }
 
   /** Why there is no link. */
@@ -204,18 +214,37 @@ export class Connections {
     for (const { link: old } of this.#setAside.keys())
       if (link?.view && old && this.#replaces(target, old)) old.close(new Error('its connection was lost'));
     if (link?.view) this.outsider.sees(link.view, target === this.#atDirectory);
-    this.links.clear();
-    for (const each of this.#targets)
-      if (each.link?.view && !this.links.has(each.node!)) this.links.set(each.node!, each.link);
+    this.#chooseLinks();
     if (this.links.size > 0) this.isVacant = false;
-    this.#report(target);
+    for (const each of this.#targets) this.#report(each);
     this.#onChanged();
   }
 
+  /** The other links stay open, so that a second cluster is seen for as long as it runs. */
+  #chooseLinks(): void {
+    const remote = this.#targets.filter((target) => target !== this.local);
+    const [seeds, listed] = [this.#seeds?.addresses ?? [], this.#ports.settings.peers?.length ?? 0];
+    this.#choice.update({
+      local: this.local?.link?.view,
+      sightings: remote.flatMap((target) =>
+        target.lastView
+          ? { address: this.#addressOf(target)!, view: target.lastView, isLinked: target.link?.view !== undefined }
+          : [],
+      ),
+      seeds,
+      peers: listed > 1 ? listed : seeds.length,
+      isAsking: this.#seeds?.isIncomplete === true || remote.some(({ node, failure }) => !node && !failure),
+    });
+    this.links.clear();
+    for (const { link, node } of this.#targets)
+      if (link?.view && this.#choice.admits(link.view) && !this.links.has(node!)) this.links.set(node!, link);
+  }
+
   /** A refusal that no call may see, because other nodes serve or because this process only stands by. */
-  #report({ refusal, node }: Target): void {
-    if (!refusal || node === undefined || refusal.message === this.#reported) return;
-    this.#reported = refusal.message;
+  #report(target: Target): void {
+    const { link, node, refusal = link?.view && this.#choice.strangerError(link.view) } = target;
+    if (!refusal || node === undefined || refusal.message === this.#reported.get(target)) return;
+    this.#reported.set(target, refusal.message);
     this.#ports.log.error({ hint: refusal.hint }, `node ${node} cannot be used: ${refusal.message}`);
   }
 
@@ -231,16 +260,11 @@ export class Connections {
       );
     if (target === this.#atDirectory) return undefined;
     if (isRemoved) return new Error('it was removed from the cluster');
-    const others = [...this.links.values()]
+    const others = this.#targets
+      .flatMap(({ link }) => (link?.view ? link : []))
       .filter((link) => link !== target.link && !this.#replaces(target, link))
       .map(({ view }) => view!);
-    if (others.some((other) => other.node === node)) return new Error('this process has a connection to that node');
-    const foreign = others.find((other) => clusterId && other.clusterId && other.clusterId !== clusterId);
-    return (
-      foreign &&
-      new EngramError('precondition_failed', `it belongs to another cluster than ${foreign.node}`, {
-        hint: 'The peers must be one cluster. Give the nodes of the unwanted one empty directories.',
-      })
-    );
+    const isLinked = others.some((other) => other.node === node && other.clusterId === clusterId);
+    return isLinked ? new Error('this process has a connection to that node') : undefined;
   }
 }

@@ -48,7 +48,8 @@ export function healthOf(router: Router, clock: Clock, timeoutMs: number): Promi
 
 function problemOf({ node, failure, waitsFor, metrics: { hasQuorum, partitions } }: NodeStatus): string | undefined {
   if (failure !== undefined) return `Node ${node} has failed: ${failure}`;
-  if (partitions.total === 0) return `Node ${node} is not ready: it waits for: ${waitsFor}.`;
+  if (partitions.total === 0 || (!hasQuorum && waitsFor !== undefined))
+    return `Node ${node} is not ready: it waits for: ${waitsFor}.`;
   if (!hasQuorum) return `Node ${node} reaches no majority.`;
   if (partitions.withoutMajority === 0) return undefined;
   return `${partitions.withoutMajority} of ${partitions.total} partitions have no majority.`;

@@ -49,6 +49,11 @@ test.each([
   ['have other partitions', { a: { primaries: [0] } }, /must be 1,/],
   ['are not finalized', { a: { format: 4 } }, /^precondition_failed .*finalized/],
   ['have no peers', { a: { hasPeers: false } }, /^precondition_failed .*without peers/],
+  [
+    'are two clusters',
+    { a: {}, x: { clusterId: 'two', nodes: [], primaries: [] } },
+    /^precondition_failed .*2 different clusters/,
+  ],
   ['are down', { a: undefined }, /^unavailable .*a:7946: refused/],
   ['refuse the key', { a: undefined, b: wrongKey }, /^unauthenticated/],
   ['may still take the key', { a: wrongKey, b: { isSilent: true } }, /^unavailable .*no response yet/],
@@ -65,7 +70,6 @@ test.each([
 });
 
 test.each([
-  ['of another cluster', { clusterId: 'two' }, ['a'], 1],
   ['of no cluster yet', { clusterId: undefined }, ['a', 'x'], 0],
   ['that it has under another address', { node: 'a' }, ['a'], 0],
 ])('a client meets a node %s', async (_, x, connected, errors) => {

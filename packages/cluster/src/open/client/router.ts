@@ -189,6 +189,8 @@ export class Router implements Primaries {
   }
 
   #describeFailure(): EngramError {
+    const { objection } = this.connections;
+    if (objection) return objection;
     if (this.#view?.lacksMajority)
       return new EngramError('unavailable', `Node ${this.#view.node} reaches no majority of its cluster.`, {
         hint: 'Start or reconnect the other nodes. `engram-cluster status` shows which are absent.',

@@ -11,6 +11,7 @@ interface Seed {
   readonly lookUp: () => Promise<readonly string[]>;
   addresses: readonly string[];
   failure?: string | undefined;
+  hasResult?: true;
   dueAtMs: number;
 }
 
@@ -48,6 +49,16 @@ export class Seeds {
     return this.#seeds.some(({ dueAtMs }) => dueAtMs === Infinity);
   }
 
+  /** Whether a name has yet to give its first result. */
+  get isIncomplete(): boolean {
+    return this.#seeds.some(({ hasResult }) => !hasResult);
+  }
+
+  async lookUpAll(): Promise<readonly string[]> {
+    await Promise.all(this.#seeds.map((seed) => this.#lookUp(seed)));
+    return this.addresses;
+  }
+
   /** Begins the look-ups that are due. A name that fails keeps its last addresses. */
   refresh(onFound: () => void): void {
     for (const seed of this.#seeds)
@@ -62,6 +73,7 @@ export class Seeds {
     } catch (error) {
       seed.failure = (error as Error).message;
     }
+    seed.hasResult = true;
     seed.dueAtMs = nowMs(this.#devices.clock) + lookUpEveryMs;
   }
 }

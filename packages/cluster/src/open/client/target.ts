@@ -1,5 +1,6 @@
 import { EngramError, nowMs, type NodeId } from '@engram/kernel';
 import type { ByteStream } from '@engram/peers';
+import type { View } from '../protocol/messages.js';
 import { Link, type LinkPorts } from './link.js';
 
 const firstPauseMs = 20;
@@ -17,6 +18,8 @@ export class Target {
   link: Link | undefined;
   /** The node that responded here last. */
   node: NodeId | undefined;
+  /** It outlasts its link, until an attempt fails. */
+  lastView: View | undefined;
   /** Why the last attempt or link has ended. Undefined while a link works. */
   failure: Error | undefined;
   readonly #ports: TargetPorts;
@@ -63,7 +66,8 @@ export class Target {
     this.#opening = undefined;
     this.link = new Link(stream, this.#ports, {
       viewChanged: () => {
-        this.node = this.link!.view!.node;
+        this.lastView = this.link!.view!;
+        this.node = this.lastView.node;
         this.failure = undefined;
         changed();
         // The loss of a link that has worked is no reason to pause.
@@ -76,6 +80,7 @@ export class Target {
 
   #failed(why: Error): void {
     this.link = this.#opening = undefined;
+    if (this.failure) this.lastView = undefined;
     this.failure = why;
     this.#failures++;
     this.#failedAtMs = nowMs(this.#ports.clock);

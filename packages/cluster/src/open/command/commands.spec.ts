@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { commands } from './commands.js';
 
+const alone = (status, call) => (use) => use([{ view: {}, status, call }]);
 const report = { isNeeded: true, survivors: ['a'], lostNodes: ['b'], partitions: { whole: [], behind: [0], gone: [] } };
 
 test.each([
@@ -10,12 +11,13 @@ test.each([
   ['finalize', {}, false, {}, /no upgrade/],
 ])('%s with %j says what it has done (%#)', async (method, flags, answer, args, words) => {
   const [asked, lines] = [[], []];
+  const ask = (call) => (asked.push(call), answer);
   await commands[method].run({
     flags,
-    client: { ask: (call) => (asked.push(call), answer) },
+    client: { ask, withEveryNode: alone({}, ask) },
     print: (line) => lines.push(line),
   });
-  expect([asked, lines.join(' ')]).toEqual([[{ method, ...args }], expect.stringMatching(words)]);
+  expect([asked.at(-1), lines.join(' ')]).toEqual([{ method, ...args }, expect.stringMatching(words)]);
 });
 
 test.each([
@@ -40,7 +42,8 @@ test.each([
 test.each([true, false])('status waits only for a node that it has started itself: %s', async (holdsNode) => {
   const metrics = { hasQuorum: false, partitions: {} };
   const client = {
-    ask: () => ({ format: 5, members: [], metrics }),
+    ask() {},
+    withEveryNode: alone({ format: 5, members: [], metrics }),
     metrics: () => ({ holdsNode }),
     ready: async () => (metrics.hasQuorum = true),
   };

@@ -6,7 +6,8 @@ import { dumpLines, dumpToFile, restore, rowsOf } from './dump.js';
 import { runPlainNode } from './plain-node.js';
 import { removeMembers } from './remove.js';
 import type { Flags } from './run-command.js';
-import { statusReport } from './status-report.js';
+import { recoverAmong } from './sides.js';
+import { reportOfAll } from './status-report.js';
 
 interface Invocation {
   readonly client: Client;
@@ -88,7 +89,7 @@ const startMs = 5_000;
 async function status({ client, print }: Invocation): Promise<boolean> {
   await client.ask({ method: 'status' });
   if (client.metrics().holdsNode) await client.ready({ signal: AbortSignal.timeout(startMs) }).catch(() => undefined);
-  const { lines, isServing } = statusReport(await client.ask({ method: 'status' }));
+  const { lines, isServing } = await client.withEveryNode(reportOfAll);
   await print(lines.join('\n'));
   return isServing;
 }
@@ -105,7 +106,9 @@ async function list({ client, operands: [name, prefix], print }: Invocation): Pr
 }
 
 async function recover({ client, flags, print }: Invocation): Promise<void> {
-  const { isNeeded, survivors, lostNodes, partitions } = await client.ask({ method: 'recover', dryRun: !flags.yes });
+  const { isNeeded, survivors, lostNodes, partitions } = await client.withEveryNode((nodes) =>
+    recoverAmong(nodes, !flags.yes),
+  );
   if (!isNeeded) return print('The cluster has its majorities, so nothing needs to be recovered.');
   const { whole, behind, gone } = partitions;
   await print(`Survivors: ${survivors.join(', ')}. Given up: ${lostNodes.join(', ')}.`);

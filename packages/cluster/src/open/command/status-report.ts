@@ -1,6 +1,31 @@
+import type { Respondent } from '../client/census.js';
 import { clientFormat, type NodeStatus } from '../protocol/messages.js';
+import { bestInformed, isOfOtherCluster } from './sides.js';
 
-/** What `status` prints. */
+/** What `status` prints: the report of the best informed node, and the nodes that differ from it. */
+export function reportOfAll(nodes: readonly Respondent[]): ReturnType<typeof statusReport> {
+  const speaker = bestInformed(nodes);
+  const { lines, isServing } = statusReport(speaker.status);
+  const differing = nodes
+    .filter((node) => node !== speaker)
+    .flatMap((node) => {
+      const { id, address } = node.status.members.find(({ isSelf }) => isSelf)!;
+      // Only the speaker may advise a recovery.
+      const problem = problemOf({ ...node.status, lostMajority: undefined });
+      if (isOfOtherCluster(node, speaker))
+        return {
+          line: `Node ${id} at ${address} belongs to another cluster${problem ? `; ${problem}` : ''}.`,
+          fails: true,
+        };
+      return problem ? { line: `Node ${id} at ${address} runs, but ${problem}.`, fails: node.isLocal } : [];
+    });
+  return {
+    lines: [...lines, ...differing.map(({ line }) => line)],
+    isServing: isServing && !differing.some(({ fails }) => fails),
+  };
+}
+
+/** The report of one node. */
 export function statusReport(status: NodeStatus): { readonly lines: readonly string[]; readonly isServing: boolean } {
   const { node, format, clients, members, metrics } = status;
   const problem = problemOf(status);

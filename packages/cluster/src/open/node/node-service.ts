@@ -23,6 +23,7 @@ import type { ClientService } from './client-session.js';
 import { Hub, hubWaitMs } from './hub.js';
 import { recordedMembers, serveRemoval } from './member-calls.js';
 import { NodeFeeds } from './node-feeds.js';
+import { isMinority, minorityReason } from './minority.js';
 
 const servingMark = '+clients';
 /** The version that a node publishes if it serves clients. */
@@ -38,15 +39,17 @@ export class NodeService implements ClientService {
   readonly #host: Host;
   readonly #hasPeers: boolean;
   readonly #feeds: NodeFeeds;
+  readonly #expect: number;
   #hub: Hub | undefined;
   #view: Buffer | undefined;
   #isRefreshDue = false;
 
-  constructor(parts: NodeParts, host: Host, partitions: number, hasPeers: boolean) {
+  constructor(parts: NodeParts, host: Host, partitions: number, hasPeers: boolean, expect = 1) {
     const { node } = parts;
     this.#parts = parts;
     this.#host = host;
     this.#hasPeers = hasPeers;
+    this.#expect = expect;
     this.partitions = partitions;
     this.server = new ClientServer(this, host.clock);
     answerPeers(node, 'Hub', (request) => this.#atHub(decodeCall(request) as HubCall, false));
@@ -66,11 +69,13 @@ export class NodeService implements ClientService {
   }
 
   storeAtOnce(partition: number, command: Command): Buffer | undefined {
+    if (this.minority !== undefined) return undefined;
     const response = this.#parts.store.serveAtOnce(partition, command);
     return response && encodeResponse(response);
   }
 
   async store(partition: number, command: Command): Promise<Buffer> {
+    this.#checkIsNoMinority();
     const { primaries } = this.#parts.store;
     const takesOrRenews = ({ verb }: Pick<Command, 'verb'>): boolean => verb === 'increment' || verb === 'set';
     if (command.key.startsWith(lockPrefix) && (command.steps ?? [command]).some(takesOrRenews))
@@ -80,6 +85,7 @@ export class NodeService implements ClientService {
 
   async call(call: Call): Promise<Buffer> {
     const { handle, store } = this.#parts;
+    if (call.method !== 'status') this.#checkIsNoMinority();
     switch (call.method) {
       case 'receive':
       case 'post':
@@ -115,6 +121,7 @@ export class NodeService implements ClientService {
   }
 
   openFeed(client: FeedEnd): FeedEnd {
+    this.#checkIsNoMinority();
     return this.#feeds.open(client);
   }
 
@@ -126,6 +133,25 @@ export class NodeService implements ClientService {
   close(): void {
     this.server.close();
     this.#closeHub();
+  }
+
+  /** What this node waits for, if its cluster is a minority of the peers. */
+  get minority(): string | undefined {
+    const { driver, membership, foreign } = this.#parts.node;
+    const map = driver.map() ?? driver.core?.vote?.state.value;
+    if (!map || this.#expect === 1) return undefined;
+    const standing = {
+      map,
+      expect: this.#expect,
+      wasRecovered: Boolean(membership.era),
+      meetsOtherCluster: foreign?.nearby !== undefined,
+    };
+    return isMinority(standing) ? minorityReason(standing) : undefined;
+  }
+
+  #checkIsNoMinority(): void {
+    const reason = this.minority;
+    if (reason !== undefined) throw new EngramError('not_ready', `Node ${this.#parts.node.id} waits for ${reason}.`);
   }
 
   /** The locks of `startClusterNode` are in the map, and would not exclude those in the store. An absent node may return with one. */
@@ -170,18 +196,21 @@ export class NodeService implements ClientService {
 
   #presentView(): View {
     const { id, driver, membership, failure } = this.#parts.node;
-    const map = failure === undefined ? driver.map() : undefined;
+    const minority = this.minority;
+    const map = (failure ?? minority) === undefined ? driver.map() : undefined;
     const ids = map?.roster.map((each) => each.id) ?? [];
     const serving = membership.reachable.filter(({ metadata }) => metadata?.version.endsWith(servingMark));
     return {
       node: id,
       hasPeers: this.#hasPeers,
-      clusterId: membership.formation().clusterId,
+      clusterId: minority ? undefined : membership.formation().clusterId,
       version: map?.version ?? 0,
-      problem: map ? undefined : (failure ?? `it waits for: ${this.#parts.node.waitsFor}`),
+      problem: map ? undefined : (failure ?? `it waits for: ${minority ?? this.#parts.node.waitsFor}`),
       ...(failure !== undefined && { hasFailed: true }),
       ...(map && this.#hasPeers && !driver.hasQuorum() && { lacksMajority: true }),
       ...(driver.isRemoved && { isRemoved: true }),
+      ...(minority !== undefined && { isMinority: true }),
+      ...(membership.era ? { era: membership.era } : {}),
       format: map?.format?.number ?? 1,
       nodes: ids.map((each, at) => ({
         id: each,
@@ -195,17 +224,18 @@ export class NodeService implements ClientService {
   #status(): NodeStatus {
     const { handle, node } = this.#parts;
     const { id, waitsFor, failure, lostMajority } = handle;
+    const minority = this.minority;
     const [format, clients] = [node.driver.map()?.format?.number, this.server.size];
     return {
       node: id,
       format,
       clients,
-      waitsFor,
+      waitsFor: minority ?? waitsFor,
       failure,
       lostMajority,
       members: handle.members(),
       roster: recordedMembers(node.driver),
-      metrics: handle.metrics(),
+      metrics: minority ? { ...handle.metrics(), isReady: false, hasQuorum: false } : handle.metrics(),
     };
   }
 }

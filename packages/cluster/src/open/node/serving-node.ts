@@ -13,6 +13,7 @@ import type { Devices, Machine, NodeOrder } from '../devices.js';
 import type { Settings } from '../options.js';
 import { isList, resolveAdvertised, resolvePeers, seatAt } from '../own-entries.js';
 import { isClient } from '../protocol/handshake.js';
+import { minorityLog } from './minority.js';
 import { nodeAddressesOf, type NodeAddresses } from './node-addresses.js';
 import { NodeService, servingVersion } from './node-service.js';
 
@@ -91,7 +92,8 @@ async function startAt(
       audience: 'service',
       core: { gathersPrimaries: true, seating, ...site.tuning?.core },
       beforeListen: (parts) => {
-        service = new NodeService(parts, host, partitions, peers !== undefined);
+        service = new NodeService(parts, host, partitions, peers !== undefined, addresses.expect);
+        parts.node.peers.observe({ onCheck: minorityLog(() => service!.minority, log) });
         site.tuning?.beforeListen?.(parts);
       },
     });

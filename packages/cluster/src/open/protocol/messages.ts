@@ -30,6 +30,10 @@ export interface View {
   readonly lacksMajority?: true;
   /** Set once the node was removed from its cluster. The processes of its directory then use other nodes. */
   readonly isRemoved?: true;
+  /** Set while its cluster is a minority of the peers. It then names no cluster, so that clients of 0.5.0 turn to the others. */
+  readonly isMinority?: true;
+  /** The first version of the map since the last recovery, if there was one. */
+  readonly era?: number;
   readonly format: number;
   /** The roster. Only a node that runs and serves clients has an address. */
   readonly nodes: readonly {

@@ -262,16 +262,3 @@ test('the directory of one machine grows into a cluster of three', async () => {
   first.kill('power');
   expect(await world.settle(second.cluster.store().get('a'))).toBe(1);
 });
-
-test('a client does not mix two clusters', async () => {
-  const world = new Processes(1, 0);
-  for (const [at, id] of ['a', 'b'].entries())
-    world.add({ directory: new Directory(id), options: { peers: peers[at], key } });
-  const errors = [];
-  const client = world.add({
-    options: { peers, key, log: { ...console, error: (_, message) => errors.push(message) } },
-  });
-  await world.ready();
-  await world.run(500);
-  expect([client.cluster.metrics().connections, errors]).toEqual([1, [expect.stringContaining('another cluster')]]);
-});
