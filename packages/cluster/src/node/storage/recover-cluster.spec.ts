@@ -96,5 +96,9 @@ test('an undo syncs the old state before it removes the copy', async () => {
   const syncs = await watchSyncs(() => existsSync(join(aside, 'cluster.json')));
   await undoRecovery(directory);
   const before = syncs.filter(([, hasCopy]) => hasCopy).map(([kind]) => kind);
-  expect(before).toEqual(['directory', ...[...votes, 'cluster.json'].flatMap(() => ['file', 'directory'])]);
+  expect(before).toEqual([
+    'directory',
+    'directory',
+    ...[...votes, 'cluster.json'].flatMap(() => ['file', 'directory']),
+  ]);
 });
