@@ -42,6 +42,8 @@ export interface RandomFaultsOptions {
   readonly downMax?: number;
   /** Whether one machine returns with an empty disk. Two of three replicas must never be lost together. */
   readonly losesDisk?: boolean;
+  /** The machines that it may be. @default all nodes */
+  readonly disks?: readonly string[];
   /** The chance that it is stopped instead, and returns with one damaged file. @default 0 */
   readonly damageChance?: number;
 }
@@ -112,7 +114,7 @@ export function randomFaults(random: Random, options: RandomFaultsOptions): Clus
   }
   if (options.losesDisk === true) {
     const atMs = fromMs + random.below(untilMs - fromMs);
-    const [node, files] = [random.pick(nodes), random.fork('files')];
+    const [node, files] = [random.pick(options.disks ?? nodes), random.fork('files')];
     const restart = { atMs: atMs + 1, kind: 'restart', node, storage: 'lost' } as const;
     if (files.chance(options.damageChance ?? 0))
       schedule.push({ atMs, kind: 'stop', node }, { ...restart, damage: files.pick(fileDamages) });

@@ -66,6 +66,17 @@ export class History {
     ])();
   }
 
+  newKey(): string {
+    const key = `key${this.#keys++}.`;
+    this.calls.set(key, []);
+    return key;
+  }
+
+  increment(store: Store<number>, key: string, timeoutMs: number): Promise<void> {
+    const value = 1 + this.#random.uint32();
+    return this.#write(key, { verb: 'add', value }, () => store.increment(key, value, { timeoutMs }));
+  }
+
   async read(store: Store<number>, key: string, timeoutMs: number): Promise<void> {
     const began = this.#events++;
     this.#reading.set(key, (this.#reading.get(key) ?? 0) + 1);
@@ -128,8 +139,6 @@ export class History {
     const calls = this.calls.get(key);
     const open = (calls?.filter(({ result }) => result === undefined).length ?? 0) + (this.#reading.get(key) ?? 0) / 2;
     if (calls && calls.length < callsPerKey && open < openPerKey) return key;
-    const next = (this.#busyKeys[slot] = `key${this.#keys++}.`);
-    this.calls.set(next, []);
-    return next;
+    return (this.#busyKeys[slot] = this.newKey());
   }
 }

@@ -5,18 +5,18 @@
  * withdraw from one account under `lock`. `--pods`: an orchestrator replaces and scales the nodes; `--timeline` prints what
  * happens, `--story NAME` plays one of `pods/stories.ts`, and `--only REGEXP` skips the seeds whose plan does not match.
  * `--recovery`: majorities are lost, and survivors call `recover`. `--account --older-disks`: a disk goes back in time.
- * `--store`: the nodes use the store under all faults. `--clients`: processes of `openCluster` do, with locks and takeovers.
- * These two and `--pods` need Go, for Porcupine.
+ * `--store`: a service uses the store and locks under faults and an operator's slips, in four of five seeds through `openCluster`.
+ * With `--clients` it does so in all. These two also take `--only`, and like `--pods` they need Go, for Porcupine.
  */
 import { parseArgs } from 'node:util';
 import { Sweep } from '../../src/testing/sweep.js';
 import { runAccountTrial } from './account-trial.js';
 import { runTrial } from './cluster-trial.js';
-import { runClientTrial } from './open/client-trial.js';
 import { overusedExcuses, type Excuse } from './pods/excuses.js';
 import { runPodTrial } from './pods/pod-trial.js';
 import { setUpInWords, setUpOf } from './pods/stories.js';
 import { runRecoveryTrial } from './recovery-trial.js';
+import { drawPlan, planInWords } from './store/plan.js';
 import { runStoreTrial } from './store/store-trial.js';
 import { runTurnCores } from './turn-cores.js';
 import { runTurnTrial } from './turn-trial.js';
@@ -51,7 +51,7 @@ const scenarios = [
   ['pods', 'pod-trial'],
   ['recovery', 'recovery-trial'],
   ['store', 'store-trial'],
-  ['clients', 'client-trial'],
+  ['clients', 'store-trial'],
 ] as const;
 const scenario = scenarios.find(([flag]) => values[flag])?.[1] ?? 'cluster-trial';
 const flags = (['external', 'turns', 'turn-cores', 'account', 'older-disks', 'recovery', 'store', 'clients'] as const)
@@ -71,11 +71,7 @@ for (let seed = from; seed <= to; seed++) {
     });
   else if (values['turn-cores']) sweep.add({ ...runTurnCores(seed), scenario, seed, again });
   else if (values.recovery) sweep.add({ ...(await runRecoveryTrial(options)), scenario, seed, again });
-  else if (values.store) {
-    const report = await runStoreTrial(options);
-    excuses.push(report.excuse);
-    sweep.add({ ...report, scenario, seed, again });
-  } else if (values.clients) sweep.add({ ...(await runClientTrial(options)), scenario, seed, again });
+  else if (values.store || values.clients) await sweepStore(seed, again);
   else if (values.turns) sweep.add({ ...(await runTurnTrial(options)), scenario, seed, again });
   else if (values.pods) await sweepPods(seed);
   else {
@@ -88,6 +84,15 @@ process.exitCode = sweep.finish(performance.now());
 for (const problem of values.only === '' ? overusedExcuses(excuses) : []) {
   console.log(`FAILED: ${problem}`);
   process.exitCode = 1;
+}
+
+async function sweepStore(seed: number, again: string): Promise<void> {
+  const plan = drawPlan(seed, values.clients ? 'openCluster' : undefined);
+  if (!new RegExp(values.only).test(planInWords(plan))) return;
+  const report = await runStoreTrial(plan, Number(values.transcript));
+  if (plan.api === 'startClusterNode') excuses.push(report.excuse);
+  if (report.excuse) console.log(`Seed ${seed} has the excuse "${report.excuse}".`);
+  sweep.add({ ...report, scenario, seed, again });
 }
 
 async function sweepPods(seed: number): Promise<void> {

@@ -1,10 +1,9 @@
 import type { Random } from '@engram/kernel';
 import type { Store } from '../../../src/index.js';
 import { fileDamages } from '../../../src/testing/file-damage.js';
-import type { Ledger } from '../../../src/testing/ledger.js';
 import type { Nemesis } from '../../../src/testing/nemesis.js';
-import type { Cluster, Machine } from '../../../src/testing/simulate-cluster.js';
 import { dropBallast, storeBallast } from './ballast.js';
+import { recoverFrom, type StoreMachine, type StoreWorld } from './world.js';
 
 const latestKeys = 8;
 
@@ -15,7 +14,7 @@ const latestKeys = 8;
  * @param rest Keeps the clients from writing.
  */
 export async function damageFileInOutage(
-  cluster: Cluster<Ledger>,
+  cluster: StoreWorld,
   nemesis: Nemesis,
   random: Random,
   rest: (isResting: boolean) => void,
@@ -52,9 +51,9 @@ export async function damageFileInOutage(
  * All three nodes die as a write is acknowledged, and that write is then cut or corrupted in the log of one of its two holders. The
  * other returns last, so the first must tell the damage from a torn write.
  */
-export async function damageLastBatch(cluster: Cluster<Ledger>, random: Random): Promise<void> {
+export async function damageLastBatch(cluster: StoreWorld, random: Random): Promise<void> {
   const primary = cluster.primaryOf('last')!;
-  const [lagging, follower] = cluster.nodes.filter((each) => each !== primary) as [Machine<Ledger>, Machine<Ledger>];
+  const [lagging, follower] = cluster.nodes.filter((each) => each !== primary) as [StoreMachine, StoreMachine];
   const [damaged, witness] = random.chance(0.5) ? [primary, follower] : [follower, primary];
   const value = 'the last write'.padEnd(random.below(2_000), '!');
   lagging.kill();
@@ -85,7 +84,7 @@ export async function damageLastBatch(cluster: Cluster<Ledger>, random: Random):
 
 /** A node loses its inventory. It must refuse to start if checkpoints are gone too, and refill itself if they are older copies. */
 export async function loseCheckpointUnnoticed(
-  cluster: Cluster<Ledger>,
+  cluster: StoreWorld,
   random: Random,
   rest: (isResting: boolean) => void,
 ): Promise<void> {
@@ -112,12 +111,12 @@ export async function loseCheckpointUnnoticed(
  * those writes returns at once, they must be there. If the others have gone on without them, it must stop, and have them for a recovery.
  */
 export async function loseEndOfLog(
-  cluster: Cluster<Ledger>,
+  cluster: StoreWorld,
   returns: 'at once' | 'to entries' | 'to a snapshot',
 ): Promise<'refilled' | 'recovered'> {
   const primary = cluster.primaryOf('')!;
-  const [lagging, witness] = cluster.nodes.filter((each) => each !== primary) as [Machine<Ledger>, Machine<Ledger>];
-  const on = <Result>(machine: Machine<Ledger>, name: string, work: (store: Store) => Promise<Result>) =>
+  const [lagging, witness] = cluster.nodes.filter((each) => each !== primary) as [StoreMachine, StoreMachine];
+  const on = <Result>(machine: StoreMachine, name: string, work: (store: Store) => Promise<Result>) =>
     cluster.settle(machine.within((node) => work(node.store(name))));
   lagging.kill();
   const older = new Map(filesOf(primary, '/data/wal/'));
@@ -138,24 +137,23 @@ export async function loseEndOfLog(
     for (const machine of [primary, lagging]) machine.kill();
     witness.restart();
     await cluster.run(10_000, () => witness.node !== undefined);
-    await cluster.settle(
-      witness.within((node) => node.recover()),
-      190_000,
-    );
+    await cluster.settle(witness.within(recoverFrom), 190_000);
     for (const machine of [primary, lagging]) machine.restart('empty');
   }
   if ((await on(witness, 'latest', dropBallast)) < 2) throw new Error('a sound replica has given up acknowledged keys');
   return hasStopped ? 'recovered' : 'refilled';
 }
 
-function filesOf({ disk }: Machine<Ledger>, folder: string): (readonly [string, Uint8Array])[] {
+function filesOf({ disk }: StoreMachine, folder: string): (readonly [string, Uint8Array])[] {
   const files = [...disk.contents()].reverse();
   return files.filter(([path]) => path.startsWith(folder)).map(([path, bytes]) => [path, bytes.slice()]);
 }
 
-function replaceIfRefused(cluster: Cluster<Ledger>, machine: Machine<Ledger>): void {
-  machine.onRefusedDisk = () => {
+function replaceIfRefused(cluster: StoreWorld, machine: StoreMachine): void {
+  machine.onRefusedDisk = async () => {
+    await cluster.sleep(300);
+    if (!machine.onRefusedDisk) return;
     machine.onRefusedDisk = undefined;
-    void cluster.sleep(300).then(() => machine.restart('empty'));
+    machine.restart('empty');
   };
 }

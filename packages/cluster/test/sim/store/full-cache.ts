@@ -4,10 +4,11 @@ import { schedule } from '../../../src/adapters/schedule.js';
 import { rowOverheadBytes } from '../../../src/core/store/rows.js';
 import type { ClusterNodeHandle } from '../../../src/index.js';
 import type { NamedStore } from '../../../src/node/store/named-store.js';
+import { hostOf, type Handle } from './world.js';
 
 /** As many calls as fit into an entry of the trial's small log. */
 const atOnce = 40;
-const storeOf = (node: ClusterNodeHandle) => node.store('cache') as NamedStore<[number]>;
+const storeOf = (node: Handle) => node.store('cache') as NamedStore<[number]>;
 
 export class FullCache {
   readonly #bytesMax: number;
@@ -23,12 +24,12 @@ export class FullCache {
     return this.#evicted.size;
   }
 
-  async fill(node: ClusterNodeHandle): Promise<void> {
+  async fill(node: Handle): Promise<void> {
     while (this.#keys * rowOverheadBytes < this.#bytesMax) await this.#add(node, atOnce);
   }
 
   /** Another name takes all the room that it gets. Then it must be refused, while caches go on. */
-  async crowdOut(node: ClusterNodeHandle): Promise<void> {
+  async crowdOut(node: Handle): Promise<void> {
     const [store, other] = [node.store('greedy'), node.store('other cache') as NamedStore<[string]>];
     let keys = 0;
     const fill = async (): Promise<void> => {
@@ -43,7 +44,7 @@ export class FullCache {
   }
 
   /** Returns a violation, if there is one. */
-  async use(node: ClusterNodeHandle): Promise<string | undefined> {
+  async use(node: Handle, local: ClusterNodeHandle | undefined): Promise<string | undefined> {
     await this.#add(node, 2);
     const [absent, evicted] = [new Set(this.#stored), new Set(this.#evicted)];
     for await (const [key] of storeOf(node).scan()) {
@@ -51,17 +52,17 @@ export class FullCache {
       absent.delete(key);
     }
     for (const key of absent) if (this.#stored.delete(key)) this.#evicted.add(key);
-    const { bytes } = node.metrics().store;
+    const bytes = local?.metrics().store.bytes ?? 0;
     return bytes > this.#bytesMax ? `cache: the store has ${bytes} bytes` : undefined;
   }
 
-  async clear(node: ClusterNodeHandle): Promise<void> {
+  async clear(node: Handle): Promise<void> {
     const keys: string[] = [];
     for await (const [key] of storeOf(node).scan()) keys.push(key);
     while (keys.length > 0) await Promise.all(keys.splice(0, atOnce).map((key) => storeOf(node).delete(key)));
   }
 
-  async #add(node: ClusterNodeHandle, count: number): Promise<void> {
+  async #add(node: Handle, count: number): Promise<void> {
     const add = (key: string) =>
       storeOf(node)
         .setEvictable(key, [0], {})
@@ -71,7 +72,7 @@ export class FullCache {
 }
 
 /** One name takes all the room that it gets, down to its last small key. A new schedule must still run. */
-export async function scheduleInFullStore(node: ClusterNodeHandle): Promise<void> {
+export async function scheduleInFullStore(node: Handle): Promise<void> {
   const store = node.store('greedy');
   let [keys, ticks] = [0, 0];
   // A refusal is that of one partition.
@@ -82,7 +83,7 @@ export async function scheduleInFullStore(node: ClusterNodeHandle): Promise<void
         refusals++;
       });
   const job = schedule(node, 'clean-up', '* * * * * *', () => ticks++, { onError: () => undefined });
-  await node.swim.host.sleep(5_000);
+  await hostOf(node).sleep(5_000);
   await job.stop();
   assert.ok(ticks > 0, 'a full store keeps a schedule from running');
   await node.store('engram:schedules').delete('clean-up');

@@ -1,7 +1,6 @@
 import type { Random } from '@engram/kernel';
 import { missedEpochsMax } from '../../../src/core/recovery-plan.js';
-import type { Ledger } from '../../../src/testing/ledger.js';
-import type { Cluster } from '../../../src/testing/simulate-cluster.js';
+import { recoverFrom, type StoreWorld } from './world.js';
 
 /**
  * One replica outlives all other disks, mostly in the middle of a snapshot, so that its store is ahead of its log. It recovers the
@@ -9,11 +8,7 @@ import type { Cluster } from '../../../src/testing/simulate-cluster.js';
  *
  * @param onLoss Called when acknowledged writes may have been lost.
  */
-export async function loseMajorityAndPrimary(
-  cluster: Cluster<Ledger>,
-  random: Random,
-  onLoss: () => void,
-): Promise<void> {
+export async function loseMajorityAndPrimary(cluster: StoreWorld, random: Random, onLoss: () => void): Promise<void> {
   const primary = cluster.primaryOf('')!;
   const survivor = random.pick(cluster.nodes.filter((each) => each !== primary && each.node!.replica('').isReplica));
   const others = cluster.nodes.filter((each) => each !== survivor);
@@ -31,7 +26,7 @@ export async function loseMajorityAndPrimary(
   await cluster.run(100);
   onLoss();
   for (const each of others) each.restart('empty');
-  survivor.within((node) => node.recover()).catch(() => undefined);
+  survivor.within(recoverFrom).catch(() => undefined);
   const isRefilled = (): boolean =>
     survivor.node?.driver
       .map()

@@ -4,12 +4,39 @@ import { readableFormats, type AdminCommand, type ReadableFormats } from '../../
 import type { ClusterDriver } from '../../../src/node/index.js';
 import type { Ledger } from '../../../src/testing/ledger.js';
 import type { Cluster, Machine } from '../../../src/testing/simulate-cluster.js';
+import type { Trial } from './trial.js';
 
 export const formatsUpTo = (newest: number): ReadableFormats =>
   Object.fromEntries(Object.entries(readableFormats).filter(([number]) => Number(number) <= newest));
 
+/** Commands move primaries and replicas in the middle of the faults. Any of them may be refused. */
+export async function giveCommands(trial: Trial): Promise<void> {
+  const { cluster, random, plan } = trial;
+  if (plan.commands === 'none') return;
+  const give = (driver: ClusterDriver): Promise<unknown> =>
+    plan.commands === 'all' ? commandAtRandom(driver, random, plan.nodes) : promoteAtRandom(driver, trial);
+  for (; trial.phase !== 'over'; await cluster.sleep(random.below(plan.commands === 'all' ? 300 : 1_500))) {
+    const machine = random.pick(cluster.nodes);
+    if (trial.phase === 'open')
+      machine
+        .within(async () => machine.node && give(machine.node.driver))
+        .catch((error: Error) => error instanceof EngramError || trial.violate(`error: ${error.stack}`));
+  }
+}
+
+function promoteAtRandom(driver: ClusterDriver, { cluster, random, plan }: Trial): Promise<unknown> {
+  const partition = random.below(plan.partitions + 1);
+  return driver.execute(
+    random.pick<AdminCommand>([
+      { kind: 'promote', partition, to: undefined },
+      { kind: 'promote', partition, to: random.pick(cluster.nodes).node?.id },
+      { kind: random.pick(['plan-moves', 'read-map', 'finalize-upgrade'] as const) },
+    ]),
+  );
+}
+
 /** Gives any command that keeps three replicas, also with wrong names and numbers. Of three nodes none can be removed, and of four only the last is named. */
-export async function commandAtRandom(driver: ClusterDriver, random: Random, nodes: number): Promise<unknown> {
+async function commandAtRandom(driver: ClusterDriver, random: Random, nodes: number): Promise<unknown> {
   const node = `n${1 + random.below(5)}` as NodeId;
   const command = random.pick<AdminCommand | 'minority mode'>([
     { kind: 'drain', node },

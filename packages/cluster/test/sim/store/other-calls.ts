@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import type { EngramError, Random } from '@engram/kernel';
 import type { ClusterNodeHandle, Store, Turn } from '../../../src/index.js';
 import type { NamedStore } from '../../../src/node/store/named-store.js';
+import type { Handle } from './world.js';
 
 const wrong = (value: unknown): never => value as never;
 const circle: unknown[] = [];
@@ -37,19 +38,14 @@ export class OtherCalls {
     this.#violate = violate;
   }
 
-  callAtRandom(node: ClusterNodeHandle, countsHits: boolean): Promise<void> {
+  callAtRandom(node: Handle, countsHits: boolean): Promise<void> {
     const store = node.store('other') as NamedStore<unknown>;
     return this.#random.pick([
       () => this.#makeMistakes(store),
-      () => this.#takeTurn(node),
-      () => this.#changeValue(node),
+      ...('swim' in node ? [() => this.#takeTurn(node), () => this.#changeValue(node)] : []),
       () => this.#updateTogether(node.store('other')),
       ...(countsHits ? [() => this.#hit(store), () => this.#hit(store)] : []),
     ])();
-  }
-
-  async clear(node: ClusterNodeHandle): Promise<void> {
-    for await (const [key] of node.store('other').scan()) await node.store('other').delete(key);
   }
 
   async #makeMistakes(store: Store): Promise<void> {

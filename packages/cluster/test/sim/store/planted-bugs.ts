@@ -1,9 +1,12 @@
+import { EngramError } from '@engram/kernel';
 import { NameUsage } from '../../../src/core/store/name-usage.js';
 import { Receipts } from '../../../src/core/store/receipts.js';
 import { StoreReplica, type Batch } from '../../../src/core/store/store-replica.js';
 import { ClusterDriver } from '../../../src/node/cluster-driver.js';
 import { ForkRepair } from '../../../src/node/store/fork-repair.js';
 import { StoreCaller } from '../../../src/node/store/store-caller.js';
+import { Leases } from '../../../src/open/client/leases.js';
+import { Client } from '../../../src/open/client/client.js';
 import { allOf, patched } from '../../../src/testing/patched.js';
 
 /** Each breaks one rule of the store, and returns the function that mends it. */
@@ -39,6 +42,11 @@ export const storeBugs: Readonly<Record<string, () => () => void>> = {
 
 /** Shows only after the loss of a majority. */
 export const admitForks = (): (() => void) => patched(ForkRepair.prototype, 'prepareFor', () => () => undefined);
+
+export const ignoreLeases = (): (() => void) => patched(Leases.prototype, 'has', () => () => true);
+
+export const refuseLocks = (): (() => void) =>
+  patched(Client.prototype, 'lock', () => () => Promise.reject(new EngramError('unavailable', 'No lock is granted.')));
 
 export const releaseAtOnce = (): (() => void) =>
   patched(

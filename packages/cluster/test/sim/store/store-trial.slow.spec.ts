@@ -3,46 +3,62 @@ import { nightly } from '../../../../../test-tier.js';
 import { Cluster } from '../../../src/testing/simulate-cluster.js';
 import { scheduleInFullStore } from './full-cache.js';
 import { formatsUpTo } from './operator.js';
-import { admitForks, evictAnything, releaseAtOnce, storeBugs } from './planted-bugs.js';
+import { drawPlan, plainPlan, type moments, type Plan } from './plan.js';
+import { admitForks, evictAnything, ignoreLeases, refuseLocks, releaseAtOnce, storeBugs } from './planted-bugs.js';
 import { runStoreTrial } from './store-trial.js';
 
-test.each([1, 2, 4, ...nightly(3, 5, 13, 24), 7, 70011, 81043, 81061, 81136, 300254, 400235])(
-  'each key is linearizable under the faults of seed %i',
+async function problemsOf(plan: Partial<Plan>): Promise<string> {
+  const { violations, voidBecause } = await runStoreTrial({ ...plainPlan, ...plan });
+  return [...violations, ...voidBecause].join('\n');
+}
+
+test.each([1, 2, 3, 4, ...nightly(5, 6, 7, 8, 9, 10)])(
+  'the guarantees hold through the plan of seed %i',
   async (seed) => {
-    expect((await runStoreTrial({ seed })).violations).toEqual([]);
+    expect(await problemsOf(drawPlan(seed))).toBe('');
   },
 );
 
 test('a trial reaches the rules that keep a log short', async () => {
-  const { violations, facts } = await runStoreTrial({ seed: 123 });
+  const events = [{ kind: 'deposed primaries' }, { kind: 'failover', moment: 'after a write' }] as const;
+  const { violations, facts } = await runStoreTrial({ ...plainPlan, seed: 123, events });
   expect(violations).toEqual([]);
   for (const rule of ['a segment is finished early', 'a log is trimmed to its live data', 'a trimmed log is replayed'])
     expect(facts).toHaveProperty([rule]);
 });
 
-test.each(Object.entries(storeBugs))('Porcupine notices if %s', async (_, plant) => {
-  onTestFinished(plant());
-  let isCaught = false;
-  // The even seeds cut off one primary after the other. The odd ones also kill processes, after which calls are repeated.
-  for (let seed = 2; seed <= 100 && !isCaught; seed += 4)
-    isCaught = (await isIllegal(seed)) || (await isIllegal(seed + 1));
-  expect(isCaught).toBe(true);
+test('a run without an acknowledged write is void', async () => {
+  expect(await problemsOf({ nodes: 1, clients: 0 })).toBe('the history has no acknowledged write');
 });
 
-test('Porcupine notices if a forked replica counts toward quorums', async () => {
-  onTestFinished(admitForks());
-  let isCaught = false;
-  // These seeds lose a majority, and then the primary.
-  for (let seed = 7; seed <= 100 && !isCaught; seed += 8) isCaught = await isIllegal(seed);
-  expect(isCaught).toBe(true);
+const illegal = /^history: \S+ Illegal/m;
+
+test.each<[string, (typeof moments)[number]]>([
+  ['a repeated call runs again', 'before a response'],
+  ['a new primary ignores open batches', 'after a write'],
+  ['a read trusts its primary', 'before a read'],
+  ['a batch runs on arrival', 'during a write'],
+])('Porcupine notices if %s', async (bug, moment) => {
+  const plan = { ballast: 0, events: [{ kind: 'failover', moment }] } as const;
+  expect(await problemsOf(plan)).toBe('');
+  onTestFinished(storeBugs[bug]());
+  expect(await problemsOf(plan)).toMatch(illegal);
 });
 
-test.each([
-  ['calls overtake an update', releaseAtOnce, /^order:/m],
-  ['any key is evicted', evictAnything, /^lost:/m],
-])('the trial notices if %s', async (_, plant, violation) => {
+test.each<[string, () => () => void, Partial<Plan>, RegExp]>([
+  [
+    'a forked replica counts toward quorums',
+    admitForks,
+    { ballast: 0, hasSmallLog: true, events: [{ kind: 'lost majority and primary' }] },
+    illegal,
+  ],
+  ['calls overtake an update', releaseAtOnce, {}, /calls on one key have returned/],
+  ['any key is evicted', evictAnything, { hasFullCache: true }, /^lost:/m],
+  ['a holder ignores its lease', ignoreLeases, { events: [{ kind: 'paused lock holder' }] }, /^locks: two/m],
+  ['every lock is refused', refuseLocks, {}, /No lock is granted/],
+])('the trial notices if %s', async (_, plant, plan, violation) => {
   onTestFinished(plant());
-  expect((await runStoreTrial({ seed: 3 })).violations.join('\n')).toMatch(violation);
+  expect(await problemsOf(plan)).toMatch(violation);
 });
 
 test('a small bound shows that the rule of format 4 leaves no room for a schedule', async () => {
@@ -51,7 +67,3 @@ test('a small bound shows that the rule of format 4 leaves no room for a schedul
   await cluster.run(10_000, () => cluster.nodes.every(({ isReady }) => isReady));
   await expect(cluster.settle(cluster.nodes[0].within(scheduleInFullStore))).rejects.toThrow('keeps a schedule');
 });
-
-async function isIllegal(seed: number): Promise<boolean> {
-  return (await runStoreTrial({ seed })).violations.some((text) => /^history: \S+ Illegal/.test(text));
-}

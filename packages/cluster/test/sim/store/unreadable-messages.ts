@@ -1,6 +1,8 @@
 /** What a broken node or a later release may send. It must change nothing, and stop nobody. */
 import assert from 'node:assert/strict';
-import { utf8Encode, type Clock, type ClusterId, type NodeId, type Random } from '@engram/kernel';
+import { utf8Encode, type ClusterId, type NodeId, type Random } from '@engram/kernel';
+import { partsOf } from '@engram/kernel/internal/node';
+import type { ServiceHost } from '@engram/kernel/node';
 import { encodeControl } from '../../../src/core/control-codec.js';
 import { encodeFormationMessage } from '../../../src/core/index.js';
 import { queuePrefix } from '../../../src/core/turns/turn-queue.js';
@@ -47,8 +49,12 @@ export async function sendUnreadable(
 }
 
 /** Each of these requests to the store must be refused for good. */
-export async function askUnreadably({ driver }: ReplicatingNode, clock: Clock, to: NodeId): Promise<void> {
-  const streams = new RequestStreams({ dialer: driver.links.dialer, connectTimeoutMs: 1_000, clock });
+export async function askUnreadably({ driver }: ReplicatingNode, host: ServiceHost, to: NodeId): Promise<void> {
+  const streams = new RequestStreams({
+    dialer: driver.links.dialer,
+    connectTimeoutMs: 1_000,
+    clock: partsOf(host).clock,
+  });
   const command = { ...requestOf('get', 'key'), caller: 1, number: 0, lowestOpen: 0, beganAt: 0 };
   const requests = [
     ...[99, NaN].map((partition) => encodeRequest(partition, command)),
