@@ -23,6 +23,7 @@ export const subjects = {
     'cluster/src/core/{restart-check,vote-check}.ts',
     'replication/src/core/{log/resumption,shipping/entry-comparison}.ts',
   ],
+  members: ['cluster/src/core/members/*.ts'],
   leaving: ['cluster/src/core/leaving/*.ts'],
   recovery: ['cluster/src/core/{recovery-plan,recovery/*}.ts', 'cluster/src/node/recovery/*.ts'],
   store: ['cluster/src/{core,node}/store/*.ts'],

@@ -13,7 +13,7 @@ export interface OpenClusterOptions {
   readonly peers?: string | readonly string[] | DiscoverySource | undefined;
   /** 32 random bytes in base64. During a rotation, up to four with commas, of which the first encrypts. Needed with `peers`. */
   readonly key?: string | undefined;
-  /** Where this machine keeps its data. With `peers`, it makes this process a node. @default '.engram' without `peers` */
+  /** Where this machine keeps its data. If `peers` names this machine, it makes this process a node. @default '.engram' without `peers` */
   readonly directory?: string | undefined;
   /**
    * Keeps the stores, locks, schedules and topics of this service apart from those of others on the same nodes. It has up to 32

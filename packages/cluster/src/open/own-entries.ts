@@ -1,5 +1,6 @@
 /** All processes get the same `peers`, so each works out whether they name it, and by which entry. */
 import { formatAddress, isDnsName, isLoopback, isUnspecified, parseAddress, type Address } from '@engram/kernel';
+import type { Seating } from '../core/members/named-members.js';
 import type { Devices, Machine } from './devices.js';
 import type { Settings } from './options.js';
 
@@ -53,13 +54,13 @@ export const isList = (peers: readonly Address[]): boolean =>
   peers.length > 1 || peers.some(({ host }) => !isDnsName(host));
 
 /** The seat of a node that listens at this address: its entry in a list, or else its host name. */
-export function seatAt(
+export function seatingOf(
   peers: readonly ResolvedPeer[],
   machine: Machine,
   own: OwnAddresses & { listen: Address },
-): string {
+): Seating {
   const entry = isList(peers) ? ownEntry(peers, machine, own) : undefined;
-  return seatNamed(entry ?? { host: machine.hostName, port: own.listen.port });
+  return { seat: seatNamed(entry ?? { host: machine.hostName, port: own.listen.port }), seats: entry && peers.length };
 }
 
 /** The map takes addresses of 255 characters. */

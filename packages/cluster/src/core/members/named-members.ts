@@ -13,7 +13,7 @@ import { rivalsOf, seatOf, stayingIn, withCopiesFitted } from './seats.js';
 export interface Seating {
   /** Undefined without peers. */
   readonly seat: string | undefined;
-  /** The number of seats, if the user has listed them. */
+  /** The number of seats, if this one is in a list. */
   readonly seats: number | undefined;
 }
 
@@ -41,7 +41,7 @@ export class NamedMembers implements MemberRules {
   readonly #seating: Seating;
   readonly #founderMs: number;
   readonly #ports: Ports;
-  /** The members that this process has heard from. Membership takes a node for alive until seconds after its end. */
+  /** Who was heard since the last member joined. That one may succeed a node whose end membership has yet to notice. */
   readonly #heard = new Set<NodeId>();
   #pingedAt: Instant | undefined;
 
@@ -61,8 +61,11 @@ export class NamedMembers implements MemberRules {
     this.outcome = { kind: 'free' };
   }
 
-  mapChanged({ roster }: ClusterMap): void {
-    for (const node of this.#heard) if (!roster.some(({ id }) => id === node)) this.#heard.delete(node);
+  mapChanged({ roster }: ClusterMap, before: ClusterMap | undefined): void {
+    const known = new Set(before?.roster.map(({ id }) => id));
+    if (roster.every(({ id }) => known.has(id))) return;
+    this.#heard.clear();
+    this.#pingedAt = undefined;
   }
 
   heardFrom(node: NodeId): boolean {

@@ -35,7 +35,10 @@ export function withCopiesFitted(map: MapContent, runs: NodeTest): MapContent | 
   const copies = map.policies.followersWanted + 1;
   // Any other number is the choice of a program that called `startClusterNode`.
   if (copies !== 3 && copies !== 5) return undefined;
-  const counted = copies === 5 ? map.roster : stayingIn(map).filter((node) => seatOf(node) && runs(node.id));
+  const kept = map.roster.filter(({ state }) => state !== 'decommissioning');
+  // Members that are being removed first drop their replicas, which copies nothing. They would wait for a spare that is down.
+  const members = kept.every(({ id }) => runs(id)) ? map.roster : kept;
+  const counted = copies === 5 ? members : stayingIn(map).filter((node) => seatOf(node) && runs(node.id));
   const fitting = copiesFor(counted.length);
   if (fitting === copies) return undefined;
   return { ...contentOf(map), policies: { ...map.policies, followersWanted: fitting - 1 } };

@@ -3,6 +3,7 @@ import { replicasOf, type ClusterMap } from '@engram/placement';
 import { isKeptOutside } from '../../core/coordinator.js';
 import { holdersIn } from '../../core/leaving/leave-marks.js';
 import { hasOnlyGrown, newcomersIn, provenCopies } from '../../core/leaving/newcomers.js';
+import { seatOf, stayingIn } from '../../core/members/seats.js';
 import { copiesWantedOf, fewestCopies } from '../replicas/replica-count.js';
 
 /** How much a cluster can lose, as one node sees it. */
@@ -63,7 +64,8 @@ export class RedundancyWatch {
   }
 
   #checkCopies(map: ClusterMap, isAlive: IsAlive): void {
-    const reached = this.#reachedIn(map);
+    // Named members become fewer only by a command.
+    const reached = Math.min(this.#reachedIn(map), map.roster.every(seatOf) ? stayingIn(map).length : Infinity);
     const absent = map.roster.map(({ id }) => id).filter((id) => !isAlive(id));
     const placed = map.table.reduce((fewest, { followers }) => Math.min(fewest, followers.length + 1), Infinity);
     const copies = absent.length === 0 ? placed : fewestCopies(map, (id) => !absent.includes(id));

@@ -4,14 +4,13 @@ import type { ServiceHost } from '@engram/kernel/node';
 import type { ByteStream } from '@engram/peers';
 import type { Seating } from '../../core/members/named-members.js';
 import { copiesFor } from '../../core/members/seats.js';
-import type { ClusterNodeHandle } from '../../node/cluster-node.js';
 import type { ClusterNodeOptions } from '../../node/cluster-node-options.js';
 import type { Host } from '../../node/host.js';
 import type { NodeTuning } from '../../node/node-tuning.js';
 import { startClusterNodeOn } from '../../node/start-cluster-node.js';
 import type { Devices, Machine, NodeOrder } from '../devices.js';
 import type { Settings } from '../options.js';
-import { isList, resolveAdvertised, resolvePeers, seatAt } from '../own-entries.js';
+import { resolveAdvertised, resolvePeers, seatingOf } from '../own-entries.js';
 import { isClient } from '../protocol/handshake.js';
 import { minorityLog } from './minority.js';
 import { nodeAddressesOf, type NodeAddresses } from './node-addresses.js';
@@ -37,10 +36,10 @@ export async function startServingNode(order: NodeOrder, site: NodeSite): Promis
   const { peers } = order.settings;
   const resolved = await resolvePeers(peers ?? [], site.lookUp);
   const advertised = peers && (await resolveAdvertised(order.settings, site.lookUp));
-  const seatingAt = ({ listen }: NodeAddresses): Seating => ({
-    seat: peers && seatAt(resolved, site, { listen: parseAddress(listen!)!, advertised }),
-    seats: isList(resolved) ? resolved.length : undefined,
-  });
+  const seatingAt = ({ listen }: NodeAddresses): Seating =>
+    peers
+      ? seatingOf(resolved, site, { listen: parseAddress(listen!)!, advertised })
+      : { seat: undefined, seats: undefined };
   const choices = peers ? nodeAddressesOf(resolved, site.ownIps, order.settings) : [{ listen: site.alone.listen }];
   for (const addresses of choices.slice(0, -1)) {
     try {
@@ -60,7 +59,7 @@ async function startAt(
 ): Promise<StopNode> {
   const { peers, keys, directory, partitions, zone, cluster, storeBytesMax } = settings;
   let service: NodeService | undefined;
-  let node: ClusterNodeHandle | undefined;
+  let node: Awaited<ReturnType<typeof startClusterNodeOn>> | undefined;
   const host: Host = {
     ...site.host,
     isAlone: !peers,
@@ -97,7 +96,9 @@ async function startAt(
         site.tuning?.beforeListen?.(parts);
       },
     });
-    node.on('failed', ({ reason }) => log.error({ directory }, `the node of this process has failed: ${reason}`));
+    node.on('failed', ({ reason }) => {
+      if (!node!.driver.isRemoved) log.error({ directory }, `the node of this process has failed: ${reason}`);
+    });
     const stopListening = await site.listenLocal((stream) =>
       service!.server.accept(stream, new Uint8Array(), undefined),
     );

@@ -161,6 +161,37 @@ test.each([3, 5])('each of %i machines in turn is replaced by one with another a
   await story.expectSurvives(...successors.slice(Math.ceil(count / 2)));
 });
 
+test('each machine in turn is replaced by one that has started before its end', async () => {
+  const { story, nodes } = await Story.of(3);
+  const successors: Process[] = [];
+  for (const [at, node] of nodes.entries()) {
+    successors.push(story.node(listOf(at + 3, at + 4, at + 5)));
+    await story.awaitReady(successors.at(-1)!);
+    node.kill('power');
+  }
+  await story.run(45_000);
+  await story.expectSurvives(successors[0]!);
+});
+
+test('one of two members gets a new disk, twice', async () => {
+  const { story, nodes } = await Story.of(1);
+  nodes.push(story.node(listOf(2, 3)));
+  for (const isNew of [false, true, true]) {
+    if (isNew) nodes[1]!.restart('empty');
+    await story.awaitReady(nodes[1]!);
+    await story.expectMembers(nodes);
+  }
+  await story.expectServes();
+});
+
+test('a removal does not wait for a spare member that is down', async () => {
+  const { story, nodes } = await Story.of(6);
+  nodes[5]!.kill();
+  await story.run(45_000);
+  await story.remove(listOf(5, 6));
+  await story.expectSurvives(...nodes.slice(2, 5));
+});
+
 test('a process that peers does not name is a client until they do', async () => {
   const listed = listOf(2, 3, 4);
   const { story, nodes } = await Story.of(3, sourceOf(listed));
@@ -225,6 +256,7 @@ test.each([0, 2, 4])('five shrink to three from node %i on, and no call fails, e
   await story.remove(going.map(idOf), false, going[0]);
   await story.run(3_000);
   await check();
+  expect(story.warnings.filter((line) => !line.includes('removed'))).toEqual([]);
 
   going[0]!.restart();
   await story.awaitReady(going[0]!);
