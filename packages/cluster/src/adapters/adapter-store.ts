@@ -34,7 +34,8 @@ export const hostOf = (node: Cluster | ClusterNodeHandle): ServiceHost =>
 /** A page should not wait for a cluster that is known to be down. */
 export function storeOf<Value>(node: Cluster | ClusterNodeHandle, name: string): NamedStore<Value> {
   const store = node.store(name) as NamedStore<Value>;
-  return store.failingFast?.() ?? store;
+  if (isCluster(node)) store.failFast?.();
+  return store;
 }
 
 export function checkName(name: string): void {

@@ -1,8 +1,8 @@
 /** When a client dials, and what it knows of an outage. None of this depends on how many calls wait. */
 import type { Random } from '@engram/kernel';
 
-/** The mean time between rounds, while calls wait and after they have given up. */
-const roundsMs = { waited: 40, background: 250 };
+/** The time between rounds, without its jitter, is a tenth of the outage within these bounds. */
+const [roundMsMin, roundMsMax] = [30, 500];
 /** Whoever waits for the cluster says so at least this often. */
 export const remindMs = 1_000;
 /** A loop that has stood still for this long, as in a frozen process, no longer knows that the outage lasts. */
@@ -55,17 +55,17 @@ export class Reconnect {
     this.#roundAtMs = isOutage || isWantedAnew ? nowMs : undefined;
     if (!isOutage) {
       this.#outage = undefined;
-      return isWantedAnew ? [{ kind: 'dial' }, this.#next(roundsMs.waited)] : [];
+      return isWantedAnew ? [{ kind: 'dial' }, this.#next(0)] : [];
     }
     const outage = (this.#outage = { sinceMs: nowMs - lastedMs, hasWarned: this.#outage?.hasWarned ?? false });
+    const next = this.#next(lastedMs);
     if (nowMs - this.#wantedAtMs > 1.5 * remindMs) {
       // An attempt keeps the process alive, so attempts that overlap would never let it exit.
-      const next = this.#next(roundsMs.background);
       return isDialing ? [next] : [{ kind: 'dial' }, next];
     }
     const warns = !outage.hasWarned && lastedMs >= warnAfterMs;
     outage.hasWarned ||= warns;
-    return [...(warns ? [{ kind: 'warn' } as const] : []), { kind: 'dial' }, this.#next(roundsMs.waited)];
+    return [...(warns ? [{ kind: 'warn' } as const] : []), { kind: 'dial' }, next];
   }
 
   /**
@@ -82,7 +82,8 @@ export class Reconnect {
   }
 
   /** All clients lose a node at the same moment. The jitter keeps them from dialing in step. */
-  #next(meanMs: number): ReconnectEffect {
-    return { kind: 'next-round', inMs: meanMs / 2 + this.#random.below(meanMs) };
+  #next(lastedMs: number): ReconnectEffect {
+    const pauseMs = Math.min(Math.max(roundMsMin, Math.round(lastedMs / 10)), roundMsMax);
+    return { kind: 'next-round', inMs: pauseMs + this.#random.below(pauseMs >> 1) };
   }
 }

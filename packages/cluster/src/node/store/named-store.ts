@@ -56,9 +56,8 @@ export class NamedStore<Value> implements Store<Value> {
   }
 
   /** Makes this object count its timeouts from the start of a known outage. */
-  failingFast(): this {
+  failFast(): void {
     this.#failsFast = true;
-    return this;
   }
 
   async get(key: string, options?: StoreReadOptions): Promise<Value | undefined> {

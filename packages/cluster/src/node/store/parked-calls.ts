@@ -9,7 +9,7 @@ const resumedPerTurn = 32;
 
 export interface ParkingPorts {
   readonly clock: Clock;
-  readonly primaries: Pick<Primaries, 'changed' | 'outage'>;
+  readonly primaries: Pick<Primaries, 'changed' | 'outage' | 'isClosing'>;
   /** Rejects if the partition takes no calls, and waiting may help. */
   probe(): Promise<unknown>;
 }
@@ -61,20 +61,25 @@ export class ParkedCalls {
   }
 
   async #probeUntilDone(): Promise<void> {
-    const { clock, primaries, probe } = this.#ports;
-    for (await primaries.changed(this.#pauseMs); !this.isDone; await primaries.changed(this.#pauseMs)) {
-      await new Promise<void>((goOn) => {
-        const cancel = (this.#cancelProbe = after(clock, probeMs, goOn));
-        void probe()
-          .then(
-            () => this.#resumeAll(),
-            (error: unknown) => (this.#error = error),
-          )
-          .then(() => (cancel(), goOn()));
-      });
-      if (this.isDone) return;
-      this.#pauseMs = nextPauseMs(this.#pauseMs);
+    const { primaries } = this.#ports;
+    for (; !this.isDone; this.#pauseMs = nextPauseMs(this.#pauseMs)) {
+      await primaries.changed(this.#pauseMs);
+      const isHopeless = primaries.outage?.retryable && !primaries.isClosing;
+      if (!this.isDone && !isHopeless) await this.#probe();
     }
+  }
+
+  #probe(): Promise<void> {
+    return new Promise((goOn) => {
+      const cancel = (this.#cancelProbe = after(this.#ports.clock, probeMs, goOn));
+      void this.#ports
+        .probe()
+        .then(
+          () => this.#resumeAll(),
+          (error: unknown) => (this.#error = error),
+        )
+        .then(() => (cancel(), goOn()));
+    });
   }
 
   /** It also ends the calls that would not see another probe, so sweeps are no more frequent than probes. */

@@ -65,8 +65,9 @@ export class Connections {
     return this.outsider.reason === undefined ? this.#atDirectory : undefined;
   }
 
+  /** The node of the directory names the others, unless it is cut off from them. */
   get #seeds(): Seeds | undefined {
-    return this.local ? undefined : this.#peers;
+    return this.local && !this.local.link?.view?.lacksMajority ? undefined : this.#peers;
   }
 
   get holdsNode(): boolean {

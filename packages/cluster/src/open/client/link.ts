@@ -130,6 +130,7 @@ export class Link {
       reject,
       pushed,
     });
+    if (this.#owedChecks < 0) this.#expectResponse(0);
     this.#idleTicks = 0;
     this.#channel!.send({ kind: 'call', id, body: encodeJson(call) });
     return (body) => void (this.#requests[id] === request && this.#channel!.send({ kind: 'push', id, body }));

@@ -45,6 +45,7 @@ async function clientOf(hosts, peers = Object.keys(hosts)) {
 test.each([
   ['agree', { a: {}, b: {} }, /^c$/],
   ['differ in age', { a: {}, b: { version: 2, primaries: [1, 0] } }, /^b$/],
+  ['differ in having a majority', { a: { version: 2, primaries: [0, 0], lacksMajority: true }, b: {} }, /^c$/],
   ['have no map', { a: { version: 0, problem: 'alone' } }, /^not_ready .*alone/],
   ['have other partitions', { a: { primaries: [0] } }, /must be 1,/],
   ['are not finalized', { a: { format: 4 } }, /^precondition_failed .*finalized/],
@@ -141,9 +142,9 @@ test('each long outage is reported once', async () => {
     clock
       .pass(ms)
       .then(primary)
-      .then(() => clock.pass(400))
+      .then(() => clock.pass(800))
       .then(() => log.lines.length);
-  expect([await after(0), await after(9_000), await after(500), await after(20_000)]).toEqual([0, 0, 1, 1]);
+  expect([await after(0), await after(8_000), await after(500), await after(20_000)]).toEqual([0, 0, 1, 1]);
   hosts.a = {};
   await after(500);
   await clock.pass();

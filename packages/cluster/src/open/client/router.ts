@@ -31,6 +31,7 @@ export class Router implements Primaries {
   /** Whether a linked node has a majority. */
   #isServed = false;
   #linkCount = 0;
+  #sharedPause: Promise<undefined> | undefined;
   /** All calls share it until something changes, because an error costs more than a call. */
   #failure: EngramError | undefined;
 
@@ -120,7 +121,8 @@ export class Router implements Primaries {
 
   changed(limitMs: number): Promise<void> {
     this.reconnect();
-    return this.pause(this.#isServed ? limitMs : remindMs);
+    if (this.#isServed) return this.pause(limitMs);
+    return (this.#sharedPause ??= this.pause(remindMs).then(() => (this.#sharedPause = undefined)));
   }
 
   /** Resolves when the links have changed in a way that matters to a call, or after the limit. */

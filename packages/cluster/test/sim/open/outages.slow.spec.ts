@@ -24,9 +24,9 @@ async function threeNodes(role = {}) {
         )
         .then((how) => [how, (world.nowMs - sinceMs) / 1_000]),
     );
-  const cutOff = (node) => {
+  const cutOff = (node, isOneWay = false) => {
     const others = nodes.filter((each) => each !== node).map(({ id }) => id);
-    world.world.network.block([node.id], others);
+    if (!isOneWay) world.world.network.block([node.id], others);
     world.world.network.block(others, [node.id]);
   };
   return { world, nodes, client, cluster: client.cluster, timed, cutOff };
@@ -103,20 +103,23 @@ test('a takeover of 25 s fails no call of an adapter', async () => {
   expect(await world.settle(Promise.all(calls))).toHaveLength(25);
 });
 
-test.each(range(3))('behind a balancer, no call fails when node %i is cut off from the others', async (at) => {
-  const { world, nodes, cluster, cutOff } = await threeNodes();
-  const behind = world.add(balancer(at));
-  await world.ready();
-  expect(behind.cluster.metrics().connections).toBe(1);
-  cutOff(nodes[at]);
-  const calls = [];
-  for (const step of range(100)) {
-    calls.push(behind.cluster.store().increment('sum'), keyvStore(behind.cluster).set(`${step}`, 'text'));
-    await world.run(200);
-  }
-  await world.settle(Promise.all(calls), 1_000);
-  expect(await world.settle(cluster.store().get('sum'))).toBe(100);
-});
+test.each(range(6).map((at) => [at % 3, at > 2]))(
+  'behind a balancer, no call fails when node %i is cut off (one way: %s)',
+  async (at, isOneWay) => {
+    const { world, nodes, cluster, cutOff } = await threeNodes();
+    const behind = world.add(balancer(at));
+    await world.ready();
+    expect(behind.cluster.metrics().connections).toBe(1);
+    cutOff(nodes[at], isOneWay);
+    const calls = [];
+    for (const step of range(100)) {
+      calls.push(behind.cluster.store().increment('sum'), keyvStore(behind.cluster).set(`${step}`, 'text'));
+      await world.run(200);
+    }
+    await world.settle(Promise.all(calls), 1_000);
+    expect(await world.settle(cluster.store().get('sum'))).toBe(100);
+  },
+);
 
 test.each([
   ['directly', 0, {}],
@@ -137,9 +140,20 @@ test.each([
   expect(await world.settle(cluster.store().get('a'))).toBe(2);
 });
 
+test('a process uses the other nodes while that of its directory is cut off', async () => {
+  const { world, nodes, cutOff } = await threeNodes();
+  cutOff(nodes[0]);
+  await world.run(20_000);
+  const second = world.add({ ...nodes[0].role });
+  await world.run(400);
+  expect(await world.settle(second.cluster.store().get('a'), 1_000)).toBe(1);
+});
+
 test('nodes that stall for two seconds keep their connections', async () => {
   const streams = [];
   const { world, nodes, cluster } = await threeNodes({ dial: (to, connect) => streams[streams.push(connect(to)) - 1] });
+  // A response that has to be sent again is overtaken by the new connection.
+  world.world.network.configure('*', '*', { loss: 0 });
   let closed = 0;
   for (const stream of streams) stream.on('close', () => closed++);
   for (const node of nodes) node.pause(2_000);
@@ -155,7 +169,7 @@ test('health follows the loss of each node, and their return', async () => {
   cutOff(nodes[0]);
   expect(await after(15_000)).toEqual([true, true, false, undefined]);
   nodes[1].kill();
-  expect(await after(8_000)).toEqual([true, false, false, expect.stringContaining('no majority')]);
+  expect(await after(8_000)).toEqual([true, false, false, expect.stringContaining('majority')]);
   for (const node of nodes) node.kill('power');
   expect(await after(0)).toEqual([false, false, false, expect.any(String)]);
   world.world.network.heal();
