@@ -21,7 +21,13 @@ export interface Servers<Reached extends Backend = Backend> {
   readonly servers: readonly ChildProcess[];
 }
 
-const programs = { site: 'site.ts', caller: 'caller.ts', waiter: 'waiter.ts', store: '../store/service.ts' };
+const programs = {
+  contender: '../locks/contender.ts',
+  site: 'site.ts',
+  caller: 'caller.ts',
+  waiter: 'waiter.ts',
+  store: '../store/service.ts',
+};
 
 export class Lab {
   /** Added to the environment of each further process. */

@@ -1,17 +1,12 @@
 /**
  * Locks per second and their p99, beside etcd's Lock API: `npm run bench -- locks [--rounds 3] [--seconds 3]`. Each caller
- * takes a lock and releases it at once, again and again. A call of `lock` returns before its release, so the next one waits for that.
+ * takes a lock and releases it at once, again and again.
  */
-import { fork, type ChildProcess } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { endWithThisProcess } from '../../e2e/harness/end-with-this-process.js';
-import { freePorts } from '../../e2e/harness/free-ports.js';
 import { missing } from '../../e2e/harness/local-servers.js';
-import { BenchContext, quickSizes } from '../bench-context.js';
-import { complaintAboutBuild } from '../build-check.js';
-import { createCorpus } from '../corpus.js';
+import { Lab } from '../application/lab.js';
 import { etcdSystem } from '../peers/etcd-system.js';
 import { PeerCluster } from '../peers/peer-cluster.js';
 import { median } from '../ratio.js';
@@ -33,7 +28,6 @@ const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '3' },
-    stale: { type: 'boolean', default: false },
     isolated: { type: 'boolean', default: false },
   },
 });
@@ -42,23 +36,18 @@ const complaint = !(Number.isInteger(rounds) && rounds > 0 && seconds > 0 && sec
   ? '--rounds wants a whole number from 1 on, and --seconds a positive number up to 600'
   : values.isolated
     ? missing('etcd')
-    : values.stale
-      ? undefined
-      : complaintAboutBuild(['packages/cluster']);
+    : undefined;
 if (complaint !== undefined) {
   console.error(complaint);
   process.exitCode = 2;
 } else await (values.isolated ? compare() : runIsolated());
 
 async function compare(): Promise<void> {
-  const world = new BenchContext(quickSizes, createCorpus(1, '1'), () => undefined);
-  const etcd = await PeerCluster.start(await etcdSystem(world, [Buffer.from('value')], 3));
-  const ports = (await freePorts(6)).map((port) => `127.0.0.1:${port}`);
-  const seeds = ports.slice(0, 3);
-  const ours = seeds.map((listen, at) =>
-    start({ id: `node-${at}`, dataDirectory: world.directory(), listen, listenPeers: ports[3 + at], join: seeds }),
-  );
-  const theirs = etcd.servers.map(({ url }) => start({ etcdUrl: url }));
+  const lab = new Lab();
+  const etcd = await PeerCluster.start(await etcdSystem(lab, [], 3));
+  const { backend } = await lab.plainNodes();
+  const ours = [1, 2, 3].map(() => lab.start('contender', backend));
+  const theirs = etcd.servers.map(({ url }) => lab.start('contender', url));
   try {
     await Promise.all([...ours, ...theirs].map(nextMessage));
     for (const [title, namesOf] of Object.entries(loads)) {
@@ -75,18 +64,9 @@ async function compare(): Promise<void> {
       console.log(`${title}: lock ${shown(a)}; etcd ${shown(b)}; lock ÷ etcd: ${ratios}`);
     }
   } finally {
-    await Promise.all([...ours, ...theirs].map(async (child) => child.kill('SIGKILL') && once(child, 'exit')));
+    await lab.endAll();
     await etcd.close();
-    await world.close();
   }
-}
-
-function start(options: object): ChildProcess {
-  // Without the loader, a node runs the build.
-  const execArgv = 'etcdUrl' in options ? process.execArgv : [];
-  const child = fork(join(import.meta.dirname, 'lock-client.mjs'), [JSON.stringify(options)], { execArgv });
-  endWithThisProcess(child);
-  return child;
 }
 
 async function nextMessage(child: ChildProcess): Promise<unknown> {

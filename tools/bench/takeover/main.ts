@@ -1,22 +1,19 @@
 /** The time from `kill -9` of a leader until the next one, beside etcd: `npm run bench -- takeover [--rounds 5]`. */
+import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { missing } from '../../e2e/harness/local-servers.js';
-import { BenchContext, quickSizes } from '../bench-context.js';
-import { complaintAboutBuild } from '../build-check.js';
-import { createCorpus } from '../corpus.js';
+import { end, Lab } from '../application/lab.js';
 import { etcdSystem } from '../peers/etcd-system.js';
-import { longestOutage } from '../peers/outage.js';
 import { PeerCluster } from '../peers/peer-cluster.js';
 import { median } from '../ratio.js';
 import { runIsolated } from '../run-isolated.js';
 import { electionTakeover } from './etcd-election.js';
-import { LeadingNodes } from './leading-nodes.js';
 
 const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '5' },
-    stale: { type: 'boolean', default: false },
     isolated: { type: 'boolean', default: false },
   },
 });
@@ -25,42 +22,48 @@ const complaint = !(Number.isInteger(rounds) && rounds > 0)
   ? `--rounds wants a whole number from 1 on, not ${values.rounds}`
   : values.isolated
     ? missing('etcd')
-    : values.stale
-      ? undefined
-      : complaintAboutBuild(['packages/cluster']);
+    : undefined;
 if (complaint !== undefined) {
   console.error(complaint);
   process.exitCode = 2;
 } else await (values.isolated ? compare() : runIsolated());
 
 async function compare(): Promise<void> {
-  const world = new BenchContext(quickSizes, createCorpus(1, '1'), () => undefined);
-  const nodes = await LeadingNodes.start(world.directory());
-  const etcd = await PeerCluster.start(await etcdSystem(world, [Buffer.from('value')], 3));
-  const [ours, raft, election]: [number[], number[], number[]] = [[], [], []];
-  let ttlSeconds = 0;
+  const lab = new Lab();
+  const { backend } = await lab.plainNodes();
+  const etcd = await PeerCluster.start(await etcdSystem(lab, [], 3));
+  const [ours, theirs]: [number[], number[]] = [[], []];
+  let leaseMs = 0;
+  const contender = async (): Promise<ChildProcess> => {
+    const child = lab.start('contender', backend);
+    await nextMessage(child);
+    child.send({ leaseMs });
+    return child;
+  };
+  let leader: ChildProcess | undefined;
   try {
     for (let round = 0; round < rounds; round += 1) {
       const elected = await electionTakeover(etcd.servers[0]!.url, `round-${round}`);
-      ttlSeconds = elected.ttlSeconds;
-      election.push(elected.tookMs);
-      raft.push(await longestOutage(etcd, round, 50));
-      await etcd.restartKilled();
+      leaseMs = 1_000 * elected.ttlSeconds;
+      theirs.push(elected.tookMs);
+      if (!leader) await nextMessage((leader = await contender()));
+      const next = await contender();
       // The kill falls anywhere between two renewals of the lease.
-      await pause(Math.random() * 300);
-      ours.push(await nodes.takeover());
+      await pause((Math.random() * leaseMs) / 3);
+      const killedAt = performance.now();
+      await Promise.all([nextMessage(next), end(leader)]);
+      ours.push(performance.now() - killedAt);
+      leader = next;
     }
   } finally {
-    await Promise.all([nodes.close(), etcd.close()]);
-    await world.close();
+    await Promise.all([lab.endAll(), etcd.close()]);
   }
-  for (const [what, times] of [
-    ['lead, until the next node leads', ours],
-    ['etcd, until it takes writes again', raft],
-    [`etcd's Election API with a TTL of ${ttlSeconds} s`, election],
-  ] as const) {
-    const range = `${Math.min(...times).toFixed(0)} to ${Math.max(...times).toFixed(0)}`;
-    const ratio = times === ours ? '' : `; lead ÷ this: ${(median(ours) / median(times)).toFixed(2)}`;
-    console.log(`${what}: median ${median(times).toFixed(0)} ms (${range})${ratio}`);
-  }
+  const shown = (times: number[]): string =>
+    `median ${median(times).toFixed(0)} ms (${Math.min(...times).toFixed(0)} to ${Math.max(...times).toFixed(0)})`;
+  console.log(`leases of ${leaseMs} ms: lead ${shown(ours)}; etcd's Election API ${shown(theirs)}`);
+  console.log(`lead ÷ etcd: ${(median(ours) / median(theirs)).toFixed(2)}`);
+}
+
+function nextMessage(child: ChildProcess): Promise<unknown> {
+  return once(child, 'message', { signal: AbortSignal.timeout(60_000) });
 }
