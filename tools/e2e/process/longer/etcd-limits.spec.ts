@@ -49,9 +49,11 @@ describe.skipIf(etcdMissing !== undefined)(
 
     const read = async (path: string): Promise<string> =>
       (await request(`${cluster.nodes[0]!.process.url}${path}`)).body.text();
-    const statusOfWrite = async (): Promise<number> =>
-      (await cluster.ask(cluster.nodes[0]!, 'POST', '/api/v1/memory', { content: 'x', memory_space: cluster.space }))
-        .status;
+    async function expectWrite() {
+      const memory = { content: 'x', memory_space: cluster.space };
+      const { status, body } = await cluster.ask(cluster.nodes[0]!, 'POST', '/api/v1/memory', memory);
+      expect(status, `${JSON.stringify(body)}\n${cluster.logs()}`).toBe(201);
+    }
 
     test('says that etcd is full before any node fails, and takes writes meanwhile', async () => {
       const alarm = async (action: string): Promise<void> => {
@@ -64,7 +66,7 @@ describe.skipIf(etcdMissing !== undefined)(
         patiently,
       );
       expect(await read('/metrics')).toContain('\nengram_cluster_coordinator_failing 1\n');
-      expect(await statusOfWrite()).toBe(201);
+      await expectWrite();
       await alarm('DEACTIVATE');
       await vi.waitFor(
         async () => expect(JSON.parse(await read('/health'))).toMatchObject({ status: 'healthy' }),
@@ -76,9 +78,9 @@ describe.skipIf(etcdMissing !== undefined)(
       delayMs = 600;
       // Leases from before have run out then.
       await new Promise((passed) => setTimeout(passed, 3_000));
-      await vi.waitFor(async () => expect(await statusOfWrite()).toBe(201), patiently);
+      await vi.waitFor(expectWrite, patiently);
       for (let writes = 0; writes < 16; writes++) {
-        expect(await statusOfWrite()).toBe(201);
+        await expectWrite();
         await new Promise((passed) => setTimeout(passed, 300));
       }
     });

@@ -106,16 +106,11 @@ export class EtcdEngine implements ExternalEngine {
       knownTag === undefined
         ? { success: whole }
         : { compare: [this.#isTag(knownTag)], success: leases, failure: whole };
-    const beganMs = performance.now();
-    try {
-      const read = (answer: unknown): ExternalView | undefined => viewIn(answer, this.#prefix, knownTag);
-      const view = await this.#call('kv/txn', body, 'view of the cluster', read);
-      this.#patience.answered(performance.now() - beganMs);
-      return view;
-    } catch (error) {
-      this.#patience.failed(performance.now());
-      throw error;
-    }
+    const read = (answer: unknown): ExternalView | undefined => viewIn(answer, this.#prefix, knownTag);
+    return this.#patience.read(
+      (timeoutMs) => this.#call('kv/txn', body, 'view of the cluster', read, timeoutMs),
+      () => performance.now(),
+    );
   }
 
   #write(compare: readonly object[], success: readonly object[]): Promise<ExternalAnswer> {

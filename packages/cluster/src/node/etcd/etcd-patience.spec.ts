@@ -32,3 +32,20 @@ test('a member that hangs, or an election, does not make the next member be aske
   failuresOf(patience, Infinity, 2);
   expect(patience.readMs).toBe(500);
 });
+
+test.each([550, 600, 800])('a lease of 2 s outlasts a sudden slowdown to %i ms', async (tookMs) => {
+  const patience = new EtcdPatience();
+  const ends = [];
+  let [nowMs, leasedUntilMs] = [0, 1_700];
+  const call = (limitMs) =>
+    new Promise((resolve, reject) =>
+      ends.push([nowMs + Math.min(tookMs, limitMs), tookMs < limitMs ? resolve : reject]),
+    );
+  for (; nowMs < 6_000; nowMs += 50) {
+    for (const [atMs, end] of ends) if (atMs <= nowMs) end();
+    await new Promise(setImmediate);
+    expect(leasedUntilMs).toBeGreaterThan(nowMs);
+    const untilMs = nowMs + 2_000;
+    if (nowMs % 300 === 0) patience.read(call, () => nowMs).then(() => (leasedUntilMs = untilMs), String);
+  }
+});

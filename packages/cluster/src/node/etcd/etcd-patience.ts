@@ -11,6 +11,31 @@ const fading = 0.97;
 export class EtcdPatience {
   #ms = shortestMs;
   #failingSinceMs: number | undefined;
+  #openReads = 0;
+  #hasPatientRead = false;
+
+  /**
+   * Runs a read with its time limit. While earlier reads are open, one at a time waits for as long as its response can renew
+   * the lease. So the others look for a quicker member, and an etcd that is slow on all members costs no lease.
+   */
+  async read<Result>(call: (timeoutMs: number) => Promise<Result>, nowMs: () => number): Promise<Result> {
+    if (this.#openReads > 0 && !this.#hasPatientRead) {
+      this.#hasPatientRead = true;
+      return call(longestMs).finally(() => (this.#hasPatientRead = false));
+    }
+    const beganMs = nowMs();
+    this.#openReads += 1;
+    try {
+      const result = await call(this.readMs);
+      this.answered(nowMs() - beganMs);
+      return result;
+    } catch (error) {
+      this.failed(nowMs());
+      throw error;
+    } finally {
+      this.#openReads -= 1;
+    }
+  }
 
   /** For a read on one member. */
   get readMs(): number {
