@@ -6,7 +6,7 @@ import { version } from '@engram/api/version';
 import type { Config } from '@engram/cli/config';
 import type { ClusterKeyring } from '@engram/cluster';
 import type { MembershipSettings, NodeSettings } from '@engram/cluster/internal/membership';
-import { EtcdEngine, startedAt, type Host, type PeerTls } from '@engram/cluster/internal/node';
+import { EtcdEngine, type Host, type PeerTls } from '@engram/cluster/internal/node';
 import type { OpenNodeOptions } from '@engram/engine/internal/open-node';
 import { SpacePartitions, type RoutingMetrics } from '@engram/engine/internal/node';
 import { EngramError, formatAddress, type Log } from '@engram/kernel';
@@ -98,7 +98,6 @@ export function membershipSettings(
     tls,
     joinTimeoutMs: cluster.join_timeout_ms,
     isHttps: server.tls.cert_file !== undefined,
-    reword: (error) => inOurKeys(error, cluster),
   };
 }
 
@@ -117,36 +116,12 @@ function protocolOptions(swim: Config['cluster']['swim']): SwimOptions {
   return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
 }
 
-/** Translates an error of the start, so that it names the keys of the configuration. */
-function inOurKeys(cause: unknown, { swim }: Config['cluster']): unknown {
-  if (!(cause instanceof EngramError)) return cause;
-  const bind = formatAddress(swim.bind);
-  switch (cause.code) {
-    case 'address_in_use':
-      return new EngramError('address_in_use', `SWIM cannot listen on ${bind}: the address is already in use.`, {
-        hint: 'Stop that process, or choose another address with cluster.swim.bind or --swim-port.',
-        cause,
-      });
-    case 'invalid_argument':
-    case 'invalid_options':
-      return new EngramError('invalid_config', `SWIM cannot start on ${bind}: ${cause.message}.`, {
-        hint: 'Correct cluster.swim, cluster.advertise or the seeds; `engram config check` shows where each value comes from.',
-        cause,
-      });
-    case 'id_conflict': {
-      const { node, address, epoch } = cause.details as { node: string; address: string; epoch: number };
-      return new EngramError(
-        'invalid_config',
-        `The node id ${node} is taken: another process runs as ${node}, at ${address}; it was started ${startedAt(epoch)}. This process did not join the cluster.`,
-        {
-          hint: 'Stop that process, or give this one an id of its own with node.id or --node-id. To move a node, stop it before you start it elsewhere; never run two processes on copies of one data directory.',
-          details: cause.details,
-        },
-      );
-    }
-    default:
-      return cause;
-  }
+/** The options of a server's node come from its configuration. */
+export function blameConfig(cause: unknown): never {
+  const codes = ['invalid_argument', 'invalid_options', 'id_conflict'];
+  if (!(cause instanceof EngramError && codes.includes(cause.code))) throw cause;
+  const hint = `${cause.hint} \`engram config check\` shows where each value comes from.`;
+  throw new EngramError('invalid_config', cause.message, { hint, details: cause.details, cause });
 }
 
 function replicationSettings({ cluster, network }: Config): NodeSettings['replication'] {

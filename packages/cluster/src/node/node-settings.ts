@@ -42,8 +42,6 @@ export interface MembershipSettings {
   readonly joinTimeoutMs: number;
   /** Whether this node serves HTTPS, for the health checks of a registry. */
   readonly isHttps?: boolean;
-  /** Rewords an error of SWIM or of the check of the id, such as to name the keys of a configuration. */
-  readonly reword?: (error: unknown) => unknown;
 }
 
 export type ReplicationSettings = Omit<
