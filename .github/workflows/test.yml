@@ -44,7 +44,7 @@ jobs:
       matrix:
         node: ${{ fromJSON(inputs.nightly && '[20, 24]' || '[24]') }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v7
         with:

@@ -53,6 +53,10 @@ const tiers = {
     fuzz: 'fuzz',
     'kill-slow': 'kill-slow',
     'older-upgrade': 'older-upgrade',
+    service: 'service',
+    publication: 'publication',
+    'git-install': 'git-install',
+    'clients-drill': 'clients-drill',
   },
 };
 const steps = {
