@@ -19,6 +19,10 @@ export const programs: ReadonlyMap<string, { readonly file: string; readonly mea
     log: { file: 'log/main.ts', measures: 'replicated appends, beside NATS JetStream' },
     membership: { file: 'membership/main.ts', measures: 'failure detection, beside Serf' },
     owners: { file: 'owners.ts', measures: 'the owners of a key, beside hashring' },
+    'socket-io': {
+      file: 'application/socket-io.ts',
+      measures: 'Socket.IO between processes, beside its Redis adapter',
+    },
     pages: { file: 'application/pages.ts', measures: 'Express with sessions and a rate limit, beside Redis' },
     clients: { file: 'application/clients.ts', measures: 'a client of openCluster, beside node-redis' },
     outage: { file: 'application/outage.ts', measures: 'calls that wait through an outage, beside node-redis' },

@@ -1,4 +1,7 @@
-/** An Express application of three processes: with Redis, as three nodes, and as clients of three plain nodes. The three take turns. */
+/**
+ * An Express application of three processes: with Redis, as three nodes, and as clients of three plain nodes. They take turns.
+ * `--writes` measures the pages that write, and has a Redis that syncs and waits for a replica in place of the three nodes.
+ */
 import { execFileSync, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -7,7 +10,7 @@ import { ask } from '../ask.js';
 import { median, pairedRatio } from '../ratio.js';
 import { runIsolated } from '../run-isolated.js';
 import { cpuMsOf, Lab, type Backend } from './lab.js';
-import { Visitors, type Visits } from './visitors.js';
+import { Visitors, type Kind, type Visits } from './visitors.js';
 
 interface System {
   readonly sites: readonly ChildProcess[];
@@ -21,22 +24,27 @@ const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '5' },
     warm: { type: 'string', default: '100000' },
+    writes: { type: 'boolean' },
     short: { type: 'boolean' },
     isolated: { type: 'boolean' },
   },
 });
 const [rounds, warmRequests] = [Number(values.rounds), Number(values.warm)];
 if (![rounds, warmRequests].every((count) => Number.isInteger(count) && count > 0))
-  throw new Error('npm run bench -- pages [--rounds 5] [--warm 100000] [--short]');
+  throw new Error('npm run bench -- pages [--writes] [--rounds 5] [--warm 100000] [--short]');
 const light: Visits = { forMs: 4_000, rate: 300 };
 /** Each measurement follows the same load, so that it has its full share of what a system does in the background. */
-const leadMs = 2_000;
-const warmTurn = { forMs: 20_000, requestsMax: 5_000 };
+const leadMs = values.writes ? 500 : 2_000;
+const warmTurn = {
+  forMs: 20_000,
+  requestsMax: Math.min(5_000, warmRequests),
+  ...(values.writes && { kinds: ['change', 'login', 'lock'] as const }),
+};
 
 if (values.isolated) {
   const lab = new Lab();
   try {
-    await run(lab);
+    await (values.writes ? runWrites(lab) : run(lab));
   } finally {
     await lab.endAll();
   }
@@ -62,11 +70,30 @@ async function run(lab: Lab): Promise<void> {
     { forMs: 3_500, rate: 200, sparesFirst: true },
     { 'p99 while another process stalls for 3 s, ms': 'p99' },
   );
+  await compare(await restartWithLongerSyncs(lab), light, { 'p50 with syncs 2 to 5 ms longer': 'p50' });
+}
+
+async function runWrites(lab: Lab): Promise<void> {
+  console.log('| p50 at 100 requests a second, ms | Redis | synced Redis | ÷ Redis | three clients | ÷ Redis |');
+  console.log('|---|--:|--:|--:|--:|--:|');
+  async function row(systems: readonly System[], kind: Kind, title: string): Promise<void> {
+    if (kind === 'pause') for (const { visitors } of systems) await visitors.logIn('pausing');
+    await compare(systems, { kinds: [kind], forMs: 1_500, rate: 100 }, { [title]: 'p50' });
+  }
+  const systems = await startSystems(lab, warmRequests);
+  await row(systems, 'change', 'a page that changes its session');
+  await row(systems, 'login', 'a login');
+  await row(systems, 'lock', 'a page with a lock');
+  await row(systems, 'pause', 'a page after a pause');
+  if (!values.short) await row(await restartWithLongerSyncs(lab), 'pause', 'the same, with syncs 2 to 5 ms longer');
+}
+
+async function restartWithLongerSyncs(lab: Lab): Promise<readonly System[]> {
   await lab.endAll();
   const library = join(lab.directory(), 'longer-syncs.so');
   execFileSync('cc', ['-shared', '-fPIC', '-o', library, join(import.meta.dirname, 'longer-syncs.c'), '-ldl']);
   lab.env = { LD_PRELOAD: library };
-  await compare(await startSystems(lab, warmRequests / 4), light, { 'p50 with syncs 2 to 5 ms longer': 'p50' });
+  return startSystems(lab, warmRequests / 4);
 }
 
 async function startSystems(lab: Lab, requests: number): Promise<readonly System[]> {
@@ -75,12 +102,13 @@ async function startSystems(lab: Lab, requests: number): Promise<readonly System
     return { sites, servers, visitors: new Visitors(await Promise.all(sites.map((site) => ask<number>(site)))) };
   }
   const [redis, plain, peers] = [await lab.redis(), await lab.plainNodes(), await lab.peers()];
+  const synced = values.writes ? await lab.redis('synced') : undefined;
   const systems = await Promise.all([
     start(() => redis.backend, redis.servers),
-    start(() => ({ ...peers, directory: lab.directory() })),
+    synced ? start(() => synced.backend, synced.servers) : start(() => ({ ...peers, directory: lab.directory() })),
     start(() => plain.backend, plain.servers),
   ]);
-  for (const { visitors } of systems) await visitors.logIn();
+  for (const { visitors } of systems) await visitors.logIn('steady');
   // They take turns here too, because V8 discards the compiled code of a process that waits for long.
   for (let sent = 0; sent < requests; sent += warmTurn.requestsMax)
     for (const { visitors } of systems) await visitors.visit(warmTurn, Random.fromSeed(`warm ${sent}`));
