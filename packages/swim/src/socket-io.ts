@@ -55,6 +55,7 @@ export function socketIoAdapter(
     if (!other) {
       peers = Peers.open<Message>(swim, topic, {
         onMessage: (message, reply) => adapters.get(message.namespace)?.receive(message, reply) ?? reply?.(undefined),
+        wants: (head) => adapters.get(head.namespace)?.concerns(head.target) === true,
         onError,
       });
       if (namespace.server._opts?.connectionStateRecovery)

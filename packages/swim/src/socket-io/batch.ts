@@ -17,13 +17,15 @@ export const queueBytesMax = 64 * 1024 * 1024;
 const version = 1;
 export const headerBytes = 14;
 
-export function encodeBatch({ sender, number, continues, bytes }: Batch): Buffer {
-  const header = Buffer.alloc(headerBytes);
+export const encodeBatch = (batch: Batch): Buffer => Buffer.concat([headerOf(batch, batch.continues), batch.bytes]);
+
+function headerOf({ sender, number }: Pick<Batch, 'sender' | 'number'>, continues: boolean): Buffer {
+  const header = Buffer.allocUnsafe(headerBytes);
   header[0] = version;
   header[1] = Number(continues);
   header.writeUIntBE(sender, 2, 6);
   header.writeUIntBE(number, 8, 6);
-  return Buffer.concat([header, bytes]);
+  return header;
 }
 
 /** Gives the members that get the same lines the same batch, which a bus can then send once. */
@@ -46,13 +48,8 @@ export class SharedBatches {
   batchOf(member: string, pieces: readonly Buffer[], continues: boolean): Buffer {
     let last = this.#last;
     if (last?.continues !== continues || last.members.has(member) || !areSame(last.pieces, pieces)) {
-      const bytes = pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces);
-      last = this.#last = {
-        pieces,
-        continues,
-        batch: encodeBatch({ ...this.#nextId(), continues, bytes }),
-        members: new Set(),
-      };
+      const batch = Buffer.concat([headerOf(this.#nextId(), continues), ...pieces]);
+      last = this.#last = { pieces, continues, batch, members: new Set() };
     }
     last.members.add(member);
     return last.batch;

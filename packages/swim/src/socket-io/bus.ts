@@ -15,6 +15,8 @@ export interface AdapterBus {
   drainWhile?(isSending: () => boolean): void;
   /** Whether a request with `confirmsLater` has resolved, and may not have reached the member yet. */
   isUnconfirmed?(member: string): boolean;
+  /** Resolves when batches are to be cut, for all callers at once. Requests that resolve early would leave nothing to collect. */
+  gather?(): Promise<void>;
   on(
     type: 'dead' | 'left' | 'restarted',
     listener: (event: { readonly member: { readonly name: string } }) => void,

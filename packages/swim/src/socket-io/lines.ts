@@ -4,6 +4,7 @@ import { types } from 'node:util';
 export const newline = 0x0a;
 /** Begins a text that stands for bytes (`b`), or for a text that begins with the mark itself (`t`). */
 const mark = '\0';
+const headBytesMax = 1_024;
 
 class Binary {
   readonly text: string;
@@ -18,12 +19,34 @@ class Binary {
 
 /** @throws TypeError for what JSON cannot hold, such as a cycle */
 export function encodeLine(message: object): Buffer {
-  return Buffer.from(`${JSON.stringify(message, replace)}\n`);
+  return Buffer.from(`${isPlain(message, 0) ? JSON.stringify(message) : JSON.stringify(message, replace)}\n`);
 }
 
-export function decodeLine(line: Buffer): unknown {
-  const text = line.toString();
-  return text.includes('"\\u0000') ? JSON.parse(text, revive) : JSON.parse(text);
+export const decodeLine = (line: Buffer): unknown => decodeText(line.toString());
+
+function decodeText(text: string): unknown {
+  return text.includes('\\u0000') ? JSON.parse(text, revive) : JSON.parse(text);
+}
+
+/** The namespace and target of a long message that needs no reply. Release 0.5.0 has another order, and gets undefined. */
+export function decodeHead(line: Buffer): unknown {
+  // A question ends with its id, and not with two braces.
+  if (line.length < headBytesMax || line.at(-2) !== line.at(-1)) return undefined;
+  const start = line.toString('latin1', 0, headBytesMax);
+  // Inside a text, the quotes would be escaped.
+  const end = start.startsWith('{"message":{"namespace":') ? start.indexOf('}},"kind":') : -1;
+  return end < 0 ? undefined : decodeText(`${line.toString('utf8', '{"message":'.length, end)}}}}`);
+}
+
+/** Whether `replace` would change nothing. JSON is several times as fast without it. The bound on depth ends a cycle. */
+function isPlain(value: unknown, depth: number): boolean {
+  if (typeof value === 'string') return value[0] !== mark;
+  if (typeof value !== 'object' || value === null) return typeof value !== 'function' && typeof value !== 'bigint';
+  if (depth > 16 || 'toJSON' in value) return false;
+  if (Array.isArray(value)) return value.every((each) => isPlain(each, depth + 1));
+  if (Object.getPrototypeOf(value) !== Object.prototype) return false;
+  for (const key in value) if (!isPlain(value[key as keyof object], depth + 1)) return false;
+  return true;
 }
 
 const isBinary = (value: unknown): value is ArrayBufferView | ArrayBufferLike =>

@@ -129,8 +129,15 @@ export class NamespaceAdapter extends Adapter {
     );
   }
 
+  /** Whether a socket of this process may be meant. */
+  concerns({ rooms }: Target): boolean {
+    return rooms.length === 0 || rooms.some((room) => this.rooms.has(room));
+  }
+
   /** Does here what another process has asked for. */
   async receive(message: Message, reply: Reply | undefined): Promise<void> {
+    // Socket.IO encodes a packet before it looks for its receivers.
+    if (!reply && !this.concerns(message.target)) return;
     const { rooms, except, flags } = message.target;
     const options = { rooms: new Set(rooms), except: new Set(except), flags };
     switch (message.kind) {
@@ -189,8 +196,9 @@ export class NamespaceAdapter extends Adapter {
     });
   }
 
+  /** The packet comes last, for `decodeHead`. */
   #messageOf(command: Command, { rooms, except = new Set(), flags = {} }: BroadcastOptions): Message {
-    return { ...command, namespace: this.nsp.name, target: { rooms: [...rooms], except: [...except], flags } };
+    return { namespace: this.nsp.name, target: { rooms: [...rooms], except: [...except], flags }, ...command };
   }
 }
 

@@ -8,6 +8,7 @@ export interface OutboxPorts {
   readonly host: HostParts;
   readonly member: string;
   request(bytes: Uint8Array, signal: AbortSignal): Promise<unknown>;
+  gather?(): Promise<void> | undefined;
   readonly batches: SharedBatches;
   /** Nothing takes requests at the member's address. */
   onAbsent(): void;
@@ -52,7 +53,7 @@ export class Outbox {
 
   async #sendAll(): Promise<void> {
     // What the program emits in one go shares a batch.
-    await undefined;
+    await this.#ports.gather?.();
     while (this.#lines.length > 0) await this.#send(this.#cut());
     this.#hasOverflowed = false;
     this.sending = undefined;

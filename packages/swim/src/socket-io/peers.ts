@@ -4,7 +4,7 @@ import { sleep } from '@engram/kernel/node';
 import { decodeBatch, queueBytesMax, SharedBatches } from './batch.js';
 import type { AdapterBus } from './bus.js';
 import { Inbox } from './inbox.js';
-import { decodeLine, encodeLine } from './lines.js';
+import { decodeHead, decodeLine, encodeLine } from './lines.js';
 import { Outbox } from './outbox.js';
 
 /** Sends one of the replies to a question. Undefined only ends them. */
@@ -23,6 +23,8 @@ export interface Question {
 /** The Socket.IO server that gets the messages of the other members. */
 export interface Receiver<Message> {
   onMessage(message: Message, reply: Reply | undefined): unknown;
+  /** Whether a message is worth decoding, judged without its packet. */
+  wants?(head: Message): boolean;
   onError(error: unknown): void;
 }
 
@@ -232,6 +234,8 @@ export class Peers<Message> {
   }
 
   async #receive(from: string, bytes: Buffer): Promise<void> {
+    const head = decodeHead(bytes) as Message | undefined;
+    if (head && this.#receiver.wants?.(head) === false) return;
     const line = decodeLine(bytes) as Line<Message>;
     if ('replyTo' in line) {
       const open = this.#questions.get(line.replyTo);
@@ -309,6 +313,7 @@ export class Peers<Message> {
         const confirmsLater = swim.isUnconfirmed !== undefined && this.#state === 'open';
         return swim.request(member, bytes, confirmsLater ? { topic, signal, confirmsLater } : { topic, signal });
       },
+      gather: () => this.#swim.gather?.(),
       batches: this.#batches,
       onAbsent: () => this.#absent(member),
       onNodeStopped: (error) => this.#onNodeStopped(member, error),

@@ -35,6 +35,7 @@ export class Bus {
   #awaited: readonly string[] = [];
   #cancelAwaiting: (() => void) | undefined;
   #joining: Promise<void> | undefined;
+  #gathering: Promise<void> | undefined;
   #polls = 0;
 
   constructor(topic: string, host: ServiceHost, router: Router, devices: Devices, log: Log) {
@@ -66,6 +67,12 @@ export class Bus {
   /** For a client that closes: it hurries the confirmations. */
   isSending(): boolean {
     return this.#lanes.settle() || this.#isSending();
+  }
+
+  gather(): Promise<void> {
+    return (this.#gathering ??= new Promise((resolve) =>
+      this.#devices.clock.soon(() => resolve((this.#gathering = undefined))),
+    ));
   }
 
   isUnconfirmed(member: string): boolean {
@@ -102,7 +109,13 @@ export class Bus {
   }
 
   #post(member: string, bytes: Buffer): Promise<unknown> {
-    return this.#call({ method: 'post', topic: this.#topic, member, from: this.name, base64: bytes.toString('base64') })
+    return this.#call({
+      method: 'post',
+      topic: this.#topic,
+      member,
+      from: this.name,
+      base64: Buffer.from(bytes).toString('base64'),
+    })
       .catch((cause: Error) => {
         // The adapter would take the stop of a node for that of this process.
         throw new EngramError('unavailable', cause.message, { cause });

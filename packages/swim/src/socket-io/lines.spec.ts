@@ -1,0 +1,21 @@
+import { expect, test } from 'vitest';
+import { decodeHead, encodeLine } from './lines.js';
+
+const headOf = (room) => ({ namespace: '/é', target: { rooms: [room], flags: {} } });
+const broadcast = {
+  kind: 'broadcast',
+  packet: { data: [{ ...headOf('inner'), kind: 'broadcast' }, 'x'.repeat(2_000)] },
+};
+const read = (line) => decodeHead(encodeLine(line).subarray(0, -1));
+
+test.each(['a', 7, '\0b', '}},"kind":"broadcast","packet":'])('the room %j is read without the packet', (room) => {
+  expect(read({ message: { ...headOf(room), ...broadcast } })).toEqual(headOf(room));
+});
+
+test.each([
+  ['a question', { message: { ...headOf('a'), ...broadcast }, id: 11 }],
+  ['a message of 0.5.0', { message: { ...broadcast, ...headOf('a') } }],
+  ['a message with a long head', { message: { ...headOf('a'.repeat(2_000)), ...broadcast } }],
+])('%s must be decoded whole', (_, line) => {
+  expect(read(line)).toBeUndefined();
+});

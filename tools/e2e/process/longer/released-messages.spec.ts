@@ -1,0 +1,66 @@
+/** Socket.IO between clients of 0.5.0 and of today, while their nodes are upgraded one by one. */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { openCluster, type Cluster, type OpenClusterOptions } from '@engram/cluster';
+import { socketIoAdapter } from '@engram/cluster/socket.io';
+import { generateKey } from '@engram/swim';
+import { Server } from 'socket.io';
+import { expect, onTestFinished, test } from 'vitest';
+import { freePorts } from '../../harness/free-ports.js';
+import { buildRelease } from '../../releases/build-release.js';
+
+const today = { openCluster, socketIoAdapter };
+const patiently = { timeout: 60_000 };
+const ignore = (): void => undefined;
+
+test('servers of Socket.IO on 0.5.0 and on today hear each other once and in order, through nodes of both', async () => {
+  const dist = join(buildRelease('426f7972'), 'packages/cluster/dist');
+  const load = (file: string): Promise<typeof today> => import(pathToFileURL(join(dist, file)).href);
+  const released = { ...(await load('index.js')), ...(await load('adapters/socket-io.js')) };
+  const scratch = await mkdtemp(join(tmpdir(), 'engram-messages-'));
+  const peers = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const common = { peers, key: generateKey(), partitions: 2, log: { info: ignore, warn: ignore, error: ignore } };
+  const open = (build: typeof today, more?: OpenClusterOptions): Cluster => build.openCluster({ ...common, ...more });
+  const openNode = (build: typeof today, at: number): Cluster => open(build, { directory: join(scratch, `${at}`) });
+  const nodes = peers.map((_, at) => openNode(released, at));
+  const builds = [released, today, today];
+  const clients = builds.map((build) => open(build));
+  onTestFinished(async () => {
+    for (const clusters of [clients, nodes]) await Promise.all(clusters.map((cluster) => cluster.close()));
+    await rm(scratch, { recursive: true });
+  }, 60_000);
+  await Promise.all([...nodes, ...clients].map((cluster) => cluster.ready()));
+  await expect(clients[1]!.publish('t', '')).rejects.toMatchObject({ hint: 'Upgrade the nodes before their clients.' });
+
+  const heard = builds.map(() => builds.map((): number[] => []));
+  const servers = builds.map((build, at) =>
+    new Server({ adapter: build.socketIoAdapter(clients[at]!) })
+      .on('number', (from: number, number: number) => heard[at]![from]!.push(number))
+      .on('size', (bytes: Buffer, respond: (length: number) => void) => respond(bytes.length)),
+  );
+  const sent: number[] = [];
+  function emit(): void {
+    for (const [at, server] of servers.entries()) server.serverSideEmit('number', at, sent.length);
+    sent.push(sent.length);
+  }
+  for (const server of servers) await expect.poll(() => server.sockets.adapter.serverCount(), patiently).toBe(3);
+  for (const at of nodes.keys()) {
+    const emitting = setInterval(emit, 20);
+    try {
+      await nodes[at]!.close();
+      await (nodes[at] = openNode(today, at)).ready();
+    } finally {
+      clearInterval(emitting);
+    }
+    emit();
+    await expect
+      .poll(() => heard, patiently)
+      .toEqual(heard.map((lists, to) => lists.map((_, from) => (from === to ? [] : sent))));
+  }
+  for (const server of servers)
+    expect(await server.serverSideEmitWithAck('size', Buffer.alloc(200_000))).toEqual([200_000, 200_000]);
+  await clients[2]!.subscribe('t', ignore);
+  await expect.poll(() => clients[1]!.publish('t', ''), patiently).toBe(1);
+});
