@@ -13,7 +13,7 @@ export async function letDiskAil(cluster: StoreWorld, ailment: 'hangs' | 'crawls
   if (!(await cluster.run(40_000, () => (cluster.primaryOf('') ?? primary) !== primary, 100)))
     throw new Error(`a primary stays although its disk ${ailment}`);
   primary.diskSyncMs = 1;
-  if (ailment !== 'fails') return;
+  if (ailment !== 'fails') return void (await cluster.run(ailment === 'hangs' ? 7_000 : 0));
   await cluster.run(2_000);
   primary.diskFails = false;
   // A node of `openCluster` starts again by itself.

@@ -58,10 +58,9 @@ export async function play(trial: Trial, event: TrialEvent, installed: NodeTunin
     case 'lost majority and primary':
       return loseMajorityAndPrimary(cluster, random, () => trial.giveUpWrites());
     case 'ailing disk':
-      await (event.ailment === 'stalls moves' ? stallMoves(library, random) : letDiskAil(cluster, event.ailment));
-      await cluster.run(1_000);
-      trial.phase = 'silent';
-      return cluster.run(45_000);
+      if (event.ailment !== 'stalls moves') return letDiskAil(cluster, event.ailment);
+      trial.slowdown = 8;
+      return stallMoves(library, random);
     case 'two slow disks':
       return letTwoDisksCrawl(cluster);
     case 'upgrade':

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import type { EngramError } from '@engram/kernel';
 import { receiptMs } from '../../../src/core/store/receipts.js';
+import { rateLimitStore } from '../../../src/adapters/express-rate-limit.js';
 import type { Turn } from '../../../src/index.js';
 import { faultKinds, olderDisk, randomFaults, type ClusterFault } from '../../../src/testing/fault-schedule.js';
 import type { Fault } from './plan.js';
@@ -68,10 +69,15 @@ export async function rideOutOutage(trial: Trial, { of, forMs }: Extract<Fault, 
   });
   await cluster.run(11_000);
   assert.ok(failure?.retryable, `a call of ${caller.id} has not timed out: ${failure}`);
-  await cluster.run(forMs - 11_000);
+  await cluster.run(forMs - 12_000);
+  const readLimit = () => caller.within(async (handle) => rateLimitStore(handle, 'story').get!('user'));
+  readLimit().catch((error: Error) => trial.checkError(error, caller));
+  await cluster.run(1_000);
   cluster.heal();
   if (!isSuspended) for (const machine of down) machine.restart();
   assert.deepEqual(await cluster.settle(patient, 20_000), [1, 2, 3, 4, 5]);
+  // An adapter fails at once during a known outage, and must stop doing so.
+  await cluster.settle(readLimit());
 }
 
 /** The open calls of a process wake up after their receipts have expired. */

@@ -96,7 +96,7 @@ export function drawPlan(seed: number, only?: Plan['api']): Plan {
     ...plainPlan,
     seed,
     api,
-    nodes: random.pick([3, 3, 3, 3, 4, 5]),
+    nodes: random.pick([3, 3, 3, 3, 3, 3, 4, 5]),
     clients: isOpen ? random.pick([1, 1, 2]) : 0,
     peers: isOpen && (story.nodes ?? 3) > 1 && random.chance(0.25) ? 'source' : 'list',
     partitions: random.pick([1, 1, 2, 2, 3, 4]),
@@ -140,7 +140,8 @@ function commonStories(random: Random): Weighted<Story> {
     [7, { events: [{ kind: 'damaged file' }] }],
     [3, { events: [{ kind: 'lost inventory' }], stateMachine: 'never' }],
     [2, { events: [{ kind: 'damaged last batch' }], ...threeReplicasOnly }],
-    [3, { events: [{ kind: 'lost end of a log', returns }], ...threeReplicasOnly }],
+    // A replica defends only what it knows to be committed, which it learns from the next write to that partition.
+    [3, { events: [{ kind: 'lost end of a log', returns }], ...threeReplicasOnly, partitions: 1 }],
     [6, { events: [{ kind: 'lost majority and primary' }], ...losesAllKeys, hasSmallLog: true }],
     [2, { events: [{ kind: 'ailing disk', ailment: random.pick(ailments.slice(0, 3)) }] }],
     [1, { events: [{ kind: 'two slow disks' }], partitions: 10 }],
@@ -192,7 +193,7 @@ function openStories(random: Random): Weighted<Story> {
   /** What an operation leaves behind shows in the next event. */
   const next = random.chance(0.4) ? [random.pick([anyFaults(random), anyFaults(random), newDisks(), slip()])] : [];
   return [
-    [10, { events: [faultsWithoutLoss], ...oneDirectory }],
+    [14, { events: [faultsWithoutLoss], ...oneDirectory }],
     [2, { events: [{ kind: 'removed directory' }], ...oneDirectory, ...losesAllKeys }],
     [1, { events: [{ kind: 'outage', of: 'all nodes', forMs }], ...oneDirectory }],
     [6, { events: [faultsWithoutLoss], nodes: 3, processesPerNode: 2, clients: 0, peers: 'source' }],

@@ -57,7 +57,9 @@ export function openSetUp(plan: Plan, transcript: number): SetUp {
     async start() {
       await deploy(trial);
       await trial.awaitReady();
-      if (plan.events[0]?.kind !== 'random faults' || trial.random.chance(0.6)) await cluster.run(firstLeasesMs);
+      const needsShortLeases = trial.has('deposed primaries') || trial.has('failover');
+      if (needsShortLeases || trial.random.chance(trial.has('random faults') ? 0.7 : 0.3))
+        await cluster.run(firstLeasesMs);
       await calls.fill();
     },
     async check() {

@@ -26,12 +26,15 @@ export async function foundSecondCluster(trial: Trial<Deployment>): Promise<void
   const machine = random.pick(cluster.nodes);
   await trial.on(machine, (handle) => handle.store('story').set('cluster', 'first'));
   machine.configure({ peers: undefined });
+  // A node without peers listens on loopback, which a simulated machine lacks.
+  cutOff(trial, machine);
   Object.assign(machine, { isService: false }).restart('empty');
   await trial.on(machine, (handle) => handle.store('story').set('cluster', 'second'));
   const stranded = [machine, ...cluster.clients.filter(({ role }) => role.reachesOnly === machine.swimAddress)];
   for (const process of stranded) process.mayRefuse = true;
   machine.configure({ peers: cluster.peers });
   Object.assign(machine, { isService: true }).restart();
+  cluster.heal();
   const read = trial.on(machine, (handle) => handle.store('story').get('cluster', { timeoutMs: 8_000 }));
   assert.notEqual(await read.catch(unlessRefused), 'second', 'two clusters serve one list of peers');
   for (let round = 0; round < 4; round++) assert.equal(await cluster.command('get story cluster'), '"first"');
@@ -95,18 +98,22 @@ export async function commandInSplit(trial: Trial<Deployment>): Promise<void> {
   const { cluster, random } = trial;
   const [lonely, other] = random.shuffle(cluster.nodes);
   cutOff(trial, lonely!, cluster.nodes);
-  await cluster.run(random.pick([3_000, 15_000]));
-  // It responds first.
-  for (const { id } of cluster.nodes) if (id !== lonely!.id) cluster.world.node(id).pause(100);
-  const printed = await cluster.command('recover --yes').catch(unlessRefused);
-  assert.doesNotMatch(printed ?? '', /Given up/, 'a recovery has given up a majority that it could reach');
   const stranded = cluster.add({ directory: lonely!.role.directory! }, false);
   cluster.partition(
     [stranded],
     cluster.nodes.filter((machine) => machine !== lonely),
   );
-  const removal = stranded.within((client) => runCommand(client, `remove ${other!.node!.id} --force`));
-  assert.equal(await cluster.settle(removal, 200_000).catch(unlessRefused), undefined, 'a minority has removed a node');
+  await cluster.run(random.below(2_000));
+  stranded
+    .within((client) => runCommand(client, `remove ${other!.node!.id} --yes`))
+    .then(() => trial.violate('members: a minority has removed a node'), unlessRefused);
+  await cluster.run(1_000);
   stranded.kill();
+  // The removal is in doubt until the node has given up on it.
+  await cluster.run(11_000);
+  // The node that is cut off responds first.
+  for (const machine of cluster.nodes) if (machine !== lonely) machine.pause(100);
+  const printed = await cluster.command('recover --yes').catch(unlessRefused);
+  assert.doesNotMatch(printed ?? '', /Given up/, 'a recovery has given up a majority that it could reach');
   cluster.heal();
 }

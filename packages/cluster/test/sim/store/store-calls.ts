@@ -93,7 +93,7 @@ export class StoreCalls {
     // A replica that has moved is removed after a minute.
     const holders = (): string =>
       cluster.nodes.flatMap(({ id, node }) => (node?.metrics().store.keys ? id : [])).join();
-    if (!(await cluster.run(90_000, () => holders() === '', 500))) trial.violate(`left behind: keys on ${holders()}`);
+    if (!(await cluster.run(90_000, () => holders() === '', 100))) trial.violate(`left behind: keys on ${holders()}`);
     trial.count('runs of calls', this.#runs);
     trial.count('evictions', this.#cache?.evictions ?? 0);
   }

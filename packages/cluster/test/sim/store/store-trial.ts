@@ -29,7 +29,7 @@ export async function runStoreTrial(plan: Plan, transcript = 0): Promise<Report>
   let step = 'the start';
 
   async function heal(): Promise<void> {
-    const heals = () => cluster.run(60_000, () => trial.processes.every((each) => each.isReady && isIdle(each)), 200);
+    const heals = () => cluster.run(60_000, () => trial.processes.every((each) => each.isReady && isIdle(each)), 100);
     if (!(await heals()) && !((excuse = await setUp.rescue?.()) && (await heals())))
       throw new Error(`the cluster did not heal: ${trial.describe()}`);
   }
@@ -51,6 +51,9 @@ export async function runStoreTrial(plan: Plan, transcript = 0): Promise<Report>
       await heal();
     }
     [trial.phase, step] = ['over', 'the last calls'];
+    // A node of `startClusterNode` takes no locks while it distrusts its disk.
+    if (plan.api === 'startClusterNode')
+      await cluster.run(120_000, () => cluster.nodes.every(({ node }) => node?.driver.core?.disk.state === 'ok'), 500);
     await cluster.settle(
       Promise.all(trial.processes.map((each) => each.within((handle) => makeEveryCall(handle, `${each.id}.`)))),
     );
@@ -76,11 +79,11 @@ function isIdle(machine: StoreMachine): boolean {
   return handle !== undefined && Object.values(handle.metrics().calls).every(({ open }) => open === 0);
 }
 
-function reasonsForVoid({ history }: Trial): string[] {
+function reasonsForVoid({ history, violations }: Trial): string[] {
   const isJudged = [...history.calls.values()]
     .flat()
     .some(({ verb, result }) => verb !== 'get' && result !== undefined);
-  return isJudged ? [] : ['the history has no acknowledged write'];
+  return isJudged || violations.length > 0 ? [] : ['the history has no acknowledged write'];
 }
 
 function factsOf({ plan, cluster, history, nemesis, facts }: Trial): Record<string, number> {
@@ -92,6 +95,7 @@ function factsOf({ plan, cluster, history, nemesis, facts }: Trial): Record<stri
     ...Object.fromEntries(cluster.world.sometimes),
     [plan.api]: 1,
     faults: nemesis.caused.filter(({ of }) => of !== undefined).length,
+    'simulated events': cluster.world.events,
     'simulated seconds': Math.round(cluster.nowMs / 1_000),
   };
 }
