@@ -1,4 +1,4 @@
-import { after, nowMs, type Clock } from '@engram/kernel';
+import { after, nowMs, sometimes, type Clock } from '@engram/kernel';
 
 /** With writes of fewer partitions in flight, waiting would cost more time than sharing saves. */
 const partitionsOfRound = 4;
@@ -32,6 +32,7 @@ export class WriteRounds {
   /** Resolves when the next round begins. Undefined if a write need not wait. */
   next(): Promise<void> | undefined {
     if (this.#next || this.#awaited.size < partitionsOfRound || !this.#isBusy()) return this.#next;
+    sometimes('a write waits for a round');
     return (this.#next = new Promise((resolve) => {
       const cancel = after(this.#clock, waitMsMax, () => this.stopWaiting());
       this.#release = () => {
