@@ -1,17 +1,19 @@
 import { EngramError, nowMs } from '@engram/kernel';
 import { lostDirectoryError } from '@engram/kernel/internal/node';
 import type { ByteStream } from '@engram/peers';
-import { Tenancy } from '../core/holding.js';
+import { Tenancy, type DirectorySettings } from '../core/holding.js';
 import type { Devices, DirectoryState, HeldNode, NodeEnd, NodeOrder } from './devices.js';
 import { candidateOf, lacksPeersError, parseSettings } from './directory-settings.js';
 
-/** What a process may run out of for a moment. An error that has come from a thread has only its message left. */
-const shortage = /\b(EMFILE|ENFILE|ENOMEM|EAGAIN)\b/;
+/** Failures of the system that may pass. An error that has come from a thread has only its message left. */
+const passing = /\b(EMFILE|ENFILE|ENOMEM|EAGAIN|EIO)\b/;
 
 /** Connects a process to the node of its directory, and starts that node if none runs and this process is fit to hold it. */
 export class DirectoryUser {
   /** Called when the directory is found to be removed or replaced. */
   onLost: (() => void) | undefined;
+  /** As of the latest attempt to connect. */
+  recorded: DirectorySettings = {};
   readonly #order: NodeOrder;
   readonly #devices: Devices;
   readonly #tenancy = new Tenancy();
@@ -37,7 +39,7 @@ export class DirectoryUser {
     const running = await this.#connect(found);
     if (running) return running;
     await onVacant();
-    if (!this.#isClosed) await this.#hold(found);
+    if (!this.#isClosed) await this.#hold();
     return (await this.#connect(await this.#look())) ?? Promise.reject(new Error('it has stopped'));
   }
 
@@ -65,6 +67,7 @@ export class DirectoryUser {
   #look(): Promise<DirectoryState> {
     return (this.#looks = this.#looks.then(async () => {
       const found = await this.#devices.readDirectory(this.#order.settings.directory);
+      this.recorded = parseSettings(found.settings) ?? {};
       if (this.#tenancy.isReplacedBy(found.nodeId)) this.#lose();
       return found;
     }));
@@ -81,9 +84,9 @@ export class DirectoryUser {
     return stream;
   }
 
-  async #hold(found: DirectoryState): Promise<void> {
+  async #hold(): Promise<void> {
     const [{ settings }, { clock }] = [this.#order, this.#devices];
-    const recorded = parseSettings(found.settings) ?? {};
+    const { recorded } = this;
     const decision = this.#tenancy.decide(recorded, candidateOf(settings), nowMs(clock));
     if (decision === 'lost') throw lostDirectoryError(settings.directory);
     if (decision === 'lacks-peers') throw lacksPeersError(settings, recorded);
@@ -93,7 +96,7 @@ export class DirectoryUser {
     this.#held = await this.#devices.hold(this.#order).catch((error: EngramError) => {
       if (error.code === 'data_directory_locked')
         throw new Error(error.message.replace(/^.* is (in use.*)\.$/, 'it is $1'));
-      if (!shortage.test(error.message)) throw error;
+      if (!passing.test(error.message)) throw error;
       this.#ended({ kind: 'failed', reason: error.message }, startedAtMs);
       throw this.#restartError();
     });

@@ -134,6 +134,17 @@ export async function clusterOfDirectory(dataDirectory: string, files?: LogFileS
   return clusterId === undefined ? undefined : `${String(name)} (${String(clusterId)})`;
 }
 
+/** Whether the directory belongs to a cluster that another node has founded. A damaged file is left for the start to refuse. */
+export async function hasOtherFounder(dataDirectory: string, files?: LogFileSystem): Promise<boolean> {
+  const text = await readText(join(dataDirectory, 'cluster.json'), files);
+  try {
+    const { cluster_id: clusterId, drew } = objectIn(text ?? '{}') as Partial<Written>;
+    return clusterId !== undefined && clusterId !== drew?.cluster_id;
+  } catch {
+    return false;
+  }
+}
+
 /**
  * A node does not leave its cluster because a flag is missing: it would answer from outdated data.
  *

@@ -10,6 +10,8 @@ export interface Primaries extends LocalStarts {
   readonly isClosing: boolean;
   /** The nodes of the cluster, as far as they are known. */
   readonly nodes: readonly NodeId[];
+  /** Whether a node whose log has failed starts again by itself. */
+  readonly restartsNodes?: boolean;
   /** Whether the cluster is known to have a format without sequences. */
   readonly lacksSequences?: boolean;
   /** Why no partition takes calls, if that is known without an attempt. */

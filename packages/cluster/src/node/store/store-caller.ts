@@ -291,7 +291,9 @@ export class StoreCaller {
   #mayRepeat(error: unknown): boolean {
     const { primaries } = this.#ports;
     if (!(error instanceof EngramError) || primaries.isClosing) return false;
-    return error.retryable || (error.code === 'log_failed' && primaries.nodes.length !== 1);
+    return (
+      error.retryable || (error.code === 'log_failed' && (primaries.restartsNodes || primaries.nodes.length !== 1))
+    );
   }
 
   /** Rejects the calls whose time ends by then. Returns when the first of the others ends. */

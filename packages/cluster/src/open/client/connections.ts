@@ -253,7 +253,8 @@ export class Connections {
     const { peers, directory } = this.#ports.settings;
     if (peers && !hasPeers)
       return new EngramError(
-        'precondition_failed',
+        // In a member's directory, the holder is a command, which ends soon.
+        this.directory?.recorded.hasPeers ? 'unavailable' : 'precondition_failed',
         `A process without peers holds ${directory}, and this one has peers.`,
         {
           hint: 'Stop that process, and give all processes of a directory the same settings.',

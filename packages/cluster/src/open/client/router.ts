@@ -17,6 +17,7 @@ const keepLinksEveryMs = 1_000;
  */
 export class Router implements Primaries {
   readonly connections: Connections;
+  readonly restartsNodes = true;
   isClosing = false;
   onPrimaryChanged: ((partition: number) => void) | undefined;
   readonly #ports: ConnectionsPorts;

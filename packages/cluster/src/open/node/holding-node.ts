@@ -1,5 +1,4 @@
 /** Runs the node of a locked directory with that directory's settings, and ends it when it fails or the directory is lost. */
-import { join } from 'node:path';
 import { EngramError, every, OptionsError, type Log } from '@engram/kernel';
 import { guardedFiles, lossOf, withGuard, type DirectoryGuard } from '@engram/kernel/internal/node';
 import type { LogFileSystem } from '@engram/replication';
@@ -14,6 +13,7 @@ import type { Host } from '../../node/host.js';
 import type { NodeParts } from '../../node/node-tuning.js';
 import type { ReplicatingNode } from '../../node/replicating-node.js';
 import { readText, writeDurably } from '../../node/storage/durable-file.js';
+import { hasOtherFounder } from '../../node/storage/formation-file.js';
 import type { NodeEnd, NodeOrder } from '../devices.js';
 import { candidateOf, lacksPeersError, parseSettings, settingsFileOf, settingsText } from '../directory-settings.js';
 import { startServingNode, type NodeSite } from './serving-node.js';
@@ -45,14 +45,14 @@ export async function startHoldingNode(order: NodeOrder, site: HoldingSite): Pro
   let recorded = await file.read();
   if (!mayHold(recorded, candidate)) throw lacksPeersError(settings, recorded);
   const own = holderSettings(recorded, candidate, fittingBytes);
-  const hasMetOthers = (await readText(join(settings.directory, 'swim-peers.json'), host.files)) !== undefined;
+  const hasJoined = await hasOtherFounder(settings.directory, host.files);
   let node!: ReplicatingNode;
   // An earlier release may have held the directory last, so the node's own data has the last word.
   const beforeListen = (parts: NodeParts): void => {
     ({ node } = parts);
-    recorded = { ...recorded, ...knownCluster(node) };
-    if (!mayHold({ hasOthers: hasMetOthers, ...recorded }, candidate))
-      throw lacksPeersError(settings, (recorded = { hasOthers: hasMetOthers, ...recorded }));
+    // Only a voter stores the map.
+    recorded = { ...recorded, ...(hasJoined && { hasOthers: true }), ...knownCluster(node) };
+    if (!mayHold(recorded, candidate)) throw lacksPeersError(settings, recorded);
     if ((recorded.partitions ?? own.partitions) !== own.partitions)
       throw new OptionsError('partitions', `must be ${recorded.partitions}, as in ${settings.directory}`);
     site.tuning?.beforeListen?.(parts);
@@ -75,10 +75,12 @@ export async function startHoldingNode(order: NodeOrder, site: HoldingSite): Pro
     );
 
   let end!: (why: NodeEnd) => void;
-  const stopChecking = every(host.clock, checkEveryMs, () => {
+  const check = (): void => {
     const why = lossOf(guard) ? ({ kind: 'lost' } as const) : failureOf(node);
     if (why) end(why);
-  });
+  };
+  const stopChecking = every(host.clock, checkEveryMs, check);
+  node.on('failed', check);
   const ended = new Promise<NodeEnd>((resolve) => (end = resolve)).then(async (why): Promise<NodeEnd> => {
     stopChecking();
     const isBroken = why.kind !== 'stopped' || lossOf(guard) !== undefined;
