@@ -33,4 +33,4 @@ export async function serveRemoval(
   return { ids, waitsFor: removalWaitsFor(driver.map()!, ids, isRunning) ?? (isSettled ? undefined : 'the voters') };
 }
 
-const runs = (driver: ClusterDriver, id: NodeId): boolean => driver.core?.isAlive(id) === true && driver.isAlive(id);
+const runs = (driver: ClusterDriver, id: NodeId): boolean => driver.core?.isAlive(id) === true;
