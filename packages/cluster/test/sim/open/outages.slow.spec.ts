@@ -152,8 +152,8 @@ test('a process uses the other nodes while that of its directory is cut off', as
 test('nodes that stall for two seconds keep their connections', async () => {
   const streams = [];
   const { world, nodes, cluster } = await threeNodes({ dial: (to, connect) => streams[streams.push(connect(to)) - 1] });
-  // A response that has to be sent again is overtaken by the new connection.
-  world.world.network.configure('*', '*', { loss: 0 });
+  // With jitter, the new connection may overtake the response on the old one.
+  world.world.network.configure('*', '*', { loss: 0, delay: 1 });
   let closed = 0;
   for (const stream of streams) stream.on('close', () => closed++);
   for (const node of nodes) node.pause(2_000);
