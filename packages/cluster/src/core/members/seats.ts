@@ -38,11 +38,14 @@ export function withCopiesFitted(map: MapContent, runs: NodeTest): MapContent | 
   const kept = map.roster.filter(({ state }) => state !== 'decommissioning');
   // Members that are being removed first drop their replicas, which copies nothing. They would wait for a spare that is down.
   const members = kept.every(({ id }) => runs(id)) ? map.roster : kept;
-  const counted = copies === 5 ? members : stayingIn(map).filter((node) => seatOf(node) && runs(node.id));
-  const fitting = copiesFor(counted.length);
+  const running = stayingIn(map).filter((node) => seatOf(node) && runs(node.id));
+  const fitting = copiesFor(copies === 5 ? members.length : new Set(running.map(placeOf)).size);
   if (fitting === copies) return undefined;
   return { ...contentOf(map), policies: { ...map.policies, followersWanted: fitting - 1 } };
 }
+
+/** Two disks with one seat on one host never run together, even if the end of the first is not known yet. */
+const placeOf = (node: RosterNode): string => `${seatOf(node)} ${node.addresses['grpc']?.replace(/:\d+$/, '')}`;
 
 /** The failed members whose votes and replicas move: one for each spare member, and first those that hold the least. */
 export function relievedIn(map: MapContent, hasFailed: NodeTest): readonly NodeId[] {

@@ -173,6 +173,14 @@ test('each machine in turn is replaced by one that has started before its end', 
   await story.expectSurvives(successors[0]!);
 });
 
+test.each([4, 5])('one of %i members returns at once with a new disk', async (count) => {
+  const { story, nodes } = await Story.of(count);
+  nodes[0]!.restart('empty');
+  await story.awaitReady(nodes[0]!);
+  await story.expectMembers(nodes);
+  await story.expectSurvives(...nodes.slice(3));
+});
+
 test('one of two members gets a new disk, twice', async () => {
   const { story, nodes } = await Story.of(1);
   nodes.push(story.node(listOf(2, 3)));
