@@ -72,9 +72,11 @@ export class History {
     return key;
   }
 
-  increment(store: Store<number>, key: string, timeoutMs: number): Promise<void> {
+  write(store: Store<number>, verb: 'add' | 'set', key: string, timeoutMs: number): Promise<void> {
     const value = 1 + this.#random.uint32();
-    return this.#write(key, { verb: 'add', value }, () => store.increment(key, value, { timeoutMs }));
+    return this.#write(key, { verb, value }, () =>
+      store[verb === 'add' ? 'increment' : 'set'](key, value, { timeoutMs }),
+    );
   }
 
   async read(store: Store<number>, key: string, timeoutMs: number): Promise<void> {

@@ -23,6 +23,7 @@ export async function runRecoveryTrial({
   transcript?: number;
 }): Promise<Outcome> {
   const [story, world] = await storyOf(seed);
+  const tokensBefore = world.tokens.length;
   const facts: Record<string, number> = {};
   const violations = await story(world, (fact) => (facts[fact] = 1)).then(
     () => [],
@@ -30,7 +31,8 @@ export async function runRecoveryTrial({
   );
   Object.assign(facts, Object.fromEntries(world.world.sometimes));
   const lines = transcript > 0 ? world.transcript().slice(-transcript) : [];
-  return { hash: world.hash(), violations, voidBecause: [], facts, lines };
+  const voidBecause = world.tokens.length > tokensBefore ? [] : ['no node has taken a lock since the story began'];
+  return { hash: world.hash(), violations, voidBecause, facts, lines };
 }
 
 async function storyOf(seed: number): Promise<[typeof play, RecoveryWorld]> {

@@ -151,5 +151,6 @@ export function runTurnCores(seed: number): Pick<SweptRun, 'hash' | 'violations'
   } finally {
     restore();
   }
-  return { hash: world.hash(), violations, voidBecause: [], facts };
+  const voidBecause = (facts['turns'] ?? 0) > 1 ? [] : ['no turn has followed another'];
+  return { hash: world.hash(), violations, voidBecause, facts };
 }

@@ -114,7 +114,9 @@ class PodTrial {
       hash: cluster.hash(),
       violations: [...this.#violations.values()],
       excuse,
-      voidBecause: [],
+      voidBecause: Object.entries(this.#clients.counts).flatMap(([calls, count]) =>
+        count > 0 ? [] : `no ${calls} have succeeded`,
+      ),
       facts: {
         ...this.#facts,
         ...this.#clients.counts,

@@ -56,7 +56,7 @@ export async function play(trial: Trial, event: TrialEvent, installed: NodeTunin
     case 'lost end of a log':
       return trial.count(`end of a log ${await loseEndOfLog(cluster, event.returns)}`);
     case 'lost majority and primary':
-      return loseMajorityAndPrimary(cluster, random, () => trial.giveUpWrites());
+      return loseMajorityAndPrimary(trial, event);
     case 'ailing disk':
       if (event.ailment !== 'stalls moves') return letDiskAil(cluster, event.ailment);
       trial.slowdown = 8;

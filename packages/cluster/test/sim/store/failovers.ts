@@ -37,9 +37,11 @@ export async function failOver(trial: Trial, moment: (typeof moments)[number]): 
   const caller = trial.processes.findLast((each) => each !== primary)!;
   const on = (machine: StoreMachine, work: (store: Store<number>) => Promise<void>): Promise<void> =>
     machine.within((handle) => work(handle.store()));
-  const add = () => on(caller, (store) => history.increment(store, key, 30_000));
+  const add = () => on(caller, (store) => history.write(store, 'add', key, 30_000));
   const read = () => cluster.settle(on(caller, (store) => history.read(store, key, 30_000)));
   await cluster.settle(add());
+  // No other batch is on its way by then.
+  if (moment !== 'after a write') await cluster.run(2_500);
   if (moment === 'before a response') {
     cluster.world.network.block([primary.id], [caller.id]);
     const added = add();
@@ -48,15 +50,16 @@ export async function failOver(trial: Trial, moment: (typeof moments)[number]): 
     cluster.heal();
     await cluster.settle(added);
   } else if (moment === 'before a read') {
-    await cluster.run(1_000);
     cutOff(trial, primary);
     await cluster.settle(add());
     await cluster.settle(on(primary, (store) => history.scan(store, key, 300).then())).catch(() => undefined);
   } else if (moment === 'during a write') {
     cutOff(trial, primary);
-    await cluster.settle(on(primary, (store) => history.increment(store, key, 300))).catch(() => undefined);
-    await read();
+    await cluster.settle(on(primary, (store) => history.write(store, 'add', key, 300))).catch(() => undefined);
+    await cluster.settle(on(caller, (store) => history.write(store, 'set', key, 30_000)));
     cluster.heal();
+    await cluster.run(3_000);
+    await read();
     await reinstate(trial, primary);
     await read();
   }

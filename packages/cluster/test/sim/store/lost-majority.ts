@@ -1,14 +1,17 @@
-import type { Random } from '@engram/kernel';
 import { missedEpochsMax } from '../../../src/core/recovery-plan.js';
-import { recoverFrom, type StoreWorld } from './world.js';
+import type { Fault } from './plan.js';
+import type { Trial } from './trial.js';
+import { recoverFrom } from './world.js';
 
 /**
  * One replica outlives all other disks, mostly in the middle of a snapshot, so that its store is ahead of its log. It recovers the
  * cluster and fills new replicas from that log. Then it loses its disk too, which must cost nothing.
- *
- * @param onLoss Called when acknowledged writes may have been lost.
  */
-export async function loseMajorityAndPrimary(cluster: StoreWorld, random: Random, onLoss: () => void): Promise<void> {
+export async function loseMajorityAndPrimary(
+  trial: Trial,
+  { isMidSnapshot, primaryLastsMs }: Extract<Fault, { kind: 'lost majority and primary' }>,
+): Promise<void> {
+  const { cluster, random, history } = trial;
   const primary = cluster.primaryOf('')!;
   const survivor = random.pick(cluster.nodes.filter((each) => each !== primary && each.node!.replica('').isReplica));
   const others = cluster.nodes.filter((each) => each !== survivor);
@@ -21,10 +24,10 @@ export async function loseMajorityAndPrimary(cluster: StoreWorld, random: Random
   await cluster.run(1_500);
   survivor.restart();
   await cluster.run(5_000, () => (survivor.node?.metrics().store.bytes ?? 0) > 2_000, 0.25);
-  if (random.chance(0.2)) await cluster.run(random.below(100));
+  if (!isMidSnapshot) await cluster.run(random.below(100));
   for (const each of others) each.kill('power');
   await cluster.run(100);
-  onLoss();
+  trial.giveUpWrites();
   for (const each of others) each.restart('empty');
   survivor.within(recoverFrom).catch(() => undefined);
   const isRefilled = (): boolean =>
@@ -32,7 +35,9 @@ export async function loseMajorityAndPrimary(cluster: StoreWorld, random: Random
       .map()
       ?.table.every(({ epoch, followers }) => epoch > missedEpochsMax && followers.length > 1) === true;
   if (!(await cluster.run(120_000, isRefilled))) throw new Error('the cluster did not recover');
-  await cluster.run(random.below(random.pick([100, 1_000])));
+  const key = history.newKey();
+  survivor.within((handle) => history.write(handle.store(), 'set', key, 10_000)).catch(() => undefined);
+  await cluster.run(primaryLastsMs);
   survivor.restart('empty');
   await cluster.run(4_000);
 }

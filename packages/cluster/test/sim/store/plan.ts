@@ -8,7 +8,8 @@ export const moments = ['before a response', 'after a write', 'before a read', '
 export type Fault =
   | { readonly kind: 'random faults'; readonly disk: 'kept' | 'lost' | 'older' }
   | { readonly kind: 'deposed primaries' | 'damaged file' | 'lost inventory' | 'damaged last batch' }
-  | { readonly kind: 'lost majority and primary' | 'two slow disks' | 'failover after a snapshot' }
+  | { readonly kind: 'lost majority and primary'; readonly isMidSnapshot: boolean; readonly primaryLastsMs: number }
+  | { readonly kind: 'two slow disks' | 'failover after a snapshot' }
   | { readonly kind: 'long sleep' | 'paused lock holder' }
   | { readonly kind: 'lost end of a log'; readonly returns: 'at once' | 'to entries' | 'to a snapshot' }
   | { readonly kind: 'ailing disk'; readonly ailment: (typeof ailments)[number] }
@@ -134,6 +135,7 @@ const faultsWithoutLoss = { kind: 'random faults', disk: 'kept' } as const;
 
 function commonStories(random: Random): Weighted<Story> {
   const returns = random.pick(['at once', 'to entries', 'to a snapshot'] as const);
+  const timing = { isMidSnapshot: random.chance(0.8), primaryLastsMs: random.below(random.pick([100, 1_000])) };
   return [
     [16, { events: [anyFaults(random)], commands: random.chance(0.25) ? 'promotions' : 'none' }],
     [8, { events: [{ kind: 'deposed primaries' }] }],
@@ -142,7 +144,7 @@ function commonStories(random: Random): Weighted<Story> {
     [2, { events: [{ kind: 'damaged last batch' }], ...threeReplicasOnly }],
     // A replica defends only what it knows to be committed, which it learns from the next write to that partition.
     [3, { events: [{ kind: 'lost end of a log', returns }], ...threeReplicasOnly, partitions: 1 }],
-    [6, { events: [{ kind: 'lost majority and primary' }], ...losesAllKeys, hasSmallLog: true }],
+    [6, { events: [{ kind: 'lost majority and primary', ...timing }], ...losesAllKeys, hasSmallLog: true }],
     [2, { events: [{ kind: 'ailing disk', ailment: random.pick(ailments.slice(0, 3)) }] }],
     [1, { events: [{ kind: 'two slow disks' }], partitions: 10 }],
     [2, { events: [anyFaults(random), { kind: 'long sleep' }] }],

@@ -55,7 +55,7 @@ export class StoreCalls {
     this.#served.add(machine);
     const trial = this.#trial;
     const { cluster, random, history } = trial;
-    for (; trial.phase !== 'over'; await cluster.sleep(random.below(random.pick([5, 300 * trial.slowdown])))) {
+    for (; trial.phase !== 'over'; await cluster.sleep(random.chance(0.5) ? random.below(5) : trial.pauseMs(300))) {
       const runs =
         machine instanceof Instance ? machine.isService && machine.isAlive && !machine.isStopping : machine.node;
       if (!runs || trial.phase !== 'open') continue;

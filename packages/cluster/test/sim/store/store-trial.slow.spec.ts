@@ -49,7 +49,11 @@ test.each<[string, () => () => void, Partial<Plan>, RegExp]>([
   [
     'a forked replica counts toward quorums',
     admitForks,
-    { ballast: 0, hasSmallLog: true, events: [{ kind: 'lost majority and primary' }] },
+    {
+      ballast: 0,
+      hasSmallLog: true,
+      events: [{ kind: 'lost majority and primary', isMidSnapshot: true, primaryLastsMs: 500 }],
+    },
     illegal,
   ],
   ['calls overtake an update', releaseAtOnce, {}, /calls on one key have returned/],

@@ -91,13 +91,18 @@ export class Trial<World extends StoreWorld = StoreWorld> {
       this.violate(`error: ${machine.id} at ${Math.round(this.cluster.nowMs)}: ${error.stack}`);
   }
 
-  /** Repeats a step that writes, with pauses of up to `pauseMs`, until the process or the events end. */
+  /** Draws a pause between two calls. The load of a cluster does not grow with the number of its processes. */
+  pauseMs(mostAmongThree: number): number {
+    return this.random.below(Math.ceil((mostAmongThree * this.slowdown * this.processes.length) / 3) || 1);
+  }
+
+  /** Repeats a step that writes, until the process or the events end. */
   async repeat(process: Instance, pauseMs: number, step: () => Promise<unknown>): Promise<void> {
     const { host } = process.cluster;
     while (this.phase !== 'over' && !process.isStopping) {
       if (this.phase === 'open' && !this.readers.includes(process))
         await step().catch((error: Error) => this.checkError(error, process));
-      await host.sleep(1 + this.random.below(pauseMs * this.slowdown));
+      await host.sleep(1 + this.pauseMs(pauseMs));
     }
   }
 
