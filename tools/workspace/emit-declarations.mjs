@@ -34,7 +34,11 @@ export function emitDeclarations(directory, entry) {
       include: [],
     }),
   );
-  execFileSync(process.execPath, [tsc, '--project', project, '--singleThreaded'], { stdio: 'inherit' });
+  execFileSync(process.execPath, [tsc, '--project', project, '--singleThreaded'], {
+    stdio: 'inherit',
+    // It ends too soon to need its garbage collected.
+    env: { ...process.env, GOGC: 'off' },
+  });
   dropUnreachable(join(directory, 'dist'), entry);
 }
 

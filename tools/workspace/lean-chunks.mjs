@@ -1,4 +1,7 @@
-import { parseSync } from 'vite';
+import { createRequire } from 'node:module';
+
+// Vite exports the same parser, but takes several times as long to load.
+const { parseSync } = createRequire(createRequire(import.meta.url).resolve('vite'))('rolldown/utils');
 
 /** Licenses, and hints for bundlers. */
 const isNeeded = /^!|@license|@preserve|copyright|[@#]__[A-Z]|webpack[A-Z]|@vite-ignore/i;

@@ -12,7 +12,15 @@ import { threadId } from 'node:worker_threads';
 import { isMeasured, marked } from './typescript-marks.mjs';
 
 const require = createRequire(import.meta.url);
-const { version } = require('esbuild/package.json');
+const requireOfVite = createRequire(require.resolve('vite'));
+const { version } = requireOfVite('rolldown/package.json');
+const compilerOptions = {
+  target: 'node20',
+  sourceType: 'module',
+  sourcemap: true,
+  tsconfig: false,
+  typescript: { onlyRemoveTypeImports: true },
+};
 const cache = join(import.meta.dirname, '../../node_modules/.cache/typescript-hooks');
 mkdirSync(cache, { recursive: true });
 
@@ -54,26 +62,39 @@ export function load(url, context, nextLoad) {
   if (!/^file:.*\.ts(\?|$)/.test(url)) return nextLoad(url, context);
   const text = readFileSync(fileURLToPath(url), 'utf8');
   const isMarked = Boolean(process.env.REACHED_BLOCKS) && isMeasured(url);
-  const options = {
-    loader: 'ts',
-    target: 'node20',
-    sourcefile: url.split('?')[0],
-    sourcemap: 'inline',
-    sourcesContent: false,
-    tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
-  };
+  const source = url.split('?')[0];
   const file = join(
     cache,
     createHash('sha1')
-      .update(version + JSON.stringify(options) + text)
+      .update(version + JSON.stringify(compilerOptions) + source + text)
       .update(isMarked ? readFileSync(new URL('typescript-marks.mjs', import.meta.url)) : '')
       .digest('hex'),
   );
   if (existsSync(file)) return { format: 'module', source: readFileSync(file), shortCircuit: true };
 
-  const { code } = require('esbuild').transformSync(isMarked ? marked(text) : text, options);
+  const code = compile(source, isMarked ? marked(text) : text);
   keep(file, code);
   return { format: 'module', source: code, shortCircuit: true };
+}
+
+/** Vite's compiler runs in this thread, and needs a fraction of the CPU time of esbuild's process. */
+function compile(url, text) {
+  const { code, map, errors } = requireOfVite('rolldown/utils').transformSync(
+    fileURLToPath(url),
+    text,
+    compilerOptions,
+  );
+  if (errors.length > 0) throw new SyntaxError(errors.map(({ message }) => message).join('\n'));
+  // For `using` it imports a helper from a package that is not installed.
+  if (code.includes('@oxc-project/runtime'))
+    return require('esbuild').transformSync(text, {
+      loader: 'ts',
+      target: 'node20',
+      sourcefile: url,
+      sourcemap: 'inline',
+    }).code;
+  const json = JSON.stringify({ version: 3, sources: [url], names: [], mappings: map.mappings });
+  return `${code}\n//# sourceMappingURL=data:application/json;base64,${Buffer.from(json).toString('base64')}\n`;
 }
 
 /** Other processes read the cache at the same time, and must not see half a file. */
