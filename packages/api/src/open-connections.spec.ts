@@ -16,3 +16,10 @@ test('connections are counted together and by address until they are closed', ()
   first.emit('close');
   expect(open.admit(from('10.0.0.3'), 3, 2)).toBe(true);
 });
+
+test('an address gets back the place of each connection that closes', () => {
+  const [open, sockets] = [new OpenConnections(), [from('a'), from('a')]];
+  for (const socket of sockets) open.admit(socket, 9, 2);
+  for (const socket of sockets) socket.emit('close', true);
+  expect([1, 2, 3].map(() => open.admit(from('a'), 9, 2))).toEqual([true, true, false]);
+});

@@ -319,3 +319,10 @@ test('a stream that must end answers its calls first', async () => {
   expect(texts([await calls.call(call('a'))])).toEqual(['A']);
   await calls.flushed;
 });
+
+test('the bytes of a call count only until it ends, also without an answer', async () => {
+  const near = sender(await called(upper), { bytesMax: 1 });
+  const outcomes = [await near.call(call('a', { signal: AbortSignal.abort() }))];
+  for (const text of 'bc') outcomes.push(await near.call(call(text, { timeoutMs: 300_000 })));
+  expect(texts(outcomes)).toEqual(['cancelled', 'B', 'C']);
+});

@@ -30,3 +30,10 @@ test.each([Infinity, 200])(
     expect(refused).toBeLessThan(200);
   },
 );
+
+test('calls whose connection has broken leave the window', async () => {
+  const [calls, send] = [new CallWindow(), vi.fn().mockRejectedValue(new EngramError('unavailable', 'reset'))];
+  for (let at = 0; at < 200; at++) calls.run(2_000, send).catch(() => undefined);
+  await vi.advanceTimersByTimeAsync(0);
+  expect(send).toHaveBeenCalledTimes(200);
+});

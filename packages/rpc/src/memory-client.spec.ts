@@ -358,3 +358,13 @@ test('calls that wait for a stream keep their order, expire unsent, and outlast 
   await calls;
   expect(seen).toEqual(tags);
 });
+
+test('the key and the consistency of a client reach the server', async () => {
+  const received = [];
+  const list = async (_, call) => {
+    received.push(call.header('authorization'), call.header('x-engram-consistency'));
+    return { memories: [], superseded: [] };
+  };
+  await (await clientOf({ list }, { key: 'secret', consistency: 'linearizable' })).list({});
+  expect(received).toEqual(['Bearer secret', 'linearizable']);
+});

@@ -221,3 +221,17 @@ test('without the key no stream works, in either direction', async () => {
   await vi.waitFor(() => expect(plain.log.some((line) => line.startsWith('closed 1'))).toBe(true), { timeout: 20_000 });
   expect(sealed.log.some((line) => line.startsWith('frame'))).toBe(false);
 });
+
+test.each([false, true])('a connection that breaks gives its place back once (kept: %s)', async (isKept) => {
+  const { transport, log, logs } = await transportOf({ inboundMax: 1 });
+  const [first, second] = [await transportOf(), await transportOf()];
+  dial(first.transport, 1, transport.port, 'first');
+  await logs('frame -1: first');
+  if (isKept) transport.keep(-1);
+  await first.transport.close();
+  await expect.poll(() => log.join(), { interval: 2 }).toContain('closed -1');
+  dial(second.transport, 1, transport.port, 'second');
+  await logs('frame -2: second');
+  dial(second.transport, 2, transport.port, 'third');
+  await logs('rejected: streams-full');
+});

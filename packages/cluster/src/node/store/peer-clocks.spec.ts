@@ -75,3 +75,17 @@ test.each([
   await clocks.refresh();
   expect(clocks.areKnown).toBe(names === 'a');
 });
+
+test('a reading is uncertain by the time between its request and its response', async () => {
+  const clock = new SteppedClock();
+  const call = async () => (await clock.pass(), clock.advance(300 - clock.ms), { kind: 'answered', response: '5000' });
+  const clocks = new PeerClocks({
+    id: 'a',
+    node: { driver: { answerCall() {}, isAlive: () => true, map: () => mapOf([...'abcd'], []) } },
+    host: { clock, wallClockMs: () => clock.ms },
+    streams: { to: () => ({ call }) },
+  });
+  await clocks.refresh();
+  await clock.pass();
+  expect(clocks.timeOfDay()).toEqual({ earliest: 5_000, latest: 5_301 });
+});

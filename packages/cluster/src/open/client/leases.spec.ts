@@ -1,4 +1,5 @@
 import { Random } from '@engram/kernel';
+import { sleep } from '@engram/kernel/node';
 import { expect, test } from 'vitest';
 import { failure, SteppedClock } from '../../../test/stand-ins.js';
 import { execute, isWrite, resultOf } from '../../core/store/commands.js';
@@ -212,4 +213,19 @@ test('a poll that fails is repeated after a pause', async () => {
   start('b', 3_000, (go, { verb }) => (verb === 'await-change' && times.push(clock.ms) < 3 ? cutOff() : go()));
   await clock.pass(300, 100);
   expect(times).toEqual([0, 100, 200]);
+});
+
+test.each([
+  ['claim', 'increment', 2_700],
+  ['renewal', 'set', 3_700],
+])('a lease counts from before its %s, however late the response comes', async (_, slowVerb, endMs) => {
+  const { clock, events, start } = processes();
+  const a = start('a', 3_000, (go, { verb }) => {
+    const result = go();
+    if (verb !== slowVerb) return result;
+    a.fate = cutOff;
+    return sleep(clock, 500).then(() => result);
+  });
+  await clock.pass(5_000, 50);
+  expect(events.at(-1)).toBe(`a ended ${endMs}`);
 });

@@ -71,3 +71,13 @@ test('a client that keeps sending stays', async () => {
   for (const ms of [0, 100_000, 100_000]) await clock.pass(ms).then(() => stream.emit('data', ping));
   expect(stream.endedAtMs).toBeUndefined();
 });
+
+test('a client whose connection breaks no longer counts', async () => {
+  const { clock, server, connect } = serving();
+  const stream = connect(hello);
+  await clock.pass();
+  expect(server.size).toBe(1);
+  stream.emit('error', new Error('reset'));
+  stream.emit('close');
+  expect(server.size).toBe(0);
+});

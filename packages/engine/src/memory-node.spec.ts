@@ -1,0 +1,43 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { openMemoryNode } from './memory-node.js';
+import { RoutedEngine } from './node/routing/routed-engine.js';
+
+let memory, dataDirectory;
+beforeAll(async () => {
+  dataDirectory = mkdtempSync(join(tmpdir(), 'engram-options-'));
+  memory = await openMemoryNode({ id: 'one', dataDirectory, listen: '127.0.0.1:0', policies: { partitions: 1 } });
+});
+afterAll(async () => {
+  await memory.close();
+  rmSync(dataDirectory, { recursive: true });
+});
+
+const id = '01ARZ3NDEKTSV4RRFFQ69G5FAV';
+const [space, ack, any] = ['notes', 'all', expect.anything()];
+const details = { space, tags: ['a'], confidence: 0.25, whenMs: 7 };
+const filter = { tag: 'a', afterMs: 1, beforeMs: 2, match: 'tea', limit: 3 };
+const recalling = { limit: 3, minConfidence: 0.25, explain: true, patterns: false };
+
+test.each([
+  ['remember', ['tea'], { ...details, id, ack }, [{ ...details, id }, { ack }]],
+  ['put', ['key', 'tea'], { ...details, ack, ifVersion: id }, [details, { ack, ifVersion: id }]],
+  ['get', [id], { space }, [space, id]],
+  ['getByKey', ['key'], { space }, [space, any]],
+  ['forget', [id], { space, ack }, [space, id, { ack }]],
+  ['forgetByKey', ['key'], { space, ack }, [space, any, { ack }]],
+  ['recall', ['tea'], { space, ...recalling }, [{ spaces: [space], ...recalling }]],
+  ['list', [], { space, ...filter }, [space, filter]],
+  ['patterns', [], { space, limit: 3 }, [space, 3]],
+  ['spaces', [], {}, []],
+])('%s passes its options on to the router', async (method, operands, options, expected) => {
+  const operation = vi.fn(() => ({}));
+  const operations = new Proxy({}, { get: (_, name) => (name === 'session' ? undefined : operation) });
+  const routing = vi.spyOn(RoutedEngine.prototype, 'for').mockReturnValue(operations);
+  onTestFinished(() => routing.mockRestore());
+  await memory[method](...operands, { ...options, timeoutMs: 3_600_000 });
+  expect(operation.mock.calls).toMatchObject([expected]);
+  expect(routing.mock.calls[0][0].remainingMs()).toBeGreaterThan(3_000_000);
+});
