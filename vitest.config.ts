@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os';
 import { join, sep } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { LongestFirst } from './tools/workspace/longest-first.js';
-import { SkippedReporter } from './tools/workspace/skipped-reporter.js';
+import { quickTitles, SkippedReporter } from './tools/workspace/skipped-reporter.js';
 import { packageFolders } from './tools/workspace/checkout.mjs';
 
 const allFolders = [...packageFolders(import.meta.dirname), 'tools'];
@@ -13,7 +13,7 @@ const folders = current === undefined ? allFolders : [current];
 
 const tier = process.env['TEST_TIER'];
 /** The quick files that the slow tier repeats in full. */
-const shortened = process.env['TEST_NIGHTLY'] ? /\b(cases|someOf|nightly)\(/ : /\bsomeOf\b.*test-tier/;
+const shortened = process.env['TEST_NIGHTLY'] ? /@slow\b|\b(cases|someOf|nightly)\(/ : /@slow\b|\bsomeOf\b.*test-tier/;
 const generated = ['node_modules', 'dist', 'out-tsc'];
 
 /** The test files of the tier, or all without one. */
@@ -71,6 +71,7 @@ export default defineConfig({
   test: {
     reporters: ['default', new SkippedReporter()],
     ...(isSimulations && { sequence: { sequencer: LongestFirst } }),
+    ...(tier === 'quick' && { testNamePattern: quickTitles }),
     // A package may have no test in one of the tiers.
     passWithNoTests: tier !== undefined,
     // On Node.js 20, Vitest reports each import for its watch mode without waiting, and a short file can end first.

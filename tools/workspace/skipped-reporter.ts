@@ -6,16 +6,24 @@
  */
 import type { Reporter, TestCase, TestModule, TestRunEndReason, Vitest } from 'vitest/node';
 
+/** The quick tier leaves a test to the slow one if its title, or that of its suite, has this tag. */
+export const quickTitles = /^(?![^]*@slow\b)/;
+
 export class SkippedReporter implements Reporter {
+  #isQuick = false;
   #isFiltered = false;
 
   onInit({ config }: Vitest): void {
-    this.#isFiltered = config.testNamePattern !== undefined;
+    this.#isQuick = config.testNamePattern?.source === quickTitles.source;
+    this.#isFiltered = config.testNamePattern !== undefined && !this.#isQuick;
   }
 
   onTestRunEnd(modules: readonly TestModule[], _errors: unknown, ending: TestRunEndReason): void {
+    let slow = 0;
     for (const module of modules) {
-      const reasons = [...module.children.allTests('skipped')].map(reasonOf);
+      const skipped = [...module.children.allTests('skipped')];
+      const reasons = skipped.filter(({ fullName }) => !this.#isQuick || quickTitles.test(fullName)).map(reasonOf);
+      slow += skipped.length - reasons.length;
       for (const reason of new Set(reasons)) {
         // A filter and a failed hook skip tests too.
         if (reason === undefined && (this.#isFiltered || ending !== 'passed')) continue;
@@ -27,6 +35,7 @@ export class SkippedReporter implements Reporter {
         );
       }
     }
+    if (slow > 0) console.log(`${slow} of the skipped tests belong to the slow tier.`);
   }
 }
 

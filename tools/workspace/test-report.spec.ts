@@ -8,6 +8,11 @@ import { countTests, describeTotals, totalsLine } from './totals.mjs';
 
 test.each([
   [[' Test Files  2 passed (2)', '      Tests  12 passed (12)'], false, '12 passed, 0 failed'],
+  [
+    ['      Tests  9 passed | 3 skipped (12)', '2 of the skipped tests belong to the slow tier.'],
+    false,
+    '9 passed, 0 failed, 1 skipped',
+  ],
   [['      Tests  2 failed | 9 passed | 1 expected fail | 3 skipped (15)'], true, '10 passed, 2 failed, 3 skipped'],
   [['      Tests  4 passed (4)', '     Errors  1 error'], true, '4 passed, 1 failed'],
   [['ok    one', 'FAIL  two', 'FAIL  three'], true, '1 passed, 2 failed'],

@@ -7,6 +7,7 @@ import { globSync } from 'node:fs';
 import { availableParallelism, loadavg } from 'node:os';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { quickTitles } from '../skipped-reporter.ts';
 import { isSampled } from './sample.mjs';
 
 /** What instrumented code reads and writes. */
@@ -95,6 +96,7 @@ class ShortTests {
         testTimeout: timeoutMs,
         hookTimeout: timeoutMs,
         tags: [],
+        testNamePattern: quickTitles,
       },
       importFile: (path) => import(`${pathToFileURL(path)}?${this.#imports++}`),
       onCollected: ([task]) => {
