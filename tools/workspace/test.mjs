@@ -26,7 +26,6 @@ const tiers = {
     lint: 'oxlint',
     build: 'build',
     kill: 'kill',
-    failover: 'failover',
   },
   slow: {
     sync: 'sync',
@@ -44,6 +43,7 @@ const tiers = {
     start: 'start',
     checkout: 'checkout',
     upgrade: 'upgrade',
+    failover: 'failover',
     process: 'process',
     ready: 'ready',
     longer: 'longer',

@@ -6,7 +6,7 @@ import { changed, type Change } from './cart.js';
 
 const merge = (a: ObservedMap, b: ObservedMap) => a.merge(b);
 
-test('carts agree after any history, and no exchange undoes a change', () => {
+test('carts agree after any history, and no exchange undoes a change @slow', () => {
   const operations = fc.record<Change>({
     action: fc.constantFrom('add', 'remove'),
     item: fc.constantFrom('tea', 'milk'),

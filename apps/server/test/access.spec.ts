@@ -35,7 +35,7 @@ async function start(name: string, env: Record<string, string> = {}): Promise<Ru
   return server;
 }
 
-test('of concurrent calls of a client, only the one outside the spaces of its key is refused', async () => {
+test('of concurrent calls of a client, only the one outside the spaces of its key is refused @slow', async () => {
   const server = await start('batches');
   const { key } = await create(server, 'writer', ['team']);
   const memory = new EngramClient({ url: `http://${server.httpAddress}`, key });

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { EngramClient } from '@engram/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { someOf } from '../../../test-tier.js';
 import { startNotesLab, type NotesLab } from './notes-lab.js';
 
 let lab: NotesLab;
@@ -53,12 +54,14 @@ const transcripts: Record<string, (id: string) => object[]> = {
 };
 
 describe.each(Object.keys(transcripts))('an exchange in which a fact is %s', (kind) => {
-  test.each([
-    ['before', 'id'],
-    ['after', 'id'],
-    ['after', 'filter'],
-    ['after', 'tool'],
-  ])('is gone for good if that is forgotten %s the capture, by %s', async (time, door) => {
+  test.each(
+    someOf([
+      ['before', 'id'],
+      ['after', 'id'],
+      ['after', 'filter'],
+      ['after', 'tool'],
+    ]),
+  )('is gone for good if that is forgotten %s the capture, by %s', async (time, door) => {
     const { engram, texts, capture, tools } = await newChat();
     const { id } = await tools.remember(fact, { tags: ['rent'] });
     const records = transcripts[kind](id);
@@ -71,7 +74,7 @@ describe.each(Object.keys(transcripts))('an exchange in which a fact is %s', (ki
   });
 });
 
-test.each(['id', 'filter', 'tool', 'import'])(
+test.each(someOf(['id', 'filter', 'tool', 'import']))(
   'a forget by %s names an exchange that recalled the fact, and leaves it',
   async (door) => {
     const { space, engram, texts, capture, tools } = await newChat();
@@ -96,7 +99,7 @@ test.each([
   [`Remember: ${fact}, so can we afford the oven?`, true],
   [`Plan the budget. Remember: ${fact}`, true],
   [fact, true],
-])('without the results of tools, "%s" outlasts the fact: %s', async (said, isKept) => {
+])('without the results of tools, "%s" outlasts the fact: %s @slow', async (said, isKept) => {
   const { engram, texts, capture, tools } = await newChat();
   const { id } = await tools.remember(fact);
   await capture([user(said), agent('Yes.')]);
@@ -104,7 +107,7 @@ test.each([
   expect(await texts()).toHaveLength(isKept ? 2 : 1);
 });
 
-test('an import follows a fact that the page has unpinned', async () => {
+test('an import follows a fact that the page has unpinned @slow', async () => {
   const { engram, texts, capture, tools } = await newChat();
   const { id } = await tools.remember(fact, { tags: ['pinned'] });
   await engram('store', fact, '--id', `unpinned-${id}`);
@@ -152,14 +155,14 @@ test.each([
   ['Forget the oven for now', true],
   ['Forget that oven', true],
   ["Don't forget that", true],
-])('without the results of tools, a dictation followed by "%s" is kept: %s', async (said, isKept) => {
+])('without the results of tools, a dictation followed by "%s" is kept: %s @slow', async (said, isKept) => {
   const { capture, tools } = await newChat();
   await tools.call('forget', { id: (await tools.remember(fact)).id });
   expect((await capture([user(`Remember: ${fact}`), agent('Yes.'), user(said)])).join().includes(fact)).toBe(isKept);
 });
 
 test.each(Object.keys(transcripts))(
-  'an exchange in which a fact is %s outlasts its move, and goes with it',
+  'an exchange in which a fact is %s outlasts its move, and goes with it @slow',
   async (kind) => {
     const { space, engram, texts, capture, tools } = await newChat();
     const { id } = await tools.remember(fact, { tags: ['rent'] });
@@ -177,7 +180,7 @@ test.each(Object.keys(transcripts))(
 );
 
 test.each(['key', 'id', 'key before the capture'])(
-  'the exchange of a keyed fact outlasts a put, but no forget by %s',
+  'the exchange of a keyed fact outlasts a put, but no forget by %s @slow',
   async (door) => {
     const { space, texts, capture } = await newChat();
     const client = new EngramClient({ url: lab.url, space });

@@ -54,14 +54,14 @@ const refusal = { code: 'invalid_config', message: expect.stringContaining('clus
 test.for([
   ['in the log', fill],
   ['only in the store', fillAndPurge],
-] as const)('memories that are %s need their number of partitions for a cluster', async ([, write]) => {
+] as const)('memories that are %s need their number of partitions for a cluster @slow', async ([, write]) => {
   const run = newNode();
   await run(partitions(8), write);
   for (const count of [2, 64]) await expect(run({ ...inCluster, ...partitions(count) })).rejects.toMatchObject(refusal);
   await run({ ...inCluster, ...partitions(8) }, (post) => post('cluster/initialize', {}));
 });
 
-test('a node whose number of partitions has changed goes on alone, and forms no cluster', async () => {
+test('a node whose number of partitions has changed goes on alone, and forms no cluster @slow', async () => {
   const run = newNode();
   await run(partitions(2), fillAndPurge);
   await run(partitions(64), fill);
@@ -72,7 +72,7 @@ test('the number of partitions is not reported as without effect on a single nod
   expect(resolveConfig({ env: partitions(8), flags: {} }).warnings).toEqual([]);
 });
 
-test('a node says at its start that its own client keys do not work in a cluster', async () => {
+test('a node says at its start that its own client keys do not work in a cluster @slow', async () => {
   const run = newNode();
   await run({}, (post) => post('keys', { name: 'shop', roles: ['monitor'] }));
   expect(await run({})).not.toContain('keys.json');

@@ -36,7 +36,7 @@ function begin(lab = single) {
 const nothing = { stored: 0, same: 0, failed: 0, kept: {}, replaced: [] };
 const jsonl = (...records: object[]) => records.map((record) => `${JSON.stringify(record)}\n`).join('');
 
-test('what the destination has put or forgotten stays and is named, unless it is overwritten', async () => {
+test('what the destination has put or forgotten stays and is named, unless it is overwritten @slow', async () => {
   const [from, to] = [begin(), begin()];
   await to.put('earlier', 'own');
   for (const key of ['earlier', 'later', 'gone', 'new']) await from.put(key, '1', '2', '3');
@@ -53,7 +53,7 @@ test('what the destination has put or forgotten stays and is named, unless it is
   expect(await to.values()).toEqual(await from.values());
 });
 
-test('an interrupted import completes, a later export updates, and an earlier one does not', async () => {
+test('an interrupted import completes, a later export updates, and an earlier one does not @slow', async () => {
   const [from, to] = [begin(), begin()];
   for (const key of ['a', 'b', 'c']) await from.put(key, '1');
   const first = await from.exported();
@@ -98,7 +98,7 @@ test('a program can store an exported version again after an import gave it anot
   expect(await to.memory.remember(content, { id, metadata })).toEqual(imported);
 });
 
-test('of two sources, the later put stays, however often each has put', async () => {
+test('of two sources, the later put stays, however often each has put @slow', async () => {
   const [busy, recent, ...both] = [begin(), begin(), begin(), begin()];
   await busy.put('plan', '1', '2', '3');
   await recent.put('plan', 'recent');

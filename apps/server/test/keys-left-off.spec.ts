@@ -50,12 +50,12 @@ test('a node whose data has keys starts without them only if the configuration s
   expect((await get(await start('alone', { ENGRAM_SERVER_AUTH_MODE: 'none' }))).status).toBe(200);
 });
 
-test('the data of agents, which has only the key of its machine, is served as before', async () => {
+test('the data of agents, which has only the key of its machine, is served as before @slow', async () => {
   await (await start('agents', withKeys)).close('a restart');
   expect((await get(await start('agents'))).status).toBe(200);
 });
 
-test('a new node of a cluster that has keys answers no client', async () => {
+test('a new node of a cluster that has keys answers no client @slow', async () => {
   const inCluster = {
     ENGRAM_CLUSTER_ENABLED: 'true',
     ENGRAM_CLUSTER_SWIM_BIND: '127.0.0.1:0',

@@ -5,6 +5,7 @@ import { projectMetadata } from '@engram/api/origins';
 import { projectOfAgent } from '@engram/cli/agents';
 import { EngramClient } from '@engram/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { someOf } from '../../../test-tier.js';
 import { startNotesLab, type NotesLab } from './notes-lab.js';
 
 let lab: NotesLab;
@@ -39,13 +40,15 @@ async function newMill(hasRemote = true) {
   return { space, at, engram, remote, remember, facts, sync, id, projectId };
 }
 
-test.each([
-  ['a copy', 'kiln', true],
-  ['a copy', 'other/mill', true],
-  ['a copy', 'kiln', false],
-  ['a clone', 'kiln', true],
-  ['a clone', 'other/mill', true],
-])('%s at %s becomes a project of its own (with remotes: %s)', async (kind, path, hasRemote) => {
+test.each(
+  someOf([
+    ['a copy', 'kiln', true],
+    ['a copy', 'other/mill', true],
+    ['a copy', 'kiln', false],
+    ['a clone', 'kiln', true],
+    ['a clone', 'other/mill', true],
+  ]),
+)('%s at %s becomes a project of its own (with remotes: %s)', async (kind, path, hasRemote) => {
   const { at, remote, remember, facts, sync, id } = await newMill(hasRemote);
   if (kind === 'a copy') cpSync(at('mill'), at(path), { recursive: true });
   else remote(path, 'mill');
@@ -58,7 +61,7 @@ test.each([
 });
 
 test.each([true, false])(
-  'a checkout keeps its own through a move and a new remote (it had one: %s)',
+  'a checkout keeps its own through a move and a new remote (it had one: %s) @slow',
   async (hadRemote) => {
     const { at, remote, remember, facts, sync, id } = await newMill(hadRemote);
     renameSync(at('mill'), at('works'));
@@ -123,7 +126,7 @@ test("two repositories of personal notes do not remove each other's", async () =
   expect(await sync('diary', 'walk')).toEqual(['oats', 'walk']);
 });
 
-test('a chat has the project of its folder, and keeps that of a worktree that is gone', async () => {
+test('a chat has the project of its folder, and keeps that of a worktree that is gone @slow', async () => {
   const { space, at, engram } = await newMill();
   const imported = async (folder: string, ...texts: string[]) => {
     const records = texts.map((content) => ({
@@ -145,7 +148,7 @@ test('a chat has the project of its folder, and keeps that of a worktree that is
   expect(await imported('fix', 'two', 'three')).toBe('mill');
 });
 
-test('a clone at the former path of a checkout has nothing of that, until a merge', async () => {
+test('a clone at the former path of a checkout has nothing of that, until a merge @slow', async () => {
   const { at, engram, remote, facts, sync, projectId } = await newMill(false);
   renameSync(at('mill'), at('works'));
   remote('mill', 'kiln');
@@ -155,7 +158,7 @@ test('a clone at the former path of a checkout has nothing of that, until a merg
   expect([(await engram('mill', 'projects', 'split', projectId)).code, await facts('mill')]).toEqual([0, []]);
 });
 
-test("a submodule and a subfolder get their parent's facts, and another repository inside does not", async () => {
+test("a submodule and a subfolder get their parent's facts, and another repository inside does not @slow", async () => {
   const { space, remote, remember, facts, id } = await newMill();
   for (const name of ['web', 'scratch']) remote(`mill/vendor/${name}`, name);
   lab.write(`${space}/mill/.gitmodules`, '[submodule "web"]\r\n\tpath = vendor/web\r\n');
@@ -213,7 +216,7 @@ test.each([true, false])(
   },
 );
 
-test('the tools and hooks show keys, change one at a time, and refuse a version that was replaced', async () => {
+test('the tools and hooks show keys, change one at a time, and refuse a version that was replaced @slow', async () => {
   const { space, engram, remote, projectId } = await newMill();
   const [client, tools] = [new EngramClient({ url: lab.url, space }), await lab.agent(space, `${space}/mill`)];
   const put = (key: string) =>

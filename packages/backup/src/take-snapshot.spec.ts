@@ -105,7 +105,7 @@ test('a snapshot has a write only with all writes that were acknowledged before 
   }
 });
 
-test('it would not, if acknowledgements were not delayed during the cut', async () => {
+test('it would not, if acknowledgements were not delayed during the cut @slow', async () => {
   const careless = cluster(
     (ask) =>
       (async (node, method, request, options) => {
@@ -123,7 +123,7 @@ test('it would not, if acknowledgements were not delayed during the cut', async 
   expect(isPrefix((await snapshotUnderLoad('torn', careless)).found)).toBe(false);
 });
 
-test('a node that forgets the backup on the way takes part again, and the partitions that it leads are read again', async () => {
+test('a node that forgets the backup on the way takes part again, and the partitions that it leads are read again @slow', async () => {
   let scans = 0;
   const restarting = cluster(
     (ask) =>

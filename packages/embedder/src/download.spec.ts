@@ -74,7 +74,7 @@ test.each<[string, RequestListener]>([
   await expect(download((await serve(listener)).url, 100)).rejects.toThrow('nothing arrived for 0.1 s');
 });
 
-test('HTTP_PROXY is used, also without a scheme, but not for this machine', async () => {
+test('HTTP_PROXY is used, also without a scheme, but not for this machine @slow', async () => {
   const proxy = await serve((_, response) => response.end('by proxy'));
   const hub = await serve((_, response) => response.end('direct'));
   vi.stubEnv('HTTP_PROXY', proxy.address);

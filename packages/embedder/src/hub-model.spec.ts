@@ -58,7 +58,7 @@ test.each([
     prompts({ query: '', document: '' }),
     { prefixes: { text: 'passage: ', question: 'query: ' } },
   ],
-])('%s gets its own pooling and prefixes', async (name, files, expected) => {
+])('%s gets its own pooling and prefixes @slow', async (name, files, expected) => {
   expect(await (await hubWith(files, name)).provide()).toMatchObject(expected);
 });
 

@@ -44,7 +44,7 @@ test('users of openCluster get no method or option of startClusterNode', () => {
   expect(worded.filter((text) => /\w\(\)|`(join|waitsFor)`|policies\./.test(text))).toEqual([]);
 });
 
-test('a node of memories names its own options', async () => {
+test('a node of memories names its own options @slow', async () => {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'engram-remedies-'));
   onTestFinished(() => rmSync(dataDirectory, { recursive: true }));
   const options = { dataDirectory, expect: 2, log: { info() {}, warn() {}, error() {} } };

@@ -60,7 +60,7 @@ test('the clock refuses to go back', () => {
   expect(() => new ManualClock(instant(5_000)).advance(-1)).toThrow(/does not go back/);
 });
 
-test('a call that keeps rescheduling itself in the past causes an error, not an endless loop', () => {
+test('a call that keeps rescheduling itself in the past causes an error, not an endless loop @slow', () => {
   const clock = new ManualClock(instant(1));
   const spin = () => clock.schedule(instant(0), spin);
   spin();

@@ -249,7 +249,7 @@ test('handlers are notified when the caller no longer needs the answer', async (
   expect(cancelled).toEqual([2]);
 });
 
-test('many large answers wait for the network, and the stream stays open', async () => {
+test('many large answers wait for the network, and the stream stays open @slow', async () => {
   const mebibyte = Buffer.alloc(1024 * 1024);
   const far = await called(async () => ({ outcome: 'answered', response: mebibyte, metadata: undefined }));
   const near = sender(far);

@@ -101,7 +101,7 @@ test('64 MiB for a peer that does not read fill the queue up to its limit, then 
   await accepted.events.closed_.promise;
 });
 
-test('64 MiB for a slow reader all arrive if the sender waits for room, and few bytes wait at any time', async () => {
+test('64 MiB for a slow reader all arrive if the sender waits for room, and few bytes wait at any time @slow', async () => {
   const { stream, events, accepted } = await connected();
   const chunk = Buffer.alloc(64 * 1024, 7);
   let most = 0;

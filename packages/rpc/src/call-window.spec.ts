@@ -6,7 +6,7 @@ beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 
 afterEach(() => void vi.useRealTimers());
 
 test.each([Infinity, 200])(
-  'at three times the capacity of a node that queues %d ms, little is sent in vain',
+  'at three times the capacity of a node that queues %d ms, little is sent in vain @slow',
   async (queueMs) => {
     const calls = new CallWindow();
     const tookMs: number[] = [];

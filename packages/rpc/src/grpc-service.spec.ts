@@ -199,7 +199,7 @@ test('a stream whose handler fails in the middle keeps the answers it gave and e
   expect(statusToError(failure)).toMatchObject({ code: 'disk_full', message: 'No room.' });
 });
 
-test('a stream is read only when its handler asks for more', async () => {
+test('a stream is read only when its handler asks for more @slow', async () => {
   const asked = withResolvers<void>();
   const goOn = withResolvers<void>();
   const { address } = await serving({

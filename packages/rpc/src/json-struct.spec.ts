@@ -12,7 +12,7 @@ test('a key named __proto__ stays a key and sets no prototype', () => {
   expect((decoded as { admin?: boolean }).admin).toBeUndefined();
 });
 
-test('bytes nested a hundred thousand deep are refused without exhausting the stack', () => {
+test('bytes nested a hundred thousand deep are refused without exhausting the stack @slow', () => {
   expect(() => Struct.decode(nestedStruct(100_000))).toThrow(`at most ${jsonDepthMax} deep`);
 });
 

@@ -27,7 +27,7 @@ describe('a broadcast', () => {
     [3_000, ['before', 'during']],
     [40_000, ['before', 'during']],
     [90_000, ['before', undefined]],
-  ])('during a cut of %i ms arrives once, or is reported as missed', async (ms, expected) => {
+  ])('during a cut of %i ms arrives once, or is reported as missed @slow', async (ms, expected) => {
     const sim = await BroadcastWorld.start(3);
     await sim.node('n0').broadcast('t', 'before');
     await sim.run(100);
@@ -124,7 +124,7 @@ describe('a flood', () => {
     expect(await sent).toHaveLength(3 * aheadMax);
   });
 
-  test('does not wait for a stalled member, which is told what did not fit into the log', async () => {
+  test('does not wait for a stalled member, which is told what did not fit into the log @slow', async () => {
     const sim = await BroadcastWorld.start(3);
     const texts = range(keptMax + 10);
     sim.world.node('n2').pause(2_000);
@@ -155,7 +155,7 @@ describe('a flood', () => {
   });
 });
 
-test('under faults, broadcasts arrive once and in order, and the run replays from its seed', async () => {
+test('under faults, broadcasts arrive once and in order, and the run replays from its seed @slow', async () => {
   const result = await broadcastTrial(20);
   expect(result.violations).toEqual([]);
   expect(result.deliveries).toBeGreaterThan(100);

@@ -9,7 +9,7 @@ const wasToldOf = (cluster: SimulatedSwim, observer: string, id: string): boolea
   cluster.changes.some(({ node, effect }) => node === observer && effect.member.id === (id as never));
 
 describe.each([1, 2, 3])('seed %i', (seed) => {
-  test('two clusters with one name never merge, although they share their seeds', () => {
+  test('two clusters with one name never merge, although they share their seeds @slow', () => {
     const idsOf: Record<string, string> = { a1: 'one', a2: 'one', b1: 'two', b2: 'two' };
     const cluster = simulateSwim({
       nodes: ['a1', 'b1', 'a2', 'b2'],
@@ -27,7 +27,7 @@ describe.each([1, 2, 3])('seed %i', (seed) => {
     expect(rejected(cluster)).toBeGreaterThan(0);
   });
 
-  test('they do not merge either when a member of one starts at the address of a member of the other', () => {
+  test('they do not merge either when a member of one starts at the address of a member of the other @slow', () => {
     const cluster = simulateSwim({
       nodes: ['a1', 'a2', 'b1'],
       seed,

@@ -29,7 +29,7 @@ describe.each(seeds)('eight nodes, seed %i', (seed) => {
     expect(falseDeaths(cluster, ['n5'])).toEqual([]);
   });
 
-  test('see a node that returns, with its disk and without', () => {
+  test('see a node that returns, with its disk and without @slow', () => {
     for (const storage of ['kept', 'lost'] as const) {
       const cluster = new Observed({ nodes: 8, seed });
       cluster.runTo(5_000);
@@ -62,7 +62,7 @@ describe.each(seeds)('eight nodes, seed %i', (seed) => {
     expect(cluster.deaths()).toEqual([]);
   });
 
-  test('converge after a split into two halves, and no member is declared dead afterwards', () => {
+  test('converge after a split into two halves, and no member is declared dead afterwards @slow', () => {
     const cluster = new Observed({ nodes: 8, seed });
     cluster.runTo(5_000);
     cluster.cluster.partition(names(0, 4), names(4, 8));
@@ -76,7 +76,7 @@ describe.each(seeds)('eight nodes, seed %i', (seed) => {
     expect(cluster.deaths(healedAt + 5_000)).toEqual([]);
   });
 
-  test('converge after one node was isolated for longer than dead members are remembered', () => {
+  test('converge after one node was isolated for longer than dead members are remembered @slow', () => {
     const cluster = new Observed({ nodes: 8, seed, seeds: 2, swim: { deadMs: 120_000, leftMs: 120_000 } });
     cluster.runTo(5_000);
     cluster.cluster.partition(['n6'], names(0, 6).concat('n7'));
@@ -97,14 +97,14 @@ describe.each(seeds)('eight nodes, seed %i', (seed) => {
     expect(cluster.cluster.nodes.every(({ members }) => members.every(({ generation }) => generation > 1))).toBe(true);
   });
 
-  test('lose no member on a network that drops a twentieth of the datagrams', () => {
+  test('lose no member on a network that drops a twentieth of the datagrams @slow', () => {
     const cluster = new Observed({ nodes: 8, seed, link: { loss: 0.05, duplicate: 0.01, reorder: 0.01 } });
     cluster.runTo(300_000);
     expect(cluster.deaths()).toEqual([]);
     expect(cluster.cluster.converged()).toBe(true);
   });
 
-  test('are not affected when one of them cannot reach one other', () => {
+  test('are not affected when one of them cannot reach one other @slow', () => {
     const cluster = new Observed({ nodes: 8, seed });
     cluster.runTo(5_000);
     cluster.cluster.block(['n3'], ['n4']);
@@ -112,7 +112,7 @@ describe.each(seeds)('eight nodes, seed %i', (seed) => {
     expect(cluster.deaths()).toEqual([]);
   });
 
-  test('see the others alive although one of them freezes again and again', () => {
+  test('see the others alive although one of them freezes again and again @slow', () => {
     const cluster = new Observed({ nodes: 8, seed });
     const frozen = cluster.cluster.world.random('freezes');
     for (let atMs = 5_000; atMs < 120_000; atMs += 4_000)
@@ -138,7 +138,7 @@ describe.each(seeds)('eight nodes, seed %i', (seed) => {
     ).toEqual(names(0, 8).filter((name) => name !== 'n3'));
   });
 
-  test('all receive large metadata', () => {
+  test('all receive large metadata @slow', () => {
     const cluster = new Observed({ nodes: 8, seed });
     cluster.runTo(5_000);
     const bytes = new Uint8Array(10_000).fill(seed);
@@ -174,7 +174,7 @@ describe.each(seeds)('forged metadata, seed %i', (seed) => {
   );
 });
 
-test('ten thousand invented members enter views by the dozen, are forgotten after minutes, and harm no real member', () => {
+test('ten thousand invented members enter views by the dozen, are forgotten after minutes, and harm no real member @slow', () => {
   const cluster = new Observed({ nodes: 8, seed: 1, preset: 'lan' });
   const { world } = cluster.cluster;
   const invented = (node: SimulatedNode): number => node.members.filter(({ id }) => id.startsWith('f')).length;
@@ -216,7 +216,7 @@ describe.each(seeds)('two nodes with one id, seed %i', (seed) => {
   });
 });
 
-test('a run replays: the same seed gives the same trace of effects', () => {
+test('a run replays: the same seed gives the same trace of effects @slow', () => {
   const traceOf = () => {
     const cluster = new Observed({ nodes: 8, seed: 3, link: { loss: 0.1 } });
     cluster.cluster.world.at(5_000, () => cluster.cluster.kill(4));

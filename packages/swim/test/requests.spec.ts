@@ -166,6 +166,6 @@ async function underFaults(worldSeed: number): Promise<string> {
   return world.hash();
 }
 
-test('under faults every request ends and runs once at most, and the run replays from its seed', async () => {
+test('under faults every request ends and runs once at most, and the run replays from its seed @slow', async () => {
   expect(await underFaults(1)).toBe(await underFaults(1));
 });

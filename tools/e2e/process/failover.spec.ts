@@ -1,4 +1,4 @@
-/** Three real nodes on loopback through the kill of a primary. This is the cluster of the quick tier. */
+/** Three real nodes on loopback through the kill of a primary. */
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { ReplicatedSpace } from '../harness/replicated-space.js';
 

@@ -83,7 +83,7 @@ test('a primary that is cut off shows neither a store nor a forget that timed ou
   expect(again.node!.engine.unconfirmed.isEmpty).toBe(true);
 });
 
-test('a write at `all` is hidden, and no conflict, until the last replica has it or it is repeated at a lower level', async () => {
+test('a write at `all` is hidden, and no conflict, until the last replica has it or it is repeated at a lower level @slow', async () => {
   const { cluster, primary, followers, store, get, machineOf } = await begin();
   const away = machineOf(followers[0]);
   away.kill();
@@ -108,7 +108,7 @@ test('a write at `local` is shown at once, but not to a linearizable read before
   expect([await get(primary, 'new'), await get(primary, 'new', linearizable)]).toEqual(['tea of new', 'unavailable']);
 });
 
-test('a follower answers for a primary that has just died, but not a linearizable read', async () => {
+test('a follower answers for a primary that has just died, but not a linearizable read @slow', async () => {
   const { cluster, primary, followers, ask, getting, machineOf } = await begin();
   await cluster.run(20);
   machineOf(primary).kill();
@@ -139,7 +139,7 @@ test('a linearizable read does not trust a lease that seems to last, as after a 
   expect(await cluster.settle(batch)).toMatchObject([{ outcome: 'refused', error: { code: 'unavailable' } }]);
 });
 
-test('linearizable reads at the same time share their rounds, and default reads need none', async () => {
+test('linearizable reads at the same time share their rounds, and default reads need none @slow', async () => {
   const { cluster, primary, getting } = await begin();
   let asked = 0;
   onTestFinished(
@@ -188,7 +188,7 @@ test.each(['primary', 'follower'])('a %s waits for a finalized format that is no
   expect(await cluster.settle(deleted)).toMatchObject({ memories: 2 });
 });
 
-test('the checks read the store of a killed node without making it index a long text', async () => {
+test('the checks read the store of a killed node without making it index a long text @slow', async () => {
   const { cluster, primary, followers, storing, machineOf } = await begin();
   const content = Array.from({ length: 6_000 }, (_, at) => `tea${at}`).join(' ');
   machineOf(followers[0]).kill();

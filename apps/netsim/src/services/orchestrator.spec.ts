@@ -69,7 +69,7 @@ test('seeds choose their changes and a crash, above the smallest size', async ()
   expect(sizes.size).toBeGreaterThan(1);
 });
 
-test('a service with a cluster node keeps its entries through a rollout', async () => {
+test('a service with a cluster node keeps its entries through a rollout @slow', async () => {
   const setUp = () => {
     const acknowledged: string[] = [];
     return {

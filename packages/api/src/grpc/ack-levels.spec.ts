@@ -1,6 +1,7 @@
 /** Checks on three replicas how durable a write is when gRPC answers, for each requested level. */
 import { AckLevel, createMemoryClient, type DraftBatch, type MemoryClient, type StoreResult } from '@engram/rpc';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { someOf } from '../../../../test-tier.js';
 import { ReplicatedNodes } from '@engram/engine/testing';
 import { RoutedNodes } from '../../test/routed-nodes.js';
 
@@ -51,13 +52,15 @@ beforeAll(async () => void (cluster = await start(30_000)));
 afterAll(() => cluster.end());
 
 describe.each(['primary', 'other node'] as const)('asked through the %s', (asked) => {
-  test.each([
-    [local, local, 1],
-    [replica, replica, 2],
-    [quorum, quorum, 2],
-    [all, all, 3],
-    [unspecified, quorum, 2],
-  ])('a write at level %i has requested %i and is on at least %i nodes', async (ack, requested, copiesMin) => {
+  test.each(
+    someOf([
+      [local, local, 1],
+      [replica, replica, 2],
+      [quorum, quorum, 2],
+      [all, all, 3],
+      [unspecified, quorum, 2],
+    ]),
+  )('a write at level %i has requested %i and is on at least %i nodes', async (ack, requested, copiesMin) => {
     const client = cluster.clients[asked];
     const stored = await client.store({ draft, ack });
     const [streamed] = await stream(client, [[draft]], ack);
@@ -70,7 +73,7 @@ describe.each(['primary', 'other node'] as const)('asked through the %s', (asked
     }
   });
 
-  test('each batch of a stream can have its own level', async () => {
+  test('each batch of a stream can have its own level @slow', async () => {
     const results = await stream(
       cluster.clients[asked],
       [{ drafts: [draft], ack: local }, { drafts: [draft], ack: all }, { drafts: [draft] }, [draft]],
@@ -96,7 +99,7 @@ describe.each(['primary', 'other node'] as const)('asked through the %s', (asked
   });
 });
 
-test('a level that is not reached in time is an error instead of a lower level, for each item of a stream', async () => {
+test('a level that is not reached in time is an error instead of a lower level, for each item of a stream @slow', async () => {
   const { copies, clients, end } = await start(100);
   copies.disconnect('n3');
   for (const client of Object.values(clients)) {

@@ -31,7 +31,7 @@ test('an unknown service, a malformed request and a large one are refused', asyn
   expect(await once(watch('other'), 'data')).toEqual([unknown]);
 });
 
-test('a watch reports changes, and open streams do not delay a stop', async () => {
+test('a watch reports changes, and open streams do not delay a stop @slow', async () => {
   let ready = false;
   const { server, watch, reflection } = await start({ isReady: () => ready });
   const asking = reflection();

@@ -194,7 +194,7 @@ test('the error for an unknown field suggests the most similar one, or lists all
   );
 });
 
-test('a hundred thousand levels of nesting are refused like any other body', async () => {
+test('a hundred thousand levels of nesting are refused like any other body @slow', async () => {
   const roomy = await httpNode();
   try {
     for (const body of [
@@ -359,7 +359,7 @@ test('HEAD answers like GET, without a body', async () => {
   expect([missing.statusCode, missing.body]).toEqual([404, '']);
 });
 
-test('stores above the limit are answered with a delay for the retry', async () => {
+test('stores above the limit are answered with a delay for the retry @slow', async () => {
   const narrow = await httpNode({ storesInFlightMax: 1 });
   try {
     const send = () => narrow.server.inject({ method: 'POST', url: '/api/v1/memory', payload: { content: 'x' } });

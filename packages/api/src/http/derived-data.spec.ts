@@ -93,7 +93,7 @@ test.each<[string, (space: string) => Promise<unknown>]>([
   ],
   ['filter', (space) => call('POST', `/spaces/${space}/forget`, { tag: 'ada', confirm: true })],
   ['space', (space) => call('DELETE', `/spaces/${space}`)],
-])('after a forget by %s, no response has its words', async (space, forget) => {
+])('after a forget by %s, no response has its words @slow', async (space, forget) => {
   const reads = [
     ...recalls.map(([name, path, cue]) => [name, () => call('POST', path, { spaces: [space], cue })] as const),
     ...['/memory', '/memory/ada-1', '/memory/correction/history', '/consolidations'].map(

@@ -15,7 +15,7 @@ async function refusal(bytes: Buffer | string): Promise<string> {
   return 'accepted';
 }
 
-test('any JSON is parsed as JSON.parse does', async () => {
+test('any JSON is parsed as JSON.parse does @slow', async () => {
   const json = fc.json().filter((text) => !text.includes('__proto__'));
   await fc.assert(
     fc.asyncProperty(json, async (text) => {
@@ -25,7 +25,7 @@ test('any JSON is parsed as JSON.parse does', async () => {
   );
 });
 
-test('the scanner finds an error exactly when JSON.parse does', async () => {
+test('the scanner finds an error exactly when JSON.parse does @slow', async () => {
   const broken = fc.tuple(fc.json(), fc.nat(), fc.string({ maxLength: 3 })).map(([text, at, noise]) => {
     const cut = at % (text.length + 1);
     return text.slice(0, cut) + noise + text.slice(cut + (at % 3));
@@ -103,7 +103,7 @@ test('text that only mentions prototypes is accepted', async () => {
   });
 });
 
-test('a hundred thousand levels of nesting are parsed, walked and located without a stack overflow', async () => {
+test('a hundred thousand levels of nesting are parsed, walked and located without a stack overflow @slow', async () => {
   const deep = `${'['.repeat(100_000)}{"__proto__":1}${']'.repeat(100_000)}`;
   expect(await refusal(deep)).toContain('__proto__');
   expect(await refusal('['.repeat(100_000))).toContain('at position 100000');

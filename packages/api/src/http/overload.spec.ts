@@ -10,7 +10,7 @@ import { acceptFirst } from './accept-first.js';
 
 const headers = { 'content-type': 'application/json', 'x-request-id': 'a"b' };
 
-test('an overloaded node refuses alike on both paths, answers probes and other spaces, and drops what nobody waits for', async () => {
+test('an overloaded node refuses alike on both paths, answers probes and other spaces, and drops what nobody waits for @slow', async () => {
   const clock = new ManualClock();
   const queues = new RequestQueues(clock, { requestsLeast: 3, runMs: 10, waitMs: 100, stalledMs: 10 });
   const resume = queues.yield();

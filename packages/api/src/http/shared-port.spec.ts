@@ -21,14 +21,14 @@ async function freePort() {
   return port;
 }
 
-test('only one server gets a port, whether they start together or in turn', async () => {
+test('only one server gets a port, whether they start together or in turn @slow', async () => {
   const port = await freePort();
   const starts = await Promise.allSettled([start(port), start(port), start(port)]);
   expect(starts.flatMap(({ reason }) => reason?.code ?? [])).toEqual(['EADDRINUSE', 'EADDRINUSE']);
   await expect(start(port)).rejects.toMatchObject({ code: 'EADDRINUSE' });
 });
 
-test.runIf(process.platform === 'linux')('a turn of the event loop accepts several connections', async () => {
+test.runIf(process.platform === 'linux')('a turn of the event loop accepts several connections @slow', async () => {
   const port = await freePort();
   let accepted = 0;
   (await start(port)).on('connection', () => accepted++);

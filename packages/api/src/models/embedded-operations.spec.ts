@@ -5,6 +5,7 @@ import { openEngine, operationsAlone, type Engine } from '@engram/engine/interna
 import { ReplicatedNodes } from '@engram/engine/testing';
 import { parseMemoryId, parseSpaceId, Random } from '@engram/kernel';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { someOf } from '../../../../test-tier.js';
 import { withVectors } from './embedded-operations.js';
 
 const draft = { space: parseSpaceId('default'), content: 'The ferry leaves at nine', tags: [] };
@@ -45,13 +46,15 @@ describe.for([
   ['no vector', one, undefined],
   ['the first vector', undefined, one],
 ] as const)('a retry that gets %s', ([, first, second]) => {
-  test.for([
-    ['on a single node', alone, false, false],
-    ['during an upgrade', primary, false, false],
-    ['across the end of an upgrade', primary, false, true],
-    ['through a node that has not heard of that end', primary, true, false],
-    ['in a cluster', primary, true, true],
-  ] as const)('is stored once %s, and another text is refused', async ([, open, before, after]) => {
+  test.for(
+    someOf([
+      ['on a single node', alone, false, false],
+      ['during an upgrade', primary, false, false],
+      ['across the end of an upgrade', primary, false, true],
+      ['through a node that has not heard of that end', primary, true, false],
+      ['in a cluster', primary, true, true],
+    ] as const),
+  )('is stored once %s, and another text is refused', async ([, open, before, after]) => {
     const engine = await open();
     const [attempt, retry] = [through(engine, first, before), through(engine, second, after)];
     for (const [given, options, code] of [
@@ -69,7 +72,7 @@ describe.for([
     expect(rest.map(({ outcome }) => outcome)).toEqual(['already-stored', 'already-stored', 'refused']);
   });
 
-  test('has the same id on a primary that missed the first attempt', async () => {
+  test('has the same id on a primary that missed the first attempt @slow', async () => {
     const idsWith = async (vector: Float32Array | undefined) => {
       const node = through(await primary(), vector, true);
       const results = [await node.store(draft, keyed), ...(await node.storeBatch([draft, draft], keyed))];

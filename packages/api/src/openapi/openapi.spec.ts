@@ -44,7 +44,7 @@ const operations = (): [string, Operation][] =>
     ]),
   );
 
-test('the document is valid OpenAPI 3.1', async () => {
+test('the document is valid OpenAPI 3.1 @slow', async () => {
   const result = await new Validator().validate(structuredClone(document) as unknown as Record<string, unknown>);
   expect(result.errors ?? []).toEqual([]);
   expect(result.valid).toBe(true);
@@ -52,7 +52,7 @@ test('the document is valid OpenAPI 3.1', async () => {
   expect(document.info.version).toBe('0.0.0-test');
 });
 
-test('every route of the server is in the document, and its schemas compile', async () => {
+test('every route of the server is in the document, and its schemas compile @slow', async () => {
   const routes: string[] = [];
   const taken: [schema: object, part: string][] = [];
   const server = createHttpServer({

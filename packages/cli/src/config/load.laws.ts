@@ -63,7 +63,7 @@ function outcomeOf(toml: string, env: Record<string, string>): LoadedConfig | Co
 }
 
 describe('any configuration', () => {
-  test('either loads completely or is refused with a reason for each key', () => {
+  test('either loads completely or is refused with a reason for each key @slow', () => {
     fc.assert(
       fc.property(
         fc.array(fc.tuple(spelled, value), { maxLength: 4 }),

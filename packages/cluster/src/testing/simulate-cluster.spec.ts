@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { simulateCluster } from './simulate-cluster.js';
 
-test('a cluster without a state machine has a store, which survives a kill', async () => {
+test('a cluster without a state machine has a store, which survives a kill @slow', async () => {
   const cluster = await simulateCluster({ seed: 1 });
   const [a, b] = cluster.nodes;
   await cluster.settle(a.node.store().set('tea', 1));

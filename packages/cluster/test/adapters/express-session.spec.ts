@@ -33,7 +33,7 @@ test('a login that cannot be saved does not look like a success', async () => {
   await expect(ask('/login?padding=2000000')).rejects.toThrow('fetch failed');
 });
 
-test('a session lives as long as its cookie, and a request renews it only if that matters', async () => {
+test('a session lives as long as its cookie, and a request renews it only if that matters @slow', async () => {
   const [node] = await nodesOfTest(1);
   const { store, login, user } = await site(node, { cookie: { maxAge: 10 * 86_400_000 } });
   const call = (method, ...args) => promisify(store[method]).call(store, ...args);
@@ -56,7 +56,7 @@ test('a session lives as long as its cookie, and a request renews it only if tha
   expect(await user(cookie)).toBeNull();
 });
 
-test('responses arrive whole, and only after what their handlers did not await', async () => {
+test('responses arrive whole, and only after what their handlers did not await @slow', async () => {
   const [node] = await nodesOfTest(1);
   // The calls of the first process are long on their way.
   const delayed = (store) =>
@@ -85,7 +85,7 @@ test('responses arrive whole, and only after what their handlers did not await',
   );
 });
 
-test('a renewal keeps the maxAge that another request has saved, and a maxAge of 0 ends a session', async () => {
+test('a renewal keeps the maxAge that another request has saved, and a maxAge of 0 ends a session @slow', async () => {
   const store = sessionStore((await nodesOfTest(1))[0]);
   await store.set('id', { cookie: { originalMaxAge: 3_600_000 } });
   const [slow, quick] = [await store.get('id'), await store.get('id')];

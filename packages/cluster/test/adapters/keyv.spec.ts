@@ -9,7 +9,7 @@ async function entriesOf(keyv) {
   return Object.fromEntries(entries);
 }
 
-test('keys that the store would refuse are kept apart, and come back from the iterator', async () => {
+test('keys that the store would refuse are kept apart, and come back from the iterator @slow', async () => {
   const [node] = await nodesOfTest(1);
   const keyv = new Keyv({ store: keyvStore(node), useKeyPrefix: false, throwOnErrors: true });
   const keys = [`${'/long'.repeat(300)}1`, `${'/long'.repeat(300)}2`, '\ud800', '\ud801', '\0', 'plain'];
@@ -18,7 +18,7 @@ test('keys that the store would refuse are kept apart, and come back from the it
   expect(await entriesOf(keyv)).toEqual(Object.fromEntries(keys.map((key, at) => [key, at])));
 });
 
-test('clear removes its namespace alone, also without key prefixes, and the ttl reaches the store', async () => {
+test('clear removes its namespace alone, also without key prefixes, and the ttl reaches the store @slow', async () => {
   const [node] = await nodesOfTest(1);
   const [one, other] = ['a', 'a:b'].map(
     (namespace) => new Keyv({ store: keyvStore(node), namespace, useKeyPrefix: false }),

@@ -38,22 +38,25 @@ test.each(
     [0, -hour, 0],
     [0, 0, 0],
   ]),
-)('each tick starts once and not early, through failovers, with clocks off by %i, %i and %i ms', async (...skews) => {
-  const { cluster, runs, follow, leader, expectEachOnce } = await scheduled(undefined, skews);
-  for (let round = 0; round < 3; round++) {
-    // A kill between the record of a tick and its start is a crashed run, which is not repeated.
-    const { length } = runs;
-    await cluster.run(2_000, () => runs.length > length);
-    const killed = leader();
-    killed.kill('power');
-    await cluster.run(12_000);
-    expectEachOnce();
-    killed.restart();
-    await cluster.run(30_000, () => killed.isReady);
-    await cluster.settle(follow(killed));
-    await cluster.run(2_000);
-  }
-});
+)(
+  'each tick starts once and not early, through failovers, with clocks off by %i, %i and %i ms @slow',
+  async (...skews) => {
+    const { cluster, runs, follow, leader, expectEachOnce } = await scheduled(undefined, skews);
+    for (let round = 0; round < 3; round++) {
+      // A kill between the record of a tick and its start is a crashed run, which is not repeated.
+      const { length } = runs;
+      await cluster.run(2_000, () => runs.length > length);
+      const killed = leader();
+      killed.kill('power');
+      await cluster.run(12_000);
+      expectEachOnce();
+      killed.restart();
+      await cluster.run(30_000, () => killed.isReady);
+      await cluster.settle(follow(killed));
+      await cluster.run(2_000);
+    }
+  },
+);
 
 test('nothing starts without a majority, and the missed ticks follow in order', async () => {
   const { cluster, runs, expectEachOnce } = await scheduled();
@@ -66,7 +69,7 @@ test('nothing starts without a majority, and the missed ticks follow in order', 
   expectEachOnce();
 });
 
-test('a schedule without a majority gives up its lead at once, and blames no job', async () => {
+test('a schedule without a majority gives up its lead at once, and blames no job @slow', async () => {
   const { cluster, schedules, leader, errors } = await scheduled();
   const [machine, warnings] = [leader(), []];
   machine.onWarning = (line) => warnings.push(line);
@@ -91,7 +94,7 @@ test('a second schedule of one name replaces the first, and costs no tick', asyn
   expect(runs).toEqual([]);
 });
 
-test('a leave, a stop and a job that throws cost no tick', async () => {
+test('a leave, a stop and a job that throws cost no tick @slow', async () => {
   const { cluster, runs, errors, schedules, leader, expectEachOnce } = await scheduled(() => JSON.parse(''));
   leader().stop();
   await cluster.run(5_000);
@@ -103,7 +106,7 @@ test('a leave, a stop and a job that throws cost no tick', async () => {
   expect(errors.map(({ name }) => name)).toEqual(runs.map(() => 'SyntaxError'));
 });
 
-test('a run holds back the next, and one that crashes is not repeated', async () => {
+test('a run holds back the next, and one that crashes is not repeated @slow', async () => {
   let isFirst = true;
   const { cluster, runs, leader, expectEachOnce } = await scheduled((_, node) => {
     if (isFirst) return ((isFirst = false), node.swim.host.sleep(hour));

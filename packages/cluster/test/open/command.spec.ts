@@ -10,7 +10,7 @@ async function run(...args: string[]) {
   return [await runCommand(args, { env: {}, stdout: output, stderr: output }), text];
 }
 
-test('the command reads, dumps and restores the store of a running program', { timeout: 60_000 }, async () => {
+test('the command reads, dumps and restores the store of a running program @slow', { timeout: 60_000 }, async () => {
   const directory = await scratch();
   const [file, cluster] = [join(await scratch(), 'dump'), opened({ directory })];
   const at = (...args: string[]) => run(...args, '--directory', directory);

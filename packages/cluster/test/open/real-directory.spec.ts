@@ -15,7 +15,7 @@ test('nothing is opened before the first call', async () => {
   expect(await readdir(parent)).toEqual([]);
 });
 
-test('handles share a directory with a long path, and one takes over, under fake timers', {
+test('handles share a directory with a long path, and one takes over, under fake timers @slow', {
   timeout: 60_000,
 }, async () => {
   const directory = join(await scratch(), 'long'.repeat(30));
@@ -53,7 +53,7 @@ test('a client needs one of the keys of its node', { timeout: 60_000 }, async ()
   expect(await readdir(directory)).not.toContain('.gitignore');
 });
 
-test('an error names each peer with its problem', { timeout: 60_000 }, async () => {
+test('an error names each peer with its problem @slow', { timeout: 60_000 }, async () => {
   const node = await startClusterNode({ id: 'a', dataDirectory: await scratch(), keys: [key] });
   onTestFinished(() => node.close());
   const store = opened({ peers: [node.address, await freeAddress()], key }).store();
@@ -93,7 +93,7 @@ test('a long path is reached through a link where there is no /proc', async (con
   expect(String(await (await connectLocal(directory, 'darwin'))!.toArray())).toBe('second');
 });
 
-test('the thread of a node reaches the source and the log of its application', async () => {
+test('the thread of a node reaches the source and the log of its application @slow', async () => {
   const [listen, log] = [await freeAddress(), { info: vi.fn(), warn: vi.fn(), error: vi.fn() }];
   const lookUp = vi.fn(async () => ({ endpoints: [listen] }));
   const peers = { name: 'own', refreshMs: 100, timeoutMs: 60_000, lookUp, register: vi.fn(), deregister: vi.fn() };

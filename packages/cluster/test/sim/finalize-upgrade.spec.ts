@@ -86,7 +86,7 @@ test('nodes can go back until the upgrade is finalized; afterwards the release b
   expect(third!.isReady).toBe(true);
 });
 
-test('a node that is down counts as it was when it was last seen, and an unknown one holds the upgrade back', async () => {
+test('a node that is down counts as it was when it was last seen, and an unknown one holds the upgrade back @slow', async () => {
   const cluster = await UpgradedCluster.formed(2, before);
   const [first, second, third] = cluster.sim.nodes;
   for (const machine of cluster.sim.nodes) await cluster.install(after, machine);
@@ -99,7 +99,7 @@ test('a node that is down counts as it was when it was last seen, and an unknown
   await expect(cluster.finalize()).rejects.toThrow('the upgrade is not complete: nothing is known of n3');
 });
 
-test('a new cluster writes the newest format that its first nodes read, and a node without it never joins', async () => {
+test('a new cluster writes the newest format that its first nodes read, and a node without it never joins @slow', async () => {
   const cluster = await UpgradedCluster.formed(3, after);
   await cluster.becomes(() => cluster.drivers().every((driver) => driver?.mayWrite(2)));
   const added = await cluster.install(before);

@@ -1,5 +1,6 @@
 import { replicasOf } from '@engram/placement/core';
 import { expect, test } from 'vitest';
+import { someOf } from '../../../../test-tier.js';
 import { stillVacating } from '../../src/core/leaving/leave-marks.js';
 import type { LeaveOptions } from '../../src/index.js';
 import { swimAddressOf } from '../../src/testing/simulated-machine.js';
@@ -29,7 +30,7 @@ const groupsOf = ({ agreed }: TestCluster) =>
   [agreed.voters.map(({ id }) => id), ...agreed.table.map(replicasOf)].map((group) => group.toSorted().join());
 const hasEarly = (cluster: TestCluster) => [0, 1].every((partition) => cluster.isOnEveryReplica(partition, 'early'));
 
-test.each([undefined, true])('four of five leave at once, and two return (permanent: %s)', async (permanent) => {
+test.each([undefined, true])('four of five leave at once, and two return (permanent: %s) @slow', async (permanent) => {
   const cluster = await formed(5);
   expect(await leave(cluster, cluster.nodes.slice(0, 4), 12_000, { permanent })).toEqual([]);
   await write(cluster, 'alone');
@@ -40,13 +41,16 @@ test.each([undefined, true])('four of five leave at once, and two return (perman
   expect(hasEarly(cluster)).toBe(true);
 });
 
-test.each([undefined, false, true])('all nodes stop at once without a wait (permanent: %s)', async (permanent) => {
-  const cluster = await formed(3);
-  expect(await leave(cluster, cluster.nodes, 2_500, { permanent })).toEqual([]);
-  for (const node of cluster.nodes.slice(1)) node.restart();
-  await write(cluster, 'late');
-  expect(groupsOf(cluster)).toEqual(['n1,n2,n3', 'n1,n2,n3', 'n1,n2,n3']);
-});
+test.each(someOf([undefined, false, true]))(
+  'all nodes stop at once without a wait (permanent: %s)',
+  async (permanent) => {
+    const cluster = await formed(3);
+    expect(await leave(cluster, cluster.nodes, 2_500, { permanent })).toEqual([]);
+    for (const node of cluster.nodes.slice(1)) node.restart();
+    await write(cluster, 'late');
+    expect(groupsOf(cluster)).toEqual(['n1,n2,n3', 'n1,n2,n3', 'n1,n2,n3']);
+  },
+);
 
 test('nodes that return keep all copies when they stop in turn, and any two can go on', async () => {
   const cluster = await formed(3);
@@ -56,7 +60,7 @@ test('nodes that return keep all copies when they stop in turn, and any two can 
   expect([groupsOf(cluster), hasEarly(cluster)]).toEqual([['n1,n2,n3', 'n1,n2,n3', 'n1,n2,n3'], true]);
 });
 
-test('nodes that stopped before the last one name it', async () => {
+test('nodes that stopped before the last one name it @slow', async () => {
   const cluster = await formed(3);
   for (const node of cluster.nodes) await leave(cluster, [node], 12_000);
   const returned = cluster.nodes.slice(0, 2);
@@ -65,7 +69,7 @@ test('nodes that stopped before the last one name it', async () => {
   expect(returned.map(({ node }) => node.lostMajority.absent)).toEqual([['n3'], ['n3']]);
 });
 
-test('of two nodes that restart together, one waits until the other is back', async () => {
+test('of two nodes that restart together, one waits until the other is back @slow', async () => {
   const cluster = await formed(3);
   const both = cluster.nodes.slice(0, 2);
   for (const node of both) node.stop();
@@ -76,7 +80,7 @@ test('of two nodes that restart together, one waits until the other is back', as
   expect(groupsOf(cluster)).toEqual(['n1,n2,n3', 'n1,n2,n3', 'n1,n2,n3']);
 });
 
-test.each(['left', 'crashed'])('a newcomer is ready once it has replaced a node that has %s', async (how) => {
+test.each(['left', 'crashed'])('a newcomer is ready once it has replaced a node that has %s @slow', async (how) => {
   const cluster = await formed(3);
   if (how === 'left') await leave(cluster, [cluster.node('n1')], 1_000);
   else cluster.node('n1').kill('power');
@@ -108,7 +112,7 @@ test('a node without a majority stays ready, and its permanent leave rejects', a
   ]);
 });
 
-test('a node that was cut off while all voters were replaced finds the new ones', async () => {
+test('a node that was cut off while all voters were replaced finds the new ones @slow', async () => {
   const cluster = await formed(4);
   const voters = cluster.agreed.voters.map(({ id }) => cluster.node(id));
   const absent = cluster.nodes.find((node) => !voters.includes(node));
@@ -138,22 +142,25 @@ test('as many newcomers as form a cluster join the existing one, although it ans
   for (const { node } of newcomers) expect(node.driver.map().clusterId).toBe(clusterId);
 });
 
-test.each([0, 1_000])('nodes that retire hand over to one that began its restart %i ms before', async (beforeMs) => {
-  const cluster = await formed(3);
-  const [restarting, ...retiring] = cluster.nodes;
-  cluster.sim.program.stop = (node) => node.leave({ permanent: node.id !== restarting.id });
-  restarting.stop();
-  await cluster.run(beforeMs);
-  for (const node of retiring) node.stop();
-  await cluster.until(() => !restarting.isAlive, 10_000);
-  await cluster.run(2_000);
-  restarting.restart();
-  expect(await cluster.until(() => retiring.every(({ isAlive }) => !isAlive), 10_000)).toBe(true);
-  await write(cluster, 'late');
-  expect(hasEarly(cluster)).toBe(true);
-});
+test.each([0, 1_000])(
+  'nodes that retire hand over to one that began its restart %i ms before @slow',
+  async (beforeMs) => {
+    const cluster = await formed(3);
+    const [restarting, ...retiring] = cluster.nodes;
+    cluster.sim.program.stop = (node) => node.leave({ permanent: node.id !== restarting.id });
+    restarting.stop();
+    await cluster.run(beforeMs);
+    for (const node of retiring) node.stop();
+    await cluster.until(() => !restarting.isAlive, 10_000);
+    await cluster.run(2_000);
+    restarting.restart();
+    expect(await cluster.until(() => retiring.every(({ isAlive }) => !isAlive), 10_000)).toBe(true);
+    await write(cluster, 'late');
+    expect(hasEarly(cluster)).toBe(true);
+  },
+);
 
-test('leaving nodes wait for the staying one while it is paused', async () => {
+test('leaving nodes wait for the staying one while it is paused @slow', async () => {
   const cluster = await formed(3);
   cluster.nodes[2].pause(9_000);
   expect(await leave(cluster, cluster.nodes.slice(0, 2), 25_000)).toEqual([]);
@@ -187,7 +194,7 @@ test('a leave does not count on a node that has crashed a moment before', async 
 test.each([
   [5, 'after', false],
   [3, 'during', true],
-])('among %i nodes, a newcomer registers %s a hand-over', async (nodes, _, isNeeded) => {
+])('among %i nodes, a newcomer registers %s a hand-over @slow', async (nodes, _, isNeeded) => {
   const cluster = await formed(nodes);
   for (const node of cluster.sim.nodes) node.diskSyncMs = 100;
   const leaver = cluster.node(cluster.agreed.table[0].primary);
@@ -206,7 +213,7 @@ test.each([
   expect([hasYielded, stillVacating(map())]).toEqual([!isNeeded, []]);
 });
 
-test('all nodes stop soon, although one has not returned from their last stop', async () => {
+test('all nodes stop soon, although one has not returned from their last stop @slow', async () => {
   const cluster = await formed(3);
   await leave(cluster, cluster.nodes, 2_500);
   const returned = cluster.nodes.slice(1);
@@ -215,7 +222,7 @@ test('all nodes stop soon, although one has not returned from their last stop', 
   expect(await leave(cluster, returned, 9_000, { permanent: true })).toEqual([]);
 });
 
-test('all nodes stop soon after one has crashed and got a successor', async () => {
+test('all nodes stop soon after one has crashed and got a successor @slow', async () => {
   const cluster = await formed(6);
   cluster.node('n6').kill('power');
   await cluster.run(2_500);
@@ -225,17 +232,20 @@ test('all nodes stop soon after one has crashed and got a successor', async () =
   expect(await leave(cluster, running, 10_000, { permanent: true })).toEqual([]);
 });
 
-test.each(['before', 'after'])('a restarted node that retires just %s it hears the map hands over', async (when) => {
-  const cluster = await formed(3);
-  const node = cluster.node('n1');
-  await leave(cluster, [node], 1_000);
-  node.restart();
-  await cluster.sim.run(1_000, () => (when === 'before' ? node.node : node.node?.driver.map()) !== undefined, 0);
-  expect(await leave(cluster, [node], 10_000, { permanent: true })).toEqual([]);
-  expect(groupsOf(cluster).join()).not.toContain('n1');
-});
+test.each(['before', 'after'])(
+  'a restarted node that retires just %s it hears the map hands over @slow',
+  async (when) => {
+    const cluster = await formed(3);
+    const node = cluster.node('n1');
+    await leave(cluster, [node], 1_000);
+    node.restart();
+    await cluster.sim.run(1_000, () => (when === 'before' ? node.node : node.node?.driver.map()) !== undefined, 0);
+    expect(await leave(cluster, [node], 10_000, { permanent: true })).toEqual([]);
+    expect(groupsOf(cluster).join()).not.toContain('n1');
+  },
+);
 
-test('retiring nodes do not wait for a node that is drained', async () => {
+test('retiring nodes do not wait for a node that is drained @slow', async () => {
   const cluster = await formed(4);
   await cluster.sim.settle(cluster.node('n3').within(({ driver }) => driver.execute({ kind: 'drain', node: 'n4' })));
   expect(await leave(cluster, cluster.nodes.slice(0, 2), 12_000, { permanent: true })).toEqual([]);
@@ -263,7 +273,7 @@ test('the only voter does not share its vote with a node that has crashed unnoti
   expect(driver.core!.vote!.state.voters.map(({ id }) => id)).toEqual([voter.id]);
 });
 
-test('a silent seed does not keep a newcomer from joining the cluster of another seed', async () => {
+test('a silent seed does not keep a newcomer from joining the cluster of another seed @slow', async () => {
   const cluster = await formed(4);
   cluster.nodes[3].pause(30_000);
   cluster.sim.program.optionsOf = () => ({ expect: 3, join: [1, 2, 3, 4, 5].map(swimAddressOf) });

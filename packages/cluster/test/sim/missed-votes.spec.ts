@@ -1,6 +1,7 @@
 /** A recovery has only the map on the disks of the survivors. */
 import { clusterMapCodec, decodeAcceptorState } from '@engram/placement/core';
 import { expect, onTestFinished, test } from 'vitest';
+import { someOf } from '../../../../test-tier.js';
 import { ClusterCore } from '../../src/core/index.js';
 import { RegisterParticipant } from '../../src/core/register-participant.js';
 import { patched } from '../../src/testing/patched.js';
@@ -53,7 +54,7 @@ function watchVotes() {
 }
 
 test.each([1, 2, 3])(
-  'a voter that missed its first vote is ready only with a map on its disk, seed %i',
+  'a voter that missed its first vote is ready only with a map on its disk, seed %i @slow',
   async (seed) => {
     const votes = watchVotes();
     const cluster = new TestCluster({ seed, nodes: 3 });
@@ -65,15 +66,18 @@ test.each([1, 2, 3])(
   },
 );
 
-test.each([0, 500])('a voter stores a change that it missed, with a promise %i rounds ahead', async (promisesAhead) => {
-  const votes = watchVotes();
-  const cluster = await TestCluster.formed({ seed: 1, nodes: 3 });
-  await cluster.run(8_000);
-  const [first, , last] = cluster.nodes;
-  Object.assign(votes, { deaf: last.id, promisesAhead });
-  await cluster.sim.settle(first.within((node) => node.value('rate').change(() => 1)));
-  const { version } = cluster.agreed;
-  expect(votes.versions.get(last.id)).toBeLessThan(version);
-  await cluster.run(8_000);
-  expect([votes.versions.get(last.id), cluster.agreed.version]).toEqual([version, version]);
-});
+test.each(someOf([0, 500]))(
+  'a voter stores a change that it missed, with a promise %i rounds ahead',
+  async (promisesAhead) => {
+    const votes = watchVotes();
+    const cluster = await TestCluster.formed({ seed: 1, nodes: 3 });
+    await cluster.run(8_000);
+    const [first, , last] = cluster.nodes;
+    Object.assign(votes, { deaf: last.id, promisesAhead });
+    await cluster.sim.settle(first.within((node) => node.value('rate').change(() => 1)));
+    const { version } = cluster.agreed;
+    expect(votes.versions.get(last.id)).toBeLessThan(version);
+    await cluster.run(8_000);
+    expect([votes.versions.get(last.id), cluster.agreed.version]).toEqual([version, version]);
+  },
+);

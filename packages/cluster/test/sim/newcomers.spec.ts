@@ -24,7 +24,7 @@ test.each([
   [1, 0, false],
   [1, probationMs, false],
   [1, 0, true],
-])('one node outlives %i scripts (age: %i ms, restart: %s)', async (scripts, ageMs, restarts) => {
+])('one node outlives %i scripts (age: %i ms, restart: %s) @slow', async (scripts, ageMs, restarts) => {
   const { cluster, first, count, add } = await service(1, ageMs);
   for (const script of await add(scripts)) script.kill('power');
   if (restarts) first.restart();
@@ -35,7 +35,7 @@ test.each([
 test.each([
   ['an older node', probationMs, {}],
   ['a founder whose settings they share', 0, { expect: 1 }],
-])('scripts beside %s get ready in turn, and their wait proves nothing', async (_, ageMs, options) => {
+])('scripts beside %s get ready in turn, and their wait proves nothing @slow', async (_, ageMs, options) => {
   const { cluster, first, count } = await service(1, ageMs);
   cluster.sim.program.optionsOf = () => options;
   const scripts = new Set([cluster.join(), cluster.join(), cluster.join()]);
@@ -51,7 +51,7 @@ test.each([
   expect(await count(first)).toBe(2);
 });
 
-test('one node takes back what its plain leave has handed to a script', async () => {
+test('one node takes back what its plain leave has handed to a script @slow', async () => {
   const { cluster, first, count, add } = await service(1);
   const [script] = await add(1);
   await cluster.sim.settle(first.within((node) => node.leave()));
@@ -62,7 +62,7 @@ test('one node takes back what its plain leave has handed to a script', async ()
   expect(await count(first)).toBe(2);
 });
 
-test('scripts do not take the majority in place of a node that returns', async () => {
+test('scripts do not take the majority in place of a node that returns @slow', async () => {
   const { cluster, first, count, add } = await service(2);
   const [second, scripts] = [cluster.nodes[1], await add(2)];
   await cluster.sim.settle(second.within((node) => node.leave({ permanent: false })));
@@ -99,7 +99,7 @@ test('one script after another does not complete a new cluster', async () => {
   expect(await count(first)).toBe(2);
 });
 
-test('two nodes are as before once a script has gone', async () => {
+test('two nodes are as before once a script has gone @slow', async () => {
   const { cluster, first, count, add } = await service(2);
   (await add(1))[0].kill();
   expect(await cluster.until(() => cluster.agreed.roster.length === 2, 15_000)).toBe(true);
@@ -121,7 +121,7 @@ test.each(['await', 'replace'])(
   },
 );
 
-test('three nodes survive a crash right after two scripts', async () => {
+test('three nodes survive a crash right after two scripts @slow', async () => {
   const { cluster, first, count, add } = await service(3);
   const scripts = await add(2);
   await cluster.run(2_000);
@@ -129,7 +129,7 @@ test('three nodes survive a crash right after two scripts', async () => {
   expect(await count(first)).toBe(2);
 });
 
-test('leaving nodes give no vote to scripts that have only just vanished', async () => {
+test('leaving nodes give no vote to scripts that have only just vanished @slow', async () => {
   const { cluster, first, add } = await service(3);
   const [founders, { driver }] = [[...cluster.nodes], first.node];
   const scripts = await add(2);
@@ -145,7 +145,7 @@ test.each([
   [probationMs, {}, 4_000 + probationMs],
   [probationMs, { expect: 3 }, 4_000],
 ])(
-  'a node of age %i ms can be lost once two more with %j are ready, within %i ms',
+  'a node of age %i ms can be lost once two more with %j are ready, within %i ms @slow',
   async (ageMs, options, withinMs) => {
     const { cluster, first, count, add } = await service(1, ageMs);
     cluster.sim.program.optionsOf = () => options;
@@ -155,7 +155,7 @@ test.each([
   },
 );
 
-test.each(['its time', 'a rebalance'])('a node that grows says when it can be lost, after %s', async (after) => {
+test.each(['its time', 'a rebalance'])('a node that grows says when it can be lost, after %s @slow', async (after) => {
   const { cluster, first, warnings, count, add } = await service(1, probationMs);
   const [[second], third] = [await add(1), cluster.join()];
   await cluster.run(3_000);
@@ -175,7 +175,7 @@ test.each([
   ['hold what a plain leave has handed over', 1, 1, 'leaves'],
   ['have replaced a node that left', 2, 2, 'leaves'],
   ['have replaced nodes that crashed', 3, 2, 'crashes'],
-])('scripts that %s are named when they vanish, and a recovery keeps the data', async (_, nodes, length, end) => {
+])('scripts that %s are named when they vanish, and a recovery keeps the data @slow', async (_, nodes, length, end) => {
   const { cluster, first, count, add } = await service(nodes);
   const [going, scripts] = [end ? cluster.nodes.slice(nodes > 1 ? 1 : 0) : [], await add(length)];
   for (const node of going) {

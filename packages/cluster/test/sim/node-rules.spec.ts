@@ -187,7 +187,7 @@ test.each([{ granted: false }, { storage: 'another disk' }])(
   },
 );
 
-test('a replica is not removed after a confirmation that has failed', async () => {
+test('a replica is not removed after a confirmation that has failed @slow', async () => {
   const {
     sim,
     primary,

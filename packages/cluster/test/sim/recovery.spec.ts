@@ -21,7 +21,7 @@ test('one call begins one era, however slowly the others enter it', async () => 
   expect(reports.logged).toMatchObject([{ survivors: ['n1', 'n2', 'n3'] }]);
 });
 
-test('a call gives up no node that fails meanwhile, and the next one reports the losses of both, once', async () => {
+test('a call gives up no node that fails meanwhile, and the next one reports the losses of both, once @slow', async () => {
   const { world, a } = await withEmptyDisks();
   const others = world.nodes.slice(1);
   const first = a.within((node) => node.recover()).catch((error) => error);
@@ -34,7 +34,7 @@ test('a call gives up no node that fails meanwhile, and the next one reports the
   expect((await world.recover(a)).isNeeded).toBe(false);
 });
 
-test('a voter that has come back from an older disk recovers with the one that has shown its loss', async () => {
+test('a voter that has come back from an older disk recovers with the one that has shown its loss @slow', async () => {
   const world = await RecoveryWorld.formed(1, 3, { preset: 'fast', policies: { partitions: 1 } });
   const older = world.primaryOf(keys[0]);
   const [sound, lost] = world.nodes.filter((node) => node !== older);
@@ -58,7 +58,7 @@ async function grownToThree() {
   return world;
 }
 
-test('lost nodes that restart together acknowledge nothing, even if they had replaced the recovered one', async () => {
+test('lost nodes that restart together acknowledge nothing, even if they had replaced the recovered one @slow', async () => {
   const world = await grownToThree();
   const survivor = world.nodes[2];
   survivor.kill();
@@ -81,7 +81,7 @@ test('lost nodes that restart together acknowledge nothing, even if they had rep
   expect(world.running.map(({ id }) => id)).toEqual([survivor.id]);
 });
 
-test('a node that still waits for its lost seeds is not given up', async () => {
+test('a node that still waits for its lost seeds is not given up @slow', async () => {
   const world = await grownToThree();
   const [lost, starting, caller] = world.nodes;
   for (const node of [lost, starting]) node.kill('power');
@@ -92,7 +92,7 @@ test('a node that still waits for its lost seeds is not given up', async () => {
   expect((await world.recover(caller)).survivors).toEqual([starting.id, caller.id]);
 });
 
-test('a restarted primary whose followers were wiped waits for a recovery, which reports the doubt', async () => {
+test('a restarted primary whose followers were wiped waits for a recovery, which reports the doubt @slow', async () => {
   const world = await RecoveryWorld.formed(1, 5, { preset: 'fast', policies: { partitions: 1 } });
   const primary = world.primaryOf(keys[0]);
   const followers = world.nodes.filter((each) => each !== primary && each.node.replica(keys[0]).isReplica);

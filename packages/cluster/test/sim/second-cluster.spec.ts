@@ -17,7 +17,7 @@ async function grown(seed: number, added: number, joins: Record<string, string[]
 }
 
 test.for(someOf([1, 2, 3]))(
-  'a first node that has lost its disk fails until it joins the others: seed %i',
+  'a first node that has lost its disk fails until it joins the others: seed %i @slow',
   async (seed) => {
     const { cluster, joins, hasSaid } = await grown(seed, 1 + seed);
     const [first, second] = cluster.nodes;
@@ -56,7 +56,7 @@ test('it also fails if it has restarted before the others call', async () => {
   expect(first.node.failure).toContain('founded a second cluster');
 });
 
-test('it fails in time although the others also call many scripts that have vanished', async () => {
+test('it fails in time although the others also call many scripts that have vanished @slow', async () => {
   const { cluster, hasSaid } = await grown(1, 1);
   const [first, second] = cluster.nodes;
   const scripts = Array.from({ length: 8 }, () => cluster.addNode());
@@ -74,7 +74,7 @@ test('it fails in time although the others also call many scripts that have vani
 test.for([
   ['is older than a minute', 1, 61_000],
   ['has a second node', 2, 0],
-])('a stray node stops no cluster that %s, and both sides log it', async ([, added, ageMs]) => {
+])('a stray node stops no cluster that %s, and both sides log it @slow', async ([, added, ageMs]) => {
   const { cluster, joins, hasSaid } = await grown(1, added, { n1: [], n2: [] });
   await cluster.run(ageMs);
   delete joins.n2;

@@ -1,16 +1,19 @@
 import { expect, test } from 'vitest';
+import { someOf } from '../../../../test-tier.js';
 import { TestCluster } from './test-cluster.js';
 
-test.each([
-  [
-    { kind: 'drain', node: 'n2' },
-    { kind: 'undrain', node: 'n2' },
-  ],
-  [
-    { kind: 'set-policies', policies: { ack: 'local' } },
-    { kind: 'set-policies', policies: { ack: 'quorum' } },
-  ],
-])('a node that has missed %j does not report its reversal as done', async (missed, reversal) => {
+test.each(
+  someOf([
+    [
+      { kind: 'drain', node: 'n2' },
+      { kind: 'undrain', node: 'n2' },
+    ],
+    [
+      { kind: 'set-policies', policies: { ack: 'local' } },
+      { kind: 'set-policies', policies: { ack: 'quorum' } },
+    ],
+  ]),
+)('a node that has missed %j does not report its reversal as done', async (missed, reversal) => {
   const cluster = await TestCluster.formed({ seed: 1, nodes: 3, partitions: 1 });
   const { network } = cluster.world;
   const stale = cluster.node('n3');

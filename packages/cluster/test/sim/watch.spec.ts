@@ -24,7 +24,7 @@ async function formed(nodes: number, replicas = 3) {
   return { cluster, warnings, machines: cluster.nodes, node: cluster.nodes[0]!.node! };
 }
 
-test('a failover, a long pause, a leave and a slow start of all nodes cause no warning of a lost majority', async () => {
+test('a failover, a long pause, a leave and a slow start of all nodes cause no warning of a lost majority @slow', async () => {
   const { cluster, warnings, machines, node } = await formed(3);
   machines[0].pause(15_000);
   await cluster.run(25_000);
@@ -44,7 +44,7 @@ test('a failover, a long pause, a leave and a slow start of all nodes cause no w
 test.each([
   [1_000, []],
   [5_000, ['no seed responded; retrying until one does']],
-])('a new node whose seeds are out of reach for %i ms warns %j', async (cutMs, expected) => {
+])('a new node whose seeds are out of reach for %i ms warns %j @slow', async (cutMs, expected) => {
   const { cluster, machines } = await formed(1);
   machines[0].kill();
   const [added, lines] = [cluster.addNode(), [] as string[]];
@@ -56,7 +56,7 @@ test.each([
   expect(lines).toEqual(expected);
 });
 
-test('a node reports lost voters once, stays ready, and says when recover() has ended it', async () => {
+test('a node reports lost voters once, stays ready, and says when recover() has ended it @slow', async () => {
   const { cluster, warnings, machines, node } = await formed(3);
   machines[1].kill();
   machines[2].kill();

@@ -89,7 +89,7 @@ describe.each<[string, Type, fc.Arbitrary<Operation>]>([
   const empty: Replicated = classes[type].empty();
   const merge = (a: Replicated, b: Replicated): Replicated => a.merge(b);
 
-  test('obeys the laws, and equal states give equal texts', () => {
+  test('obeys the laws, and equal states give equal texts @slow', () => {
     const equals = (a: Replicated, b: Replicated): boolean => text(a) === text(b);
     expect(() => mergeLaws(merge, histories({ empty, apply, merge, operations }), { equals, runs })).not.toThrow();
   });
@@ -118,7 +118,7 @@ describe.each<[string, Type, fc.Arbitrary<Operation>]>([
     );
   });
 
-  test('shows what a log of all operations means, also when old states arrive as JSON', () => {
+  test('shows what a log of all operations means, also when old states arrive as JSON @slow', () => {
     const step = fc.record({ replica: fc.nat(2), operation: fc.option(operations, { freq: 2 }), back: fc.nat(5) });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 30, size: 'max' }), (steps) => {

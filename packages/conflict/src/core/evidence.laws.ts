@@ -33,7 +33,7 @@ const runs = Number(process.env['LAW_RUNS'] ?? cases(10_000));
 const laws = (): void => mergeLaws(merge, pasts, { equals, contains, runs, seed: 5 });
 
 describe('evidence', () => {
-  test('merges commute, associate, are idempotent and drop nothing', laws);
+  test('merges commute, associate, are idempotent and drop nothing @slow', laws);
 
   test('survives JSON', () => {
     fc.assert(
@@ -45,7 +45,7 @@ describe('evidence', () => {
     );
   });
 
-  test('pruned replicas show the same as those that were not, before and after further exchanges', () => {
+  test('pruned replicas show the same as those that were not, before and after further exchanges @slow', () => {
     fc.assert(
       fc.property(pasts.triples, operations, ([a, b, c], operation) => {
         const stable = a.known.common(b.known).common(c.known);

@@ -10,7 +10,7 @@ const combined = (combine: (a: number, b: number) => number) => (a: Cart, b: Car
   );
 const largest = combined(Math.max);
 
-test('a correct merge passes', () => {
+test('a correct merge passes @slow', () => {
   mergeLaws(largest, carts, { contains: (all, part) => Object.entries(part).every(([item, n]) => all[item]! >= n) });
 });
 
@@ -36,12 +36,12 @@ describe('a merge is refused with the smallest example and its consequence:', ()
       },
       /merge has thrown for .*: no milk/,
     ],
-  ])('%s', (_name, merge, message) => {
+  ])('%s @slow', (_name, merge, message) => {
     expect(() => mergeLaws(merge, carts, { seed: 7 })).toThrow(message);
     expect(() => mergeLaws(merge, carts, { seed: 7 })).toThrow('Repeat with { seed: 7 }.');
   });
 
-  test('something is dropped in the same way everywhere', () => {
+  test('something is dropped in the same way everywhere @slow', () => {
     const onlyTea = (a: Cart, b: Cart): Cart => {
       const { tea } = largest(a, b);
       return tea === undefined ? {} : { tea };

@@ -316,13 +316,13 @@ describe('default settings catch', () => {
 });
 
 describe('the laws accept', () => {
-  test.each(right)('%s', (_name, check) => {
+  test.each(right)('%s @slow', (_name, check) => {
     expect(() => check.laws({ seed: 1, runs: 50 * seeds.length })).not.toThrow();
   });
 });
 
 test.each([...right, ...inPlace.map(([name, , check]) => [name, check])])(
-  'converges accepts %s',
+  'converges accepts %s @slow',
   async (_name, check) => {
     await expect(check.replicas({ seed: 1, runs: 20 * seeds.length })).resolves.toBeUndefined();
   },

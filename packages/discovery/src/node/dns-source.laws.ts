@@ -24,7 +24,7 @@ test('the answer that the next test damages is valid', async () => {
   await server.stop();
 });
 
-test('any response leads to addresses or to a readable error', async () => {
+test('any response leads to addresses or to a readable error @slow', async () => {
   const damage = fc.array(fc.tuple(fc.nat({ max: answer.length - 1 }), fc.nat({ max: 255 })), { maxLength: 6 });
   const lie = fc.oneof(
     fc

@@ -113,7 +113,7 @@ describe('a look-up', () => {
     expect(server.asked).toHaveLength(4);
   });
 
-  test('reads at most ten thousand pods and 1,024 endpoints, and reports this in notes', async () => {
+  test('reads at most ten thousand pods and 1,024 endpoints, and reports this in notes @slow', async () => {
     await using server = await ScriptedServer.start(({ query }, response) => {
       const page = Number(query.get('continue') ?? 0);
       const pods = Array.from({ length: 250 }, (_, i) => ({
@@ -271,7 +271,7 @@ describe('inside a pod', () => {
   });
 });
 
-describe('with a kubeconfig', () => {
+describe('with a kubeconfig @slow', () => {
   const kubeconfig = (server: string): string => {
     const file = join(account, 'kubeconfig');
     writeFileSync(

@@ -42,7 +42,7 @@ test('equal processes send little, and ever more rarely', () => {
   expect((world.bytes - before) / 600 / 2).toBeLessThan(5);
 });
 
-test('ten of ten thousand records cost a small part of the state', () => {
+test('ten of ten thousand records cost a small part of the state @slow', () => {
   const world = new GossipWorld({ seed: 6, nodes: 2 });
   const [a, b] = world.processes as [GossipWorld['processes'][0], GossipWorld['processes'][0]];
   const text = 'x'.repeat(100);
@@ -64,7 +64,7 @@ describe('what a peer sends is not believed', () => {
     return world;
   };
 
-  test('a peer that claims differences for ever is left alone after a few exchanges', () => {
+  test('a peer that claims differences for ever is left alone after a few exchanges @slow', () => {
     const world = new GossipWorld({ seed: 8, nodes: 2 });
     const [a, b] = world.processes as [GossipWorld['processes'][0], GossipWorld['processes'][0]];
     a.write('mine', note('x'));

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { MapWorld, peerLists } from '../../test/map-world.js';
 
 test.each(Object.entries(peerLists(100)))(
-  'a change reaches 100 processes within a second and n log n pushes, if %s',
+  'a change reaches 100 processes within a second and n log n pushes, if %s @slow',
   (_name, peersOf) => {
     const world = new MapWorld({ seed: 1, nodes: 100, ...(peersOf && { peersOf }) });
     world.processes[0]!.set('key', 1);
@@ -36,7 +36,7 @@ test('the writes of one turn share a push, with the last value of each key', () 
   expect(world.pushes).toBe(1);
 });
 
-test('a burst goes in small pushes, and leaves nothing in the queue', () => {
+test('a burst goes in small pushes, and leaves nothing in the queue @slow', () => {
   const world = new MapWorld({ seed: 1, nodes: 2 });
   for (let key = 1; key <= 10_000; key++) world.processes[0]!.set(`key ${key}`, 1);
   expect(world.msUntilAllHave('key 10000', 1)).toBeLessThan(1_000);
@@ -105,7 +105,7 @@ test('a comparison during a burst does not fetch what the pushes bring', () => {
   expect(sent - (world.pushes - pushes)).toBe(1);
 });
 
-test('a new process that is slow to merge what it loads fetches each record once', () => {
+test('a new process that is slow to merge what it loads fetches each record once @slow', () => {
   const largeMessagesAt = (msEach: number): number => {
     const world = new MapWorld({ seed: 1, nodes: 2, peersOf: () => [] });
     const [full, fresh] = world.processes;

@@ -52,7 +52,7 @@ function play(history: History): { replicas: readonly [Replica, Replica, Replica
   return { replicas, past };
 }
 
-test('the order and the number of merges make no difference', () => {
+test('the order and the number of merges make no difference @slow', () => {
   fc.assert(
     fc.property(histories, (history) => {
       const [a, b, c] = play(history).replicas;
@@ -79,7 +79,7 @@ test('a set always shows where it was made', () => {
   );
 });
 
-test('a set wins over the deletes that it has seen, and no earlier value comes back', () => {
+test('a set wins over the deletes that it has seen, and no earlier value comes back @slow', () => {
   fc.assert(
     fc.property(histories, (history) => {
       const { replicas, past } = play(history);

@@ -35,7 +35,7 @@ test('close delivers what was just written', async () => {
   expect(b!.size).toBe(1_000);
 });
 
-test('a new process gets a large map of bytes in its first comparison', async () => {
+test('a new process gets a large map of bytes in its first comparison @slow', async () => {
   const [a] = await lineOf<Uint8Array>(1, ((present: Uint8Array) => present) as never);
   for (let key = 0; key < 30; key++) a!.set(`${key}`, new Uint8Array(50_000).fill(key));
   const b = await openSharedMap<Uint8Array>((present) => present, { peers: [a!.address], intervalMs: 3_600_000 });

@@ -53,7 +53,7 @@ test('what is saved is there after a crash: own writes, deletes, bytes, and what
   expect(restarted.has('gone')).toBe(false);
 });
 
-test('the file does not grow with the number of writes', async () => {
+test('the file does not grow with the number of writes @slow', async () => {
   const map = await start();
   for (let round = 10; round < 30; round++) {
     map.set('key', `${round}`.repeat(100_000));

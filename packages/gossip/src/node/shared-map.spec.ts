@@ -131,7 +131,7 @@ describe('a mistake is reported once, and costs next to nothing:', () => {
       },
       'its record x was refused: no version',
     ],
-  ])('%s', async (_name, merge, reason) => {
+  ])('%s @slow', async (_name, merge, reason) => {
     const reports: string[] = [];
     let merges = 0;
     const counted = (a: Flag, b: Flag): Flag => ((merges += 1), merge(a, b));

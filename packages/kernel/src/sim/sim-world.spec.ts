@@ -39,7 +39,7 @@ describe('virtual time', () => {
     expect(world.run({ eventsMax: 7 })).toEqual({ reason: 'idle', events: 3, atMs: 10 });
   });
 
-  test('an event that keeps scheduling itself at one instant fails the run instead of hanging it', () => {
+  test('an event that keeps scheduling itself at one instant fails the run instead of hanging it @slow', () => {
     const world = new SimWorld({ seed: 1 });
     const again = (): void => world.at(0, again);
     again();

@@ -40,7 +40,7 @@ const cue = fc
   )
   .map(([exact, match, time]) => ({ ...exact, match, ...(time && { afterMs: time[0], beforeMs: time[0] + time[1] }) }));
 
-test('any combination of conditions admits what a scan finds, whichever of them supplies the members', () => {
+test('any combination of conditions admits what a scan finds, whichever of them supplies the members @slow', () => {
   const { table, memories } = usedTable(800);
   const tables = [table, table.shared()];
   fc.assert(

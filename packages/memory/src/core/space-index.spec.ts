@@ -48,7 +48,7 @@ test('a memory of the maximum size is accepted, and its first words are searchab
   expect([find('32000'), find('33000')]).toEqual([1, 0]);
 });
 
-test('adding and removing memories repeatedly does not increase the size', () => {
+test('adding and removing memories repeatedly does not increase the size @slow', () => {
   const index = new SpaceIndex();
   const round = (r: number): void => {
     for (let i = 0; i < 200; i++)

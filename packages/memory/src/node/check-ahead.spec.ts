@@ -25,7 +25,7 @@ const passing = (state: string): URL =>
     `data:text/javascript,import { parentPort } from 'node:worker_threads'; parentPort.postMessage({ state: '${state}', digests: new Map() });`,
   );
 
-test('the thread finds the digests that the store would find, and they are handed out once', async () => {
+test('the thread finds the digests that the store would find, and they are handed out once @slow', async () => {
   const directory = await filled();
 
   checkAhead(directory, entry, 0);

@@ -41,63 +41,66 @@ interface Disk {
 test.each<[string, (directory: string) => Disk]>([
   ['lmdb', lmdbDisk],
   ['the database of simulations', () => simulatedDisk(new SimulatedTables())],
-])('a store equals a plain Map after any operations, flushes, restarts and crashes: over %s', async (_name, diskIn) => {
-  await fc.assert(
-    fc.asyncProperty(fc.nat(), fc.array(step, { minLength: 3, maxLength: 14 }), async (seed, steps) => {
-      await inTempDirectory(async (directory) => {
-        let disk = diskIn(directory);
-        const log = fakeLog(seed, 450, 12);
-        const model = new MapModel();
-        let store = await disk.open();
-        for (const next of steps) {
-          switch (next.kind) {
-            case 'apply': {
-              const batch = log.slice(model.lsn, model.lsn + next.count);
-              store.apply(batch);
-              for (const operation of batch) model.apply(operation);
-              break;
+])(
+  'a store equals a plain Map after any operations, flushes, restarts and crashes: over %s @slow',
+  async (_name, diskIn) => {
+    await fc.assert(
+      fc.asyncProperty(fc.nat(), fc.array(step, { minLength: 3, maxLength: 14 }), async (seed, steps) => {
+        await inTempDirectory(async (directory) => {
+          let disk = diskIn(directory);
+          const log = fakeLog(seed, 450, 12);
+          const model = new MapModel();
+          let store = await disk.open();
+          for (const next of steps) {
+            switch (next.kind) {
+              case 'apply': {
+                const batch = log.slice(model.lsn, model.lsn + next.count);
+                store.apply(batch);
+                for (const operation of batch) model.apply(operation);
+                break;
+              }
+              case 'repeat':
+                store.apply(log.slice(Math.max(0, model.lsn - next.back), model.lsn));
+                break;
+              case 'remove':
+                await store.removeSpace(next.space);
+                model.removeSpace(next.space);
+                // Without the flush, a replay of the log would restore what was removed.
+                await store.flush();
+                break;
+              case 'flush':
+                await store.flush();
+                expect(store.durableApplied).toBe(model.lsn);
+                break;
+              case 'reopen':
+                await store.close();
+                store = await disk.open();
+                expect(store.applied.lsn).toBe(model.lsn);
+                break;
+              case 'crash': {
+                const durable = store.durableApplied;
+                const left = await disk.copy();
+                await store.close();
+                disk = left;
+                store = await disk.open();
+                expect(store.applied.lsn).toBe(durable);
+                store.apply(log.slice(durable, model.lsn));
+                break;
+              }
             }
-            case 'repeat':
-              store.apply(log.slice(Math.max(0, model.lsn - next.back), model.lsn));
-              break;
-            case 'remove':
-              await store.removeSpace(next.space);
-              model.removeSpace(next.space);
-              // Without the flush, a replay of the log would restore what was removed.
-              await store.flush();
-              break;
-            case 'flush':
-              await store.flush();
-              expect(store.durableApplied).toBe(model.lsn);
-              break;
-            case 'reopen':
-              await store.close();
-              store = await disk.open();
-              expect(store.applied.lsn).toBe(model.lsn);
-              break;
-            case 'crash': {
-              const durable = store.durableApplied;
-              const left = await disk.copy();
-              await store.close();
-              disk = left;
-              store = await disk.open();
-              expect(store.applied.lsn).toBe(durable);
-              store.apply(log.slice(durable, model.lsn));
-              break;
-            }
+            const nowMs = 1_700_000_000_000 + model.lsn;
+            expect(seenInStore(store, nowMs)).toEqual(seenInModel(model, nowMs));
+            expect(store.digests.of(0), 'the digest is the sum of all fingerprints').toBe(
+              sumOf(fingerprintsOf(store, 7)),
+            );
           }
-          const nowMs = 1_700_000_000_000 + model.lsn;
-          expect(seenInStore(store, nowMs)).toEqual(seenInModel(model, nowMs));
-          expect(store.digests.of(0), 'the digest is the sum of all fingerprints').toBe(
-            sumOf(fingerprintsOf(store, 7)),
-          );
-        }
-        await store.close();
-      });
-    }),
-    { numRuns: cases(60) },
-  );
-});
+          await store.close();
+        });
+      }),
+      { numRuns: cases(60) },
+    );
+  },
+);
 
 /** The state after a kill: the file as it is now. No commit is running, because every test awaits its flushes. */
 function lmdbDisk(directory: string): Disk {

@@ -44,7 +44,7 @@ test('a different memory under a known id is refused before it is logged; the sa
     expect(codeOf(() => opened.checkCapacity(store('m1')))).toBeUndefined();
   }));
 
-test('a removed space leaves nothing, not even uncommitted operations, and other spaces stay', () =>
+test('a removed space leaves nothing, not even uncommitted operations, and other spaces stay @slow', () =>
   inTempDirectory(async (directory) => {
     const other = parseSpaceId('home');
     const many = Array.from({ length: 2_500 }, (_, i) => store(`m${i}`));

@@ -133,7 +133,7 @@ test('repeated planning converges and never increases the imbalance', () => {
 });
 
 test.each([1, 2, 3, 5, 8, 20])(
-  'a node that joins %i others receives about its share, and no other replica moves',
+  'a node that joins %i others receives about its share, and no other replica moves @slow',
   (count) => {
     const roster = nodes(count);
     const table = initialTable(roster, 1_024, { followersWanted: 2 });
@@ -149,7 +149,7 @@ test.each([1, 2, 3, 5, 8, 20])(
   },
 );
 
-test('removing any node moves only what it held', () => {
+test('removing any node moves only what it held @slow', () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 2, max: 10 }),
@@ -242,7 +242,7 @@ test('an option out of range is refused with its name', () => {
   );
 });
 
-test('with a hard spread, plans converge after nodes have joined', () => {
+test('with a hard spread, plans converge after nodes have joined @slow', () => {
   fc.assert(
     fc.property(
       fc.array(fc.record({ zone: fc.constantFrom('a', 'b', 'c'), capacity: fc.integer({ min: 1, max: 4 }) }), {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { instant, parseNodeId, wake } from '@engram/kernel';
-import { seeds } from '../../../../test-tier.js';
+import { seeds, someOf } from '../../../../test-tier.js';
 import { leaseBugs, runLease, type LeaseBug } from '../../test/lease-world.js';
 import {
   LeaseGranter,
@@ -296,11 +296,19 @@ test.each([
 });
 
 describe('simulated', () => {
-  test('no two nodes acknowledge for one partition at the same time, in 25 simulations with inaccurate clocks', () => {
-    const runs = seeds(...Array.from({ length: 25 }, (_, at) => at + 1)).map((seed) => runLease(seed));
-    expect(runs.map(({ violation }) => violation)).toEqual(runs.map(() => undefined));
-    expect(runs.reduce((sum, run) => sum + run.effective, 0)).toBeGreaterThan(80);
-  });
+  test.each(
+    someOf([
+      [5, 0],
+      [25, 80],
+    ]),
+  )(
+    'no two nodes acknowledge for one partition at the same time, in %i simulations with inaccurate clocks',
+    (length, effective) => {
+      const runs = seeds(...Array.from({ length }, (_, at) => at + 1)).map((seed) => runLease(seed));
+      expect(runs.map(({ violation }) => violation)).toEqual(runs.map(() => undefined));
+      expect(runs.reduce((sum, run) => sum + run.effective, 0)).toBeGreaterThan(effective);
+    },
+  );
 
   /** For each bug, a seed that reveals it. `lease-sweep --bug` finds others. */
   const seedOf: Record<LeaseBug, number> = {
@@ -311,7 +319,7 @@ describe('simulated', () => {
     'act-without-waiting': 4,
     'forget-who-was-deposed': 276,
   };
-  test.each(leaseBugs)('the checker detects the planted bug %s', (bug) => {
+  test.each(leaseBugs)('the checker detects the planted bug %s @slow', (bug) => {
     expect(runLease(seedOf[bug], bug).violation).toBeDefined();
     expect(runLease(seedOf[bug]).violation).toBeUndefined();
   });

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { instant, parseNodeId, Random, wake } from '@engram/kernel';
-import { cases, seeds } from '../../../../test-tier.js';
+import { cases, seeds, someOf } from '../../../../test-tier.js';
 import { isLinearizable } from '../../test/exhaustive-register-checker.js';
 import { registerViolation, type RegisterOperation } from '../../test/register-checker.js';
 import { registerBugs, runRegister, type RegisterBug } from '../../test/register-world.js';
@@ -414,13 +414,13 @@ describe('on the wire', () => {
 });
 
 describe('simulated', () => {
-  test.each(seeds(46, 47, 48, 49, 50, 51, 52, 53))('the history of seed %i is linearizable', (seed) => {
+  test.each(seeds(46, ...someOf([47, 48, 49, 50, 51, 52, 53])))('the history of seed %i is linearizable', (seed) => {
     const { violation, recovered, quorumLeft } = runRegister(seed);
     expect(violation).toBeUndefined();
     expect(recovered || !quorumLeft).toBe(true);
   });
 
-  test('a seed reproduces the same run', () => expect(runRegister(9).hash).toBe(runRegister(9).hash));
+  test('a seed reproduces the same run @slow', () => expect(runRegister(9).hash).toBe(runRegister(9).hash));
 
   /** For each bug, a seed that reveals it. `register-sweep --bug` finds others. */
   const seedOf: Record<RegisterBug, number> = {
@@ -431,7 +431,7 @@ describe('simulated', () => {
     'read-locally': 2,
     'vote-from-amnesia': 305,
   };
-  test.each(registerBugs)('the checker detects the planted bug %s', (bug) => {
+  test.each(registerBugs)('the checker detects the planted bug %s @slow', (bug) => {
     expect(runRegister(seedOf[bug], bug).violation).toBeDefined();
     expect(runRegister(seedOf[bug]).violation).toBeUndefined();
   });

@@ -27,7 +27,7 @@ const hits = fc
     ids.map((id): Hit => ({ id: `h${id}`, score: (id * 7) % 5 })).sort((a, b) => order(a, b) || (a.id < b.id ? -1 : 1)),
   );
 
-test('whatever the order in which hits arrive, one by one or together, the answer is that of all hits in one place', () => {
+test('whatever the order in which hits arrive, one by one or together, the answer is that of all hits in one place @slow', () => {
   fc.assert(
     fc.property(
       fc.array(hits, { minLength: 1, maxLength: 5 }),
@@ -120,7 +120,7 @@ describe('of searches one after another', () => {
     expect(Math.max(...ms)).toBeLessThan(50);
   });
 
-  test('when all are slow, few questions are asked twice', () => {
+  test('when all are slow, few questions are asked twice @slow', () => {
     const random = Random.fromSeed('slow');
     const { asked } = run(1_000, () => 100 + random.float() * 400);
     expect(asked / 3_000).toBeLessThan(1.06);

@@ -96,7 +96,7 @@ function answerAfter(limit: number, ...events: readonly SearchEvent<number>[]) {
   return core.answerSoFar(now);
 }
 
-test.each(['hits', 'complete'] as const)('a replica may report 200 000 hits in one event: %s', (kind) => {
+test.each(['hits', 'complete'] as const)('a replica may report 200 000 hits in one event: %s @slow', (kind) => {
   const hits = Array.from({ length: 200_000 }, (_, at) => at);
   expect(answerAfter(2, { kind, replica: 'a', hits })).toMatchObject({ hits: [0, 1], partial: false });
 });

@@ -27,7 +27,7 @@ function segment(): Uint8Array {
 /** No run of frames matches it, so that each frame is verified alone. */
 const frameByFrame = (bytes: Uint8Array, seed: number) => (bytes.length >= 2 ** 18 ? -1 : crc32(bytes, seed));
 
-test('a scan finds in runs of frames what it finds frame by frame, wherever they are damaged or cut', () => {
+test('a scan finds in runs of frames what it finds frame by frame, wherever they are damaged or cut @slow', () => {
   const intact = segment();
   const place = fc.nat(intact.length - 1);
   fc.assert(

@@ -2,6 +2,7 @@ import { appendFile, cp, readdir, readFile, rm, truncate, writeFile } from 'node
 import { join } from 'node:path';
 import { hlcOf, hlcZero } from '@engram/kernel';
 import { expect, onTestFinished, test } from 'vitest';
+import { someOf } from '../../../../test-tier.js';
 import { faultyFileSystem } from '../../test/faulty-file-system.js';
 import { entryOf } from '../../test/log-fixtures.js';
 import { temporaryDirectory } from '../../test/temporary-directory.js';
@@ -60,7 +61,7 @@ test.each<[string, (files: string[]) => Promise<void>]>([
   ['a wrong bit', (files) => flip(files[1]!, 300)],
   ['a cut', (files) => truncate(files[0]!, 300)],
   ['a missing file', (files) => rm(files[1]!)],
-])('%s among the skipped segments is found when they are read', async (_name, damage) => {
+])('%s among the skipped segments is found when they are read @slow', async (_name, damage) => {
   const { directory, files } = await filled();
   await damage(files);
 
@@ -70,12 +71,14 @@ test.each<[string, (files: string[]) => Promise<void>]>([
   await expect(positionsIn(log)).rejects.toMatchObject({ code: 'log_damaged' });
 });
 
-test.each<[string, (files: string[]) => Promise<void>, number]>([
-  ['the header of an applied segment', (files) => flip(files[0]!, 20), 40],
-  ['the header after an applied segment', (files) => flip(files[1]!, 33), 40],
-  ['a segment whose last entry is not applied', (files) => flip(files[2]!, 300), 29],
-  ['the newest segment', (files) => flip(files[3]!, 300), 40],
-])('damage in %s is refused at once', async (_name, damage, knownDurableLsn) => {
+test.each<[string, (files: string[]) => Promise<void>, number]>(
+  someOf([
+    ['the header of an applied segment', (files) => flip(files[0]!, 20), 40],
+    ['the header after an applied segment', (files) => flip(files[1]!, 33), 40],
+    ['a segment whose last entry is not applied', (files) => flip(files[2]!, 300), 29],
+    ['the newest segment', (files) => flip(files[3]!, 300), 40],
+  ]),
+)('damage in %s is refused at once', async (_name, damage, knownDurableLsn) => {
   const { directory, files } = await filled();
   await damage(files);
 
@@ -99,7 +102,7 @@ async function large(): Promise<{ directory: string; file: string }> {
 
 const latest = hlcOf(2 ** 45, 0);
 
-test('the applied beginning of the newest segment is skipped, and its end recovered as ever', async () => {
+test('the applied beginning of the newest segment is skipped, and its end recovered as ever @slow', async () => {
   const { directory, file } = await large();
   const copy = await temporaryDirectory();
   await flip(file, 8_000_000);
@@ -127,7 +130,7 @@ test('damage in the newest segment is refused unless it is skipped, and then fou
   await expect(positionsIn(log)).rejects.toMatchObject({ code: 'log_damaged' });
 });
 
-test('a large segment is not read as a whole, and its recovery finds the same as if it were', async () => {
+test('a large segment is not read as a whole, and its recovery finds the same as if it were @slow', async () => {
   const { directory, file } = await large();
   const listed = await listLogDirectory(nodeFileSystem, directory);
   const recover = (fileSystem) => recoverDirectory(fileSystem, directory, listed, undefined);

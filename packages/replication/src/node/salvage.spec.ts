@@ -201,7 +201,7 @@ describe('salvage keeps everything that can be read', () => {
   });
 });
 
-test('a salvage that is interrupted at any step continues on the next call, and until then the log opens undamaged or not at all', async () => {
+test('a salvage that is interrupted at any step continues on the next call, and until then the log opens undamaged or not at all @slow', async () => {
   const damaged = (): Record<string, Uint8Array> => ({
     ...soundFiles(),
     [name(4)]: flipBit(segment(4, 'continued'), (H + FRAME_BYTES + 60) * 8),
@@ -246,7 +246,7 @@ describe('a resumed salvage', () => {
     return directory;
   }
 
-  test.each([1, 2, 3])('reports the same as one that is not interrupted after %i renames', async (renames) => {
+  test.each([1, 2, 3])('reports the same as one that is not interrupted after %i renames @slow', async (renames) => {
     const directory = await interruptedAfter(renames);
     expect(await salvageLog(directory)).toEqual({
       ...(await salvageLog(await logOf(files))),

@@ -17,7 +17,7 @@ function viewOf(bench: CoreHarness): number {
 }
 
 describe('the periodic full sync', () => {
-  test('runs every time while no ping shows the same view', () => {
+  test('runs every time while no ping shows the same view @slow', () => {
     const bench = CoreHarness.joined(['b'], options);
     bench.runWellMs(10 * 60_000);
     expect(syncs(bench)).toBeGreaterThanOrEqual(15);

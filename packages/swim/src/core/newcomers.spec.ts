@@ -100,7 +100,7 @@ describe('a member that never answered and is dead', () => {
     expect(JSON.stringify(readable(answer))).not.toContain('ghost');
   });
 
-  test('is kept like any other when a full sync with a member that knew it lists it', () => {
+  test('is kept like any other when a full sync with a member that knew it lists it @slow', () => {
     const bench = buried();
     bench.frame(-1, identity('b'), claim('ghost', 'dead'), { kind: 'sync-wants', ids: [] });
     expect(JSON.stringify(digestOf(bench))).toContain('ghost');

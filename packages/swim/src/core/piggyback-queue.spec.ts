@@ -70,7 +70,7 @@ describe('a message is dropped', () => {
   });
 });
 
-test('replacing one entry a million times keeps only a few entries in memory', () => {
+test('replacing one entry a million times keeps only a few entries in memory @slow', () => {
   const queue = new PiggybackQueue<string>();
   for (let i = 0; i < 1_000_000; i++) queue.put('a', bytes('a'));
   expect(queue.size).toBe(1);

@@ -160,7 +160,7 @@ describe('a cluster on real sockets', () => {
     expect(heard.sort()).toEqual(['n1: n3 true 100000', 'n2: n1 news hello', 'n3: n1 news hello', 'n3: n2 false 2']);
   });
 
-  test('connects members of both address families through one that has both', async () => {
+  test('connects members of both address families through one that has both @slow', async () => {
     const lookup = async () => ['127.0.0.1', '::1'];
     const both = await start('n1', { bind: '[::]:0', advertise: 'both.internal', lookup });
     await both.join();
@@ -676,7 +676,7 @@ describe('with keys', () => {
     await new Promise<void>((closed) => middle.close(closed));
   });
 
-  test('keys are rotated under traffic without a single rejection', async () => {
+  test('keys are rotated under traffic without a single rejection @slow', async () => {
     const rings = [new Keyring(key), new Keyring(key), new Keyring(key)] as const;
     const a = await start('n1', { keyring: rings[0] });
     await a.join();

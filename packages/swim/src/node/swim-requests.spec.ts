@@ -38,7 +38,7 @@ describe.each([
   ['plain', () => ({})],
   ['with a keyring', () => ({ keyring: new Keyring(key) })],
 ])('%s', (_, optionsOf) => {
-  test('thousands of requests and messages at once share one connection', async () => {
+  test('thousands of requests and messages at once share one connection @slow', async () => {
     const [a, b] = await pair(optionsOf);
     const heard: string[] = [];
     b.handle(async (bytes, { from }) => `${text(bytes)} from ${from}`);
@@ -57,7 +57,7 @@ describe.each([
     expect([a, b].flatMap((node) => Object.values(node.metrics().rejected)).filter(Boolean)).toEqual([]);
   });
 
-  test('large requests and answers wait for room, and arrive as they were when they were passed', async () => {
+  test('large requests and answers wait for room, and arrive as they were when they were passed @slow', async () => {
     const [a, b] = await pair(optionsOf);
     const [request, answer] = [new Uint8Array(262_144), new Uint8Array(262_144)];
     b.handle((bytes) => answer.fill(bytes.at(-1)!));

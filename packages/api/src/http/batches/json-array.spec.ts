@@ -21,7 +21,7 @@ const messageOf = (work: () => unknown): Promise<string | undefined> =>
 const json = fc.json().filter((text) => !text.includes('__proto__'));
 const blank = fc.constantFrom('', ' ', '\n', '\r\n\t');
 
-test('reading an array item by item gives the same result as JSON.parse', async () => {
+test('reading an array item by item gives the same result as JSON.parse @slow', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(json, { maxLength: 6 }), blank, async (texts, gap) => {
       const text = `${gap}[${gap}${texts.join(`${gap},${gap}`)}${gap}]${gap}`;
@@ -31,7 +31,7 @@ test('reading an array item by item gives the same result as JSON.parse', async 
   );
 });
 
-test('an error anywhere in an array is described as if the whole array had been parsed at once', async () => {
+test('an error anywhere in an array is described as if the whole array had been parsed at once @slow', async () => {
   const item = fc.oneof(json, fc.constantFrom('"北京 🎈"', '{"a":\n"ß"}', '[]'));
   const broken = fc
     .tuple(

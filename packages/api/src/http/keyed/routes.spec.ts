@@ -1,6 +1,7 @@
 import { EngramClient } from '@engram/client';
 import { createMemoryClient } from '@engram/rpc';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { someOf } from '../../../../../test-tier.js';
 import { RoutedNodes } from '../../../test/routed-nodes.js';
 
 let nodes: RoutedNodes;
@@ -23,11 +24,13 @@ describe.each(['n1', 'n2'])('through %s', (name) => {
     return { space, url, memory: new EngramClient({ url, space, discover: false, ...options }) };
   }
 
-  test.each([
-    ['key', (memory) => memory.forgetByKey(key)],
-    ['id', (memory, id) => memory.forget(id)],
-    ['filter', (memory) => memory.forgetMatching({ tag: 'new' }, { confirm: true })],
-  ])('a key has one memory, and forgetting it by %s leaves none', async (_, forget) => {
+  test.each(
+    someOf([
+      ['key', (memory) => memory.forgetByKey(key)],
+      ['id', (memory, id) => memory.forget(id)],
+      ['filter', (memory) => memory.forgetMatching({ tag: 'new' }, { confirm: true })],
+    ]),
+  )('a key has one memory, and forgetting it by %s leaves none', async (_, forget) => {
     const { memory } = begin();
     await Promise.all(['Oslo', 'Graz'].map((city) => memory.put(key, `Lives in ${city}`)));
     const last = await memory.put(key, 'Lives in Turin', { tags: ['new'] });

@@ -15,7 +15,7 @@ const idsOf = ({ memories }: { readonly memories: readonly Memory[] }): readonly
 describe.each(['n1', 'n2'])('through %s', (name) => {
   const clientOf = (space: string): EngramClient => new EngramClient({ url: nodes.get(name).url, space });
 
-  test('lists and recalls are filtered by author, metadata and time, on every page', async () => {
+  test('lists and recalls are filtered by author, metadata and time, on every page @slow', async () => {
     const memory = clientOf('filters');
     for (const [id, written_by, floor, whenMs] of [
       ['a', 'ada', 3, 1_000],
@@ -39,7 +39,7 @@ describe.each(['n1', 'n2'])('through %s', (name) => {
     expect(await next.json()).toMatchObject([{ id: 'c' }]);
   });
 
-  test('a memory that another supersedes is not recalled, stays in the history, and returns when that one is forgotten', async () => {
+  test('a memory that another supersedes is not recalled, stays in the history, and returns when that one is forgotten @slow', async () => {
     const memory = clientOf('versions');
     const [porto, lisbon, faro, braga] = ['porto', 'lisbon', 'faro', 'braga'].map((town) => `${name}-${town}`) as [
       string,

@@ -23,13 +23,13 @@ const orders = [
   ['newest', ids.toReversed()],
 ] as const;
 
-test.each(orders)('the client pages through a list with the %s first', async (order, expected) => {
+test.each(orders)('the client pages through a list with the %s first @slow', async (order, expected) => {
   const found: string[] = [];
   for await (const { id } of client.all({ order, tag: 'tea' })) found.push(id);
   expect(found).toEqual(expected);
 });
 
-test.each(orders)('an agent pages through a list with the %s first', async (order, expected) => {
+test.each(orders)('an agent pages through a list with the %s first @slow', async (order, expected) => {
   const found: string[] = [];
   let cursor: string | undefined;
   do {

@@ -35,7 +35,7 @@ const post = async (payload?: unknown, url = '/api/v1/cluster/force-minority-mod
 };
 
 test.each(['/api/v1/cluster', '/cluster'])(
-  '%s/partition/status lists the first partitions that differ',
+  '%s/partition/status lists the first partitions that differ @slow',
   async (base) => {
     const space = 'travel' as SpaceId;
     await node.engine.store({ space, content: 'A red ferry', tags: [] });
@@ -98,7 +98,7 @@ test.each([
   expect(set).toEqual([]);
 });
 
-test('a node that runs alone is never cut off, and has no minority mode', async () => {
+test('a node that runs alone is never cut off, and has no minority mode @slow', async () => {
   await expect(noClusterAdmin.setMinorityMode(true)).rejects.toBeInstanceOf(EngramError);
   const alone = await httpNode();
   try {

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { httpNode } from '@engram/api/test/http-node';
 import { expect, onTestFinished, test } from 'vitest';
+import { someOf } from '../../../../../test-tier.js';
 import { run } from '../../../test/fake-cli.js';
 
 async function withFile(name: string) {
@@ -36,15 +37,17 @@ async function withFile(name: string) {
   };
 }
 
-test.each([
-  ['- Owner: Noor', '- Owner: Kim', true],
-  ['# Team\n- Owner: Noor\n- Room: 4', '# Team\n- Room: 5\n- Owner: Kim Lee', true],
-  ['# Phones\n- Noor 5433\n- Ask Bo', '# Phones\n- Noor 8000\n- Ask Bo', true],
-  ['- Owner: Noor', '- Deputy: Kim', false],
-  ['# Team\n- Noor\n- Bo', '# Team\n- Kim\n- Bo', false],
-  ['# Team\n- Noor\n- Bo', '# Team\n- Bob', false],
-  ['- Todo: ask Noor about the keys', '- Todo: water all plants on Friday', false],
-])('when %j becomes %j, its correction yields: %s', async (before, after, yields) => {
+test.each(
+  someOf([
+    ['- Owner: Noor', '- Owner: Kim', true],
+    ['# Team\n- Owner: Noor\n- Room: 4', '# Team\n- Room: 5\n- Owner: Kim Lee', true],
+    ['# Phones\n- Noor 5433\n- Ask Bo', '# Phones\n- Noor 8000\n- Ask Bo', true],
+    ['- Owner: Noor', '- Deputy: Kim', false],
+    ['# Team\n- Noor\n- Bo', '# Team\n- Kim\n- Bo', false],
+    ['# Team\n- Noor\n- Bo', '# Team\n- Bob', false],
+    ['- Todo: ask Noor about the keys', '- Todo: water all plants on Friday', false],
+  ]),
+)('when %j becomes %j, its correction yields: %s', async (before, after, yields) => {
   const { sync, correct } = await withFile('a.md');
   await sync(before);
   await correct('Noor', 'It is Sam');

@@ -32,7 +32,7 @@ test('only a real sync removes notes, and only those that its own readable files
   expect(await afterImport('notes', '--sync')).toBe('tea,gin,ale');
 });
 
-test('a sync gives all notes of a file the date under its title', async () => {
+test('a sync gives all notes of a file the date under its title @slow', async () => {
   const root = mkdtempSync(join(tmpdir(), 'engram-sync-'));
   const node = await httpNode();
   onTestFinished(() => node.close().then(() => rmSync(root, { recursive: true })));

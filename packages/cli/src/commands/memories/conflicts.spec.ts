@@ -36,13 +36,16 @@ function give(node: string, all): void {
 const crowd = Array.from({ length: 1_000 }, (_, at) => conflict('art', `m${at}`));
 const resolve = () => conflicts('resolve', '--space', 'zoo', '--strategy', 'keep_both');
 
-test.each(['n1', 'n2'])('a replica finds a conflict behind 1 000 of other spaces (primary: %s)', async (primary) => {
-  nodes.place('zoo', primary);
-  const all = [...crowd, conflict('zoo', 'menu')];
-  for (const node of ['n1', 'n2']) give(node, all);
-  expect((await conflicts('show', 'menu', '--space', 'zoo')).out).toContain('milk');
-  expect((await resolve()).out).toBe('zoo/menu: resolved by keep_both\n0 conflicts left\n');
-});
+test.each(['n1', 'n2'])(
+  'a replica finds a conflict behind 1 000 of other spaces (primary: %s) @slow',
+  async (primary) => {
+    nodes.place('zoo', primary);
+    const all = [...crowd, conflict('zoo', 'menu')];
+    for (const node of ['n1', 'n2']) give(node, all);
+    expect((await conflicts('show', 'menu', '--space', 'zoo')).out).toContain('milk');
+    expect((await resolve()).out).toBe('zoo/menu: resolved by keep_both\n0 conflicts left\n');
+  },
+);
 
 test('a primary whose answer is filled by other spaces is named', async () => {
   nodes.place('zoo', 'n2');

@@ -23,7 +23,7 @@ afterAll(() => nodes.end());
 const through = (node: string, ...argv: string[]): Promise<Ran> =>
   run(argv, { env: { ENGRAM_URL: nodes.get(node).url } });
 
-test('a recall over all spaces reports in a few lines what is missing when a node is unreachable, and exits 3', async () => {
+test('a recall over all spaces reports in a few lines what is missing when a node is unreachable, and exits 3 @slow', async () => {
   nodes.markDown('n3');
   const { code, out, err } = await through('n2', 'recall', 'tea', '--space', '*');
 

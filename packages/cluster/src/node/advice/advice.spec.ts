@@ -17,7 +17,7 @@ async function starter() {
     startClusterNode({ id: 'a', dataDirectory, log, ...options }, state);
 }
 
-test('a start that does not fit its directory names the option to change', async () => {
+test('a start that does not fit its directory names the option to change @slow', async () => {
   const start = await starter();
   const first = await start();
   await first.ready();
@@ -36,13 +36,13 @@ test('a start that does not fit its directory names the option to change', async
   await node.close();
 });
 
-test('a node that only joins says which options form a cluster', async () => {
+test('a node that only joins says which options form a cluster @slow', async () => {
   const node = await (await starter())({ join: ['127.0.0.1:1'] });
   await expect.poll(() => node.waitsFor).toMatch(/^a cluster to join; to form a new one, set `expect`/);
   await node.close();
 });
 
-test('a refused call says what a program can do', async () => {
+test('a refused call says what a program can do @slow', async () => {
   const node = await (await starter())();
   onTestFinished(() => node.close());
   await node.ready();

@@ -18,7 +18,7 @@ test('a backlog that does not shrink holds no rollout back for good', () => {
   expect(heldBy([5_000], [5_000], [6_000], [2_000])).toEqual([1, 1, 0, 0]);
 });
 
-test('a node that returns with its disk reports what it has missed until it has it', async () => {
+test('a node that returns with its disk reports what it has missed until it has it @slow', async () => {
   const stateMachine = () => ({ apply() {}, snapshot: () => [], merge() {} });
   const cluster = await simulateCluster({ seed: 1, stateMachine, node: { policies: { partitions: 1 } } });
   const primary = cluster.primaryOf('key')!;

@@ -106,7 +106,7 @@ test('the number of idle cursors is limited, and those with removed segments are
   expect(walks.kept).toBe(0);
 });
 
-test('a long range without a match is read in chunks, too', async () => {
+test('a long range without a match is read in chunks, too @slow', async () => {
   await fill(1, 20_000);
   const part = await walks.read({ from: lsn(1), partitions: [9], entriesMax: 10, bytesMax: 100_000 });
   expect(part).toEqual({ entries: [], next: 16_385, end: false });

@@ -9,7 +9,7 @@ import { startClusterNode } from '../start-cluster-node.js';
 import { FileThread } from './file-thread.js';
 import { withLogThread } from './log-thread.js';
 
-test("a node writes while every thread of libuv's pool is taken", { timeout: 60_000 }, async (context) => {
+test("a node writes while every thread of libuv's pool is taken @slow", { timeout: 60_000 }, async (context) => {
   if (process.platform === 'win32') context.skip('Windows has no FIFOs');
   const directory = await scratch();
   const node = await startClusterNode({ id: 'a', dataDirectory: join(directory, 'a') });

@@ -136,7 +136,7 @@ test('a checkpoint does not end before the one that is writing its entries', asy
   expect(await inCheckpoints(files)).toEqual([1]);
 });
 
-test('checkpoints wait until the log has grown in proportion to them, also across a restart', async () => {
+test('checkpoints wait until the log has grown in proportion to them, also across a restart @slow', async () => {
   const files = new SimulatedFileSystem();
   const { state, logged } = await stateOn(files);
   for (let seq = 1; seq <= 60; seq++) state.apply([await logged(seq)]);

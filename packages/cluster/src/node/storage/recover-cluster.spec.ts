@@ -65,7 +65,7 @@ async function recoveredThrough(names: readonly string[]) {
   return { directory, survey: () => surveyNode(directory, random) };
 }
 
-test('several recoveries are undone from the latest back, whatever the ids of their clusters', async () => {
+test('several recoveries are undone from the latest back, whatever the ids of their clusters @slow', async () => {
   const { directory, survey } = await recoveredThrough(['a', 'z', 'm', 'now']);
   for (const expected of [
     ['m', 2],
@@ -79,7 +79,7 @@ test('several recoveries are undone from the latest back, whatever the ids of th
   await expect(undoRecovery(directory)).rejects.toThrow('nothing to undo');
 });
 
-test('an undo after an interrupted copy does not take the recovery before it back', async () => {
+test('an undo after an interrupted copy does not take the recovery before it back @slow', async () => {
   const { directory, survey } = await recoveredThrough(['a', 'now']);
   mkdirSync(join(directory.path, 'before-recovery-now'));
   await expect(undoRecovery(directory)).rejects.toMatchObject({

@@ -6,6 +6,7 @@ import { lsn, openWriteAheadLog, type LogEntry, type WriteAheadLog } from '@engr
 import { epochOpenPayload, reappendedPayload, type ReplicaRecord } from '@engram/replication/core';
 import { SimulatedFileSystem } from '@engram/replication/testing';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { someOf } from '../../../../../test-tier.js';
 import { recoverReplicas, replayReplicas } from './recover-replicas.js';
 import { openStateStore, type StateStore } from './state-store.js';
 
@@ -120,32 +121,34 @@ test('the replicas of a bootstrap node start with the entries that it wrote alon
   expect([...start.entries]).toHaveLength(2);
 });
 
-test.each([
-  [
-    'a record that is ahead of the log',
-    [entry(7, 1, 1)],
-    [record(7, 2, 2)],
-    /copy\/7 has entry 2, and the log ends before entry 2/,
-  ],
-  [
-    'an entry that is missing',
-    [entry(7, 1, 1), entry(7, 1, 3)],
-    [],
-    /entry 2 is number 3 of partition 7, where 2 should follow/,
-  ],
-  [
-    'an entry that follows no record',
-    [entry(7, 1, 5)],
-    [],
-    /entry 1 is number 5 of partition 7, where 1 should follow/,
-  ],
-  [
-    'an epoch that goes back',
-    [entry(7, 2, 1), entry(7, 1, 2)],
-    [],
-    /entry 2 is of epoch 1 of partition 7, after epoch 2 began/,
-  ],
-])('%s is an error that explains how to continue', async (_what, entries, records, message) => {
+test.each(
+  someOf([
+    [
+      'a record that is ahead of the log',
+      [entry(7, 1, 1)],
+      [record(7, 2, 2)],
+      /copy\/7 has entry 2, and the log ends before entry 2/,
+    ],
+    [
+      'an entry that is missing',
+      [entry(7, 1, 1), entry(7, 1, 3)],
+      [],
+      /entry 2 is number 3 of partition 7, where 2 should follow/,
+    ],
+    [
+      'an entry that follows no record',
+      [entry(7, 1, 5)],
+      [],
+      /entry 1 is number 5 of partition 7, where 1 should follow/,
+    ],
+    [
+      'an epoch that goes back',
+      [entry(7, 2, 1), entry(7, 1, 2)],
+      [],
+      /entry 2 is of epoch 1 of partition 7, after epoch 2 began/,
+    ],
+  ]),
+)('%s is an error that explains how to continue', async (_what, entries, records, message) => {
   await recoverReplicas(log, state);
   await log.append(entries);
   for (const one of records) await state.putReplicaRecord(one);
@@ -156,7 +159,7 @@ test.each([
   });
 });
 
-test('after a first start on a full disk, the entries since then still belong to the replicas of this node', async () => {
+test('after a first start on a full disk, the entries since then still belong to the replicas of this node @slow', async () => {
   const fileSystem = Object.assign(new SimulatedFileSystem(), { copiesOnWrite: true });
   const open = () => openStateStore('/cluster', Random.fromSeed(2), { fileSystem });
   let kept = await open();

@@ -143,7 +143,7 @@ test('a record that differs from the one before in any field is stored', async (
     }
 });
 
-test('a long log is compacted without a loss', async () => {
+test('a long log is compacted without a loss @slow', async () => {
   const segmentBytes = 64 * 1024;
   const store = await open({ segmentBytes });
   for (let seq = 3; seq < 400; seq++)

@@ -14,7 +14,7 @@ const start = (waitForDirectoryMs: number, id = 'a') =>
     { apply() {}, snapshot: () => [], merge() {} },
   );
 
-test('a node takes the directory over when its holder closes, unless its time is over before', async () => {
+test('a node takes the directory over when its holder closes, unless its time is over before @slow', async () => {
   const holder = await start(0);
   const successor = start(600_000);
   await expect(start(120)).rejects.toMatchObject({ code: 'data_directory_locked' });
@@ -22,7 +22,7 @@ test('a node takes the directory over when its holder closes, unless its time is
   await (await successor).close();
 });
 
-test('a node does not wait for a directory that belongs to another id', async () => {
+test('a node does not wait for a directory that belongs to another id @slow', async () => {
   await (await start(0)).close();
   await expect(start(600_000, 'b')).rejects.toMatchObject({ code: 'invalid_config' });
 });

@@ -126,7 +126,7 @@ test.each(['a', 'b'] as const)('a damaged record of %s ends the stream at both e
 });
 
 test.each(['destroy', 'resetAndDestroy', 'end'] as const)(
-  'a %s at any step of the handshake leaves nothing open',
+  'a %s at any step of the handshake leaves nothing open @slow',
   async (cut) => {
     for (let step = 1; step <= 8; step++) {
       let chunks = 0;

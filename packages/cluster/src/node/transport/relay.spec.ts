@@ -72,7 +72,7 @@ test.each([
   ['with a key', machineHost, false, new Keyring(randomBytes(32))],
   ['with a key and certificates', encrypted, false, new Keyring(randomBytes(32))],
 ])(
-  'a node that cannot call another sends large frames through a third one, %s',
+  'a node that cannot call another sends large frames through a third one, %s @slow',
   async (_, hostOf, isReadable, keyring) => {
     const { a, b, relayed, detour } = await threeNodes(hostOf, keyring);
     a.links.openStream(b.id);

@@ -148,7 +148,7 @@ test.each(
     [2_048, '\x01'],
     [8, `\xc6\0\x0f\xff\xfb${'x'.repeat(2 ** 20 - 5)}`],
   ].map(([count, value]) => ({ count, value: btoa(value) })),
-)('a restore writes $count keys at once, and stops when the store is full', async ({ count, value }) => {
+)('a restore writes $count keys at once, and stops when the store is full @slow', async ({ count, value }) => {
   let writes = 0;
   const path = await fileOf(dumpOf(...Array.from({ length: count + 1 }, () => ({ value }))));
   await expect(

@@ -62,7 +62,7 @@ test('a node calls the source of its application', async () => {
   expect(methods()).toContain('deregister');
 });
 
-test('a node that cannot make its socket ends, and frees its port', async () => {
+test('a node that cannot make its socket ends, and frees its port @slow', async () => {
   const [directory, peers] = [await scratch(), await freeAddress()];
   await writeFile(join(directory, 'local'), '');
   expect((await started({ directory, peers })).posted.at(-1)).toMatchObject({
@@ -72,7 +72,7 @@ test('a node that cannot make its socket ends, and frees its port', async () => 
   expect((await started({ peers })).posted).toContainEqual({ kind: 'started' });
 });
 
-test('a node takes the first entry of its peers that is free', async () => {
+test('a node takes the first entry of its peers that is free @slow', async () => {
   const taken = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
   onTestFinished(() => void taken.close());
   await once(taken, 'listening');

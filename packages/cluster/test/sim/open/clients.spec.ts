@@ -13,7 +13,7 @@ async function oneDirectory() {
   return { world, directory, holder, one, other };
 }
 
-test('each increment counts once while every node loses power in turn, also behind a port forward', async () => {
+test('each increment counts once while every node loses power in turn, also behind a port forward @slow', async () => {
   const world = new Processes(1, 0);
   const nodes = world.addNodes();
   const clients = [
@@ -42,7 +42,7 @@ test('each increment counts once while every node loses power in turn, also behi
   expect(new Set(counts)).toEqual(new Set([calls / 8]));
 });
 
-test('a client that calls only one primary keeps its other connections, until it makes no calls', async () => {
+test('a client that calls only one primary keeps its other connections, until it makes no calls @slow', async () => {
   const world = new Processes(1, 0);
   world.addNodes();
   const client = world.add({ options: { peers: peers[0], key } });
@@ -67,7 +67,7 @@ test('a write whose response is lost for good says that its outcome is unknown',
   });
 });
 
-test('a takeover of 30 s fails only the call that has its own timeout', async () => {
+test('a takeover of 30 s fails only the call that has its own timeout @slow', async () => {
   const { world, directory, holder, one, other } = await oneDirectory();
   const store = one.cluster.store();
   await world.settle(store.set('a', 1));
@@ -131,7 +131,7 @@ test('the sleep of its machine ends a turn', async () => {
   await expect(world.settle(one.cluster.lock('name', () => one.skew(10_000)))).rejects.toThrow('has lost');
 });
 
-test('processes that lock in a loop all get turns', async () => {
+test('processes that lock in a loop all get turns @slow', async () => {
   const { world } = await oneDirectory();
   const turns = [];
   const loop = async ({ id, cluster }) => {
@@ -225,7 +225,7 @@ test('messages of Socket.IO arrive once and in order through a takeover, and a c
   expect(await world.settle(stays.fetchSockets(), 1_000)).toEqual([]);
 });
 
-test('no message of Socket.IO is lost between two processes while their node stalls', async () => {
+test('no message of Socket.IO is lost between two processes while their node stalls @slow', async () => {
   const { world, holder, one, other } = await oneDirectory();
   const servers = [one, other].map(({ cluster }) => new Server({ adapter: socketIoAdapter(cluster) }));
   let heard = 0;
@@ -248,7 +248,7 @@ test('a process is refused whose settings contradict those of its directory', as
   await expect(world.settle(finer.cluster.store().get('a'))).rejects.toThrow('partitions must be 4');
 });
 
-test('the directory of one machine grows into a cluster of three', async () => {
+test('the directory of one machine grows into a cluster of three @slow', async () => {
   const world = new Processes(1, 0);
   const options = {};
   const first = world.add({ directory: new Directory('a'), options });

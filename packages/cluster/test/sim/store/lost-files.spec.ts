@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { partitionOf } from '@engram/placement';
 import { expect, test } from 'vitest';
+import { someOf } from '../../../../../test-tier.js';
 import { Cluster } from '../../../src/testing/simulate-cluster.js';
 import { dropBallast, storeBallast } from './ballast.js';
 import { damageLastBatch, loseEndOfLog } from './damaged-file.js';
@@ -52,7 +53,7 @@ test('whichever file or folder is deleted, cut or corrupted, a node has all its 
 });
 
 test.each([2, 3])(
-  'without an inventory, a primary with an older checkpoint is refilled when %i nodes start',
+  'without an inventory, a primary with an older checkpoint is refilled when %i nodes start @slow',
   async (count) => {
     const { cluster, primary, on } = await killed(3, { formats });
     const empty = Buffer.alloc(13).fill(1, 0, 1);
@@ -73,11 +74,13 @@ test('before the upgrade is finalized, a node that lacks a checkpoint does not s
   expect(refusals).toEqual([expect.stringMatching(/checkpoints.1 is missing/)]);
 });
 
-test.each([
-  ['at once', 'refilled'],
-  ['to entries', 'recovered'],
-  ['to a snapshot', 'recovered'],
-])('a replica keeps the writes that its primary has lost unnoticed, if it returns %s', async (returns, end) => {
+test.each(
+  someOf([
+    ['at once', 'refilled'],
+    ['to entries', 'recovered'],
+    ['to a snapshot', 'recovered'],
+  ]),
+)('a replica keeps the writes that its primary has lost unnoticed, if it returns %s', async (returns, end) => {
   const replication = { appendEntries: 30, appendBytes: 4_000, ringEntries: 16 };
   const options = { seed: 1, node: { policies: { partitions: 1 } } };
   const cluster = new Cluster(options, { log, replication, checkpointEveryMs: 1_000 });
@@ -86,8 +89,11 @@ test.each([
   expect(await loseEndOfLog(cluster, returns)).toBe(end);
 });
 
-test.each([1, 2])('damage to the last acknowledged batch does not pass for a torn write (seed %i)', async (seed) => {
-  const cluster = new Cluster({ seed, node: { policies: { partitions: 1 } } }, { log });
-  await cluster.run(10_000, () => cluster.nodes.every(({ isReady }) => isReady));
-  await expect(damageLastBatch(cluster, cluster.world.random('damage'))).resolves.toBeUndefined();
-});
+test.each([1, 2])(
+  'damage to the last acknowledged batch does not pass for a torn write (seed %i) @slow',
+  async (seed) => {
+    const cluster = new Cluster({ seed, node: { policies: { partitions: 1 } } }, { log });
+    await cluster.run(10_000, () => cluster.nodes.every(({ isReady }) => isReady));
+    await expect(damageLastBatch(cluster, cluster.world.random('damage'))).resolves.toBeUndefined();
+  },
+);

@@ -66,23 +66,26 @@ test('increments and updates count once through a failover, and a watch follows 
   expect(seen).toEqual([...new Set(seen)].sort((a, b) => a - b));
 });
 
-test.each([year, -year])('a clock that is off by %i ms neither empties the store nor stops expiry', async (byMs) => {
-  const { cluster, on, primary, follower, ready, keys } = await formed();
-  await on(follower, (store) =>
-    Promise.all([1, 30, 70].map((seconds) => store.set(`${seconds}`, 1, { ttlMs: 1_000 * seconds }))),
-  );
-  primary.skew(byMs);
-  await cluster.run(1_100);
-  expect(await on(follower, scanned)).toEqual(['30', '70']);
-  for (const node of cluster.nodes) node.kill('power');
-  await cluster.run(60_000);
-  for (const node of cluster.nodes) node.restart();
-  await ready();
-  expect(await on(follower, scanned)).toEqual(['70']);
-  expect(await cluster.run(15_000, () => keys() === 0, 500)).toBe(true);
-});
+test.each([year, -year])(
+  'a clock that is off by %i ms neither empties the store nor stops expiry @slow',
+  async (byMs) => {
+    const { cluster, on, primary, follower, ready, keys } = await formed();
+    await on(follower, (store) =>
+      Promise.all([1, 30, 70].map((seconds) => store.set(`${seconds}`, 1, { ttlMs: 1_000 * seconds }))),
+    );
+    primary.skew(byMs);
+    await cluster.run(1_100);
+    expect(await on(follower, scanned)).toEqual(['30', '70']);
+    for (const node of cluster.nodes) node.kill('power');
+    await cluster.run(60_000);
+    for (const node of cluster.nodes) node.restart();
+    await ready();
+    expect(await on(follower, scanned)).toEqual(['70']);
+    expect(await cluster.run(15_000, () => keys() === 0, 500)).toBe(true);
+  },
+);
 
-test('no replica keeps a key that was deleted beside a larger write', async () => {
+test('no replica keeps a key that was deleted beside a larger write @slow', async () => {
   const { cluster, on, primary, keys } = await formed();
   await on(primary, (store) => store.set('gone', 1));
   await on(primary, (store) => Promise.all([store.delete('gone'), store.set('a', 1), store.set('b', 1)]));
@@ -145,7 +148,7 @@ test('a replica that has run writes which a majority has lost stops, and keeps t
 });
 
 test.each(['recovery', 'restore'])(
-  'after clocks that ran ahead, no version returns that was lost in a %s',
+  'after clocks that ran ahead, no version returns that was lost in a %s @slow',
   async (loss) => {
     const { cluster, on, primary, follower, third, ready } = await formed();
     const skewed = loss === 'recovery' ? cluster.nodes : [primary];

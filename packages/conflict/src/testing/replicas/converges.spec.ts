@@ -30,7 +30,7 @@ const list = {
   receive: (items, theirs) => items.push(...theirs.filter((item) => !items.includes(item))),
 };
 
-test('a failure is shrunk to a story, with the first difference and its likely cure', async () => {
+test('a failure is shrunk to a story, with the first difference and its likely cure @slow', async () => {
   const verdict = await verdictOn(list);
   expect(verdict).toMatchInlineSnapshot(`
     "Replicas diverge: with the same changes, replica-1 reads [ 0, 1 ] and replica-2 reads [ 1, 0 ].
@@ -49,12 +49,12 @@ test('a failure is shrunk to a story, with the first difference and its likely c
   expect(await verdictOn(list, { equals: (a, b) => a.toSorted().join() === b.toSorted().join() })).toBe('passes');
 });
 
-test('the printed seed repeats a failure that was found without one', async () => {
+test('the printed seed repeats a failure that was found without one @slow', async () => {
   const verdict = await verdictOn(list, { seed: undefined });
   expect(await verdictOn(list, { seed: Number(/seed: (-?\d+)/.exec(verdict)![1]) })).toBe(verdict);
 });
 
-test('each function may be async', async () => {
+test('each function may be async @slow', async () => {
   const functions = {
     ...stored,
     operations: () => counter.operations,
@@ -97,7 +97,7 @@ describe('the network does all that its rules allow, and nothing else:', () => {
     ['operations', {}],
     ['operations and states', { send: (ids) => ({ all: [...ids] }) }],
   ])('%s', (_name, more) => {
-    test.each(rules)('%j', async (rule, expected) => {
+    test.each(rules)('%j @slow', async (rule, expected) => {
       const seen = new Set();
       const verdict = await verdictOn({
         create: () => new Set(),
@@ -193,7 +193,7 @@ test.each([
   expect(await verdictOn(type)).toMatch(expected);
 });
 
-test('a sequence number that a restart resets is found on each seed', async () => {
+test('a sequence number that a restart resets is found on each seed @slow', async () => {
   const bag = {
     create: () => ({ next: 0, items: {} }),
     read: ({ items }) => new Set(Object.values(items)),

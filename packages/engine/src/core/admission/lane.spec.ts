@@ -40,7 +40,7 @@ test.each([
   ['a space for each request', 1, (ms) => [0, 1, 2].map((at) => ({ space: `${ms}-${at}` }))],
   ['batches', 1, (ms) => times(ms % 20 ? 0 : 1, { items: 60 })],
   ['a slow machine', 0.1, (ms) => times(ms % 3 ? 0 : 1)],
-])('at three times the capacity, all is answered in time and the capacity is used: %s', (_, perMs, surge) => {
+])('at three times the capacity, all is answered in time and the capacity is used: %s @slow', (_, perMs, surge) => {
   const requests = run((ms) => (ms < 6_000 ? surge(ms) : times(ms % (2 / perMs) ? 0 : 1)), { perMs });
   const served = requests.filter(({ isStarted, endMs }) => isStarted && endMs < 6_000);
   expect(served.reduce((sum, { items }) => sum + items, 0)).toBeGreaterThan(0.95 * 6_000 * perMs);

@@ -37,13 +37,13 @@ const merge = (a: ConsolidationRecord, b: ConsolidationRecord): ConsolidationRec
 const textOf = (record: ConsolidationRecord): string => JSON.stringify(readRecord(JSON.parse(JSON.stringify(record))));
 const equals = (a: ConsolidationRecord, b: ConsolidationRecord): boolean => textOf(a) === textOf(b);
 
-test('records with a common past obey the laws of a merge', () => {
+test('records with a common past obey the laws of a merge @slow', () => {
   const apply = (record: ConsolidationRecord, operation: Operation, node: string) => operation(record, node);
   const states = histories({ empty: ConsolidationRecord.empty, apply, merge, operations });
   expect(() => mergeLaws(merge, states, { equals, runs: 300 })).not.toThrow();
 });
 
-test('so do records of nodes that have lost their state and count again, in any generation', () => {
+test('so do records of nodes that have lost their state and count again, in any generation @slow', () => {
   const steps = fc.array(fc.tuple(operations, fc.constantFrom('n1', 'n2')), { maxLength: 4 });
   const states = fc
     .tuple(fc.nat(1), steps)

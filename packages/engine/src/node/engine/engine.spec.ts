@@ -49,7 +49,7 @@ function draft(content: string, more: Partial<MemoryDraft> = {}): MemoryDraft {
 const code = (wanted: string): Error => expect.objectContaining({ code: wanted }) as Error;
 
 describe('storing', () => {
-  test('a long text is acknowledged once it is indexed, and its response needs no second analysis', async () => {
+  test('a long text is acknowledged once it is indexed, and its response needs no second analysis @slow', async () => {
     // With a clock, the store counts steps instead of time.
     const engine = await open({ memory: { clock: systemClock } });
     const stored = await engine.store(draft('word '.repeat(40_000)));
@@ -196,7 +196,7 @@ describe('batches', () => {
     ]);
   });
 
-  test('a batch that exceeds one append to the log is stored completely', async () => {
+  test('a batch that exceeds one append to the log is stored completely @slow', async () => {
     const engine = await open();
     const batch = Array.from({ length: 24 }, (_, n) => draft(`${n} ${'x'.repeat(1_000_000)}`, { id: id(`big-${n}`) }));
     const results = await engine.storeBatch(batch);

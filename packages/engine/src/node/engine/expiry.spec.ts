@@ -241,7 +241,7 @@ test.each([
   expect(engine.space(notes).memories).toBe(total - pageMax);
 });
 
-test('a round spares the ids of a space that is deleted and filled again while it runs', async () => {
+test('a round spares the ids of a space that is deleted and filled again while it runs @slow', async () => {
   const { engine, fill, interrupt, total } = await expiring({
     metadata: { 'engram.expires_at': '2026-01-02T00:00:00Z' },
   });

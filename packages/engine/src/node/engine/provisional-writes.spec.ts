@@ -75,7 +75,7 @@ test('the start of the log is not recorded while an earlier release may come bac
   expect((await files.list(small.directory)).filter((name) => !name.endsWith('.wal'))).toEqual(['clean-shutdown']);
 });
 
-test('no power cut makes a discarded segment look lost', async () => {
+test('no power cut makes a discarded segment look lost @slow', async () => {
   for (let step = 1, isDone = false; !isDone; step++) {
     let files;
     isDone = await new Promise((resolve, reject) => {

@@ -51,7 +51,7 @@ async function engineWithout(members: readonly PropertyKey[]): Promise<Engine> {
 test.each([
   ['0.1.0', after01],
   ['0.2.0', after02],
-])('an engine stores, recalls and forgets with a store of release %s', async (_, members) => {
+])('an engine stores, recalls and forgets with a store of release %s @slow', async (_, members) => {
   const engine = await engineWithout(members);
   expect(engine.get(space, parseMemoryId('ferry')).content).toBe('the ferry is late');
   const { memories } = await engine.recall({ spaces: '*', cue: { text: 'train' }, limit: 1 });

@@ -213,7 +213,7 @@ test('a decision about a conflict whose memory is forgotten meanwhile says that 
 });
 
 test.each(['keep_both', 'merge'])(
-  'a filter leaves no copy of a conflict that is decided by %s meanwhile',
+  'a filter leaves no copy of a conflict that is decided by %s meanwhile @slow',
   async (strategy) => {
     for (let ticks = 0; ticks < 30; ticks++) {
       const { engine, parts, store, ids } = await engineWithReplicas();

@@ -86,7 +86,7 @@ test('the client receives the result of the primary, including the vector', () =
   );
 });
 
-test('the client receives the recall of the primary unchanged, including the missing parts', () => {
+test('the client receives the recall of the primary unchanged, including the missing parts @slow', () => {
   const parts = { lexical: 0.1, vector: 0.2, neighbours: 0, time: 0, recency: 0 };
   fc.assert(
     fc.property(memories, unit, (memory, confidence) => {

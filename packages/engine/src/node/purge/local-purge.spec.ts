@@ -135,7 +135,7 @@ test('a node that has forgotten nothing keeps its log', async () => {
   expect(machine.engine.status().log.firstLsn).toBe(1);
 });
 
-test('a power cut at any disk operation of a purge loses no write, and not the debt', async () => {
+test('a power cut at any disk operation of a purge loses no write, and not the debt @slow', async () => {
   let cuts = 0;
   for (let isCut = true, operation = 1; isCut; operation++) {
     const machine = await withSecret();

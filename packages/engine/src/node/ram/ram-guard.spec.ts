@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { machineRam } from './machine-ram.js';
 import { RamGuard } from './ram-guard.js';
 
-test('a purge shrinks the heap once, when a node that had much data has little', async () => {
+test('a purge shrinks the heap once, when a node that had much data has little @slow', async () => {
   const host = machineRam();
   const shrunkAt: number[] = [];
   const indexes = { dataBytes: 0, missing: 0 };

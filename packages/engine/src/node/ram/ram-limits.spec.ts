@@ -58,7 +58,7 @@ test('each limit is compared with what the system counts against it', () => {
   expect(ram.limitBytes).toBe(300 * MiB);
 });
 
-test('without the files of Linux, the limit is that of the machine, and buffers count', () => {
+test('without the files of Linux, the limit is that of the machine, and buffers count @slow', () => {
   const ram = machineRam(undefined, undefined, () => undefined);
   const usedBytes = (): number => ram.read({ ramBytes: () => 0 })[0]!.usedBytes;
   ram.collectGarbage();

@@ -61,7 +61,7 @@ function isMet(own: unknown, { eq, ne, in: oneOf, nin = [], ...range }: Conditio
 
 const idsOf = (found: readonly { id: string }[]) => found.map(({ id }) => id).toSorted();
 
-test('a match means the same in a table, in a packed space and for one memory, also after removals', () => {
+test('a match means the same in a table, in a packed space and for one memory, also after removals @slow', () => {
   const metadata = fc.array(byKey(value), { maxLength: 24, size: 'max' });
   fc.assert(
     fc.property(metadata, byKey(condition), fc.nat(8), (given, match, removed) => {

@@ -57,7 +57,7 @@ function has(memory: Draft, word: string): boolean {
 }
 
 describe('patterns', () => {
-  test('follow from the set of memories, whatever their order and whatever was removed', () => {
+  test('follow from the set of memories, whatever their order and whatever was removed @slow', () => {
     fc.assert(
       fc.property(
         memories.chain((all) => fc.tuple(fc.constant(all), fc.shuffledSubarray(all, { minLength: all.length }))),
@@ -189,7 +189,7 @@ describe('patterns', () => {
     expect(labelsOf(...texts)).toEqual(['tennis court']);
   });
 
-  test('are the same if they were computed after each change', () => {
+  test('are the same if they were computed after each change @slow', () => {
     const many = fc.array(fc.subarray(words, { minLength: 1, maxLength: 4 }), { minLength: 40, maxLength: 70 });
     fc.assert(
       fc.property(many, fc.array(fc.nat(), { minLength: 30, maxLength: 30 }), (texts, toggled) => {

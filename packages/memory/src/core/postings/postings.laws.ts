@@ -78,7 +78,7 @@ test('no memory gives a common term more weight than the bound of its range', ()
   );
 });
 
-test('long lists keep every posting while they grow beyond the largest slice and shrink to zero', () => {
+test('long lists keep every posting while they grow beyond the largest slice and shrink to zero @slow', () => {
   const slices = new Slices();
   const postings = listsOnly(slices);
   const many = 30_000;
@@ -122,7 +122,7 @@ test('removing a missing posting changes nothing', () => {
   }
 });
 
-test('long lists keep every posting while ranges of ordinals are filled and emptied in any order', () => {
+test('long lists keep every posting while ranges of ordinals are filled and emptied in any order @slow', () => {
   const range = fc.record({
     from: fc.nat(20_000),
     length: fc.constantFrom(100, 3_000, 12_000),

@@ -74,7 +74,7 @@ test('stop words and words for times are kept apart from other words', () => {
   }
 });
 
-test('a full cache replaces words, and each word still gets its own term', () => {
+test('a full cache replaces words, and each word still gets its own term @slow', () => {
   const { words } = wordsInCapitals();
   // One expectation per pass, because a quarter of a million of them would take most of the time of the test.
   const written = Array.from({ length: 2 * wordsRememberedMax }, (_, i) => `w${i}`);

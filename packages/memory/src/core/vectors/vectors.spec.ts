@@ -84,7 +84,7 @@ describe('slots', () => {
   });
 });
 
-test('the size grows with the number of vectors, and growing keeps them', () => {
+test('the size grows with the number of vectors, and growing keeps them @slow', () => {
   const vectors = emptyVectors();
   const count = 9_000;
   vectors.exactMax = count;

@@ -7,7 +7,7 @@ import { openMemoryStore } from '../memory-store.js';
 import { withStoreFile, refusedAsDamaged } from '../../../test/damaged-file-fixtures.js';
 
 describe('a damaged store file', () => {
-  test('a truncated file is refused with its path, or opens without loss', () =>
+  test('a truncated file is refused with its path, or opens without loss @slow', () =>
     withStoreFile(async ({ directory, file, bytes, expectIntact }) => {
       const random = Random.fromSeed('cut');
       const lengths = [

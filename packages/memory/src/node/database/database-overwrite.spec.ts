@@ -27,7 +27,7 @@ function newFile(seed) {
 }
 
 test.each(someOf(seeds(1, 2, 3, 4)))(
-  'no removed text is left, and commits between the steps lose nothing (%i)',
+  'no removed text is left, and commits between the steps lose nothing (%i) @slow',
   async (seed) => {
     const { directory, path, root, table, expected, put } = newFile(seed);
     for (const word of ['public', 'secret', 'public', 'secret']) await put(600, word);

@@ -13,7 +13,7 @@ import { readTable } from './read-table.js';
  * trees that grow, shrink and become empty, and with free pages at the end. Its tables have the same records for us as for
  * lmdb.
  */
-test('every file that lmdb has committed passes the check, and is read as lmdb reads it', async () => {
+test('every file that lmdb has committed passes the check, and is read as lmdb reads it @slow', async () => {
   await fc.assert(
     fc.asyncProperty(fc.nat(), fc.integer({ min: 5, max: 300 }), async (seed, writesMax) => {
       await inTempDirectory(async (path) => {

@@ -29,7 +29,7 @@ const length = fc.oneof(
 );
 const changes = fc.array(fc.tuple(fc.nat(999), fc.option(length)), { maxLength: 400, size: 'max' });
 
-test('it reads what the last commit has written, also while the next one is being written', async () => {
+test('it reads what the last commit has written, also while the next one is being written @slow', async () => {
   const { root, table, unmapped } = openTable();
   const model = new Map<string, string>();
   const expectModel = (after: string): void => {

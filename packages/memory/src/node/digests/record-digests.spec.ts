@@ -40,7 +40,7 @@ test('a difference is in the digest and in the fingerprints, and the records beh
     expect(other.digests.of(0)).toBe(one.digests.of(0));
   }));
 
-test('the digest is noted at the same entries on every replica, and not kept after a change beside the log', () =>
+test('the digest is noted at the same entries on every replica, and not kept after a change beside the log @slow', () =>
   withTwoStores(async (one, other) => {
     const log = fakeLog('c', 1_200).map((entry) => ({ ...entry, partition: 0 }));
     one.apply(log);

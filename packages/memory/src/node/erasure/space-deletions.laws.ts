@@ -77,7 +77,7 @@ async function expected(given: readonly Operation[]): Promise<unknown> {
   return contents;
 }
 
-test('in any order and with repetitions, only the last generation of each space is left, also after a restart', async () => {
+test('in any order and with repetitions, only the last generation of each space is left, also after a restart @slow', async () => {
   const steps = fc.array(fc.tuple(fc.nat(), fc.nat(7)), { maxLength: 30, size: 'max' });
   await fc.assert(
     fc.asyncProperty(operations, steps, (given, order) =>

@@ -80,7 +80,7 @@ async function withSecrets(directory: string): Promise<MemoryStore> {
   return store;
 }
 
-test('a purge removes forgotten text from the file, and keeps what is written meanwhile', async () => {
+test('a purge removes forgotten text from the file, and keeps what is written meanwhile @slow', async () => {
   const directory = newDirectory();
   const store = await withSecrets(directory);
   const file = join(directory, 'data.mdb');
@@ -111,7 +111,7 @@ test('a purge removes forgotten text from the file, and keeps what is written me
   expect(contents(await opened(directory))).toEqual(expected);
 });
 
-test('a rewrite keeps every record of every table, also where keys are prefixes of others', async () => {
+test('a rewrite keeps every record of every table, also where keys are prefixes of others @slow', async () => {
   const directory = newDirectory();
   const store = await opened(directory);
   const marked = (number: number) => ({ idempotency: { key: `k${number}`, fingerprint: 'f', expiresAtMs: 1e9 } });
@@ -173,7 +173,7 @@ test('a store that an earlier release has written since owes a purge', async () 
   expect((await opened(directory)).purge!.isOwed).toBe(true);
 });
 
-test('closing ends a purge, which is still owed, and no copy stays behind', async () => {
+test('closing ends a purge, which is still owed, and no copy stays behind @slow', async () => {
   const directory = newDirectory();
   const store = await withSecrets(directory);
   const purged = store.purge!.run().catch((error: unknown) => error);
@@ -189,7 +189,7 @@ test('closing ends a purge, which is still owed, and no copy stays behind', asyn
   expect([again.purge!.isOwed, again.space(space)?.memories]).toEqual([true, 500]);
 });
 
-test('late vectors survive a purge', async () => {
+test('late vectors survive a purge @slow', async () => {
   const store = await withSecrets(newDirectory());
   const [memory] = store.lateVectors.wanting(2, 1);
   store.lateVectors.add(memory!, Float32Array.of(1, 0));
@@ -243,7 +243,7 @@ test('what is forgotten once the copy has it stays forgotten, and is owed to the
   expect([again.purge.isOwed, again.lookup(space, idOf(1)).kind]).toEqual([true, 'forgotten']);
 });
 
-test('purges that overlap run one after the other, also behind one that fails', async () => {
+test('purges that overlap run one after the other, also behind one that fails @slow', async () => {
   const directory = newDirectory();
   const store = await opened(directory);
   apply(store, [stored(1, 'secret'), stored(2, 'public')]);

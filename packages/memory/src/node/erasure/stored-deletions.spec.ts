@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { expect, test } from 'vitest';
+import { someOf } from '../../../../../test-tier.js';
 import { inTempDirectory } from '../../../test/temp-directory.js';
 import { Database } from '../database/database.js';
 import { openMemoryStore } from '../memory-store.js';
@@ -39,7 +40,7 @@ async function filled(directory: string): Promise<{ store: MemoryStore; left: ()
   return { store, left: () => [[...database.allMemories()].length - 1, [...database.allIdempotency()].length - 1] };
 }
 
-test('a deleted space is gone at once, and each commit removes a bounded part of its records, but no key', () =>
+test('a deleted space is gone at once, and each commit removes a bounded part of its records, but no key @slow', () =>
   inTempDirectory(async (directory) => {
     const { store, left } = await filled(directory);
     store.merge([deletion]);
@@ -60,28 +61,30 @@ test('a deleted space is gone at once, and each commit removes a bounded part of
     await store.close();
   }));
 
-test.each([0, 1, 2, 3])('a deletion that is interrupted after %i commits is finished after the next start', (commits) =>
-  inTempDirectory(async (directory) => {
-    const { store: first } = await filled(directory);
-    first.merge([deletion]);
-    for (let commit = 0; commit < commits; commit++) await first.flush();
-    await first.close();
+test.each(someOf([0, 1, 2, 3]))(
+  'a deletion that is interrupted after %i commits is finished after the next start',
+  (commits) =>
+    inTempDirectory(async (directory) => {
+      const { store: first } = await filled(directory);
+      first.merge([deletion]);
+      for (let commit = 0; commit < commits; commit++) await first.flush();
+      await first.close();
 
-    const second = await openMemoryStore({ directory });
-    expect([second.space(large), second.findIdempotencyRecord('k4999', 0)?.key]).toEqual([undefined, 'k4999']);
-    expect(second.list(large).memories).toEqual([]);
-    second.merge([stored(large, 'm998'), keyed(stored(large, 'm999', 1), 'k4999')]);
-    await second.purge!.run();
-    await second.close();
+      const second = await openMemoryStore({ directory });
+      expect([second.space(large), second.findIdempotencyRecord('k4999', 0)?.key]).toEqual([undefined, 'k4999']);
+      expect(second.list(large).memories).toEqual([]);
+      second.merge([stored(large, 'm998'), keyed(stored(large, 'm999', 1), 'k4999')]);
+      await second.purge!.run();
+      await second.close();
 
-    const database = await Database.open(directory);
-    expect([...database.allMemories()].map(({ id }) => id)).toEqual(['m999', 'stays']);
-    const keys = [...database.allIdempotency()].map(([, { key, generation }]) => [key, generation]);
-    expect([keys.length, keys.filter(([, generation]) => generation)]).toEqual([5_001, [['k4999', 1]]]);
-    expect([...database.allDeletions()]).toEqual([[large, { generation: 1, atMs: 1, isFinished: true }]]);
-    expect(database.hasRemains).toBe(false);
-    await database.close();
-  }),
+      const database = await Database.open(directory);
+      expect([...database.allMemories()].map(({ id }) => id)).toEqual(['m999', 'stays']);
+      const keys = [...database.allIdempotency()].map(([, { key, generation }]) => [key, generation]);
+      expect([keys.length, keys.filter(([, generation]) => generation)]).toEqual([5_001, [['k4999', 1]]]);
+      expect([...database.allDeletions()]).toEqual([[large, { generation: 1, atMs: 1, isFinished: true }]]);
+      expect(database.hasRemains).toBe(false);
+      await database.close();
+    }),
 );
 
 test.each([0, 1])('a name that is used again %i commits after its deletion has only the new records', (commits) =>
@@ -115,7 +118,7 @@ test('a snapshot carries the keys of a deleted space and of forgotten memories, 
     await Promise.all([from.close(), into.close()]);
   }));
 
-test('a deletion that begins while the file is rewritten goes on in the new file', () =>
+test('a deletion that begins while the file is rewritten goes on in the new file @slow', () =>
   inTempDirectory(async (directory) => {
     const store = await openMemoryStore({ directory });
     store.merge(Array.from({ length: 5_000 }, (_, id) => stored(large, `m${id}`)));

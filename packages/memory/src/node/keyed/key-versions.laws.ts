@@ -88,7 +88,7 @@ test('a store whose keys were replaced equals one that got only the last values,
   expect(got).toEqual(wanted);
 });
 
-test('keys outlast a restart from a segment, and a full store still replaces their memories', async () => {
+test('keys outlast a restart from a segment, and a full store still replaces their memories @slow', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'engram-keyed-'));
   const open = () => openMemories({ directory, maxMemories: 600 });
   let memories = await open();

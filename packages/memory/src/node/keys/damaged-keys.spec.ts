@@ -1,6 +1,7 @@
 import type { MemoryId } from '@engram/kernel';
 import { open as openLmdb } from 'lmdb';
 import { expect, test } from 'vitest';
+import { someOf } from '../../../../../test-tier.js';
 import { filled, forgetting, id, memoryOf, space, storing } from '../../../test/damaged-key-fixtures.js';
 import { appliedRecord, memoryRecord } from '../records/record-codec.js';
 
@@ -18,11 +19,13 @@ test('an open store serves no list without a memory whose key has become the nex
   expect(story.seen()).toEqual(before);
 });
 
-test.each<[string, (story: Awaited<ReturnType<typeof filled>>) => unknown]>([
-  ['a forget', (story) => story.apply(forgetting(id))],
-  ['a withdrawal', ({ store }) => store.withdraw(space, id)],
-  ['a deletion', (story) => story.apply({ kind: 'delete-space', space, generation: 1, atMs: 1 })],
-])('a purge removes the text that %s has missed under a damaged key', async (_how, remove) => {
+test.each<[string, (story: Awaited<ReturnType<typeof filled>>) => unknown]>(
+  someOf([
+    ['a forget', (story) => story.apply(forgetting(id))],
+    ['a withdrawal', ({ store }) => store.withdraw(space, id)],
+    ['a deletion', (story) => story.apply({ kind: 'delete-space', space, generation: 1, atMs: 1 })],
+  ]),
+)('a purge removes the text that %s has missed under a damaged key', async (_how, remove) => {
   const story = await small();
   story.damage('notes\0m150', 'nutes\0m150');
   await remove(story);

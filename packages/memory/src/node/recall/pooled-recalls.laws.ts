@@ -42,7 +42,7 @@ const fate = fc.oneof(
 );
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-test('a recall on a thread equals one on the main thread at some moment between its call and its answer', async () => {
+test('a recall on a thread equals one on the main thread at some moment between its call and its answer @slow', async () => {
   let sent = 0;
   const steps = fc.array(step, { minLength: 30, maxLength: 80 });
   await fc.assert(

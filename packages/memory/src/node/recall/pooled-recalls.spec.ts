@@ -103,7 +103,7 @@ describe('in virtual time', () => {
     expect([...before!, ...after!]).not.toContain('m3');
   });
 
-  test('too many changes do not wait, and the recall before them is answered all the same', async () => {
+  test('too many changes do not wait, and the recall before them is answered all the same @slow', async () => {
     const { seen, store, until } = await withThread();
     const asked = recalled(store, { text: 'topic3' });
     store.merge(many(waitingLimits.changesMax, 100));

@@ -28,7 +28,7 @@ const many = (space: SpaceId, count: number): Operation[] => Array.from({ length
 const recalled = (store: MemoryStore): unknown =>
   store.recall([large], { text: 'topic3', embedding: Float32Array.of(1, 2, 1, 4) }, { limit: 500 }).hits;
 
-test('an index that is rebuilt under writes gives the results of one that was never dropped', async () => {
+test('an index that is rebuilt under writes gives the results of one that was never dropped @slow', async () => {
   await inTempDirectory(async (directory) => {
     const store = await openMemoryStore({ directory: `${directory}/a` });
     const model = await openMemoryStore({ directory: `${directory}/b` });
@@ -76,7 +76,7 @@ test('the largest index goes first, its space is named by recalls, and it return
   });
 });
 
-test('a store opens without the indexes that its keeper drops, and then refuses only what is new', async () => {
+test('a store opens without the indexes that its keeper drops, and then refuses only what is new @slow', async () => {
   await inTempDirectory(async (directory) => {
     const first = await openMemoryStore({ directory });
     first.merge(many(large, 2_000));

@@ -71,7 +71,7 @@ test('a text that was refused halfway leaves nothing in the next table', () => {
   expect(range(0, 3).map((term) => next.postings.count(term))).toEqual([1, 1, 1]);
 });
 
-test('small spaces are analysed alike when their shared vocabulary cannot grow', () => {
+test('small spaces are analysed alike when their shared vocabulary cannot grow @slow', () => {
   let refusals = 0;
   limitAllocations(() => ++refusals < 0);
   for (let number = 0; number < 5_000; number++) {

@@ -2,6 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import { expect, test } from 'vitest';
+import { someOf } from '../../../../../test-tier.js';
 import { sumOf } from '../../../test/fingerprints.js';
 import { simulatedDatabase, SimulatedTables } from '../../testing/simulated-database.js';
 import type { VerifiedUntil } from './damaged-memories.js';
@@ -47,7 +48,7 @@ const ends: Record<string, Operation> = {
   forgotten: { kind: 'forget', space, id, atMs: 1 },
 };
 
-test.each(Object.keys(damages).flatMap((part) => Object.keys(ends).map((end) => [part, end])))(
+test.each(someOf(Object.keys(damages).flatMap((part) => Object.keys(ends).map((end) => [part, end]))))(
   'a memory whose record is damaged (%s) is marked, and once it is %s the store equals an intact one',
   async (part, end) => {
     const [{ store, tables }, { store: intact }] = [await filled(), await filled()];
@@ -73,7 +74,7 @@ test.each(Object.keys(damages).flatMap((part) => Object.keys(ends).map((end) => 
 );
 
 test.each([false, true])(
-  'the digest of a large space is corrected a few records in each turn, while it changes (further damage: %s)',
+  'the digest of a large space is corrected a few records in each turn, while it changes (further damage: %s) @slow',
   async (isDamagedAgain) => {
     const tables = new SimulatedTables();
     const database = simulatedDatabase(tables, { clock: systemClock });

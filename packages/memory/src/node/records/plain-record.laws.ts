@@ -73,7 +73,7 @@ test('a usual memory is plain, one of another version is not', () => {
   expect(plainEmbedding(pack([1, ...toMemoryFields(owned)]), 0)).toEqual(owned.embedding);
 });
 
-test('an embedding that is read alone is that of the memory', () => {
+test('an embedding that is read alone is that of the memory @slow', () => {
   fc.assert(
     fc.property(memory, (stored) => {
       expect(memoryRecord.uncheckedEmbedding(memoryRecord.encode(stored), stored)).toEqual(stored.embedding);

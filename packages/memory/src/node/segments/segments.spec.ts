@@ -127,7 +127,7 @@ test.each<Damage>([
       }),
     /another release/,
   ],
-])('a segment that %s is rebuilt', async (_name, damage, reason) => {
+])('a segment that %s is rebuilt @slow', async (_name, damage, reason) => {
   const directory = await filled();
   const intact = await opened(directory);
   const seen = seenIn(intact.store);
@@ -167,7 +167,7 @@ test('segments are not used after a release without them has written, even at th
 test.each<[string, Operation, boolean]>([
   ['a memory that was forgotten before a restart', forgotten(900), true],
   ['a deleted space', { kind: 'delete-space', space, generation: 1, atMs: 1 }, false],
-])('after a purge, no segment has the words of %s', async (_name, removal, restarts) => {
+])('after a purge, no segment has the words of %s @slow', async (_name, removal, restarts) => {
   const directory = await filled([stored(900, 'the password is xkcdzvbn')]);
   const hasSecret = () =>
     filesOf(directory).some((file) => readFileSync(file).includes(Buffer.from('xkcdzvbn', 'utf16le')));
