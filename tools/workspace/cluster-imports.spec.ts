@@ -29,7 +29,19 @@ test('importing @engram/cluster loads the kernel, the cores that it exports and 
     [
       ...['on-demand', 'cluster-node', 'cluster-keyring', 'advice', 'remedies', 'open-calls', 'call-watch'],
       ...['named-store', 'store-caller', 'store-codec', 'store-values', 'text-record', 'store-watches'],
-      ...['attempts', 'chain', 'call-window', 'key-queue', 'row-scan', 'turn-calls', 'checked-signal', 'map-keys'],
+      ...[
+        'attempts',
+        'chain',
+        'call-window',
+        'key-queue',
+        'row-scan',
+        'indeterminate',
+        'parked-calls',
+        'change-polls',
+        'turn-calls',
+        'checked-signal',
+        'map-keys',
+      ],
       ...['tcp', 'psk-socket', 'duplex', 'time-limit', 'plain-instance'],
     ].sort(),
   );
