@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { anyBytes, anyJson, anyNumber, anyText, anyViewKind, attempt, lend, refused } from '../../../../test-inputs.js';
 import { cases } from '../../../../test-tier.js';
 import type { ClusterNodeHandle } from '../../src/index.js';
+import { Directory, Processes } from './open/processes.js';
 import { formed, hashOf } from './payload-cluster.js';
 
 const storeMark = 'c1e67a9d53c408b1';
@@ -116,4 +117,23 @@ test('no name and no number stops a node, or keeps a lock from the next caller',
     },
   );
   await expectEverywhere([hashOf(Uint8Array.of(1))]);
+});
+
+test('any message under any topic reaches its subscriber unchanged, or is refused', async () => {
+  const world = new Processes(1, 0);
+  const process = world.add({ directory: new Directory('a') });
+  await world.ready();
+  const { cluster } = process;
+  await fc.assert(
+    fc.asyncProperty(anyText, anyText, anyBytes(65_536), anyViewKind, async (topic, text, bytes, kind) => {
+      const heard: unknown[] = [];
+      const end = await world.settle(attempt(() => cluster.subscribe(topic, (message) => heard.push(message))));
+      if (end === refused) return;
+      expect(await world.settle(cluster.publish(topic, text))).toBe(1);
+      const count = await world.settle(attempt(() => lend(bytes, kind, (view) => cluster.publish(topic, view))));
+      await world.settle(end());
+      deepStrictEqual(heard, count === refused ? [text] : [text, Buffer.from(bytes)]);
+    }),
+    runs,
+  );
 });

@@ -17,15 +17,19 @@ export const queueBytesMax = 64 * 1024 * 1024;
 const version = 1;
 export const headerBytes = 14;
 
-export const encodeBatch = (batch: Batch): Buffer => Buffer.concat([headerOf(batch, batch.continues), batch.bytes]);
-
-function headerOf({ sender, number }: Pick<Batch, 'sender' | 'number'>, continues: boolean): Buffer {
+/** The bytes may come in pieces. */
+export function encodeBatch({
+  sender,
+  number,
+  continues,
+  bytes,
+}: Omit<Batch, 'bytes'> & { readonly bytes: Buffer | readonly Buffer[] }): Buffer {
   const header = Buffer.allocUnsafe(headerBytes);
   header[0] = version;
   header[1] = Number(continues);
   header.writeUIntBE(sender, 2, 6);
   header.writeUIntBE(number, 8, 6);
-  return header;
+  return Buffer.concat([header as Buffer].concat(bytes));
 }
 
 /** Gives the members that get the same lines the same batch, which a bus can then send once. */
@@ -48,7 +52,7 @@ export class SharedBatches {
   batchOf(member: string, pieces: readonly Buffer[], continues: boolean): Buffer {
     let last = this.#last;
     if (last?.continues !== continues || last.members.has(member) || !areSame(last.pieces, pieces)) {
-      const batch = Buffer.concat([headerOf(this.#nextId(), continues), ...pieces]);
+      const batch = encodeBatch({ continues, bytes: pieces, ...this.#nextId() });
       last = this.#last = { pieces, continues, batch, members: new Set() };
     }
     last.members.add(member);

@@ -40,25 +40,26 @@ test('servers of Socket.IO on 0.5.0 and on today hear each other once and in ord
       .on('number', (from: number, number: number) => heard[at]![from]!.push(number))
       .on('size', (bytes: Buffer, respond: (length: number) => void) => respond(bytes.length)),
   );
-  const sent: number[] = [];
-  function emit(): void {
-    for (const [at, server] of servers.entries()) server.serverSideEmit('number', at, sent.length);
-    sent.push(sent.length);
+  const streams = heard.flatMap((lists, to) => lists.filter((_, from) => from !== to));
+  let sent = 0;
+  const emitting = setInterval(() => {
+    sent++;
+    for (const [at, server] of servers.entries()) server.serverSideEmit('number', at, sent);
+  }, 50);
+  onTestFinished(() => clearInterval(emitting));
+  /** On a busy machine a server may be late at the next hub and miss some, so only simulations demand every message. */
+  async function awaitUnbrokenRun(): Promise<void> {
+    const before = sent;
+    const isUnbroken = (list: number[]): boolean => list.at(-10)! > before && list.at(-1)! - list.at(-10)! === 9;
+    await expect.poll(() => streams.every(isUnbroken), patiently).toBe(true);
   }
-  for (const server of servers) await expect.poll(() => server.sockets.adapter.serverCount(), patiently).toBe(3);
+  await awaitUnbrokenRun();
   for (const at of nodes.keys()) {
-    const emitting = setInterval(emit, 20);
-    try {
-      await nodes[at]!.close();
-      await (nodes[at] = openNode(today, at)).ready();
-    } finally {
-      clearInterval(emitting);
-    }
-    emit();
-    await expect
-      .poll(() => heard, patiently)
-      .toEqual(heard.map((lists, to) => lists.map((_, from) => (from === to ? [] : sent))));
+    await nodes[at]!.close();
+    await (nodes[at] = openNode(today, at)).ready();
+    await awaitUnbrokenRun();
   }
+  for (const list of streams) expect(list).toEqual([...new Set(list)].sort((a, b) => a - b));
   for (const server of servers)
     expect(await server.serverSideEmitWithAck('size', Buffer.alloc(200_000))).toEqual([200_000, 200_000]);
   await clients[2]!.subscribe('t', ignore);

@@ -3,9 +3,16 @@ import { rateLimitStore } from '../../../src/adapters/express-rate-limit.js';
 import type { Turn } from '../../../src/index.js';
 import type { Client } from '../../../src/open/client/client.js';
 import type { Deployment, Instance } from './deployment.js';
+import { socketIo, topics } from './messages.js';
 import type { Trial, Workload } from './trial.js';
 
-export const workloads: readonly ((trial: Trial<Deployment>) => Workload)[] = [locks, rateLimits, news];
+export const workloads: readonly ((trial: Trial<Deployment>) => Workload)[] = [
+  locks,
+  rateLimits,
+  news,
+  topics,
+  socketIo,
+];
 
 /** A name has one holder at a time, and its tokens rise. */
 function locks(trial: Trial<Deployment>): Workload {
@@ -72,30 +79,19 @@ function rateLimits(trial: Trial<Deployment>): Workload {
   };
 }
 
-/** In the end, every process must hear of a change, and from every other process. */
+/** In the end, every process must hear of a change. */
 function news(trial: Trial<Deployment>): Workload {
   const heard = new Map<Instance, Set<unknown>>();
   return {
     start(cluster, process) {
       const own = heard.set(process, new Set()).get(process)!;
       cluster.store('watched').watch('key', (value) => own.add(value));
-      cluster.busOf('topic').handle(async (_, { from }) => void own.add(from));
     },
     async check() {
       const { processes } = trial;
       await trial.on(trial.random.pick(processes), (handle) => handle.store('watched').set('key', 'news'));
-      const buses = processes.map(({ cluster }) => cluster.busOf('topic'));
-      const expected = ['news', ...buses.map(({ name }) => name)];
-      const { signal } = new AbortController();
-      const hasSpread = (): boolean => {
-        for (const from of buses)
-          for (const [at, to] of buses.entries())
-            if (!heard.get(processes[at]!)!.has(from.name))
-              from.request(to.name, Uint8Array.of(1), { signal }).catch(() => undefined);
-        return processes.every((process) => expected.every((each) => heard.get(process)!.has(each)));
-      };
-      if (!(await trial.cluster.run(15_000, hasSpread, 300)))
-        trial.violate('news: a watch or a subscription has not resumed');
+      const hasSpread = (): boolean => processes.every((process) => heard.get(process)!.has('news'));
+      if (!(await trial.cluster.run(15_000, hasSpread, 300))) trial.violate('news: a watch has not resumed');
       await trial.clear('watched');
     },
   };

@@ -1,0 +1,142 @@
+/** The workloads of `publish` and `subscribe`, and of Socket.IO. */
+import { Server } from 'socket.io';
+import { socketIoAdapter } from '../../../src/adapters/socket-io.js';
+import type { Client } from '../../../src/open/client/client.js';
+import type { Deployment, Instance } from './deployment.js';
+import type { Trial, Workload } from './trial.js';
+
+/** Its text is its index among all messages. */
+interface Message {
+  readonly sender: Client;
+  /** `trial.losses` when the call succeeded. */
+  acknowledgedIn?: number;
+  isRefused?: boolean;
+}
+
+/** The part of a subscription from its beginning, or from an `onMissed`, to the next. */
+interface Span {
+  readonly process: Instance;
+  readonly firstMessage: number;
+  readonly losses: number;
+  readonly heard: Set<number>;
+}
+
+interface Subscriber {
+  span?: Span;
+  end?: () => Promise<void>;
+}
+
+/** A subscriber gets each sender's messages once and in order, and misses none without being told. */
+export function topics(trial: Trial<Deployment>): Workload {
+  const { random, cluster: world } = trial;
+  const [messages, spans, subscribers] = [[] as Message[], [] as Span[], new Map<Client, Subscriber>()];
+
+  async function publish(sender: Client): Promise<number> {
+    const message: Message = { sender };
+    const text = `${messages.push(message) - 1}`;
+    const count = await sender.publish('topic', random.pick([text, Buffer.from(text)])).catch((error) => {
+      message.isRefused = !error.details?.indeterminate;
+      throw error;
+    });
+    message.acknowledgedIn = trial.losses;
+    return count;
+  }
+
+  async function subscribe(cluster: Client, process: Instance): Promise<void> {
+    const [subscriber, last] = [{} as Subscriber, new Map<Client, number>()];
+    const begin = (): unknown =>
+      spans.push(
+        (subscriber.span = { process, firstMessage: messages.length, losses: trial.losses, heard: new Set() }),
+      );
+    function hear(message: string | Uint8Array): void {
+      const number = Number(`${message}`);
+      const { sender } = messages[number]!;
+      if (subscribers.get(cluster) !== subscriber)
+        return trial.violate(`topics: ${process.id} hears ${number} unsubscribed`);
+      if (number <= (last.get(sender) ?? -1))
+        trial.violate(`topics: ${process.id} hears ${number} after ${last.get(sender)}`);
+      last.set(sender, number);
+      subscriber.span!.heard.add(number);
+      trial.count('messages heard');
+    }
+    subscriber.end = await cluster.subscribe('topic', hear, { onMissed: () => (trial.count('onMissed'), begin()) });
+    subscribers.set(cluster, subscriber);
+    begin();
+  }
+
+  async function step(cluster: Client, process: Instance): Promise<unknown> {
+    const subscriber = subscribers.get(cluster);
+    if (!subscriber) return subscribe(cluster, process);
+    if (random.chance(0.9)) return Promise.all([publish(cluster), publish(cluster)]);
+    subscribers.delete(cluster);
+    return subscriber.end!();
+  }
+
+  /** A span owes a message if it still lasts, or has a later one of the same sender. */
+  function judge(span: Span): void {
+    const { process, firstMessage, losses, heard } = span;
+    const lasts = trial.processes.includes(process) && subscribers.get(process.cluster)?.span === span;
+    const lastOf = new Map([...heard].map((number) => [messages[number]!.sender, number]));
+    for (const [number, { sender, acknowledgedIn, isRefused }] of messages.entries()) {
+      const isOwed =
+        number >= firstMessage && acknowledgedIn === losses && (lasts || number < (lastOf.get(sender) ?? 0));
+      if (isOwed && !heard.has(number)) trial.violate(`topics: ${process.id} has missed ${number}, and was not told`);
+      if (isRefused && heard.has(number)) trial.violate(`topics: ${process.id} has heard ${number}, which was refused`);
+    }
+  }
+
+  return {
+    start: (cluster, process) =>
+      void subscribe(cluster, process)
+        .catch(() => undefined)
+        .then(() => trial.repeat(process, 2_000, () => step(cluster, process))),
+    async check() {
+      const { processes } = trial;
+      for (const process of processes)
+        if (!subscribers.has(process.cluster)) await trial.on(process, () => subscribe(process.cluster, process));
+      // A subscriber that has lost power counts until its silence is noticed.
+      for (const endsAtMs = world.nowMs + 45_000; ; await world.run(1_000)) {
+        const [sender, number] = [random.pick(processes), messages.length];
+        const count = await trial.on(sender, () => publish(sender.cluster));
+        const haveHeard = (): boolean =>
+          processes.every(({ cluster }) => subscribers.get(cluster)!.span!.heard.has(number));
+        if (count === processes.length && (await world.run(2_000, haveHeard))) break;
+        if (world.nowMs > endsAtMs)
+          return trial.violate(`topics: ${count} of ${processes.length} subscribers in the end`);
+      }
+      spans.forEach(judge);
+    },
+  };
+}
+
+/** A server gets each other's messages once and in order. Some are missing only if their sender has given up on a member. */
+export function socketIo(trial: Trial<Deployment>): Workload {
+  const servers = new Map<Client, { readonly id: number; readonly heardLast: Set<number>; emit(): void }>();
+  return {
+    start(cluster, process) {
+      const [id, heardLast, latest] = [servers.size, new Set<number>(), new Map<number, readonly [number, number]>()];
+      let [emitted, givenUp] = [0, 0];
+      const server = new Server({ adapter: socketIoAdapter(cluster, { onError: () => givenUp++ }) });
+      cluster.busOf('socket.io').on('left', () => givenUp++);
+      server.on('number', (from: number, number: number, gaps: number, isLast: boolean) => {
+        const [before, gapsBefore] = latest.get(from) ?? [0, -1];
+        if (number <= before || (gaps === gapsBefore && number !== before + 1))
+          trial.violate(`Socket.IO: ${process.id} hears ${number} after ${before} at ${trial.cluster.nowMs}`);
+        latest.set(from, [number, gaps]);
+        if (isLast) heardLast.add(from);
+      });
+      const emit = (): unknown => server.serverSideEmit('number', id, ++emitted, givenUp, trial.phase === 'over');
+      servers.set(cluster, { id, heardLast, emit });
+      void trial.repeat(process, 3_000, async () => emit());
+    },
+    async check() {
+      const all = trial.processes.map(({ cluster }) => servers.get(cluster)!);
+      const hasSpread = (): boolean => {
+        const unheard = all.filter((from) => all.some((to) => to !== from && !to.heardLast.has(from.id)));
+        for (const { emit } of unheard) emit();
+        return unheard.length === 0;
+      };
+      if (!(await trial.cluster.run(15_000, hasSpread, 300))) trial.violate('Socket.IO: a server has not resumed');
+    },
+  };
+}
