@@ -36,11 +36,11 @@ export class Outsider {
   }
 
   /** @param isLocal Whether the view is that of the directory's node. */
-  sees({ isRemoved = false, nodes }: View, isLocal: boolean): void {
+  sees({ isRemoved, nodes }: View, isLocal: boolean): void {
     const { directory, peers, listen } = this.#ports.settings;
     if (!peers) return;
     if (isLocal) {
-      this.#isRemoved = isRemoved;
+      this.#isRemoved = isRemoved === true;
       const reason = `the node of ${directory} was removed from its cluster, so this process is a client; with an empty directory, it joins again`;
       return this.#become(isRemoved ? reason : undefined);
     }
