@@ -18,7 +18,9 @@ export async function letDiskAil(cluster: StoreWorld, ailment: 'hangs' | 'crawls
   primary.diskFails = false;
   // A node of `openCluster` starts again by itself.
   if (cluster instanceof Cluster) primary.restart();
-  else if (!(await cluster.run(40_000, () => primary.node !== undefined && primary.node.failure === undefined, 100)))
+  else if (
+    !(await cluster.run(40_000, () => primary.node !== undefined && primary.node.driver.logError === undefined, 100))
+  )
     throw new Error('a node stays failed although its disk works again');
 }
 

@@ -27,6 +27,7 @@ export const storeBugs: Readonly<Record<string, () => () => void>> = {
     return allOf(
       // The repair of forks would hide this bug.
       admitForks(),
+      patched(ForkRepair.prototype, 'catchUp', () => async () => undefined),
       patched(ForkRepair.prototype, 'repair', () => async () => undefined),
       patched(StoreReplica.prototype, 'accept', () => runAtOnce),
       patched(
