@@ -157,7 +157,7 @@ export class Leases implements TurnSource {
       this.#take(claim, ms),
       this.#queues.place(claim.name).catch(() => undefined),
     ]);
-    const isNext = place !== undefined && place.first === undefined && !place.isQueued;
+    const isNext = place?.first === undefined && !place?.isQueued;
     return lease && isNext && claim.wantedMs === ms && this.#renewalDueMs(lease) > 0 ? lease : this.#acquire(claim);
   }
 
