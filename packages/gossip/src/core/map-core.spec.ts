@@ -13,6 +13,14 @@ test.each(Object.entries(peerLists(100)))(
   },
 );
 
+test('a change is pushed to a process that has called, although it is not listed', () => {
+  const world = new MapWorld({ seed: 1, nodes: 2, peersOf: (at) => (at === 0 ? [] : [0]) });
+  world.processes[1]!.set('first', 1);
+  world.world.runFor(200);
+  world.processes[0]!.set('key', 1);
+  expect(world.msUntilAllHave('key', 1)).toBeLessThan(100);
+});
+
 test('a process that the writer cannot reach gets the change from another one', () => {
   const world = new MapWorld({ seed: 1, nodes: 5 });
   world.loses = (from, to) => from === 0 && to === 3;

@@ -246,8 +246,9 @@ describe('a resumed salvage', () => {
     return directory;
   }
 
-  test.each([1, 2, 3])('reports the same as one that is not interrupted after %i renames @slow', async (renames) => {
+  test.each([1, 2, 3])('reports the same as one that is not interrupted after %i renames', async (renames) => {
     const directory = await interruptedAfter(renames);
+    await expect(salvageLog(directory, { dryRun: true })).rejects.toThrow('did not finish');
     expect(await salvageLog(directory)).toEqual({
       ...(await salvageLog(await logOf(files))),
       resumed: true,

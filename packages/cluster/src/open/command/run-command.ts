@@ -92,7 +92,7 @@ export async function runCommand(args: readonly string[], { env, stdout, stderr 
   }
 }
 
-function optionsOf(flags: Flags, env: NodeJS.ProcessEnv): OpenClusterOptions {
+export function optionsOf(flags: Flags, env: NodeJS.ProcessEnv): OpenClusterOptions {
   const { peers = env['PEERS'], directory, listen, advertise, zone, cluster } = flags;
   const [expect, partitions, storeBytesMax] = (['expect', 'partitions', 'store-bytes-max'] as const).map((name) => {
     if (/^[1-9]\d*$/.test(flags[name] ?? '1')) return flags[name] === undefined ? undefined : Number(flags[name]);
