@@ -8,12 +8,15 @@ import {
   type MapContent,
 } from '@engram/placement/core';
 import { describe, expect, test } from 'vitest';
-import { mapOf, node, placed, voter } from '../../test/maps.js';
+import { cardOf, mapOf, node, placed, voter } from '../../test/maps.js';
 import { assignmentOf, Assignments, storagesOf } from './assignments.js';
 import { BuiltInCoordinator } from './built-in-coordinator.js';
 import { FencedEpochs } from './fenced-epochs.js';
+import { withMark } from './leaving/leave-marks.js';
 import { MapSource } from './map-source.js';
+import { NodeDirectory } from './node-directory.js';
 import { NodeLease } from './node-lease.js';
+import { Succession } from './succession.js';
 
 const at = (ms: number) => instant(ms * 1_000);
 const names = ['a', 'b', 'c'];
@@ -54,6 +57,34 @@ test('a fenced primary opens an epoch above the highest promise', () => {
   const fenced = new FencedEpochs();
   for (const promised of [5, 3]) fenced.add(0, promised);
   expect(fenced.reopen(map, node('a'), () => false)?.table[0]?.epoch).toBe(6);
+});
+
+test.each([
+  ['newcomer', false, true],
+  ['newcomer', true, false],
+  [undefined, true, true],
+])('whether a leaving replica waits for an heir (probation: %s, without a lease: %s)', (probation, isCutOff, waits) => {
+  const four = mapOf([...names, 'd'], map.table);
+  const roster = withMark(four, ['c'], 'handing-over').roster.map((each) =>
+    each.id === 'd' ? { ...each, probation } : each,
+  );
+  const [leaving, asked] = [{ ...four, roster }, []];
+  const neighbours = new NodeDirectory(cardOf('a'), () => false, 0);
+  neighbours.updateMembers(
+    [...'bcd'].map((id) => ({ id, alive: true, card: cardOf(id), generation: 1 })),
+    0,
+  );
+  neighbours.updateMap(leaving);
+  const ports = {
+    id: 'a',
+    now: () => 0,
+    neighbours,
+    room: { cannotWrite: () => false, canWrite: () => true, lackOf: nothing },
+    signs: { declines: () => false, has: () => false, isCutOff: (id) => id === 'd' && isCutOff },
+    replicas: { isCurrentPrimary: () => true, handle: ({ kind }) => asked.push(kind) },
+  };
+  new Succession({}, ports).reconciler.reconcile(leaving, 0);
+  expect(asked).toEqual(waits ? [] : ['confirm']);
 });
 
 describe('the lease of a node', () => {

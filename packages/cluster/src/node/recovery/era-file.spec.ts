@@ -31,3 +31,10 @@ test.each([
     }),
   ).rejects.toThrow(words);
 });
+
+test('a full disk is an error that a recovery waits out', async () => {
+  const files = new SimulatedFileSystem();
+  await files.makeDirectory('/data');
+  files.isFull = true;
+  await expect(writeEra('/data', files, 500, 100)).rejects.toMatchObject({ code: 'disk_full', retryable: true });
+});

@@ -117,3 +117,13 @@ test('a replica that restarts right after a snapshot offers no entries that its 
   cluster.advance(13_000);
   expect([cluster.members.get('c')!.core.partition(7)!.entriesSetAside, held(cluster, 'c')]).toEqual([0, []]);
 });
+
+test('a moved replica keeps what it has handed over through one recovery, for a second one', () => {
+  const cluster = moved();
+  cluster.restart('c');
+  cluster.lead(entryOf(2, 'a', ['a', 'b', 'd']));
+  cluster.advance(3_000);
+  cluster.lead(entryOf(20_000, 'a', ['a']));
+  cluster.advance(1_500);
+  expect(cluster.members.get('c')!.core.partition(7)).toMatchObject({ entriesSetAside: 0, offeredAway: { epoch: 1 } });
+});
