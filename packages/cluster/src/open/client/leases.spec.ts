@@ -220,8 +220,8 @@ test.each([
   ['renewal', 'set', 3_700],
 ])('a lease counts from before its %s, however late the response comes', async (_, slowVerb, endMs) => {
   const { clock, events, start } = processes();
-  const a = start('a', 3_000, (go, { verb }) => {
-    const result = go();
+  const a = start('a', 3_000, async (go, { verb }) => {
+    const result = await go();
     if (verb !== slowVerb) return result;
     a.fate = cutOff;
     return sleep(clock, 500).then(() => result);
