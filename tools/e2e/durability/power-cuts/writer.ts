@@ -24,7 +24,8 @@ async function write(lane: number): Promise<void> {
     const key = `${life.name}-${lane}-${count}`;
     await subject.set(key, valueOf(key));
     writeSync(acknowledgements, key);
-    await subject.set(`ballast-${lane}`, key.padEnd(30_000, ' ballast'));
+    // A memory cannot be overwritten.
+    await subject.set(`ballast-${life.form === 'server' ? key : lane}`, key.padEnd(30_000, ' ballast'));
     await pause(10 * lane);
   }
 }
