@@ -84,7 +84,6 @@ export class ReplicationPerformer {
   /** The latest record of each partition. An older record must never overwrite it, not even in a retry. */
   readonly #latest = new Map<number, ReplicaRecord>();
   #appends: AppendEvent[] = [];
-  #isDispatchDue = false;
   #records: { readonly id: number; readonly partition: number }[] = [];
   #recording: Promise<void> | undefined;
   #lastLogError: EngramError | undefined;
@@ -159,19 +158,13 @@ export class ReplicationPerformer {
   }
 
   /**
-   * Appends entries and returns the answer of replication. Appends of one round, or of one turn of the event loop, go there
-   * together and in their order.
+   * Appends entries and returns the answer of replication. Appends of one turn of the event loop go there together,
+   * because they then share a write to the disk.
    */
   append({ partition, entries, level }: Omit<AppendEvent, 'kind' | 'request'>): Promise<RequestOutcome> {
     return this.requests.open((request) => {
       this.#appends.push({ kind: 'append', request, partition, entries, level });
-      if (this.#isDispatchDue) return;
-      // A round waits for other nodes, which a local write must not.
-      const round = level === 'local' ? undefined : this.rounds.next();
-      if (round === undefined) {
-        this.#isDispatchDue = true;
-        this.#clock.soon(() => this.#dispatchAppends());
-      } else if (this.#appends.length === 1) void round.then(() => this.#dispatchAppends());
+      if (this.#appends.length === 1) this.#clock.soon(() => this.#dispatchAppends());
     });
   }
 
@@ -182,7 +175,6 @@ export class ReplicationPerformer {
   }
 
   #dispatchAppends(): void {
-    this.#isDispatchDue = false;
     if (this.#appends.length === 0) return;
     const appends = this.#appends;
     this.#appends = [];

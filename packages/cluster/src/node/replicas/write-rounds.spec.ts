@@ -1,5 +1,4 @@
-import { ManualClock, nowMs } from '@engram/kernel';
-import type { AckLevel } from '@engram/replication/core';
+import { EngramError, ManualClock, nowMs } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { ReplicationPerformer } from './replication-performer.js';
 
@@ -14,15 +13,20 @@ function primary(idleShare = 0) {
     {} as never,
     {} as never,
     (event) => {
-      if (event.kind !== 'appends') return void rounds.push(event.kind);
+      if (event.kind !== 'appends') return;
       rounds.push(event.appends.map(({ partition }) => partition).join(''));
       for (const { request, partition } of event.appends) open.set(request, partition);
     },
     { onReport: () => {}, clock },
   );
-  const pass = async (ms = 0) => clock.advance(ms);
-  const write = (partitions: string, level: AckLevel = 'quorum') => {
-    for (const partition of partitions) void performer.append({ partition: Number(partition), entries: [], level });
+  const pass = async (ms = 0) => {
+    for (const step of [ms, 0]) await new Promise(setImmediate).then(() => clock.advance(step));
+  };
+  const write = (partitions: string) => {
+    for (const partition of partitions)
+      Promise.resolve(performer.rounds.next())
+        .then(() => performer.append({ partition: Number(partition), entries: [], level: 'quorum' }))
+        .catch(() => undefined);
     return pass();
   };
   const end = (partitions: string, kind = 'acknowledged') => {
@@ -71,11 +75,11 @@ test('many stuck partitions delay one round by 20 ms, and join the rounds again 
   expect(rounds).toEqual(['0123']);
 });
 
-test('a local write and a confirmation wait for no round, and overtake no write', async () => {
-  const { performer, rounds, write } = primary();
-  for (const partitions of ['0123', '4']) await write(partitions);
-  await write('5', 'local');
-  await write('6');
-  void performer.ask((request) => ({ kind: 'confirm', request, partition: 6, level: 'quorum' }));
-  expect(rounds).toEqual(['0123', '45', '6', 'confirm']);
+test('the waiting writes are let go when the node closes', async () => {
+  const { performer, pass, write } = primary();
+  await write('0123');
+  const round = performer.rounds.next()!.then(() => 'begun');
+  await performer.close(new EngramError('shutting_down', 'Closed.'));
+  await pass();
+  expect(await round).toBe('begun');
 });

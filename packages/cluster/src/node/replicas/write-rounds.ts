@@ -9,7 +9,7 @@ const periodMs = 100;
 
 /**
  * Lets the partitions of a busy primary write together, so that they share syncs and packets on every replica. While the writes of
- * several partitions are in flight, new ones wait, and then form the next round.
+ * several partitions are in flight, the store's batches wait, and then form the next round.
  *
  * Invariant: nothing waits here for longer than `waitMsMax`. A partition that has taken so long is not waited for again until that
  * write has ended.
