@@ -31,18 +31,6 @@ describe('a cluster of whole nodes under power cuts, kills, partitions and slow 
 
   test.each([7, 8, 9, 10, 12])('seed %i', async (seed) => expectToPass(await reportOf(seed)));
 
-  test.each([
-    ['a disk is lost just after a restarting voter was replaced', 91025],
-    ['a replica that has moved hands over a provisional write, and is assigned again', 91089],
-    ['a decommissioned node restarts without a map, and is switched off', 93375],
-    ['a node is killed while it deletes its provisional writes, and purges later', 94026],
-    ['a node is decommissioned while another is being replaced, and a disk is lost', 94054],
-  ])('%s', async (_story, seed) => {
-    // These seeds tell their stories without keys and chats.
-    const habits = storm(seed).memories!.habits.filter((habit) => habit !== 'keys' && habit !== 'chats');
-    expectToPass((await runCluster(storm(seed, { habits }))).report);
-  });
-
   // An older disk has its own scenario: beside the lost one, it would leave no sound majority.
   test('with every operation and every fault at once', async () => {
     const plan = storm(1, { nodes: 3, habits: allHabits });

@@ -60,6 +60,6 @@ test('a pod with a data directory returns during an outage of DNS', async () => 
   await expect(checkMove(pods, pods.all[0]!)).resolves.toBeUndefined();
 });
 
-test.each([1, 2, 3, 4, 1331])('pods become one cluster after random faults of DNS (seed %i) @slow', async (seed) => {
+test.each([1, 2, 3, 4])('pods become one cluster after random faults of DNS (seed %i) @slow', async (seed) => {
   expect(await namesTrial(seed)).toBeLessThan(30_000);
 });

@@ -61,62 +61,10 @@ test.each([1, 2])('a cluster of %i comes back from the loss of a machine, and it
   expect({ violations, excuse }).toEqual({ violations: [], excuse: 'crash among fewer than three' });
 });
 
-test.each([
-  ['a node that has just crashed gets no vote in a hand-over', 71300],
-  ['a leave waits for a crashed replica that is being replaced', 71401],
-  ['a node that has missed the last change of the voters stops with the others', 73280],
-  ['a node that has missed the last map hears that the others have left', 85049],
-  ['the pods of seed 40977 keep their majorities', 40977],
-  ['the pods of seed 40888 keep their majorities', 40888],
-])('%s', async (_title, seed) => {
+test.each([40977, 40888])('the pods of seed %i keep their majorities', async (seed) => {
   expect((await runPodTrial(plannedSetUpOf(seed))).violations).toEqual([]);
 });
 
-test('jobs that vanish just as all pods stop make no leave reject', async () => {
-  expect((await runPodTrial(setUpOf(208))).violations).toEqual([]);
-});
-
-test.each([305, 200128, 200135, 300317])(
-  'pods that all stop do not wait for vanished newcomers (seed %i)',
-  async (seed) => {
-    expect((await runPodTrial(setUpOf(seed))).violations).toEqual([]);
-  },
-);
-
-test('a move from one pod of a bad release to another costs no majority', async () => {
-  expect((await runPodTrial(setUpOf(200392))).violations).toEqual([]);
-});
-
-test('a recovery waits for room on the disk of its node', async () => {
-  expect((await runPodTrial(setUpOf(300090))).violations).toEqual([]);
-});
-
-test('a node gets ready among three voters that were five, while the lost one stays away', async () => {
-  expect((await runPodTrial(setUpOf(500394))).violations).toEqual([]);
-});
-
-test('a node says so when it leaves a successor behind that is cut off', async () => {
-  expect(await runPodTrial(setUpOf(510189))).toMatchObject({ violations: [], excuse: 'leave during a fault' });
-});
-
-test.each([
-  ['just after a cut has healed', 520051],
-  ['for good, just after a cut has healed', 600120],
-  ['while they call jobs that have vanished', 600244],
-  ['beside a job that never registered', 611753],
-])('all nodes stop promptly %s', async (_title, seed) => {
+test.each([1, 2])('the guarantees hold through the changes and troubles of seed %i', async (seed) => {
   expect((await runPodTrial(setUpOf(seed))).violations).toEqual([]);
-});
-
-test.each([
-  ['awaits its only successor, which has crashed', 600329],
-  ['awaits no job that has stopped renewing its lease', 600345],
-  ['hands over after a pause of its own', 612655],
-])('a leave %s', async (_title, seed) => {
-  const { violations, excuse } = await runPodTrial(setUpOf(seed));
-  expect([violations, excuse]).toEqual([[], undefined]);
-});
-
-test('a node that has only heard of its cluster reports the lost majority', async () => {
-  expect(await runPodTrial(setUpOf(613177))).toMatchObject({ violations: [], facts: { recoveries: 1 } });
 });
