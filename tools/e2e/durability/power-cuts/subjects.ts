@@ -52,7 +52,11 @@ export async function openSubject({ form, root, peers }: Place, absent?: number)
 }
 
 async function openServer(dataDirectory: string): Promise<Subject> {
-  const environment = { ENGRAM_WAL_CHECKPOINT_EVERY_MS: '500', ENGRAM_WAL_RETAIN_BYTES: '0' };
+  const environment = {
+    ENGRAM_WAL_CHECKPOINT_EVERY_MS: '500',
+    ENGRAM_WAL_RETAIN_BYTES: '0',
+    ENGRAM_WAL_SEGMENT_BYTES: '6MiB',
+  };
   const server = await startServerProcess({ dataDirectory, environment });
   const url = `${server.url}/api/v1/memory`;
   return {
