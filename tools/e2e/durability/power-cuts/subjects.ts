@@ -56,6 +56,7 @@ async function openServer(dataDirectory: string): Promise<Subject> {
     ENGRAM_WAL_CHECKPOINT_EVERY_MS: '500',
     ENGRAM_WAL_RETAIN_BYTES: '0',
     ENGRAM_WAL_SEGMENT_BYTES: '6MiB',
+    ENGRAM_WAL_GROUP_BYTES: '5MiB',
   };
   const server = await startServerProcess({ dataDirectory, environment });
   const url = `${server.url}/api/v1/memory`;
