@@ -10,6 +10,8 @@
  *   cluster.json     the cluster that the node belongs to, or its votes while one was formed; written by membership
  *   settings.json    what every process that holds a directory of `openCluster` follows
  *   recovery.json    the era of a library node whose cluster was recovered
+ *   lost-nodes-*     the nodes that a recovery of stopped nodes has given up
+ *   excluded         left by a node that a recovery has given up
  *   wal/             the write-ahead log: all acknowledged writes
  *   store/           the embedded store: the entries of the log that were applied
  *   checkpoints/     the state of a library node, in place of `store/`
