@@ -86,7 +86,7 @@ const cases: Record<string, () => Promise<unknown>> = {
   /** Its output has only the files that it has traced, so it runs outside the project. */
   async nitro() {
     const entries = libraries.flatMap(({ name, exports }) =>
-      Object.keys(exports)
+      Object.keys(exports!)
         .filter((path) => path !== './package.json')
         .map((path) => name + path.slice(1)),
     );
