@@ -58,7 +58,7 @@ test.each(
   },
 );
 
-test('nothing starts without a majority, and the missed ticks follow in order', async () => {
+test('nothing starts without a majority, and the missed ticks follow in order @slow', async () => {
   const { cluster, runs, expectEachOnce } = await scheduled();
   cluster.partition(...cluster.nodes.map((each) => [each]));
   const before = runs.length;

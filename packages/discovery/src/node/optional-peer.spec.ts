@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { loadOptionalPeer, type OptionalPeer } from './optional-peer.js';
 
-test('an installed library is loaded', async () => {
+test('an installed library is loaded @slow', async () => {
   expect(await loadOptionalPeer('kubernetes', '@kubernetes/client-node')).toHaveProperty('KubeConfig');
 });
 
