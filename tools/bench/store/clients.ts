@@ -16,8 +16,10 @@ export async function connect(backend: Backend): Promise<Partial<Caller>> {
   const cluster = (await import('@engram/cluster')).openCluster(backend);
   await cluster.ready();
   const store = cluster.store();
+  // The peers' clients never give up either. A stall then shows in the figures, and does not end the run.
+  const patient = { timeoutMs: 120_000 };
   return {
-    set: (key) => store.set(key, value),
+    set: (key) => store.set(key, value, patient),
     get: (key) => store.get(key),
     getUnderLease: (key) => store.get(key, { consistency: 'lease' }),
     increment: (key) => store.increment(key),
