@@ -6,16 +6,16 @@ import { EngramError } from '@engram/kernel';
  */
 export async function* untilStopping<Item>(source: AsyncIterable<Item>, signal: AbortSignal): AsyncGenerator<Item> {
   const items = source[Symbol.asyncIterator]();
-  let stop: () => void = () => undefined;
-  const stopped = new Promise<'stopped'>((resolve) => (stop = () => resolve('stopped')));
+  let wake: ((why: 'stopped') => void) | undefined;
+  const stop = (): void => wake?.('stopped');
   signal.addEventListener('abort', stop, { once: true });
   try {
     while (!signal.aborted) {
-      const next = items.next();
-      // If the signal aborts first, this promise is not awaited, and its rejection must not be reported as
-      // unhandled.
-      next.catch(() => undefined);
-      const first = await Promise.race([next, stopped]);
+      // A race against one lasting promise would keep every item until the stream ends.
+      const first = await new Promise<IteratorResult<Item> | 'stopped'>((resolve, reject) => {
+        wake = resolve;
+        items.next().then(resolve, reject);
+      });
       if (first === 'stopped') break;
       if (first.done === true) return;
       yield first.value;
