@@ -34,7 +34,8 @@ export async function deposePrimaries(trial: Trial): Promise<void> {
 export async function failOver(trial: Trial, moment: (typeof moments)[number]): Promise<void> {
   const { cluster, history } = trial;
   const [primary, key] = [cluster.primaryOf('')!, history.newKey()];
-  const caller = trial.processes.findLast((each) => each !== primary)!;
+  // The first client, which reaches every node, or else another node.
+  const caller = trial.processes[cluster.nodes.length] ?? cluster.nodes.find((each) => each !== primary)!;
   const on = (machine: StoreMachine, work: (store: Store<number>) => Promise<void>): Promise<void> =>
     machine.within((handle) => work(handle.store()));
   const add = () => on(caller, (store) => history.write(store, 'add', key, 30_000));
