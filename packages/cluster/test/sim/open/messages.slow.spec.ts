@@ -86,7 +86,11 @@ test.each([
   const [world, , one, fast, slow] = await oneDirectory();
   const [early, late] = [await listen(world, fast, ([first]) => first), await listen(world, slow, ([first]) => first)];
   slow.pause(20_000);
-  for (const at of numbers(count)) await world.settle(one.cluster.publish('t', Buffer.alloc(2 ** 20, at)).then(() => world.sleep(50)), 1_000);
+  for (const at of numbers(count))
+    await world.settle(
+      one.cluster.publish('t', Buffer.alloc(2 ** 20, at)).then(() => world.sleep(50)),
+      1_000,
+    );
   await world.run(500);
   expect([early, late]).toEqual([numbers(count), []]);
   await world.run(25_000);
