@@ -100,7 +100,7 @@ export function drawPlan(seed: number, only?: Plan['api']): Plan {
     nodes: random.pick([3, 3, 3, 3, 3, 3, 4, 5]),
     clients: isOpen ? random.pick([1, 1, 2]) : 0,
     peers: isOpen && (story.nodes ?? 3) > 1 && random.chance(0.25) ? 'source' : 'list',
-    partitions: random.pick([1, 1, 2, 2, 3, 4]),
+    partitions: random.pick([1, 1, 1, 1, 2, 2, 2, 2, 3, 3, 4, 16]),
     hasSmallLog: random.chance(0.6),
     ballast: random.chance(0.12) ? 120 : 20,
     hasFullCache: random.chance(0.3),
