@@ -1,6 +1,6 @@
 /** Tells the instances of classes, such as DTOs, that are nothing but their public fields. */
 
-const privateField = /[{};\n]\s*#[\p{ID_Start}_$][\p{ID_Continue}$]*\s*[=;}\n]/u;
+const privateField = /(?:[{};\n]|\*\/)\s*#[\p{ID_Start}_$][\p{ID_Continue}$]*\s*(?:[=;}\n]|\/[/*])/u;
 const plainPrototypes = new WeakSet<object>();
 
 /** What a copy of the public fields would lack. Undefined if it lacks only the class. */

@@ -1,3 +1,4 @@
+import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { packValue, unpackValue, valueBytesMax } from './store-values.js';
 
@@ -37,6 +38,8 @@ test('an instance with only public fields comes back as a plain object', () => {
 
 test.each([
   ['lose its private fields', new (class extends Card {})()],
+  ['lose its private fields', runInNewContext('new (class { /** @type {number} */ #pin = 1 })')],
+  ['lose its private fields', runInNewContext('new (class { #pin // four digits\n })')],
   ['lose its member', new (class extends URL {})('http://localhost')],
   ['lose its member', new RangeError('x')],
   ['lose its member', Float32Array.of(1)],
