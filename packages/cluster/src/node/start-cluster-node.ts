@@ -1,5 +1,5 @@
 import { checkOptions, describeValue, EngramError, every, HybridClock, nowMs, OptionsError } from '@engram/kernel';
-import { guardedFiles, guardOfLock, methodsInContextOfCaller, resolveHost } from '@engram/kernel/internal/node';
+import { guardedFiles, guardOfLock, lossOf, methodsInContextOfCaller, resolveHost } from '@engram/kernel/internal/node';
 import { CloseStack, type ServiceHost } from '@engram/kernel/node';
 import { openWriteAheadLog, type Lsn, type WriteAheadLog } from '@engram/replication';
 import { ackLevels, type AckLevel, type SessionToken } from '@engram/replication/core';
@@ -403,6 +403,8 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
       } else await driver.retention.trim(0 as Lsn, this.#state.bytes);
       driver.trimmed();
     } catch (error) {
+      // The log is gone too, and every write says so.
+      if (lossOf(guardOfLock(this.#directory.release))) return;
       this.#options.log.warn({ err: error }, 'the checkpoint failed and will be retried; the log keeps every entry');
     }
   }

@@ -225,6 +225,22 @@ test('a peer of another cluster is refused with its name, logged once, and recei
   expect(said).toEqual([{ level: 'warn', message: expect.any(String), reason: expect.stringMatching(/green.*blue/) }]);
 });
 
+test('a node that has taken over the address of a peer warns once of reaching itself', async () => {
+  const { nodes, addresses } = await cluster(['n1']);
+  const [a] = nodes;
+  addresses.set(n2, addresses.get(n1)!);
+
+  for (let i = 1; i <= 3; i += 1) {
+    a.links.openStream(n2);
+    a.links.sendControl(n2, Buffer.from('ping'));
+    await a.until('failed', i);
+  }
+
+  await expect
+    .poll(() => a.logged.filter(({ level }) => level === 'warn'), { timeout: 30_000 })
+    .toMatchObject([{ reason: expect.stringContaining('reached n1') }]);
+});
+
 test('a node that belongs to no cluster calls no other node, and asks callers to retry later', async () => {
   const {
     nodes: [a],

@@ -202,6 +202,7 @@ export class PeerLinks {
   readonly #awaitAnswered: (() => void)[] = [];
   #acceptedCalls = 0;
   #refusedCalls = 0;
+  #refusalsOfOthers = 0;
   #streamsMade = 0;
   #closed = false;
   #admits: (peer: NodeId) => boolean = () => true;
@@ -590,7 +591,9 @@ export class PeerLinks {
     // The other node tries again, and succeeds once this one belongs to the cluster, or has started again.
     if (error.code === 'not_ready' || error.code === 'shutting_down') return;
     this.#refusedCalls += 1;
-    if (this.#refusedCalls <= refusalsToLog)
+    // A new disk reaches itself at the address of the member that it replaces. It logs that once, as the caller.
+    if (error.details['theirs'] === this.#options.self) return;
+    if (++this.#refusalsOfOthers <= refusalsToLog)
       this.#options.log.warn(
         { address, code: error.code, reason: error.message },
         'a call of another node was refused',

@@ -39,7 +39,9 @@ export function statusReport(status: NodeStatus): { readonly lines: readonly str
   if (!metrics.hasQuorum && members.some(({ state }) => state === 'dead'))
     lines.push('Start the dead nodes with their disks. If those are lost, run `engram-cluster recover`.');
   if (metrics.hasQuorum && status.roster?.some(({ runs }) => !runs))
-    lines.push('Start the members that are down. If one is gone for good, run `engram-cluster remove` with its id.');
+    lines.push(
+      'Start the members that are down. If a disk is lost, start an empty one in its place. If a machine is gone for good, add another, and run `engram-cluster remove` with the old id.',
+    );
   return { lines, isServing: problem === undefined };
 }
 

@@ -15,7 +15,9 @@ async function started(...options) {
 }
 
 test('a removed directory takes no write, ends its locks at once, and gets a node only from a new process', async () => {
-  const { world, directory, processes, next } = await started({}, {});
+  const warnings: string[] = [];
+  const log = { info() {}, error() {}, warn: (_, message) => warnings.push(message) };
+  const { world, directory, processes, next } = await started({ log }, {});
   const [holder, other] = processes;
   let isAborted = false;
   const work = ({ signal }) =>
@@ -29,6 +31,7 @@ test('a removed directory takes no write, ends its locks at once, and gets a nod
   expect(isAborted).toBe(true);
   for (const call of [write, next(other)]) expect(await world.settle(call)).toContain('removed or replaced');
   expect([...directory.files.contents()]).toEqual([]);
+  expect(warnings.join()).not.toContain('the log keeps every entry');
 
   holder.restart();
   await world.run(1_000);
