@@ -36,15 +36,22 @@ export function checkRemoval(map: ClusterMap, nodes: readonly NodeId[], runs: No
       `Only ${listOf(left)} would be left, so the cluster would survive no failure.`,
       'To replace a machine, start the new one first. To shrink all the same, add --yes.',
     );
-  const holders = holdersIn(map);
-  if (!nodes.some((id) => runs(id) || holders.has(id))) return;
-  const down = left.filter(({ id }) => !runs(id));
-  const copies = Math.min(left.length, copiesFor(left.length), map.policies.followersWanted + 1);
-  if (left.length - down.length < copies)
+  const down = neededButDown(map, nodes, runs);
+  if (down.length > 0)
     throw refusal(
       `Too few members would run without ${listOf(down)}.`,
       'Start the members that are down, or remove them too.',
     );
+}
+
+/** The members that stay and do not run, if a removal that has yet to begin cannot do without them. */
+export function neededButDown(map: ClusterMap, nodes: readonly NodeId[], runs: NodeTest): readonly RosterNode[] {
+  const left = stayingIn(map).filter(({ id }) => !nodes.includes(id));
+  const holders = holdersIn(map);
+  if (left.length === stayingIn(map).length || !nodes.some((id) => runs(id) || holders.has(id))) return [];
+  const down = left.filter(({ id }) => !runs(id));
+  const copies = Math.min(left.length, copiesFor(left.length), map.policies.followersWanted + 1);
+  return left.length - down.length < copies ? down : [];
 }
 
 /** What a removal still waits for. Undefined once the members are gone, and the others have their votes and replicas. */

@@ -1,6 +1,6 @@
 /** What a node tells its clients of the members, and how it removes some. */
 import { EngramError, type NodeId } from '@engram/kernel';
-import { checkRemoval, memberNamed, removalWaitsFor } from '../../core/members/removal.js';
+import { checkRemoval, memberNamed, neededButDown, removalWaitsFor } from '../../core/members/removal.js';
 import { replicasOn, seatOf } from '../../core/members/seats.js';
 import type { ClusterDriver } from '../../node/cluster-driver.js';
 import type { Call, RecordedMember, ResultOf } from '../protocol/messages.js';
@@ -20,6 +20,7 @@ export function recordedMembers(driver: ClusterDriver): readonly RecordedMember[
 export async function serveRemoval(
   driver: ClusterDriver,
   { members, force }: Call<'remove'>,
+  isSuspect: (id: NodeId) => boolean,
 ): Promise<ResultOf<Call<'remove'>>> {
   await driver.execute({ kind: 'read-map' });
   const map = driver.map();
@@ -27,6 +28,9 @@ export async function serveRemoval(
   const ids = [...new Set(members.map((name) => memberNamed(name, map)))];
   const isRunning = (id: NodeId): boolean => runs(driver, id);
   checkRemoval(map, ids, isRunning, force);
+  // A removal cannot be undone, and a suspicion is soon decided either way.
+  if (neededButDown(map, ids, (id) => isRunning(id) && !isSuspect(id)).length > 0)
+    return { ids, waitsFor: 'members that are suspected of having failed' };
   await Promise.all(ids.map((node) => driver.execute({ kind: 'decommission', node, force: true })));
   // Until then, the former voters are needed too.
   const isSettled = driver.core?.chosen?.previousVoters === undefined;

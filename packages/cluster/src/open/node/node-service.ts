@@ -97,8 +97,11 @@ export class NodeService implements ClientService {
         return encodeJson(this.#status());
       case 'recover':
         return encodeJson(await handle.recover({ dryRun: call.dryRun }));
-      case 'remove':
-        return encodeJson(await serveRemoval(this.#parts.node.driver, call));
+      case 'remove': {
+        const isSuspect = (node: string): boolean =>
+          handle.members().some(({ id, state }) => id === node && state === 'suspect');
+        return encodeJson(await serveRemoval(this.#parts.node.driver, call, isSuspect));
+      }
       case 'finalize': {
         const hasChanged = await handle.finalizeUpgrade();
         this.#refreshSoon();

@@ -256,6 +256,16 @@ test('neither a stop nor silence removes a member, and the command does', async 
   await story.expectSurvives(nodes[0]!);
 });
 
+test('a removal does not count on members that are suspected', async () => {
+  const { story, nodes } = await Story.of(5);
+  for (const node of nodes.slice(3)) node.kill();
+  const aliveAt = async (node: Process) =>
+    (await story.statusAt(node)).members.filter(({ state }) => state === 'alive');
+  for (const node of nodes.slice(0, 3)) while ((await aliveAt(node)).length > 3) await story.run(50);
+  await expect(story.remove(listOf(2))).rejects.toThrow('Too few members would run');
+  await story.expectMembers(nodes);
+});
+
 test.each([0, 2, 4])('five shrink to three from node %i on, and no call fails, even on a removed one', async (from) => {
   const { story, nodes } = await Story.of(5);
   const going = [nodes[from]!, nodes[(from + 1) % 5]!];
