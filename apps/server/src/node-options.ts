@@ -88,6 +88,7 @@ export function membershipSettings(
       expect !== undefined &&
       (discovery.sources.some((source) => source !== 'static') || discovery.static.seeds.length > expect),
     bind: formatAddress(cluster.swim.bind),
+    reword: blameConfig,
     advertise: cluster.advertise && formatAddress(cluster.advertise),
     preset: cluster.swim.preset,
     protocol: protocolOptions(cluster.swim),
@@ -117,11 +118,14 @@ function protocolOptions(swim: Config['cluster']['swim']): SwimOptions {
 }
 
 /** The options of a server's node come from its configuration. */
-export function blameConfig(cause: unknown): never {
+function blameConfig(cause: unknown): unknown {
   const codes = ['invalid_argument', 'invalid_options', 'id_conflict'];
-  if (!(cause instanceof EngramError && codes.includes(cause.code))) throw cause;
-  const hint = `${cause.hint} \`engram config check\` shows where each value comes from.`;
-  throw new EngramError('invalid_config', cause.message, { hint, details: cause.details, cause });
+  if (!(cause instanceof EngramError && codes.includes(cause.code))) return cause;
+  const hint =
+    cause.code === 'id_conflict'
+      ? cause.hint
+      : 'Correct cluster.swim, cluster.advertise or the seeds; `engram config check` shows where each value comes from.';
+  return new EngramError('invalid_config', cause.message, { hint, details: cause.details, cause });
 }
 
 function replicationSettings({ cluster, network }: Config): NodeSettings['replication'] {

@@ -18,7 +18,7 @@ import { CloseStack, sleep, systemClock } from '@engram/kernel/node';
 import type { Logger } from 'pino';
 import { openClusterKeys } from './keys-file.js';
 import { closeHttp } from './listen.js';
-import { blameConfig, nodeOptions } from './node-options.js';
+import { nodeOptions } from './node-options.js';
 import { openApis } from './open-apis.js';
 import { openBackups } from './open-backups.js';
 
@@ -65,7 +65,7 @@ export function startServer(
     const node = await openNode(
       host,
       nodeOptions(config, { host, metrics, log, keyring, tls: certificates.nodes, tracing }),
-    ).catch(blameConfig);
+    );
     stack.defer(async () => {
       if (await closeInTime(node, graceMs)) return;
       log.warn(

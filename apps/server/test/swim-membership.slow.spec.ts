@@ -14,7 +14,7 @@ import { createCertificates } from '@engram/cli/certs';
 import { resolveConfig } from '@engram/cli/config';
 import { clusterSummaryOf, nodeHealthOf } from '@engram/api/health';
 import { openClusterKeys } from '../src/keys-file.js';
-import { blameConfig, membershipSettings } from '../src/node-options.js';
+import { membershipSettings } from '../src/node-options.js';
 import {
   healthOfCluster,
   NodeMembership,
@@ -114,7 +114,7 @@ async function member(id: string, asked: Asked = {}): Promise<MembershipLifecycl
       random: host.random,
       log,
     },
-  ).catch(blameConfig);
+  );
   const opened = new ReportedMembership(membership, {
     removed: () => new Set(removed.map(parseNodeId)),
     wallClockMs: () => Date.now() + aheadMs(),

@@ -42,6 +42,8 @@ export interface MembershipSettings {
   readonly joinTimeoutMs: number;
   /** Whether this node serves HTTPS, for the health checks of a registry. */
   readonly isHttps?: boolean;
+  /** Replaces an error of SWIM or of the check of the id, such as to give it another code. */
+  readonly reword?: (error: unknown) => unknown;
 }
 
 export type ReplicationSettings = Omit<

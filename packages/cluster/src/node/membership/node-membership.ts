@@ -102,7 +102,7 @@ export class NodeMembership {
    * @throws EngramError `address_in_use`, `store_damaged`. Nothing stays bound then.
    */
   static open(settings: MembershipSettings, parts: MembershipParts): Promise<NodeMembership> {
-    const { cluster, advertise, protocol, keyring } = settings;
+    const { cluster, advertise, protocol, keyring, reword = (error) => error } = settings;
     const { host, driver, directory, log } = parts;
     return CloseStack.opening(async (stack) => {
       const file = new FormationFile(directory, cluster, driver.card.storageId, host.files);
@@ -136,7 +136,7 @@ export class NodeMembership {
         ...(host.swim && { machine: host.swim }),
         divert: host.divert,
         isClusterNode: true,
-      }).catch((error: unknown) => Promise.reject(withRemedy(error, settings.bind)));
+      }).catch((error: unknown) => Promise.reject(reword(withRemedy(error, settings.bind))));
       const membership = new NodeMembership(settings, parts, { swim, keys, discovery, peers, file, record });
       if (foundsUnasked(settings)) guardLoneFounder(membership, parts);
       return membership;
@@ -220,20 +220,22 @@ export class NodeMembership {
    * @throws EngramError `id_conflict`
    */
   async checkIdIsUnique(onNoAnswer?: (error: unknown) => void): Promise<void> {
-    const { tls, joinTimeoutMs } = this.#settings;
+    const { tls, joinTimeoutMs, reword = (error) => error } = this.#settings;
     this.discovery?.start();
     const signal = abortAfter(this.clock, Math.min(joinTimeoutMs, idCheckMs));
     const other = await findNamesake(this.swim, tls, this.#log, signal).catch((error) => void onNoAnswer?.(error));
     if (other === undefined) return;
     const { address, generation } = other;
     const node = this.swim.name as NodeId;
-    throw new EngramError(
-      'id_conflict',
-      `The node id ${node} is taken: another process runs as ${node}, at ${address}; it was started ${startedAt(generation)}. This process did not join the cluster.`,
-      {
-        hint: 'Stop that process, or give this one an id of its own with node.id or --node-id. To move a node, stop it before you start it elsewhere; never run two processes on copies of one data directory.',
-        details: { node, address, epoch: generation },
-      },
+    throw reword(
+      new EngramError(
+        'id_conflict',
+        `The node id ${node} is taken: another process runs as ${node}, at ${address}; it was started ${startedAt(generation)}. This process did not join the cluster.`,
+        {
+          hint: 'Stop that process, or give this one an id of its own with node.id or --node-id. To move a node, stop it before you start it elsewhere; never run two processes on copies of one data directory.',
+          details: { node, address, epoch: generation },
+        },
+      ),
     );
   }
 
