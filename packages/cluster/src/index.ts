@@ -10,6 +10,7 @@
  */
 export { openCluster } from './open/open-cluster.js';
 export type {
+  AdapterCluster,
   Cluster,
   ClusterHealth,
   ClusterLockOptions,

@@ -6,7 +6,7 @@ import { checkTimeout } from '../node/calls/open-calls.js';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
 import type { NamedStore } from '../node/store/named-store.js';
 import type { Store, StoreReadOptions } from '../node/store/store.js';
-import type { Cluster } from '../open/cluster.js';
+import type { AdapterCluster } from '../open/cluster.js';
 
 /** Options of every adapter on the store. */
 export interface AdapterOptions {
@@ -18,21 +18,21 @@ const keyBytesMax = 1_024;
 const hashMark = '\0';
 const deletesAtOnce = 256;
 
-export function checkNode(adapter: string, node: Cluster | ClusterNodeHandle): void {
+export function checkNode(adapter: string, node: AdapterCluster | ClusterNodeHandle): void {
   if (typeof node?.store !== 'function')
     throw wrongArgument(
       `${adapter} takes the result of openCluster, or the node that startClusterNode resolves with, not ${describeValue(node)}`,
     );
 }
 
-export const isCluster = (node: Cluster | ClusterNodeHandle): node is Cluster => 'busOf' in node;
+export const isCluster = (node: AdapterCluster | ClusterNodeHandle): node is AdapterCluster => 'busOf' in node;
 
 /** A program may pass an object of its own that has only `store`. */
-export const hostOf = (node: Cluster | ClusterNodeHandle): ServiceHost =>
+export const hostOf = (node: AdapterCluster | ClusterNodeHandle): ServiceHost =>
   isCluster(node) ? node.host : (node.swim?.host ?? systemHost);
 
 /** A page should not wait for a cluster that is known to be down. */
-export function storeOf<Value>(node: Cluster | ClusterNodeHandle, name: string): NamedStore<Value> {
+export function storeOf<Value>(node: AdapterCluster | ClusterNodeHandle, name: string): NamedStore<Value> {
   const store = node.store(name) as NamedStore<Value>;
   if (isCluster(node)) store.failFast?.();
   return store;
@@ -51,7 +51,7 @@ export function callOptionsOf({ timeoutMs }: AdapterOptions): AdapterOptions {
 }
 
 /** Reads under a lease assume more of clocks than the adapters of `startClusterNode` have promised to. */
-export const readOptionsOf = (node: Cluster | ClusterNodeHandle, call: AdapterOptions): StoreReadOptions =>
+export const readOptionsOf = (node: AdapterCluster | ClusterNodeHandle, call: AdapterOptions): StoreReadOptions =>
   isCluster(node) ? { ...call, consistency: 'lease' } : call;
 
 /** Keys often come from a request, such as its URL or a header. One that the store would refuse is replaced by its hash. */

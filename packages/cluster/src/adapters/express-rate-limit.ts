@@ -11,7 +11,7 @@ import { checkOptions, describeValue, OptionsError } from '@engram/kernel';
 import { unknownLimit } from '../core/store/tallies.js';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
 import type { StoreEntry } from '../node/store/store.js';
-import type { Cluster } from '../open/cluster.js';
+import type { AdapterCluster } from '../open/cluster.js';
 import {
   callOptionsOf,
   checkName,
@@ -76,7 +76,7 @@ interface Limiter {
  * @param name Limiters of one name share their counts, on all nodes.
  */
 export function rateLimitStore(
-  node: Cluster | ClusterNodeHandle,
+  node: AdapterCluster | ClusterNodeHandle,
   name: string,
   options: RateLimitStoreOptions = {},
 ): RateLimitStore {

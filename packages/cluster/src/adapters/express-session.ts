@@ -13,7 +13,7 @@ import { Store as BaseStore, type SessionData } from 'express-session';
 import { Chain } from '../node/calls/chain.js';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
 import type { Store } from '../node/store/store.js';
-import type { Cluster } from '../open/cluster.js';
+import type { AdapterCluster } from '../open/cluster.js';
 import {
   callOptionsOf,
   checkName,
@@ -57,7 +57,10 @@ export type SessionStore = {
   Required<Pick<BaseStore, 'touch' | 'all' | 'length' | 'clear'>>;
 
 /** Makes a store in which a request that is still running cannot bring a destroyed session back. */
-export function sessionStore(node: Cluster | ClusterNodeHandle, options: SessionStoreOptions = {}): SessionStore {
+export function sessionStore(
+  node: AdapterCluster | ClusterNodeHandle,
+  options: SessionStoreOptions = {},
+): SessionStore {
   checkNode('sessionStore', node);
   checkOptions('sessionStore', options, { name: true, ttlMs: true, timeoutMs: true });
   const { name = 'sessions', ttlMs = 86_400_000 } = options;

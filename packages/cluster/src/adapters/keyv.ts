@@ -11,7 +11,7 @@ import { EventEmitter } from 'node:events';
 import { checkOptions, describeValue, OptionsError } from '@engram/kernel';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
 import type { NamedStore } from '../node/store/named-store.js';
-import type { Cluster } from '../open/cluster.js';
+import type { AdapterCluster } from '../open/cluster.js';
 import {
   callOptionsOf,
   checkNode,
@@ -50,7 +50,7 @@ export interface KeyvStore extends EventEmitter {
 }
 
 /** Makes the store of one Keyv. Those with the same namespace share their keys, on all nodes. */
-export function keyvStore(node: Cluster | ClusterNodeHandle, options: KeyvStoreOptions = {}): KeyvStore {
+export function keyvStore(node: AdapterCluster | ClusterNodeHandle, options: KeyvStoreOptions = {}): KeyvStore {
   checkNode('keyvStore', node);
   checkOptions('keyvStore', options, { evict: true, timeoutMs: true });
   const { evict = true } = options;
@@ -67,10 +67,10 @@ class ClusterKeyvStore extends EventEmitter implements KeyvStore {
   readonly opts = { dialect: 'etcd', url: '' };
   #namespace: string | undefined;
   readonly #evicts: boolean;
-  readonly #node: Cluster | ClusterNodeHandle;
+  readonly #node: AdapterCluster | ClusterNodeHandle;
   readonly #options: AdapterOptions;
 
-  constructor(node: Cluster | ClusterNodeHandle, evicts: boolean, options: AdapterOptions) {
+  constructor(node: AdapterCluster | ClusterNodeHandle, evicts: boolean, options: AdapterOptions) {
     super();
     this.#node = node;
     this.#evicts = evicts;

@@ -13,7 +13,7 @@ import { unlessAborted } from '@engram/kernel/node';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
 import type { Turn, TurnOptions } from '../node/turns/turn.js';
 import { schedulesStore } from '../open/client/scope.js';
-import type { Cluster } from '../open/cluster.js';
+import type { AdapterCluster } from '../open/cluster.js';
 import { checkName, checkNode, hostOf, isCluster } from './adapter-store.js';
 import { AgreedClock } from './schedule/agreed-clock.js';
 import { cronTimetable } from './schedule/cron-timetable.js';
@@ -54,7 +54,7 @@ const claimMs = 300_000;
  * @param pattern Five fields, or six with the seconds first.
  */
 export function schedule(
-  node: Cluster | ClusterNodeHandle,
+  node: AdapterCluster | ClusterNodeHandle,
   name: string,
   pattern: string,
   job: (run: ScheduledRun) => unknown,

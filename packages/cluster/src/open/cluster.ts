@@ -110,3 +110,6 @@ export interface Cluster extends AsyncDisposable {
   /** What `socketIoAdapter` sends its messages through. @internal */
   busOf(topic: string): object;
 }
+
+/** The members of a `Cluster` that the adapters ask for. A wrapper of your own needs no others. */
+export type AdapterCluster = Omit<Cluster, 'health' | 'publish' | 'subscribe'>;

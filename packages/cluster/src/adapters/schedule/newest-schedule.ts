@@ -4,10 +4,10 @@
  */
 import { partsOf } from '@engram/kernel/internal/node';
 import type { ClusterNodeHandle } from '../../node/cluster-node.js';
-import type { Cluster } from '../../open/cluster.js';
+import type { AdapterCluster } from '../../open/cluster.js';
 import { isCluster } from '../adapter-store.js';
 
-type Handle = Cluster | ClusterNodeHandle;
+type Handle = AdapterCluster | ClusterNodeHandle;
 
 interface Entry {
   readonly handle: Handle;
@@ -71,7 +71,7 @@ export function whileNewest(
 function linesOf(handle: Handle, name: string): [lines: Map<string, Entry[]>, key: string] {
   const all = ((globalThis as { [linesKey]?: Lines })[linesKey] ??= new WeakMap());
   const place = isCluster(handle) ? handle.scope?.place : undefined;
-  const { host } = handle as Cluster;
+  const { host } = handle as AdapterCluster;
   const owner = place === undefined ? handle : partsOf(host).isReal ? globalThis : host;
   if (!all.has(owner)) all.set(owner, new Map());
   return [all.get(owner)!, JSON.stringify([place, name])];
