@@ -91,7 +91,8 @@ const cases: Record<string, () => Promise<unknown>> = {
         .map((path) => name + path.slice(1)),
     );
     const imports = entries.map((name, at) => `import * as entry${at} from '${name}';\n`).join('');
-    const route = `export default defineEventHandler(() => [${entries.map((_, at) => `entry${at}`)}].map(Object.keys));`;
+    const route = `import { defineEventHandler } from 'h3';
+      export default defineEventHandler(() => [${entries.map((_, at) => `entry${at}`)}].map(Object.keys));`;
     writeFileSync(join(project, 'routes/api/entries.mjs'), imports + route);
     writeFileSync(join(project, 'nitro.config.mjs'), "export default { compatibilityDate: '2026-01-01' };");
     await finish('nitro build');
