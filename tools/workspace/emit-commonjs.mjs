@@ -31,6 +31,8 @@ export async function emitCommonJs(inlined, programs = []) {
       options.supported = { 'dynamic-import': false };
       options.define = { 'import.meta.url': 'importMetaUrl' };
       options.inject = [importMetaUrl];
+      // Every user installs this copy, and few load it. Names stay, for stack traces.
+      Object.assign(options, { minifyWhitespace: true, lineLimit: 120 });
     },
   });
   for (const file of files.filter((each) => each.endsWith('.d.ts'))) {
