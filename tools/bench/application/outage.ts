@@ -17,9 +17,13 @@ if (process.argv.includes('--isolated')) {
       'openCluster, no node': await measure(lab, await lab.plainNodes(), 3),
       'openCluster, one node of three': await measure(lab, await lab.plainNodes(), 2),
     };
-    console.log(`| ${reads} reads wait | % of a core | ÷ node-redis | RAM, MB |\n|---|--:|--:|--:|`);
-    for (const [title, { percent, mb }] of Object.entries(rows))
-      console.log(`| ${title} | ${percent.toFixed(2)} | ${(percent / peer.percent).toFixed(1)} | ${mb.toFixed(0)} |`);
+    console.log(
+      `| ${reads} reads wait | % of a core, seconds 8 to 28 | seconds 28 to 48 | ÷ node-redis | RAM, MB |\n|---|--:|--:|--:|--:|`,
+    );
+    for (const [title, { early, percent, mb }] of Object.entries(rows))
+      console.log(
+        `| ${title} | ${early.toFixed(2)} | ${percent.toFixed(2)} | ${(percent / peer.percent).toFixed(1)} | ${mb.toFixed(0)} |`,
+      );
   } finally {
     await lab.endAll();
   }
@@ -29,7 +33,7 @@ async function measure(
   lab: Lab,
   { backend, servers }: Servers,
   killed: number,
-): Promise<{ percent: number; mb: number }> {
+): Promise<{ early: number; percent: number; mb: number }> {
   const child = lab.start('waiter', backend);
   await ask(child);
   await Promise.all(servers.slice(0, killed).map(end));
@@ -37,10 +41,14 @@ async function measure(
   await pause(1_000);
   await ask(child, { reads });
   await pause(settleMs);
-  const usedMs = cpuMsOf([child]);
-  await pause(measureMs);
+  const nextPercent = async (): Promise<number> => {
+    const usedMs = cpuMsOf([child]);
+    await pause(measureMs);
+    return (100 * (cpuMsOf([child]) - usedMs)) / measureMs;
+  };
   const result = {
-    percent: (100 * (cpuMsOf([child]) - usedMs)) / measureMs,
+    early: await nextPercent(),
+    percent: await nextPercent(),
     mb: residentBytes(child.pid!).total / 1e6,
   };
   if ((await ask(child, { reads: 0 })) !== reads) throw new Error('some reads have stopped waiting');
