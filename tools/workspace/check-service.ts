@@ -146,7 +146,7 @@ async function install(): Promise<void> {
   const registry = await forbidRegistry();
   writeFileSync(join(project, 'package.json'), '{"private":true}');
   writeFileSync(join(project, '.npmrc'), registry.npmrc);
-  const flags = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts'];
+  const flags = ['--no-audit', '--no-fund', '--ignore-scripts'];
   const names = libraries.map(({ name }) => name.slice('@engram/'.length));
   const installed = await run('npm', [...installArguments('npm', names), ...tools, ...flags], { cwd: project });
   registry.close();

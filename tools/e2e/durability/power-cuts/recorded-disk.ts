@@ -37,7 +37,9 @@ export class RecordedDisk {
     const { name, path, rest, result } = call;
     if (name.startsWith('open')) return this.#opened(call);
     if (call.fd === undefined) return (this.#renamed(call), true);
-    const file = this.#open.get(call.fd);
+    // A directory goes by its path: the process that watches a server lists it, with the same numbers of descriptors.
+    const named = this.#find(path);
+    const file = named?.entries ? { inode: named, syncsWrites: false, offset: 0 } : this.#open.get(call.fd);
     assert(file, 'the record has the opening of each file', { name, path });
     const lastArgument = Number(rest.split(',').at(-1));
     if (name === 'lseek') file.offset = result;
@@ -67,6 +69,7 @@ export class RecordedDisk {
 
   #opened(call: SystemCall): boolean {
     const found = this.#find(call.path);
+    if (found?.entries) return false;
     const inode = found ?? { changes: [] };
     const isNew = !found && call.rest.includes('O_CREAT');
     if (isNew) this.#name(call, [[basename(call.path), inode]]);
