@@ -193,6 +193,8 @@ export class Database {
       // Only a rewrite that was interrupted leaves it.
       await removeCopy(directory);
       root = openRoot(directory);
+      // lmdb syncs its file, but not the name of a new one. The log is trimmed in reliance on both.
+      await syncDirectory(directory);
       const database = new Database(directory, root, digests);
       database.#checkFormat();
       if (database.#openKeys(found)) return database;
