@@ -13,18 +13,21 @@ test('a call that is open when the node closes is rejected, and leaves no timer'
   expect(timers.size).toBe(0);
 });
 
-test.each([1, 500, 501, 10_000])('a call of %i ms ends at its deadline, whatever began before it', (timeoutMs) => {
-  const clock = new ManualClock();
-  const [calls, ended] = [new OpenCalls(clock), []];
-  const add = (late, ms) =>
-    calls.add({ timeoutMs: ms, late, isWrite: false }, nowMs(clock) + ms, ({ message }) => ended.push(message));
-  add('long', 60_000);
-  clock.advance(100);
-  const [first, , last] = ['first', 'open', 'last'].map((name) => add(name, timeoutMs));
-  calls.remove(first);
-  clock.advance(timeoutMs - 1);
-  calls.remove(last);
-  expect(ended).toEqual([]);
-  clock.advance(1);
-  expect(ended).toEqual(['open']);
-});
+test.each([1, 500, 501, 1_000, 1_001, 10_000, 59_800])(
+  'a call of %i ms ends at its deadline, whatever began before it',
+  (timeoutMs) => {
+    const clock = new ManualClock();
+    const [calls, ended] = [new OpenCalls(clock), []];
+    const add = (late, ms) =>
+      calls.add({ timeoutMs: ms, late, isWrite: false }, nowMs(clock) + ms, ({ message }) => ended.push(message));
+    add('long', 60_000);
+    clock.advance(100);
+    const [first, , last] = ['first', 'open', 'last'].map((name) => add(name, timeoutMs));
+    calls.remove(first);
+    clock.advance(timeoutMs - 1);
+    calls.remove(last);
+    expect(ended).toEqual([]);
+    clock.advance(1);
+    expect(ended).toEqual(['open']);
+  },
+);

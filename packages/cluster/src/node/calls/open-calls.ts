@@ -22,8 +22,8 @@ interface OpenCall {
 
 export type Deadline = ChainLink<OpenCall>;
 
-/** Most calls end within this time, and so never cost a timer. */
-const graceMs = 500;
+/** A call gets a timer only when it has this much time left, so most never cost one. */
+const nearMs = 1_000;
 
 /**
  * The calls of this process that its node has not answered yet. Each of them ends, whatever happens to the node.
@@ -34,6 +34,7 @@ export class OpenCalls {
   readonly #clock: Clock;
   readonly #open = new Chain<OpenCall>();
   #cancelShared: (() => void) | undefined;
+  #sharedAtMs = Infinity;
   #hasEnded = false;
 
   constructor(clock: Clock) {
@@ -51,8 +52,8 @@ export class OpenCalls {
   /** `settle` for a caller that has a promise of its own. It must `remove` the result. @internal */
   add(terms: CallTerms, endsAtMs: number, reject: OpenCall['reject']): Deadline {
     const call: OpenCall = { terms, endsAtMs, reject, cancelTimer: undefined };
-    if (terms.timeoutMs <= graceMs || this.#hasEnded) this.#startTimer(call);
-    else this.#cancelShared ??= after(this.#clock, graceMs, this.#startTimers);
+    if (terms.timeoutMs <= nearMs || this.#hasEnded) this.#startTimer(call);
+    else this.#wakeBefore(endsAtMs);
     return this.#open.add(call);
   }
 
@@ -72,9 +73,23 @@ export class OpenCalls {
     }
   }
 
+  #wakeBefore(endsAtMs: number): void {
+    const atMs = endsAtMs - nearMs / 2;
+    if (atMs >= this.#sharedAtMs) return;
+    this.#sharedAtMs = atMs;
+    this.#cancelShared?.();
+    this.#cancelShared = after(this.#clock, Math.max(0, atMs - nowMs(this.#clock)), this.#startTimers);
+  }
+
   readonly #startTimers = (): void => {
-    this.#cancelShared = undefined;
-    for (const call of this.#open.items()) if (!call.cancelTimer) this.#startTimer(call);
+    const nearUntilMs = nowMs(this.#clock) + nearMs;
+    let firstEndMs = (this.#sharedAtMs = Infinity);
+    for (const call of this.#open.items()) {
+      if (call.cancelTimer) continue;
+      if (call.endsAtMs <= nearUntilMs) this.#startTimer(call);
+      else firstEndMs = Math.min(firstEndMs, call.endsAtMs);
+    }
+    this.#wakeBefore(firstEndMs);
   };
 
   #startTimer(call: OpenCall): void {

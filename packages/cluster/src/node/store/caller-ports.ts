@@ -16,6 +16,8 @@ export interface Primaries extends LocalStarts {
   readonly lacksSequences?: boolean;
   /** Why no partition takes calls, if that is known without an attempt. */
   readonly outage?: EngramError | undefined;
+  /** Must be called for a call that makes no attempt because of the `outage`. */
+  reconnect?(): void;
   /** What a long outage has left of a timeout, or of the default one. Undefined without such an outage. */
   leftOf?(timeoutMs: number | undefined): number | undefined;
   /** @throws EngramError if no call can be sent now */

@@ -60,24 +60,23 @@ export class NamedStore<Value> implements Store<Value> {
     this.#failsFast = true;
   }
 
-  async get(key: string, options?: StoreReadOptions): Promise<Value | undefined> {
-    return (await this.getEntry(key, options))?.value;
+  get(key: string, options?: StoreReadOptions): Promise<Value | undefined> {
+    return this.getEntry(key, options).then(valueOf);
   }
 
   getEntry(key: string, options: StoreReadOptions = {}): Promise<StoreEntry<Value> | undefined> {
-    return this.#watched('store.get', async () => {
+    return this.#watched('store.get', () => {
       checkOptions('get', options, { consistency: true, timeoutMs: true });
-      return entryOf<Value>(
-        await this.#send(key, requestOf('get', this.#keyOf(key), consistencyOf(options)), this.#timeoutOf(options)),
-      );
+      const request = requestOf('get', this.#keyOf(key), consistencyOf(options));
+      return this.#send(key, request, this.#timeoutOf(options)).then(entryOf<Value>);
     });
   }
 
   set(key: string, value: Value, options: StoreSetOptions = {}): Promise<boolean> {
-    return this.#watched('store.set', async () => {
+    return this.#watched('store.set', () => {
       checkOptions('set', options, { ttlMs: true, ifAbsent: true, ifVersion: true, timeoutMs: true });
       const request = requestOf('set', this.#keyOf(key), packValue(value), versionOf(options), ttlOf(options));
-      return (await this.#call(key, request, this.#timeoutOf(options))).outcome === 'done';
+      return this.#call(key, request, this.#timeoutOf(options)).then(isDone);
     });
   }
 
@@ -96,10 +95,10 @@ export class NamedStore<Value> implements Store<Value> {
   }
 
   delete(key: string, options: StoreDeleteOptions = {}): Promise<boolean> {
-    return this.#watched('store.delete', async () => {
+    return this.#watched('store.delete', () => {
       checkOptions('delete', options, { ifVersion: true, timeoutMs: true });
       const request = requestOf('delete', this.#keyOf(key), '', versionOf(options));
-      return (await this.#call(key, request, this.#timeoutOf(options))).outcome === 'done';
+      return this.#call(key, request, this.#timeoutOf(options)).then(isDone);
     });
   }
 
@@ -233,8 +232,8 @@ export class NamedStore<Value> implements Store<Value> {
     }
   }
 
-  async #call(key: string, request: Request, timeoutMs: number | undefined): Promise<Response> {
-    return this.#checked(key, await this.#send(key, request, timeoutMs));
+  #call(key: string, request: Request, timeoutMs: number | undefined): Promise<Response> {
+    return this.#send(key, request, timeoutMs).then((response) => this.#checked(key, response));
   }
 
   #send(key: string, request: Request, timeoutMs: number | undefined): Promise<Response> {
@@ -266,7 +265,14 @@ export class NamedStore<Value> implements Store<Value> {
 
   /** Traces get the name and not the key, which may be the secret of a session. */
   #watched<Result>(method: string, call: () => Promise<Result>): Promise<Result> {
-    return this.#ports.callWatch.run(method, this.#name, call);
+    return this.#ports.callWatch.run(method, this.#name, () => {
+      // The commonest calls are no async functions, whose frames would stay in RAM while they wait.
+      try {
+        return call();
+      } catch (error) {
+        return Promise.reject(error);
+      }
+    });
   }
 
   #timeoutOf({ timeoutMs }: ValueOptions): number | undefined {
@@ -278,6 +284,9 @@ export class NamedStore<Value> implements Store<Value> {
     return this.#prefix + binaryOf('key', key, keyBytesMax);
   }
 }
+
+const isDone = ({ outcome }: Response): boolean => outcome === 'done';
+const valueOf = <Value>(entry: StoreEntry<Value> | undefined): Value | undefined => entry?.value;
 
 function entryOf<Value>({ value, version, expiresAt, now }: Response): StoreEntry<Value> | undefined {
   if (version === 0) return undefined;

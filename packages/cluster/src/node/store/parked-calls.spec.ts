@@ -15,7 +15,7 @@ function calling() {
   const host = { clock, random: Random.fromSeed(1) };
   const caller = new StoreCaller({ host, partitions: 1, primaries, calls: new OpenCalls(clock) });
   const call = (verb, key, timeoutMs) => tracked(caller.call(0, requestOf(verb, key), timeoutMs).then(() => 'done'));
-  return { clock, sent, primary, caller, call };
+  return { clock, sent, primary, primaries, caller, call };
 }
 
 test.each(['get', 'set'])(
@@ -48,6 +48,20 @@ test('each waiting call ends at its own time and not in doubt, and the probes en
     'unavailable,unavailable,unavailable',
     0,
   ]);
+});
+
+test('in a known outage, calls make no attempt and have no timers, and then resume in order', async () => {
+  const { clock, sent, primary, primaries, call } = calling();
+  let wanted = 0;
+  Object.assign(primaries, { outage: new EngramError('not_ready', 'down'), reconnect: () => wanted++ });
+  const keys = Array.from({ length: 20 }, (_, at) => `k${at}`);
+  const calls = [call('set', 'k0', 1), call('set', 'k1', 900), ...keys.map((key) => call('get', key))];
+  await clock.pass(2_000, 100);
+  expect([sent, clock.pending, wanted > 0]).toEqual([[], 3, true]);
+  [primaries.outage, primary.respond] = [undefined, up];
+  await clock.pass(200);
+  expect(sent.filter((key) => key !== 'k0')).toEqual(['', ...keys.slice(1)]);
+  expect(calls.map(({ state }) => state)).toEqual(['not_ready', 'not_ready', ...keys.map(() => 'done')]);
 });
 
 test('a probe that hangs is followed by another', async () => {

@@ -21,7 +21,7 @@ export interface ParkingPorts {
  */
 export type Expire = (timeMs: number, error: unknown) => number | undefined;
 
-interface Waiter {
+export interface Waiter {
   readonly expire: Expire;
   readonly resume: () => void;
 }
@@ -46,9 +46,9 @@ export class ParkedCalls {
     void this.#probeUntilDone();
   }
 
-  wait(endsAtMs: number, expire: Expire): Promise<void> {
+  add(endsAtMs: number, waiter: Waiter): void {
     this.sweepBefore(endsAtMs);
-    return new Promise((resume) => void this.#waiters.push({ expire, resume }));
+    this.#waiters.push(waiter);
   }
 
   /** A call ends ahead of its deadline, whose error would say neither why it has failed nor that it has changed nothing. */

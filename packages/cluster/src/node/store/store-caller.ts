@@ -6,7 +6,7 @@ import { defaultTimeoutMs, timeLimitOf, type TimeLimit } from '../calls/time-lim
 import { Attempts } from './attempts.js';
 import type { CallerPorts } from './caller-ports.js';
 import { dropEnded, takeGroup, type Call, type Hold, type KeyQueue } from './key-queue.js';
-import { firstPauseMs, nextPauseMs, ParkedCalls, type Expire } from './parked-calls.js';
+import { firstPauseMs, nextPauseMs, ParkedCalls, type Expire, type Waiter } from './parked-calls.js';
 import { commandBytes, type Response } from './store-codec.js';
 
 const openCallsMax = 100_000;
@@ -113,7 +113,8 @@ export class StoreCaller {
       const number = isTally(request) ? --this.#lastHit : -1;
       const call = { request, limit, deadline, number, isOver: false, resolve, reject };
       if (isDirect) void this.#drain(partition, [call]);
-      else if (!writes && !this.#queues.has(request.key) && !primaries.lacksSequences) this.#readAlone(partition, call);
+      else if (!writes && !this.#queues.has(request.key) && !primaries.lacksSequences && !primaries.outage)
+        this.#readAlone(partition, call);
       else if (isStep(request)) this.#enqueue(partition, request.key, call);
       // A hit follows the earlier calls of its key, such as a reset, and holds up none.
       else if (isTally(request)) this.#enqueue(partition, request.key, async () => this.#readAlone(partition, call));
@@ -181,6 +182,7 @@ export class StoreCaller {
         await (queue.shift() as Hold)();
         continue;
       }
+      if (key !== undefined && this.#waitsOutOutage(partition, queue, key)) return;
       const [taken, now] = [takeGroup(queue), nowMs(host.clock)];
       for (const call of taken)
         if (call.limit.endsAtMs <= now)
@@ -232,7 +234,7 @@ export class StoreCaller {
         isInDoubt ||= isSent && error instanceof EngramError && error.details['indeterminate'] === true;
         // A write in doubt keeps its time, so it stays too old.
         if (this.#mayRepeat(error) && !(isTooOld && isInDoubt))
-          await this.#park(partition, route, pauseMs, this.#expiryOf(group, queue, error, isInDoubt));
+          await this.#pause(partition, pauseMs, this.#expiryOf(group, queue, error, isInDoubt));
         else this.#failUpTo(Infinity, group, error, isInDoubt);
         this.#failUpTo(nowMs(host.clock), group, error, isInDoubt);
       }
@@ -259,16 +261,40 @@ export class StoreCaller {
     };
   }
 
-  #park(partition: number, route: Route, pauseMs: number, expire: Expire): Promise<void> | undefined {
+  /** Parks a queue without an attempt. A suspended `#repeat` would double what each waiting call costs the garbage collector. */
+  #waitsOutOutage(partition: number, queue: KeyQueue, key: Binary): boolean {
+    const { primaries } = this.#ports;
+    if (!primaries.outage) return false;
+    primaries.reconnect?.();
+    const { outage } = primaries;
+    if (!this.#mayRepeat(outage)) return false;
+    this.#park(partition, firstPauseMs, {
+      expire: (timeMs, error = outage) => {
+        const endsAtMs = this.#failUpTo(timeMs, queue, error, false);
+        dropEnded(queue);
+        return typeof queue[0] === 'object' ? endsAtMs : undefined;
+      },
+      // What follows in the queue may park again, which it must not do during a sweep.
+      resume: () => void Promise.resolve().then(() => this.#drain(partition, queue, key)),
+    });
+    return true;
+  }
+
+  #pause(partition: number, pauseMs: number, expire: Expire): Promise<void> {
+    return new Promise((resume) => this.#park(partition, pauseMs, { expire, resume }));
+  }
+
+  #park(partition: number, pauseMs: number, waiter: Waiter): void {
     const { host, primaries } = this.#ports;
-    const endsAtMs = expire(nowMs(host.clock) + pauseMs, undefined);
-    if (endsAtMs === undefined) return undefined;
+    const route = (this.#routes[partition] ??= new Route());
+    const endsAtMs = waiter.expire(nowMs(host.clock) + pauseMs, undefined);
+    if (endsAtMs === undefined) return waiter.resume();
     if (!route.parked || route.parked.isDone)
       route.parked = new ParkedCalls(
         { clock: host.clock, primaries, probe: () => this.#probe(partition, route) },
         pauseMs,
       );
-    return route.parked.wait(endsAtMs, expire);
+    route.parked.add(endsAtMs, waiter);
   }
 
   /** Reads a key that no store has, which a majority must confirm. */

@@ -34,23 +34,24 @@ export class CallWatch {
     let counts = this.#counts.get(method);
     if (!counts) this.#counts.set(method, (counts = { open: 0, resolved: 0, rejected: 0, seconds: 0 }));
     counts.open++;
-    const settled = (): void => {
-      counts.open--;
-      counts.seconds += (nowMs(this.#clock) - startedAtMs) / 1_000;
-      onSettled?.();
-    };
     return running.then(
       (result) => {
-        counts.resolved++;
-        settled();
+        this.#count(counts, 'resolved', startedAtMs);
+        onSettled?.();
         return result;
       },
       (error: unknown) => {
-        counts.rejected++;
-        settled();
+        this.#count(counts, 'rejected', startedAtMs);
+        onSettled?.();
         return this.#advice.rethrow(error);
       },
     );
+  }
+
+  #count(counts: Record<keyof CallMetrics, number>, outcome: 'resolved' | 'rejected', startedAtMs: number): void {
+    counts[outcome]++;
+    counts.open--;
+    counts.seconds += (nowMs(this.#clock) - startedAtMs) / 1_000;
   }
 
   metrics(): Record<string, CallMetrics> {

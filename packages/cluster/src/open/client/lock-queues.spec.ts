@@ -12,7 +12,7 @@ test.each([
   [[2, 3], false, 2, 'clear', 'delete'],
 ])('process 1 finds its place in %j, and changes the queue (%#)', async (queue, isQueued, first, method, expected) => {
   let written;
-  const call = ({ verb, value }) => (
+  const call = async ({ verb, value }) => (
     (written = value ? unpackValue(value) : verb), resultOf('done', { value: packValue(queue), version: 1 })
   );
   const caller = { call: (_partition, request) => call(request), hold: (_partition, _key, work) => work(call) };
