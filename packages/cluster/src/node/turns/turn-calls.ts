@@ -96,6 +96,8 @@ export class TurnCalls implements TakesTurns {
   #cancelBeat: (() => void) | undefined;
   /** Why no call is accepted any more. */
   #stopped: EngramError | undefined;
+  /** All turns share it, because a stack trace costs more than a call of the store. */
+  #returned: EngramError | undefined;
   #closed: Promise<void> | undefined;
   #onIdle: (() => void) | undefined;
 
@@ -317,7 +319,9 @@ export class TurnCalls implements TakesTurns {
     line.running = undefined;
     if (!wasAborted)
       call.scope.runInAsyncScope(() =>
-        controller.abort(new EngramError('precondition_failed', 'The function of this turn has returned.')),
+        controller.abort(
+          (this.#returned ??= new EngramError('precondition_failed', 'The function of this turn has returned.')),
+        ),
       );
     if (call.kind === 'lead' && wasAborted) {
       if ('error' in outcome && !isAbort(outcome.error, controller.signal))

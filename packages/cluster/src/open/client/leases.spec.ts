@@ -8,14 +8,14 @@ import { Leases } from './leases.js';
 
 /** Processes that want one lock in a store in RAM. The `fate` of a process decides what becomes of its calls. */
 function processes() {
-  const [clock, rows, events, polls] = [new SteppedClock(), new Rows(), [], []];
+  const [clock, rows, events, polls] = [new SteppedClock(), new Rows(), [], {}];
   const execution = { rows, version: 0, makeRoom: () => true };
   function run(request) {
     const row = rows.get(request.key, (execution.now = clock.ms));
     if (request.verb === 'await-change' && request.ifVersion === (row?.version ?? 0))
-      return new Promise((resolve) => polls.push(resolve));
+      return new Promise((resolve) => (polls[request.key] ??= []).push(resolve));
     if (!isWrite(request)) return resultOf('done', row);
-    if (request.key.includes('held:')) for (const resolve of polls.splice(0)) resolve({});
+    for (const resolve of polls[request.key]?.splice(0) ?? []) resolve({});
     return execute(request, execution);
   }
   function start(name, leaseMs = 3_000, fate = (go) => go()) {
@@ -186,6 +186,19 @@ test('a newcomer gives a free key back to the first in the queue', async () => {
   b.fate = (go) => go();
   await clock.pass(100);
   expect(events).toEqual(['a began 0', 'b began 1200']);
+});
+
+test('the second in the queue goes on when the first leaves it, also after the release', async () => {
+  const { clock, events, start } = processes();
+  const [a, b] = [start('a'), start('b'), start('c')];
+  await clock.pass(1_100, 100);
+  b.fate = (go, { key, verb }) => (key.includes('queue:') && verb === 'set' ? sleep(clock, 20).then(go) : go());
+  a.finish();
+  await clock.pass();
+  b.finish();
+  await clock.pass();
+  await clock.pass(20);
+  expect(events).toEqual(['a began 0', 'b began 1100', 'c began 1120']);
 });
 
 test('a call that gives up at once gets no turn, and leaves no key', async () => {

@@ -198,7 +198,12 @@ export class Leases implements TurnSource {
     }
     const changed = this.#awaitChange(claim, version);
     if (version !== 0) return changed;
-    const isLate = await Promise.race([changed, sleep(this.#devices.clock, firstMs).then(() => true)]);
+    // The first may have had its turn already, or give up. Then only the queue changes.
+    let isOver = false;
+    const late = sleep(this.#devices.clock, firstMs).then(() => true);
+    const advanced = this.#queues.awaitSuccessor(claim.name, first!, callMs, () => isOver).catch(() => late);
+    const isLate = await Promise.race([changed, advanced, late]);
+    isOver = true;
     if (isLate && (await this.#queues.place(claim.name)).first === first) await this.#queues.clear(claim.name);
   }
 

@@ -1,4 +1,7 @@
+import type { SpaceId } from '@engram/kernel';
+import { partitionOf } from '@engram/placement/core';
 import { NamedStore, type NamedStorePorts } from '../../node/store/named-store.js';
+import { requestOf } from '../../node/store/store-caller.js';
 import type { Store } from '../../node/store/store.js';
 import { lockPrefix } from '../protocol/messages.js';
 
@@ -10,6 +13,7 @@ const ttlMs = 600_000;
  */
 export class LockQueues {
   readonly #store: Store<readonly number[]>;
+  readonly #ports: NamedStorePorts;
   readonly #self: number;
 
   constructor(ports: NamedStorePorts, self: number) {
@@ -17,6 +21,7 @@ export class LockQueues {
       ...ports,
       callWatch: { run: (_method, _name, call) => call() },
     });
+    this.#ports = ports;
     this.#self = self;
   }
 
@@ -24,6 +29,17 @@ export class LockQueues {
   async place(name: string): Promise<{ readonly isQueued: boolean; readonly first: number | undefined }> {
     const queue = (await this.#store.get(`queue:${name}`, { consistency: 'lease' })) ?? [];
     return { isQueued: queue.includes(this.#self), first: queue[0] === this.#self ? undefined : queue[0] };
+  }
+
+  /** Resolves when a process is no longer first, or when `isOver`. */
+  async awaitSuccessor(name: string, first: number, timeoutMs: number, isOver: () => boolean): Promise<void> {
+    const [{ caller, partitions }, key] = [this.#ports, `queue:${name}`];
+    while (!isOver()) {
+      const entry = await this.#store.getEntry(key, { consistency: 'lease' });
+      if (entry?.value[0] !== first || isOver()) return;
+      const request = requestOf('await-change', lockPrefix + Buffer.from(key).toString('latin1'), '', entry.version);
+      await caller.call(partitionOf(key as SpaceId, partitions), request, timeoutMs);
+    }
   }
 
   join(name: string): Promise<void> {
