@@ -128,8 +128,8 @@ class ClusterSessionStore extends BaseStore {
 
   override touch(id: string, session: SessionData, callback?: Callback): Promise<void> {
     // If it need not wait, express-session sends the response in one piece.
-    if (callback && (session as InRequest)?.req?.res && this.#rows.touchAtOnce(id, session))
-      return callback(null) as never;
+    if (callback && (session as InRequest)?.req?.res && this.#rows.touchAtOnce(id, session, () => callback(null)))
+      return undefined as never;
     return report(this.#rows.touch(id, session), callback);
   }
 

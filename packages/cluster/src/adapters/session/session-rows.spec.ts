@@ -23,7 +23,7 @@ async function callsOf(script, stored) {
       (session.cookie = Object.defineProperty({ ...session.cookie }, 'toJSON', {
         value: () => ({ ...session.cookie }),
       })),
-    atOnce: (id = 'id') => calls.push(rows.touchAtOnce(id, session)),
+    atOnce: (id = 'id') => calls.push(rows.touchAtOnce(id, session, () => {})),
     without: (name) => delete session.cookie[name],
     replace: (generation = 'id') => rows.replace('id', generation, session).catch(({ code }) => calls.push(code)),
     login: () => (session.user = 'ann'),

@@ -110,8 +110,12 @@ export class SessionRows {
     });
   }
 
-  /** Does what `touch` would, if that needs no wait: most requests leave their cookie alone, and find much time left. */
-  touchAtOnce(id: string, session: SessionData): boolean {
+  /**
+   * Does what `touch` would, if that needs no wait: most requests leave their cookie alone, and find much time left.
+   *
+   * @param respond Called before a renewal is sent, whose work would otherwise delay the response.
+   */
+  touchAtOnce(id: string, session: SessionData, respond: () => void): boolean {
     const known = this.#knownOf(id, session);
     const present = (session.cookie as { toJSON?(): Attributes } | undefined)?.toJSON?.();
     if (!known?.read || !known.attributes || !present) return false;
@@ -121,6 +125,7 @@ export class SessionRows {
     const isDue = !isNear(ttlMs, leftMs);
     if ((isDue && !isAmple(leftMs, ttlMs)) || !haveSameAttributes(present, known.attributes)) return false;
     known.read = undefined;
+    respond();
     if (isDue) this.#extend(id, entry, cookieOf(session), ttlMs).catch(() => undefined);
     return true;
   }
