@@ -5,6 +5,7 @@ import { newline } from './lines.js';
 
 /** A line may go to thousands of clients, so the event loop gets a turn after this time. */
 const sliceMs = 10;
+const done = /* @__PURE__ */ Promise.resolve();
 
 /** Puts the lines of one member together again, and delivers each once. */
 export class Inbox {
@@ -14,7 +15,8 @@ export class Inbox {
   /** The beginning of the present line. Undefined if that was missed. */
   #pieces: Buffer[] | undefined;
   #bytes = 0;
-  #delivered: Promise<void> = Promise.resolve();
+  /** Is `done` while no line waits. */
+  #delivered = done;
 
   constructor(host: HostParts, deliver: (line: Buffer) => void) {
     this.#host = host;
@@ -36,7 +38,15 @@ export class Inbox {
     }
     if (start < bytes.length) this.#pieces?.push(bytes.subarray(start));
     if ((this.#bytes += bytes.length - start) > queueBytesMax) this.#pieces = undefined;
-    return (this.#delivered = this.#delivered.then(() => this.#deliverAll(lines)));
+    if (lines.length === 1 && this.#delivered === done) {
+      this.#deliver(lines[0]!);
+      return done;
+    }
+    const delivered: Promise<void> = this.#delivered.then(async () => {
+      await this.#deliverAll(lines);
+      if (this.#delivered === delivered) this.#delivered = done;
+    });
+    return (this.#delivered = delivered);
   }
 
   /** Frees the beginning of a line whose sender has gone. */

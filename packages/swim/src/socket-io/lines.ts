@@ -28,14 +28,14 @@ function decodeText(text: string): unknown {
   return text.includes('\\u0000') ? JSON.parse(text, revive) : JSON.parse(text);
 }
 
-/** The namespace and target of a long message that needs no reply. Release 0.5.0 has another order, and gets undefined. */
+/** The namespace and target of a message that needs no reply. Release 0.5.0 has another order, and gets undefined. */
 export function decodeHead(line: Buffer): unknown {
   // A question ends with its id, and not with two braces.
-  if (line.length < headBytesMax || line.at(-2) !== line.at(-1)) return undefined;
-  const start = line.toString('latin1', 0, headBytesMax);
+  if (line[line.length - 2] !== line[line.length - 1]) return undefined;
+  const start = line.toString('utf8', 0, headBytesMax);
   // Inside a text, the quotes would be escaped.
   const end = start.startsWith('{"message":{"namespace":') ? start.indexOf('}},"kind":') : -1;
-  return end < 0 ? undefined : decodeText(`${line.toString('utf8', '{"message":'.length, end)}}}}`);
+  return end < 0 ? undefined : decodeText(`${start.slice('{"message":'.length, end)}}}}`);
 }
 
 /** Whether `replace` would change nothing. JSON is several times as fast without it. The bound on depth ends a cycle. */

@@ -233,9 +233,12 @@ export class Peers<Message> {
     for (const name of names) this.#outboxOf(name).push(bytes);
   }
 
-  async #receive(from: string, bytes: Buffer): Promise<void> {
+  #takeLine(from: string, bytes: Buffer): void {
     const head = decodeHead(bytes) as Message | undefined;
-    if (head && this.#receiver.wants?.(head) === false) return;
+    if (!head || this.#receiver.wants?.(head) !== false) this.#receive(from, bytes).catch(this.#onError);
+  }
+
+  async #receive(from: string, bytes: Buffer): Promise<void> {
     const line = decodeLine(bytes) as Line<Message>;
     if ('replyTo' in line) {
       const open = this.#questions.get(line.replyTo);
@@ -331,7 +334,7 @@ export class Peers<Message> {
     const gone = [...this.#inboxes].filter(([name]) => !this.#swim.members.get(name));
     for (const [, each] of gone) each.dropPieces();
     for (const [name] of gone.slice(0, -goneInboxesMax)) this.#inboxes.delete(name);
-    inbox = new Inbox(this.#host, (line) => void this.#receive(member, line).catch(this.#onError));
+    inbox = new Inbox(this.#host, (line) => this.#guarded(() => this.#takeLine(member, line)));
     this.#inboxes.set(member, inbox);
     return inbox;
   }

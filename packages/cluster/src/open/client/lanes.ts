@@ -14,7 +14,8 @@ import type { Router } from './router.js';
 
 /** What may be unconfirmed for one member. A batch weighs more than its bytes, because a mailbox takes them one by one. */
 const [windowBytes, overheadBytes] = [4 * 1024 * 1024, 4_096];
-const confirmMs = 1_000;
+/** A batch that is confirmed soon dies young, and costs its sender no full garbage collection. */
+const [confirmBytes, confirmMs] = [256 * 1024, 1_000];
 const waitMs = 10_000;
 const retryMs = 100;
 const forms = { batch: 0, reminder: 1, confirmation: 2 };
@@ -46,20 +47,28 @@ interface Lane {
   wake?: (() => void) | undefined;
 }
 
+/** What this process has yet to confirm to one sender. */
+interface Owed {
+  readonly member: string;
+  /** The last batch that is taken, and the weight since the last confirmation. */
+  number: number;
+  weight: number;
+  /** Resolves when the last batch that has arrived is taken. */
+  taking: Promise<void> | undefined;
+}
+
 export class Lanes {
   address: string | undefined;
   readonly #ports: LanePorts;
   readonly #lanes = new Map<string, Lane>();
-  /** What this process has yet to confirm, by the address of its sender. */
-  readonly #owed = new Map<string, { readonly number: number; readonly weight: number }>();
+  /** By the address of the sender. */
+  readonly #owed = new Map<string, Owed>();
   #addresses: Readonly<Record<string, string>> = {};
   #feed: Feed | undefined;
   #feeds = 0;
   #batches = 0;
   /** Collects the receivers of one batch, so that it is sent once. */
   #next: { readonly batch: Batch; readonly topics: string[] } | undefined;
-  /** Resolves when the last batch of each sender is taken. */
-  readonly #taking = new Map<string, Promise<void>>();
   #cancelConfirming: (() => void) | undefined;
 
   constructor(ports: LanePorts) {
@@ -98,7 +107,7 @@ export class Lanes {
 
   /** Gives and requests all confirmations now. Returns whether there were any. */
   settle(): boolean {
-    const hasOwed = this.#owed.size > 0;
+    const hasOwed = [...this.#owed.values()].some(({ weight }) => weight > 0);
     const open = [...this.#lanes.values()].filter(({ weight }) => weight > 0);
     this.#confirmAll();
     for (const lane of open) this.#remind(lane);
@@ -211,25 +220,29 @@ export class Lanes {
     if (kind === 'opened')
       return this.#feed!.push(encodeFeedMessage({ kind: 'subscribe', topics: [`${name} ${++this.#feeds}`] }));
     if (kind === 'answer') return this.#setAddress(`${name} ${this.#feeds}`);
-    const member = from.slice(0, from.lastIndexOf(' '));
+    const known = this.#owed.get(from);
+    const member = known?.member ?? from.slice(0, from.lastIndexOf(' '));
     if (form === forms.confirmation) this.#confirmed(this.#lanes.get(member), number);
-    if (form === forms.reminder) void Promise.resolve(this.#taking.get(from)).then(() => this.#confirm(from));
+    if (form === forms.reminder) void Promise.resolve(known?.taking).then(() => this.#confirm(from));
     if (form !== forms.batch) return;
+    const owed = known ?? { member, number, weight: 0, taking: undefined };
     const taken = (): void => {
-      if (this.#taking.get(from) === taking) this.#taking.delete(from);
-      const weight = (this.#owed.get(from)?.weight ?? 0) + weightOf(payload);
-      this.#owed.set(from, { number, weight });
-      if (weight >= windowBytes / 4) this.#confirm(from);
+      if (owed.taking === taking) owed.taking = undefined;
+      owed.number = number;
+      if ((owed.weight += weightOf(payload)) >= confirmBytes) this.#confirm(from);
       else this.#cancelConfirming ??= after(this.#ports.devices.clock, confirmMs, () => this.#confirmAll());
     };
     const taking: Promise<void> = take(member, payload).then(taken, taken);
-    this.#taking.set(from, taking);
+    owed.taking = taking;
+    this.#owed.set(from, owed);
   }
 
   #confirm(sender: string): void {
     const owed = this.#owed.get(sender);
-    this.#owed.delete(sender);
-    if (owed) this.#emit([sender], forms.confirmation, owed.number);
+    if (!owed?.weight) return;
+    if (!owed.taking) this.#owed.delete(sender);
+    owed.weight = 0;
+    this.#emit([sender], forms.confirmation, owed.number);
   }
 
   #confirmAll(): void {

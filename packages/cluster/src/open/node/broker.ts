@@ -2,10 +2,10 @@ import { EngramError, every, type Clock } from '@engram/kernel';
 import type { Binary } from '../../core/store/rows.js';
 import {
   decodeFeedMessage,
+  deliveryIn,
   encodeFeedMessage,
   feedWindowBytes,
   subscriptionsMax,
-  type FeedMessage,
 } from '../protocol/feed-messages.js';
 import { malformed } from '../protocol/frames.js';
 
@@ -22,7 +22,7 @@ export interface FeedEnd {
 }
 
 interface Parcel {
-  readonly body: Buffer;
+  body: Buffer;
   /** The number of backlogs that have it. */
   holders: number;
 }
@@ -72,7 +72,7 @@ export class Broker {
     };
     this.#feeds.add(feed);
     this.#send(feed, parcelOf({ kind: 'opened' }));
-    return { push: (body) => this.#receive(feed, decodeFeedMessage(body)), end: (why) => this.#end(feed, why) };
+    return { push: (body) => this.#receive(feed, body), end: (why) => this.#end(feed, why) };
   }
 
   close(): void {
@@ -80,7 +80,8 @@ export class Broker {
     for (const feed of this.#feeds) this.#end(feed, feedEnded('another node takes over'));
   }
 
-  #receive(feed: Feed, message: FeedMessage): void {
+  #receive(feed: Feed, body: Buffer): void {
+    const message = decodeFeedMessage(body);
     if (!this.#leads()) this.#end(feed, withoutLease());
     if (!this.#feeds.has(feed)) return;
     feed.silentRounds = 0;
@@ -93,12 +94,12 @@ export class Broker {
         this.#send(feed, parcelOf({ kind: 'answer' }));
         break;
       case 'publish': {
-        const subscribers = this.#deliver(topics, parcelOf({ ...message, kind: 'delivery' }));
+        const subscribers = this.#deliver(topics, { body: deliveryIn(body, message), holders: 0 });
         this.#send(feed, parcelOf({ kind: 'answer', number: subscribers }));
         break;
       }
       case 'post':
-        this.#deliver(topics, parcelOf({ ...message, kind: 'delivery', topics: [] }));
+        this.#deliver(topics, { body: deliveryIn(body, message), holders: 0 });
         break;
       case 'taken':
         return this.#resume(feed, number);
@@ -143,7 +144,10 @@ export class Broker {
     }
     feed.backlog.push(parcel);
     feed.backlogBytes += weightOf(parcel);
-    if (parcel.holders++ === 0) this.#backlogBytes += weightOf(parcel);
+    if (parcel.holders++ > 0) return;
+    // It would keep all that was read with it in RAM.
+    parcel.body = Buffer.from(parcel.body);
+    this.#backlogBytes += weightOf(parcel);
   }
 
   #resume(feed: Feed, takenBytes: number): void {

@@ -54,3 +54,24 @@ test('a socket delivers what it has buffered before later bytes, and then its en
   socket.push(encodeFrames([{ ...ping, id: 2 }]));
   expect([await closed, ids]).toEqual(['the connection was closed', [1, 2]]);
 });
+
+test('large frames arrive unchanged, although more are written than a socket or the spare buffers take', async () => {
+  const bodies = Array.from({ length: 120 }, (_, at) => Buffer.alloc(1 + at * 2_300, at));
+  const [received, ignore] = [[], () => {}];
+  const server = createServer().listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const socket = connect(server.address().port, '127.0.0.1');
+  const [[accepted]] = await Promise.all([once(server, 'connection'), once(socket, 'connect')]);
+  const sender = new Channel(socket, undefined, { heard: ignore, received: ignore, closed: ignore });
+  for (const body of bodies) {
+    sender.send({ ...ping, body }, true);
+    await new Promise(setImmediate);
+  }
+  socket.end();
+  await new Promise(
+    (closed) =>
+      new Channel(accepted, undefined, { heard: ignore, received: ({ body }) => received.push(body), closed }),
+  );
+  expect(received.map((body, at) => body.equals(bodies[at]))).toEqual(bodies.map(() => true));
+});

@@ -2,6 +2,7 @@ import { Socket } from 'node:net';
 import type { ByteStream } from '@engram/peers';
 import type { FrameBatcher } from './frame-batcher.js';
 import { encodeFrames, frameBytes, FrameDecoder, type Frame } from './frames.js';
+import { returnBuffer, takeBuffer } from './write-buffers.js';
 
 export interface ChannelListener {
   /** Some bytes have arrived. */
@@ -67,9 +68,13 @@ export class Channel {
 
   readonly #flush = (): void => {
     if (!this.#listener || this.#waiting.length === 0) return;
-    const bytes = encodeFrames(this.#waiting);
+    // Another stream may keep the bytes after it has reported them as written.
+    const bytes = encodeFrames(this.#waiting, this.#stream instanceof Socket ? takeBuffer : undefined);
     this.#waiting = [];
-    this.#stream.write(bytes, () => (this.#unsentBytes -= bytes.length));
+    this.#stream.write(bytes, () => {
+      this.#unsentBytes -= bytes.length;
+      returnBuffer(bytes);
+    });
   };
 }
 

@@ -54,6 +54,16 @@ export function encodeFeedMessage(message: Pick<FeedMessage, 'kind'> & Partial<F
   return body;
 }
 
+/** Turns the body of a publish or a post into that of its delivery, without a copy of the payload. The body is overwritten. */
+export function deliveryIn(body: Buffer, { kind, from, payload }: FeedMessage): Buffer {
+  body[0] = kinds.indexOf('delivery');
+  const keptBytes = headBytes + 2 + from.length;
+  const start = body.length - payload.length - keptBytes;
+  if (kind === 'publish' || start <= 0) return body;
+  body.writeUInt16LE(1, headBytes - 2);
+  return body.copyWithin(start, 0, keptBytes).subarray(start);
+}
+
 /** @throws EngramError `invalid_argument` */
 export function decodeFeedMessage(body: Buffer): FeedMessage {
   const kind = body.length >= headBytes && kinds[body[0]!];

@@ -30,8 +30,11 @@ export interface Frame {
 
 export const frameBytes = ({ body }: Frame): number => headBytes + body.length;
 
-export function encodeFrames(frames: readonly Frame[]): Buffer {
-  const bytes = Buffer.allocUnsafe(frames.reduce((sum, frame) => sum + frameBytes(frame), 0));
+export function encodeFrames(
+  frames: readonly Frame[],
+  allocate: (length: number) => Buffer = Buffer.allocUnsafe,
+): Buffer {
+  const bytes = allocate(frames.reduce((sum, frame) => sum + frameBytes(frame), 0));
   let at = 0;
   for (const { kind, id, body } of frames) {
     at = bytes.writeUInt32LE(body.length, at);
@@ -54,6 +57,12 @@ export class FrameDecoder {
     if ((this.#heldBytes += chunk.length) < this.#neededBytes) {
       this.#parts.push(chunk);
       return [];
+    }
+    // Only the frame that spans chunks is copied.
+    const beyond = this.#heldBytes - this.#neededBytes;
+    if (this.#parts.length > 0 && beyond > 0) {
+      this.#heldBytes -= chunk.length;
+      return this.read(chunk.subarray(0, -beyond)).concat(this.read(chunk.subarray(-beyond)));
     }
     const bytes = this.#parts.length === 0 ? chunk : Buffer.concat([...this.#parts, chunk]);
     const frames: Frame[] = [];
