@@ -38,7 +38,8 @@ const leadMs = values.writes ? 500 : 2_000;
 const warmTurn = {
   forMs: 20_000,
   requestsMax: Math.min(5_000, warmRequests),
-  ...(values.writes && { kinds: ['change', 'login', 'lock'] as const }),
+  // With few in flight, the code for each sync and packet gets as warm as that for each call.
+  ...(values.writes && { kinds: ['change', 'login', 'lock'] as const, inFlight: 6 }),
 };
 
 if (values.isolated) {

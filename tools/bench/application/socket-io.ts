@@ -67,6 +67,8 @@ async function compare(lab: Lab, size: number): Promise<void> {
     );
   for (const load of loads) {
     const [peer, own]: [Figures[], Figures[]] = [[], []];
+    // V8 compiles again when the load changes.
+    for (const chat of chats) await measure(chat, load);
     for (let round = 0; round < rounds; round++) {
       peer.push(await measure(chats[0]!, load));
       own.push(await measure(chats[1]!, load));

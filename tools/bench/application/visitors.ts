@@ -9,8 +9,9 @@ export interface Visits {
   /** Each request is one of these. Without them, one request in twenty changes its session. */
   readonly kinds?: readonly Kind[];
   readonly forMs: number;
-  /** Requests a second, at random moments. Without it, 64 are in flight. */
+  /** Requests a second, at random moments. Without it, `inFlight` are open. */
   readonly rate?: number;
+  readonly inFlight?: number;
   readonly requestsMax?: number;
   /** Whether each handler holds its event loop for 5 to 20 ms. */
   readonly blocks?: boolean;
@@ -52,7 +53,7 @@ export class Visitors {
 
   /** Resolves to the sorted latencies. A response other than 200 rejects. */
   async visit(
-    { kinds, forMs, rate, requestsMax = Infinity, blocks, sparesFirst }: Visits,
+    { kinds, forMs, rate, inFlight = 64, requestsMax = Infinity, blocks, sparesFirst }: Visits,
     random: Random,
   ): Promise<number[]> {
     const [tookMs, beganAt, open] = [[] as number[], performance.now(), [] as Promise<void>[]];
@@ -70,7 +71,7 @@ export class Visitors {
     const loop = async (): Promise<void> => {
       while (performance.now() < beganAt + forMs && tookMs.length < requestsMax) await request();
     };
-    if (rate === undefined) open.push(...Array.from({ length: 64 }, loop));
+    if (rate === undefined) open.push(...Array.from({ length: inFlight }, loop));
     else
       for (let dueAt = beganAt; dueAt < beganAt + forMs; dueAt -= (1_000 / rate) * Math.log(1 - random.float())) {
         const earlyMs = dueAt - performance.now();
