@@ -57,7 +57,10 @@ export const defaultPort = 7946;
 export const defaultDirectory = '.engram';
 
 /** @throws OptionsError, which never quotes the key */
-export function settingsOf(options: OpenClusterOptions): Settings {
+export function settingsOf(
+  options: OpenClusterOptions,
+  wrongKey = (complaint: string): Error => new OptionsError('key', complaint),
+): Settings {
   checkOptions('openCluster', options, {
     peers: true,
     key: true,
@@ -98,7 +101,7 @@ export function settingsOf(options: OpenClusterOptions): Settings {
     );
   return {
     peers,
-    keys: peers ? keysOf(options.key) : [],
+    keys: peers ? keysOf(options.key, wrongKey) : [],
     directory: text('directory') ?? (peers ? undefined : defaultDirectory),
     prefix: checkedPrefix(text('prefix')),
     expect,
@@ -140,14 +143,13 @@ function peersOf(given: unknown): readonly Address[] | undefined {
   return peers.length > 0 ? [...new Map(peers.map((peer) => [`${peer.host} ${peer.port}`, peer])).values()] : undefined;
 }
 
-function keysOf(given: unknown): readonly string[] {
+function keysOf(given: unknown, refusal: (complaint: string) => Error): readonly string[] {
   const keys = typeof given === 'string' ? itemsOf(given) : [];
   if (keys.length === 0 || keys.some((key) => Buffer.from(key, 'base64').length !== 32))
-    throw new OptionsError(
-      'key',
+    throw refusal(
       `${given ? 'must be' : 'is needed with peers, and must be'} 32 random bytes in base64, such as the output of: openssl rand -base64 32`,
     );
-  if (keys.length > keysMax) throw new OptionsError('key', `must have at most ${keysMax} keys`);
+  if (keys.length > keysMax) throw refusal(`must have at most ${keysMax} keys`);
   return keys;
 }
 

@@ -71,12 +71,16 @@ export async function runCommand(args: readonly string[], { env, stdout, stderr 
     if (foreign) throw misused(`${name} has no option --${foreign}.`);
     const options = optionsOf(flags, env);
     if (name === 'node' && !flags.directory) throw misused('A node needs --directory, on a disk that outlives it.');
-    const { directory, peers } = settingsOf(options);
+    const { directory, peers } = settingsOf(options, (complaint) => new Error(`CLUSTER_KEY ${complaint}`));
     const mayCreate = name === 'node' || (name === 'restore' && flags.directory && !peers);
     if (directory && !mayCreate && !existsSync(join(directory, 'node.json')))
       throw misused(`There is no store in ${directory}. Name one with --directory, or with --peers.`);
     const log = logTo(stderr, name === 'node');
-    const client = openClient({ ...options, directory, log }, holdDirectory, name !== 'node');
+    const client = openClient(
+      { ...options, directory, log },
+      (order) => holdDirectory(order, { sharesPool: false }),
+      name !== 'node',
+    );
     const release = keepAlive();
     const print = async (line: string): Promise<void> =>
       void (stdout.write(`${line}\n`) || (await once(stdout, 'drain')));
@@ -85,9 +89,8 @@ export async function runCommand(args: readonly string[], { env, stdout, stderr 
       .finally(() => client.close().finally(release));
     return isDone === false ? 1 : 0;
   } catch (error) {
-    const { message, hint, code, details } = error as EngramError;
-    const said = details?.['option'] === 'key' ? message.replace('option key', 'CLUSTER_KEY') : message;
-    stderr.write(`engram-cluster: ${said}\n${hint && code !== 'invalid_options' ? `${hint}\n` : ''}`);
+    const { message, hint, code } = error as EngramError;
+    stderr.write(`engram-cluster: ${message}\n${hint && code !== 'invalid_options' ? `${hint}\n` : ''}`);
     return 2;
   }
 }

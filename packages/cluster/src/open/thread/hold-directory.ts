@@ -15,7 +15,10 @@ import { threadCode } from './thread-code.js';
 import type { FromThread, SourceCall, ThreadOrder, ToThread } from './thread-messages.js';
 
 /** Invariant: the directory stays locked until the node has ended. */
-export async function holdDirectory({ settings, source, log }: NodeOrder): Promise<HeldNode> {
+export async function holdDirectory(
+  { settings, source, log }: NodeOrder,
+  { sharesPool = true } = {},
+): Promise<HeldNode> {
   const directory = await openDataDirectory(settings.directory, undefined, systemRandom());
   const { port1: port, port2 } = new MessageChannel();
   const post = (message: ToThread): void => port.postMessage(message);
@@ -26,7 +29,7 @@ export async function holdDirectory({ settings, source, log }: NodeOrder): Promi
     await keepOutOfGit(directory.path, guard).catch(() => undefined);
     const described = source && { name: source.name, refreshMs: source.refreshMs, timeoutMs: source.timeoutMs };
     const [{ nodeId: id, walPath }, fittingBytes] = [directory, defaultStoreBytes(memoryLimits())];
-    worker = start(port2, { id, walPath, lock, fittingBytes, settings, source: described }, log);
+    worker = start(port2, { id, walPath, lock, fittingBytes, sharesPool, settings, source: described }, log);
   } catch (error) {
     port.close();
     await directory.release();

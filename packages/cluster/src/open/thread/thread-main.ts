@@ -33,16 +33,14 @@ export async function run(port: MessagePort, order: ThreadOrder): Promise<void> 
   }
 }
 
-function siteOf({ id, walPath, lock, fittingBytes, settings }: ThreadOrder): HoldingSite {
+function siteOf({ id, walPath, lock, fittingBytes, sharesPool, settings }: ThreadOrder): HoldingSite {
   const guard = guardOf(lock);
+  const host = { ...machineHost(), openDirectory: lockedDirectory(walPath, guard) };
   return {
     id,
     guard,
     fittingBytes,
-    host: withLogThread({
-      ...machineHost(),
-      openDirectory: lockedDirectory(walPath, guard),
-    }),
+    host: sharesPool ? withLogThread(host) : host,
     encrypt: pskSocket,
     lookUp,
     ...(settings.peers ? machine() : { hostName: '', ownIps: [] }),

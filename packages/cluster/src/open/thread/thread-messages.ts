@@ -11,6 +11,8 @@ export interface ThreadOrder {
   readonly lock: LockedFile;
   /** The thread does not see the flags that limit its heap. */
   readonly fittingBytes: number;
+  /** Whether an application uses libuv's pool too. Otherwise the logs need no thread of their own, which costs more for each sync. */
+  readonly sharesPool: boolean;
   readonly settings: NodeOrder['settings'];
   /** The source itself stays in the application's thread. */
   readonly source: Pick<DiscoverySource, 'name' | 'refreshMs' | 'timeoutMs'> | undefined;
