@@ -75,7 +75,10 @@ export function lostDirectoryError(directory: string): EngramError {
 function hasMoved({ path, identity }: LockedFile, file: string | undefined): boolean {
   try {
     if (file !== undefined) accessSync(file);
-    return fileIdentity(statSync(path, { bigint: true })) !== identity;
+    // Every sync pays for this, and BigInts cost more than the system call.
+    const found = statSync(path);
+    const isExact = Number.isSafeInteger(found.dev + found.ino);
+    return fileIdentity(isExact ? found : statSync(path, { bigint: true })) !== identity;
   } catch (error) {
     return ['ENOENT', 'ENOTDIR', 'ESTALE'].includes((error as NodeJS.ErrnoException).code ?? '');
   }
