@@ -126,7 +126,7 @@ export class CheckpointedState implements ReplicatedState {
   }
 
   apply(entries: readonly AppliedEntry[]): void {
-    const { nodeId, observe, isBuiltIn } = this.#options;
+    const { nodeId, observe } = this.#options;
     const given: Entry[] = [];
     const loggedBytes = this.#loggedBytes;
     for (const { origin, hlc, partition, operation } of entries) {
@@ -134,7 +134,7 @@ export class CheckpointedState implements ReplicatedState {
       this.#loggedBytes += entryOverheadBytes + (operation?.length ?? 0);
       if (operation === undefined) continue;
       this.#changed.add(partition);
-      given.push({ partition, payload: isBuiltIn?.(operation) ? operation : copyOf(operation) });
+      given.push({ partition, payload: this.#payloadOf(operation) });
     }
     if (given.length > 0) this.#applyNow(given);
     this.#applied = entries.at(-1)?.lsn ?? this.#applied;
@@ -255,7 +255,7 @@ export class CheckpointedState implements ReplicatedState {
       if (read.kind === 'epoch-open' || lsn <= (this.#checkpoints.get(partition)?.lsn ?? 0)) continue;
       this.#changed.add(partition);
       try {
-        this.#applyNow([{ partition, payload: copyOf(read.operation) }]);
+        this.#applyNow([{ partition, payload: this.#payloadOf(read.operation) }]);
       } catch (cause) {
         throw new EngramError(
           'store_damaged',
@@ -271,6 +271,10 @@ export class CheckpointedState implements ReplicatedState {
     // Only a flush lets the log shrink, so what the checkpoints have counts too.
     this.#loggedBytes = log.status().bytes;
     this.#applied = log.recovery.nextLsn - 1;
+  }
+
+  #payloadOf(operation: Uint8Array): Uint8Array {
+    return this.#options.isBuiltIn?.(operation) ? operation : copyOf(operation);
   }
 
   #applyNow(entries: readonly Entry[]): void {

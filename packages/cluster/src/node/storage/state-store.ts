@@ -89,7 +89,7 @@ export async function openStateStore(
     entryBytesMax: Math.floor(segmentBytesMax * 0.8),
     groupBytesMax: Math.floor(segmentBytesMax * 0.9),
     retainBytes: 0,
-    shortBytes: MIB / 2,
+    shortBytes: MIB,
     layOutBytes: 64 * 1024,
     random: random.fork('log'),
     ...(options.fileSystem && { fileSystem: options.fileSystem }),
