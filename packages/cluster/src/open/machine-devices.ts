@@ -36,11 +36,10 @@ const clock: Clock = {
 
 let anchor: NodeJS.Timeout | undefined;
 let holds = 0;
-const release = (): void => void (--holds === 0 && anchor!.unref());
 
 export function keepAlive(): () => void {
   if (holds++ === 0) (anchor ??= setInterval(() => undefined, timerMsMax)).ref();
-  return release;
+  return () => void (--holds === 0 && anchor!.unref());
 }
 
 /** A node outlives the test file that has started it, and Jest fails a run that uses the console of a finished one. */

@@ -1,5 +1,7 @@
 import { after, nowMs, type Clock } from '@engram/kernel';
+import type { Binary } from '../../core/store/rows.js';
 import type { Primaries } from './caller-ports.js';
+import { dropEnded, type KeyQueue } from './key-queue.js';
 
 export const firstPauseMs = 10;
 export const nextPauseMs = (pauseMs: number): number => Math.min(2 * pauseMs, 200);
@@ -24,6 +26,38 @@ export type Expire = (timeMs: number, error: unknown) => number | undefined;
 export interface Waiter {
   readonly expire: Expire;
   readonly resume: () => void;
+}
+
+export interface QueueOwner {
+  /** Rejects the calls whose time ends by then. Returns when the first of the others ends. */
+  failUpTo(timeMs: number, partition: number, queue: KeyQueue, error: unknown): number;
+  drain(partition: number, queue: KeyQueue, key: Binary): void;
+}
+
+/** The calls of a key, none of which is in flight or in doubt. */
+export class ParkedQueue implements Waiter {
+  readonly #owner: QueueOwner;
+  readonly #partition: number;
+  readonly #key: Binary;
+  readonly #queue: KeyQueue;
+
+  constructor(owner: QueueOwner, partition: number, key: Binary, queue: KeyQueue) {
+    this.#owner = owner;
+    this.#partition = partition;
+    this.#key = key;
+    this.#queue = queue;
+  }
+
+  expire(timeMs: number, error: unknown): number | undefined {
+    const endsAtMs = this.#owner.failUpTo(timeMs, this.#partition, this.#queue, error);
+    dropEnded(this.#queue);
+    return typeof this.#queue[0] === 'object' ? endsAtMs : undefined;
+  }
+
+  /** What follows in the queue may park again, which it must not do during a sweep. */
+  resume(): void {
+    void Promise.resolve().then(() => this.#owner.drain(this.#partition, this.#queue, this.#key));
+  }
 }
 
 /**
@@ -87,9 +121,9 @@ export class ParkedCalls {
     const { clock, primaries } = this.#ports;
     const [timeMs, error] = [nowMs(clock) + firstPauseMs + this.#pauseMs, primaries.outage ?? this.#error];
     let firstEndMs = (this.#firstEndMs = Infinity);
-    this.#waiters = this.#waiters.filter(({ expire, resume }) => {
-      const endsAtMs = expire(timeMs, error);
-      if (endsAtMs === undefined) resume();
+    this.#waiters = this.#waiters.filter((waiter) => {
+      const endsAtMs = waiter.expire(timeMs, error);
+      if (endsAtMs === undefined) waiter.resume();
       else firstEndMs = Math.min(firstEndMs, endsAtMs);
       return endsAtMs !== undefined;
     });
@@ -104,7 +138,7 @@ export class ParkedCalls {
     const waiters = this.#waiters.splice(0);
     const resumeFrom = (first: number): void => {
       const end = first + resumedPerTurn;
-      for (const { resume } of waiters.slice(first, end)) resume();
+      for (const waiter of waiters.slice(first, end)) waiter.resume();
       if (end < waiters.length) this.#ports.clock.soon(() => resumeFrom(end));
     };
     resumeFrom(0);

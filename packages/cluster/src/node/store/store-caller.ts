@@ -6,7 +6,15 @@ import { defaultTimeoutMs, timeLimitOf, type TimeLimit } from '../calls/time-lim
 import { Attempts } from './attempts.js';
 import type { CallerPorts } from './caller-ports.js';
 import { dropEnded, takeGroup, type Call, type Hold, type KeyQueue } from './key-queue.js';
-import { firstPauseMs, nextPauseMs, ParkedCalls, type Expire, type Waiter } from './parked-calls.js';
+import {
+  firstPauseMs,
+  nextPauseMs,
+  ParkedCalls,
+  ParkedQueue,
+  type Expire,
+  type QueueOwner,
+  type Waiter,
+} from './parked-calls.js';
 import { commandBytes, type Response } from './store-codec.js';
 
 const openCallsMax = 100_000;
@@ -38,6 +46,8 @@ class Route {
   timeOffset: number | undefined;
   askingTime: Promise<unknown> | undefined;
   parked: ParkedCalls | undefined;
+  /** Why a queue was parked last. All share it, because an error is as large as a call. */
+  refusal: unknown;
 }
 
 /** Makes a call out of turn. It may end after its timeout. */
@@ -54,6 +64,11 @@ export class StoreCaller {
   readonly #attempts: Attempts;
   /** Only keys that have a command in flight, or are held. */
   readonly #queues = new Map<Binary, KeyQueue>();
+  readonly #parking: QueueOwner = {
+    failUpTo: (timeMs, partition, queue, error) =>
+      this.#failUpTo(timeMs, queue, error ?? this.#routes[partition]!.refusal, false),
+    drain: (partition, queue, key) => void this.#drain(partition, queue, key, nextPauseMs(firstPauseMs)),
+  };
   #openCalls = 0;
   #openBytes = 0;
   #lastHit = -1;
@@ -151,7 +166,14 @@ export class StoreCaller {
         this.#close(call)?.resolve(this.#noteTime(route, response));
         goOn();
       },
-      reject: (error) => void this.#repeat(partition, [call], queue, Promise.reject(error)).then(goOn),
+      reject: (error) => {
+        if (key === undefined || !this.#mayRepeat(error))
+          return void this.#repeat(partition, [call], queue, firstPauseMs, Promise.reject(error)).then(goOn);
+        const waiting = ([call] as KeyQueue).concat(queue);
+        this.#queues.set(key, waiting);
+        // This may be called in the middle of a change of the links.
+        void Promise.resolve().then(() => this.#parkQueue(partition, waiting, key, error));
+      },
     });
   }
 
@@ -175,14 +197,15 @@ export class StoreCaller {
     void this.#drain(partition, queue, key);
   }
 
-  async #drain(partition: number, queue: KeyQueue, key?: Binary): Promise<void> {
+  async #drain(partition: number, queue: KeyQueue, key?: Binary, pauseMs = firstPauseMs): Promise<void> {
     const { host, primaries } = this.#ports;
     while (queue.length > 0) {
       if (typeof queue[0] === 'function') {
         await (queue.shift() as Hold)();
         continue;
       }
-      if (key !== undefined && this.#waitsOutOutage(partition, queue, key)) return;
+      const outage = key !== undefined && this.#outage();
+      if (outage) return this.#parkQueue(partition, queue, key, outage);
       const [taken, now] = [takeGroup(queue), nowMs(host.clock)];
       for (const call of taken)
         if (call.limit.endsAtMs <= now)
@@ -193,7 +216,7 @@ export class StoreCaller {
       // Without sequences, the order would cost a hot key a sync for each call. Format 4 promises none.
       if (key !== undefined && primaries.lacksSequences) for (const call of group) void this.#drain(partition, [call]);
       else if (group.length > 0) {
-        await this.#repeat(partition, group, queue);
+        await this.#repeat(partition, group, queue, pauseMs);
         // Callers that call again at once join those that wait. Otherwise the two groups would take turns for ever.
         if (group.length + queue.length > 1) await new Promise<void>((resolve) => host.clock.soon(resolve));
       }
@@ -206,7 +229,13 @@ export class StoreCaller {
    *
    * @param first The first attempt of a read, if it has been made.
    */
-  async #repeat(partition: number, group: readonly Call[], queue: KeyQueue, first?: Promise<Response>): Promise<void> {
+  async #repeat(
+    partition: number,
+    group: readonly Call[],
+    queue: KeyQueue,
+    pauseMs: number,
+    first?: Promise<Response>,
+  ): Promise<void> {
     const { host, primaries } = this.#ports;
     const route = (this.#routes[partition] ??= new Route());
     const request = requestOfGroup(group);
@@ -214,7 +243,7 @@ export class StoreCaller {
     const number = writes ? route.nextNumber++ : group[0]!.number;
     let [isInDoubt, beganAt] = [false, 0];
     if (writes) route.open.add(number);
-    for (let pauseMs = firstPauseMs; ; pauseMs = nextPauseMs(pauseMs), first = undefined) {
+    for (; ; pauseMs = nextPauseMs(pauseMs), first = undefined) {
       let [isSent, isTooOld] = [false, false];
       const endsAtMs = group.reduce((last, { limit }) => Math.max(last, limit.endsAtMs), -Infinity);
       try {
@@ -261,23 +290,18 @@ export class StoreCaller {
     };
   }
 
-  /** Parks a queue without an attempt. A suspended `#repeat` would double what each waiting call costs the garbage collector. */
-  #waitsOutOutage(partition: number, queue: KeyQueue, key: Binary): boolean {
+  /** Why an attempt would fail, if that is known and may pass. */
+  #outage(): EngramError | undefined {
     const { primaries } = this.#ports;
-    if (!primaries.outage) return false;
+    if (!primaries.outage) return undefined;
     primaries.reconnect?.();
-    const { outage } = primaries;
-    if (!this.#mayRepeat(outage)) return false;
-    this.#park(partition, firstPauseMs, {
-      expire: (timeMs, error = outage) => {
-        const endsAtMs = this.#failUpTo(timeMs, queue, error, false);
-        dropEnded(queue);
-        return typeof queue[0] === 'object' ? endsAtMs : undefined;
-      },
-      // What follows in the queue may park again, which it must not do during a sweep.
-      resume: () => void Promise.resolve().then(() => this.#drain(partition, queue, key)),
-    });
-    return true;
+    return this.#mayRepeat(primaries.outage) ? primaries.outage : undefined;
+  }
+
+  /** For calls that have no number to keep. A suspended `#repeat` would double what each costs the garbage collector. */
+  #parkQueue(partition: number, queue: KeyQueue, key: Binary, refusal: unknown): void {
+    (this.#routes[partition] ??= new Route()).refusal = refusal;
+    this.#park(partition, firstPauseMs, new ParkedQueue(this.#parking, partition, key, queue));
   }
 
   #pause(partition: number, pauseMs: number, expire: Expire): Promise<void> {

@@ -18,6 +18,7 @@ import type {
 } from '../cluster.js';
 import type { Call, ResultOf } from '../protocol/messages.js';
 import { Bus } from './bus.js';
+import { CallCount } from './call-count.js';
 import { withEveryNode, type Respondent } from './census.js';
 import type { ConnectionsPorts } from './connections.js';
 import { healthOf } from './health.js';
@@ -49,7 +50,7 @@ export class Client implements Cluster {
   /** Ends a watch. */
   readonly #watches = new Set<() => void>();
   /** Counts the calls of the store that begin from now on. Undefined once they are refused. */
-  #storeCalls: { open: number } | undefined = { open: 0 };
+  #storeCalls: CallCount | undefined = new CallCount();
   #topics: Topics | undefined;
   #closed: Promise<void> | undefined;
 
@@ -207,9 +208,8 @@ export class Client implements Cluster {
   #callStore<Result>(method: string, name: unknown, call: () => Promise<Result>): Promise<Result> {
     const calls = this.#storeCalls;
     if (!calls) return Promise.reject(closedError());
-    const release = this.#ports.devices.keepAlive();
-    calls.open++;
-    return this.#callWatch.run(method, name, call, () => (calls.open--, release()));
+    calls.begin(this.#ports.devices);
+    return this.#callWatch.run(method, name, call, calls.end);
   }
 
   /** A call ends after its release, so that a process which exits next leaves no lease behind. */
@@ -240,7 +240,7 @@ export class Client implements Cluster {
     await this.#turns.close();
     // An open call may need further ones. After those, a loop of calls must not keep this from ending.
     const endsAtMs = nowMs(clock) + callMs;
-    for (const next of [{ open: 0 }, undefined]) {
+    for (const next of [new CallCount(), undefined]) {
       const calls = this.#storeCalls!;
       this.#storeCalls = next;
       await waitWhile(() => calls.open > 0, endsAtMs);
