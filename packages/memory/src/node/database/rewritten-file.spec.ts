@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { MemoryId, SpaceId } from '@engram/kernel';
@@ -49,4 +49,14 @@ test('a purge ends only after the name of the rewritten file is synced', async (
   const syncs = await watchSyncs(() => statSync(file).ino !== before);
   await store.purge!.run();
   expect(syncs).toContainEqual(['directory', true]);
+});
+
+test('a new store syncs its directory once its file has a name', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'engram-name-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const syncs = await watchSyncs(() => existsSync(join(directory, 'data.mdb')));
+  const store = await openMemoryStore({ directory });
+  const atOpening = [...syncs];
+  await store.close();
+  expect(atOpening).toContainEqual(['directory', true]);
 });
