@@ -15,9 +15,10 @@ function linesOf(folder) {
 const lines = ['cluster/src/core', 'cluster/src/node', 'engine/src/node'].flatMap(linesOf);
 
 test('each row of the table of remedies is in the code', () => {
+  const withDefaultHints = [...lines, ...linesOf('kernel/src')];
   const isUsed = ({ server }) => {
     const parts = server.split('…');
-    return lines.some((line) => parts.every((part) => line.includes(part)));
+    return withDefaultHints.some((line) => parts.every((part) => line.includes(part)));
   };
   expect(remedies.filter((remedy) => !isUsed(remedy))).toEqual([]);
 });

@@ -175,6 +175,13 @@ export const remedies: readonly Remedy[] = [
     service: 'replace them',
   },
 
+  // Calls
+  {
+    server: 'Retry with the same idempotency key, or allow more time',
+    library: 'Allow more time. If `details.indeterminate` is true, check what the call has done before you repeat it',
+    memories: 'Retry with the same idempotency key, or allow more time',
+  },
+
   // Memories
   { server: 'run `engram purge`', library: 'call purge()' },
   { server: 'stored in it. GET /api/v1/spaces lists those that exist', library: 'stored in it' },

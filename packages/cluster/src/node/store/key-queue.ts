@@ -13,6 +13,8 @@ export interface Call {
   /** For a command without a receipt. Each hit has its own, below -1, by which a primary notices a repetition. */
   readonly number: number;
   isOver: boolean;
+  /** Whether it has left its queue, and so may have been sent. */
+  wasTaken?: boolean;
   resolve(response: Response): void;
   reject(error: unknown): void;
 }

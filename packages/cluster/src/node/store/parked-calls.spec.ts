@@ -64,6 +64,15 @@ test('in a known outage, calls make no attempt and have no timers, and then resu
   expect(calls.map(({ state }) => state)).toEqual(['not_ready', 'not_ready', ...keys.map(() => 'done')]);
 });
 
+test('a write that runs out of time behind an update is not in doubt, and is never sent', async () => {
+  const { clock, sent, primary, caller } = calling();
+  primary.respond = up;
+  void caller.hold(0, 'a', () => sleep(clock, 900));
+  const failed = caller.call(0, requestOf('set', 'a'), 300).catch(({ code, details }) => [code, details]);
+  await clock.pass(1_000, 100);
+  expect([await failed, sent]).toEqual([['deadline_exceeded', {}], []]);
+});
+
 test('a probe that hangs is followed by another', async () => {
   const { clock, primary, call } = calling();
   const read = call('get', 'a');

@@ -122,11 +122,12 @@ export class StoreCaller {
       const { calls, primaries } = this.#ports;
       const isDirect = timeoutMs === undefined;
       const writes = isWrite(request);
+      const expire = writes ? (error: EngramError): void => this.#expireWrite(call, error) : reject;
       const deadline = isDirect
         ? undefined
-        : calls.add({ timeoutMs, limit, late, isWrite: writes }, limit.endsAtMs, reject);
+        : calls.add({ timeoutMs, limit, late, isWrite: writes }, limit.endsAtMs, expire);
       const number = isTally(request) ? --this.#lastHit : -1;
-      const call = { request, limit, deadline, number, isOver: false, resolve, reject };
+      const call: Call = { request, limit, deadline, number, isOver: false, wasTaken: false, resolve, reject };
       if (isDirect) void this.#drain(partition, [call]);
       else if (!writes && !this.#queues.has(request.key) && !primaries.lacksSequences && !primaries.outage)
         this.#readAlone(partition, call);
@@ -135,6 +136,12 @@ export class StoreCaller {
       else if (isTally(request)) this.#enqueue(partition, request.key, async () => this.#readAlone(partition, call));
       else this.#readAlone(partition, call);
     });
+  }
+
+  /** A write that is still behind the other calls of its key is not in doubt, and must never be sent. */
+  #expireWrite(call: Call, error: EngramError): void {
+    if (call.wasTaken) call.reject(error);
+    else this.#close(call)?.reject(failureOf(error, false));
   }
 
   #countCall(): void {
@@ -213,6 +220,7 @@ export class StoreCaller {
             new EngramError('deadline_exceeded', 'This call has waited too long for its turn.'),
           );
       const group = taken.filter(({ isOver }) => !isOver);
+      for (const call of group) call.wasTaken = true;
       // Without sequences, the order would cost a hot key a sync for each call. Format 4 promises none.
       if (key !== undefined && primaries.lacksSequences) for (const call of group) void this.#drain(partition, [call]);
       else if (group.length > 0) {
