@@ -129,6 +129,15 @@ describe('a permanent leave', () => {
       '0 a retiring, 17 a away, 17 unaided',
     ],
     [
+      'stops with the others, without waiting on for a crashed node that has a successor',
+      {
+        crashes: { 100: 'b' },
+        events: { 3_000: joins, 4_000: (map) => withMark(map, ['c', 'z'], 'retiring') },
+        planAtMs: 4_000,
+      },
+      '3 b replaced, 4 a retiring, 9 a away, 9 c away, 9 z away, 9 unaided',
+    ],
+    [
       'frees those that wait, if only its lease shows that a cut has healed',
       { marks: { b: 'retiring', c: 'retiring' }, ports: { hasLost: () => true } },
       '0 a away, 0 b away, 0 c away, 0 unaided',

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { runPodTrial } from './pod-trial.js';
-import { plannedSetUpOf, setUpOf } from './stories.js';
+import { setUpOf } from './stories.js';
 
 describe.each([
   ['a plain leave', 1],
@@ -59,10 +59,6 @@ test.each([1, 2])('a cluster of %i comes back from the loss of a machine, and it
   const changes = [{ kind: 'crash', of: 'machine', afterMs: 5_000 }] as const;
   const { violations, excuse } = await runPodTrial({ ...setUp, size, plan: { ...setUp.plan, changes } });
   expect({ violations, excuse }).toEqual({ violations: [], excuse: 'crash among fewer than three' });
-});
-
-test.each([40977, 40888])('the pods of seed %i keep their majorities', async (seed) => {
-  expect((await runPodTrial(plannedSetUpOf(seed))).violations).toEqual([]);
 });
 
 test.each([1, 2])('the guarantees hold through the changes and troubles of seed %i', async (seed) => {

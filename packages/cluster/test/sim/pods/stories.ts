@@ -51,7 +51,7 @@ export function setUpOf(seed: number, story?: string): PodSetUp {
 }
 
 /** The changes and the crash of a seed, without further troubles. */
-export function plannedSetUpOf(seed: number, story?: string): PodSetUp {
+function plannedSetUpOf(seed: number, story?: string): PodSetUp {
   const random = Random.fromSeed(seed).fork('pods');
   const service = {
     seed,
