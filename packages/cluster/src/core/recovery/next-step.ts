@@ -40,6 +40,8 @@ export type RecoveryStep =
 
 export interface RecoveryFacts {
   readonly self: NodeId;
+  /** Whether an engine outside of the cluster keeps the map. Only replicas can then be lost. */
+  readonly isExternal?: boolean;
   /** Live members that gave no survey, and have yet to say that they belong to a cluster. */
   readonly joining: readonly Disk[];
   readonly clusterId: ClusterId;
@@ -68,6 +70,7 @@ export function nextRecoveryStep(surveys: readonly Survey[], facts: RecoveryFact
   const survivors = members.filter(({ card }) => !hasDisk(known?.value.removed, card));
   if (!survivors.some(({ card }) => card.id === facts.self))
     return { kind: 'refuse', reason: 'the cluster has gone on without this node' };
+  if (facts.isExternal) return stepWithVoters(survivors);
   const disks = new Set(survivors.flatMap(({ card, withholdsVote }) => (withholdsVote ? [] : voterKey(card))));
   // Nodes ask only the voters that they know to be chosen, even if their successors have a majority.
   const chosen = newestChosen(survivors);

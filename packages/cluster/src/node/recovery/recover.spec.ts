@@ -81,11 +81,7 @@ test.each([
   ['nobody leads in a dry run', { alive: 'ab', a: idle, b: idle, ...dry }, '0 s: not needed []'],
   ['an earlier call has not reported', { unreported }, 'lost bcdex, gone //0 [warned,era]'],
   ['a dry run follows such a call', { alive: 'ab', unreported, ...dry }, 'lost x, gone //0 [unreported]'],
-  [
-    'etcd keeps the map',
-    { coordinator: 'etcd' },
-    '0 s: The cluster cannot be recovered from here: etcd keeps its map. []',
-  ],
+  ['etcd keeps the map', { coordinator: 'etcd' }, '0 s: lost bcde, behind /0/ [warned,map]'],
   ['the node has no cluster', { recovery: { clusterId() {} } }, 'has met no cluster'],
   ['the node closes', { node: { isClosing: true } }, '0 s: This node is closed. []'],
   ['a member hangs', { alive: 'abc', c: () => new Promise(() => {}) }, 'c does not answer. []'],

@@ -230,10 +230,10 @@ class RecoverCall {
     const { host, node } = this.#member.parts;
     const { recovery, coordinator } = node.driver;
     const clusterId = recovery.clusterId();
-    if (coordinator.name !== 'builtin') return { kind: 'refuse', reason: `${coordinator.name} keeps its map` };
     if (clusterId === undefined) return { kind: 'wait', reason: `this node has met no cluster (${node.waitsFor})` };
     return nextRecoveryStep(surveys, {
       self: node.id,
+      isExternal: coordinator.name !== 'builtin',
       joining,
       clusterId,
       founding: recovery.founding,

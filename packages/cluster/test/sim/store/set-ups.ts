@@ -111,8 +111,7 @@ export function librarySetUp(plan: Plan, transcript: number): SetUp {
       hasEntries = appender !== undefined && plan.ballast > 0;
       if (hasEntries) await cluster.settle(appender!.within(appendBallast));
       await calls.fill();
-      if (engine)
-        await assert.rejects(cluster.settle(cluster.nodes[0]!.within((each) => each.recover())), /keeps its map/);
+      if (engine) assert.ok(!(await cluster.settle(cluster.nodes[0]!.within((each) => each.recover()))).isNeeded);
       engine?.disturb(cluster.nowMs, cluster.nowMs + faultsMs);
       trial.nemesis.supervise();
       for (const machine of cluster.nodes) void calls.serve(machine);
