@@ -208,6 +208,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
       checkpoints: state,
       partitions: node.driver.recovery.founding.partitions,
       bytesMax: options.storeBytesMax,
+      entryBytesMax: tuning.log?.entryBytesMax,
       nextHlc: () => clock.tick(host.wallClockMs()),
     });
     state.prepareFor = (entries) => this.#store.prepareFor(entries);

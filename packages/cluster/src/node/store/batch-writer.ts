@@ -131,10 +131,11 @@ export class BatchWriter {
   }
 
   #take(): readonly Waiting[] {
+    const fullBytes = Math.min(batchBytes, (this.#ports.entryBytesMax ?? Infinity) / 2);
     let bytes = 0;
     const last = this.#waiting.findIndex(
       ({ command }, at) =>
-        (bytes += command ? commandBytes(command) : 0) >= batchBytes ||
+        (bytes += command ? commandBytes(command) : 0) >= fullBytes ||
         at + 1 >= batchCommandsMax ||
         // A batch has one rule for its room.
         isRestoring(command) !== isRestoring(this.#waiting[at + 1]?.command),

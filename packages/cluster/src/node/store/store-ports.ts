@@ -17,5 +17,7 @@ export interface StorePorts {
   readonly checkpoints: Pick<CheckpointedState, 'merge' | 'storage' | 'hasUnsavedParts'>;
   readonly partitions: number;
   readonly bytesMax: number;
+  /** Of the log, if that takes less than by default. */
+  readonly entryBytesMax?: number | undefined;
   nextHlc(): Hlc;
 }

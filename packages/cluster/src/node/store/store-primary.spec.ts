@@ -128,6 +128,13 @@ test.each([
   expect([batches, outcome, decodePage(value).length]).toEqual([[0, 0, ...sizes], 'full', pageKeys]);
 });
 
+test('a batch fits a log with short entries', async () => {
+  const { batches, serve, ports } = primaryAlone();
+  ports.entryBytesMax = 4_096;
+  await Promise.all([...'abcde'].map((key) => serve(requestOf('set', key, 'x'.repeat(1_200)))));
+  expect(batches).toEqual([0, 0, 2, 2, 1]);
+});
+
 test.each([
   ['nothing', ['set', 'v', anyVersion, 101], {}, false],
   ['an expiry', ['set', 'v', anyVersion, 100], {}, true],
