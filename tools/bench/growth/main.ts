@@ -8,7 +8,7 @@ import { complaintAboutBuild } from '../build-check.js';
 import { libraryNode } from './library-node.js';
 import { log } from './log.js';
 import { renderGrowth, renderRestart, restartHeading, startHasGrown, unexcused, type Cost } from './report.js';
-import { startAfter } from './restarts.js';
+import { youngAndAged } from './restarts.js';
 import { server } from './server.js';
 import { sharedMap } from './shared-map.js';
 import { store } from './store.js';
@@ -192,8 +192,7 @@ async function measureRestarts(): Promise<void> {
   console.log(restartHeading);
   for (const name of names)
     for (const nodes of [1, 3]) {
-      const young = await startAfter(subjects[name]!, nodes, 1, home);
-      const aged = await startAfter(subjects[name]!, nodes, 1e6 * scale, home);
+      const [young, aged] = await youngAndAged(subjects[name]!, nodes, 1e6 * scale, home);
       console.log(renderRestart(`${name}, ${nodes === 1 ? 'one node' : 'three nodes'}`, young, aged));
       if (startHasGrown(young, aged)) process.exitCode = 1;
     }
