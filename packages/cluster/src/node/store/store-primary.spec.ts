@@ -128,6 +128,17 @@ test.each([
   expect([batches, outcome, decodePage(value).length]).toEqual([[0, 0, ...sizes], 'full', pageKeys]);
 });
 
+test.each([
+  ['a scan', ({ call }) => call('scan')],
+  ['the next save', ({ call, primary }) => call('get').then(() => primary.saveHits('due'))],
+])('%s hands over the hits that this primary has counted in an earlier epoch', async (_, act) => {
+  const parts = primaryAlone();
+  await parts.call(...hit);
+  parts.driver.epoch++;
+  await act(parts);
+  expect(parts.moved).toMatchObject([{ verb: 'tally-moved', key: 'k' }]);
+});
+
 test('a batch fits a log with short entries', async () => {
   const { batches, serve, ports } = primaryAlone();
   ports.entryBytesMax = 4_096;

@@ -66,6 +66,7 @@ export class StorePrimary {
   }
 
   async saveHits(which: Unsaved): Promise<void> {
+    if (which === 'due' && this.#hasEarlierHits) await this.handOverHits();
     await this.#hits?.save(which);
   }
 
@@ -102,6 +103,7 @@ export class StorePrimary {
     // A tally begins from a row that no write is about to change.
     if (isHit && verb !== 'tally-refused' && this.#writing.has(key)) return this.#read(command, countsHits);
     if (isHit) return this.#hitCounter(this.#leasedIn).count(command, writer.now);
+    if (verb === 'scan' && countsHits && this.#hasEarlierHits) await this.handOverHits();
     if (verb === 'scan' && command.value === '' && this.#hits) await this.#hits.save('all');
     // An expiry goes through the log, or the next primary could undo it.
     const expiresAt = verb === 'scan' ? writer.replica.image.rows.firstExpiry : this.#get(key).expiresAt;
@@ -124,6 +126,11 @@ export class StorePrimary {
   get #leasedIn(): number | undefined {
     const { driver } = this.#ports.node;
     return driver.failure === undefined && driver.leads(this.#partition) ? this.writer.settledIn : undefined;
+  }
+
+  /** A primary can begin an epoch without a change of primary. It then hands its hits over to itself, or they would never be saved. */
+  get #hasEarlierHits(): boolean {
+    return this.#hits !== undefined && this.#hits.epoch < (this.writer.settledIn ?? 0);
   }
 
   #hitCounter(epoch: number | undefined): HitCounter {
