@@ -13,8 +13,6 @@ test.each([
   ['alone sent', '10', 0],
   ['send send', '', 20],
   ['send alone turn', '20', 20],
-  ['push push push turn', '10 20', 30],
-  ['push pause push', '10 10', 20],
   ['read', '20', 20],
   ['read alone', '20 10', 30],
   ['send read turn', '30', 30],
@@ -30,8 +28,6 @@ test.each([
   const steps = {
     send: () => channel.send(ping),
     alone: () => channel.send(ping, true),
-    push: () => channel.send({ ...ping, kind: 'push' }),
-    pause: () => clock.advance(5),
     turn: () => clock.advance(0),
     read: () => stream.emit('data', encodeFrames([ping, ping])),
     part: () => stream.emit('data', Buffer.of(1)),

@@ -54,7 +54,6 @@ export class Channel {
     this.#unsentBytes += frameBytes(frame);
     this.#waiting.push(frame);
     if (this.#isReading) return;
-    isAlone ||= frame.kind === 'push' && this.#batcher.endsPause();
     if (isAlone && this.#waiting.length === 1) this.#flush();
     else this.#batcher.add(this.#flush);
   }

@@ -12,7 +12,6 @@ export class FrameBatcher {
   #flushes: (() => void)[] = [];
   #frames = 0;
   #lastFrames = 0;
-  #pushedAtMs = -Infinity;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -21,12 +20,6 @@ export class FrameBatcher {
   /** Whether the last wait for further frames has brought none. */
   get isQuiet(): boolean {
     return this.#frames === 0 && this.#lastFrames === 1;
-  }
-
-  /** Takes note of a message. Returns whether it follows a pause, so that waiting a turn would hardly bring another. */
-  endsPause(): boolean {
-    const lastAtMs = this.#pushedAtMs;
-    return (this.#pushedAtMs = nowMs(this.#clock)) - lastAtMs >= delayMsMax;
   }
 
   /** Takes note of one more frame. */
