@@ -45,17 +45,16 @@ test.each<[string, (typeof moments)[number]]>([
   expect(await problemsOf(plan)).toMatch(illegal);
 });
 
+// No replica forks in a run whose snapshot ends before its sender is gone.
+test('most runs notice if a forked replica counts toward quorums', async () => {
+  onTestFinished(admitForks());
+  const events = [{ kind: 'lost majority and primary', isMidSnapshot: true, primaryLastsMs: 500 }] as const;
+  const problems = [];
+  for (const seed of [1, 2, 3, 4, 5]) problems.push(await problemsOf({ seed, ballast: 0, hasSmallLog: true, events }));
+  expect(problems.filter((each) => illegal.test(each)).length).toBeGreaterThanOrEqual(3);
+});
+
 test.each<[string, () => () => void, Partial<Plan>, RegExp]>([
-  [
-    'a forked replica counts toward quorums',
-    admitForks,
-    {
-      ballast: 0,
-      hasSmallLog: true,
-      events: [{ kind: 'lost majority and primary', isMidSnapshot: true, primaryLastsMs: 500 }],
-    },
-    illegal,
-  ],
   ['calls overtake an update', releaseAtOnce, {}, /calls on one key have returned/],
   ['any key is evicted', evictAnything, { hasFullCache: true }, /^lost:/m],
   ['a holder ignores its lease', ignoreLeases, { events: [{ kind: 'paused lock holder' }] }, /^locks: two/m],
