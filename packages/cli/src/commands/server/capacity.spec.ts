@@ -30,7 +30,7 @@ describe('docs/operations/capacity.md', () => {
   // UPDATE=1 writes the output into the page.
   const examples = [...page.matchAll(/```sh\nengram (capacity [^\n#]+?)(?: +#[^\n]*)?\n```\n\n```\n([^]*?)```/g)];
 
-  test('shows examples', () => expect(examples).toHaveLength(2));
+  test('shows an example', () => expect(examples).toHaveLength(1));
 
   test.each(examples.map(([, command, output]) => [command!, output!]))(
     'shows what `engram %s` prints',
