@@ -1,6 +1,7 @@
 /** The commands of the store. Every replica runs them, so what they do can change only with a new format of the cluster. */
 import type { MakeRoom } from './room.js';
 import { never, type Binary, type Row, type Rows } from './rows.js';
+import { binaryIn } from './value-column.js';
 
 /** From this format on, a command may be a sequence, and names share the room of a partition by `sharedRoom`. */
 export const sequencesFormat = 5;
@@ -83,7 +84,7 @@ export function resultOf(outcome: Result['outcome'], { value, version, expiresAt
 
 export function execute({ verb, key, value, ifVersion, ttlMs }: Request, execution: Execution): Result {
   const { rows, now } = execution;
-  const present = rows.get(key, now);
+  const present = rows.peek(key, now);
   if (ifVersion !== anyVersion && ifVersion !== (present?.version ?? 0)) return resultOf('unmet');
   if (verb === 'delete') {
     rows.delete(key);
@@ -91,7 +92,7 @@ export function execute({ verb, key, value, ifVersion, ttlMs }: Request, executi
   }
   const isSum = verb === 'increment' && present !== undefined;
   if (isSum) {
-    const sum = numberIn(present.value) + numberIn(value);
+    const sum = numberIn(binaryIn(present.value)) + numberIn(value);
     if (Number.isNaN(sum)) return resultOf('not-a-number');
     if (Math.abs(sum) > Number.MAX_SAFE_INTEGER) return resultOf('out-of-range');
     value = packNumber(sum);

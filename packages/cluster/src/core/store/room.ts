@@ -1,9 +1,10 @@
 /** Whether a write fits into its partition, and what gives way to it. Every replica decides that, so these rules belong to the format. */
 import { isEvictable, nameOf } from './name-usage.js';
-import { rowOverheadBytes, type Binary, type Row, type Rows } from './rows.js';
+import { rowOverheadBytes, type Binary, type Rows, type RowView } from './rows.js';
+import { binaryIn } from './value-column.js';
 
 /** Makes room to replace a row, and returns whether it has. If it has not, nothing has changed. */
-export type MakeRoom = (key: Binary, value: Binary, present: Row | undefined) => boolean;
+export type MakeRoom = (key: Binary, value: Binary, present: RowView | undefined) => boolean;
 
 /** A name grows only while this part of its own size stays free. So the largest stops first, and its new keys before its present ones. */
 const freePart = { newKey: 1 / 8, presentKey: 1 / 64 };
@@ -13,7 +14,7 @@ const cachesPart = 1 / 32;
 const grantedBytes = 16 * 1024;
 const grantedNames = new Set(['engram:locks', 'engram:schedules']);
 
-const bytesOf = (key: Binary, value: Binary | undefined): number =>
+const bytesOf = (key: Binary, value: RowView['value'] | undefined): number =>
   value === undefined ? 0 : rowOverheadBytes + key.length + value.length;
 
 /** How far locks and schedules may have taken a partition beyond its share. */
@@ -39,7 +40,7 @@ export function sharedRoom(rows: Rows, shareBytes: number): MakeRoom {
     if (bytes <= replaced) return true;
     const name = nameOf(key);
     // These leave out the row that is replaced.
-    const replacedEvictable = present && isEvictable(present.value) ? replaced : 0;
+    const replacedEvictable = present && isEvictable(binaryIn(present.value)) ? replaced : 0;
     const lasting = (usage.lasting.get(name) ?? 0) - (replaced - replacedEvictable);
     const evictable = Math.max(usage.evictableBytes - cachesBytes, usage.evictableBytesOf(name)) - replacedEvictable;
     const free = shareBytes - rows.bytes + replaced;

@@ -52,6 +52,12 @@ export class Rows {
     return { value: this.#values.viewOf(index), version: this.#versions[index]!, expiresAt: this.#expiries[index]! };
   }
 
+  /** Like `get`, but without a copy of the value, and so valid only until the next change. */
+  peek(key: Binary, now: number): RowView | undefined {
+    const index = this.#indexOf.get(key);
+    return index === undefined || this.#expiries[index]! <= now ? undefined : this.at(index);
+  }
+
   get(key: Binary, now: number): Row | undefined {
     const index = this.#indexOf.get(key);
     if (index === undefined || this.#expiries[index]! <= now) return undefined;
@@ -60,11 +66,20 @@ export class Rows {
 
   set(key: Binary, row: Row): void {
     let index = this.#indexOf.get(key);
-    if (index === undefined) this.#indexOf.set(key, (index = this.#keys.push(key) - 1));
-    else this.#uncount(key, index);
-    const bytes = rowOverheadBytes + key.length + row.value.length;
-    this.#bytes += bytes;
-    this.usage.add(this.#keys[index]!, bytes, isEvictable(row.value));
+    const mayEvict = isEvictable(row.value);
+    // A lasting value that replaces one of the same length changes no sum.
+    if (
+      index === undefined ||
+      mayEvict ||
+      this.usage.evictableBytes > 0 ||
+      this.#values.lengthOf(index) !== row.value.length
+    ) {
+      if (index === undefined) this.#indexOf.set(key, (index = this.#keys.push(key) - 1));
+      else this.#uncount(key, index);
+      const bytes = rowOverheadBytes + key.length + row.value.length;
+      this.#bytes += bytes;
+      this.usage.add(this.#keys[index]!, bytes, mayEvict);
+    }
     this.#values.set(index, row.value);
     this.#put(index, row.version, row.expiresAt);
   }

@@ -5,6 +5,9 @@ export type Binary = string;
 const shortMax = 512;
 const noBytes = new Uint8Array(0);
 
+export const binaryIn = (view: Binary | Uint8Array): Binary =>
+  typeof view === 'string' ? view : (Reflect.apply(String.fromCharCode, undefined, view) as Binary);
+
 /**
  * The values of the rows of a partition. Short ones share an array of bytes, because the garbage collector stops the
  * program for long if it has to track a million strings that are replaced all the time.
@@ -29,8 +32,7 @@ export class ValueColumn {
   }
 
   get(index: number): Binary {
-    const view = this.viewOf(index);
-    return typeof view === 'string' ? view : (Reflect.apply(String.fromCharCode, undefined, view) as Binary);
+    return binaryIn(this.viewOf(index));
   }
 
   /** @param index That of a row, or the number of rows. */
