@@ -28,7 +28,7 @@ export interface NodeTuning {
   readonly audience?: Audience;
   readonly replication?: ReplicationOptions;
   readonly log?: LogOptions & Pick<WalOptions, 'shortBytes'>;
-  /** How much log makes a checkpoint begin before its time. @default 2 MiB @internal */
+  /** How much log makes a checkpoint begin before its time. @default 6 MiB @internal */
   readonly backlogBytesMax?: number;
   readonly core?: Pick<
     ClusterCoreOptions,

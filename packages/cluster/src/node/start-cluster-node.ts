@@ -101,7 +101,8 @@ export async function startClusterNodeOn(
 }
 
 const checkpointEveryMs = 5_000;
-const backlogBytesMax = 2 * 2 ** 20;
+/** To replay this much adds about two thirds to a start. With a third of it, checkpoints would take a sixth of a busy node's time. */
+const backlogBytesMax = 6 * 2 ** 20;
 
 type Options = ResolvedClusterNodeOptions & { readonly host: ServiceHost; readonly storeBytesMax: number };
 type Directory = Awaited<ReturnType<Host['openDirectory']>>;
