@@ -45,7 +45,7 @@ export class BusyLoopDelay implements LoopDelay {
     const activeMs = active - this.#before.active;
     const passedMs = activeMs + idle - this.#before.idle;
     this.#before = { active, idle };
-    this.#measured.reset();
+    if (this.#isMeasuring) this.#measured.reset();
     // Too short a time says nothing about how busy the process is.
     if (passedMs < this.#resolutionMs) return;
     const isBusy = activeMs >= this.#resolutionMs;

@@ -1,5 +1,5 @@
 /** Runs the node of a locked directory with that directory's settings, and ends it when it fails or the directory is lost. */
-import { EngramError, every, OptionsError, type Log } from '@engram/kernel';
+import { beatMs, EngramError, nextStep, OptionsError, type Log } from '@engram/kernel';
 import { guardedFiles, lossOf, withGuard, type DirectoryGuard } from '@engram/kernel/internal/node';
 import type { LogFileSystem } from '@engram/replication';
 import {
@@ -18,8 +18,11 @@ import type { NodeEnd, NodeOrder } from '../devices.js';
 import { candidateOf, lacksPeersError, parseSettings, settingsFileOf, settingsText } from '../directory-settings.js';
 import { startServingNode, type NodeSite } from './serving-node.js';
 
-/** Each write checks the directory itself. This bounds how long reads and locks outlive it. */
-const checkEveryMs = 100;
+/**
+ * Each write checks the directory itself. This bounds how long the reads and locks of a lone node outlive it. Among others a
+ * majority confirms those, so the check waits for the beat, which wakes the node anyway.
+ */
+const checkEveryMs = { alone: 100, amongOthers: beatMs };
 
 export interface HoldingSite extends NodeSite {
   readonly guard: DirectoryGuard | undefined;
@@ -79,7 +82,12 @@ export async function startHoldingNode(order: NodeOrder, site: HoldingSite): Pro
     const why = lossOf(guard) ? ({ kind: 'lost' } as const) : failureOf(node);
     if (why) end(why);
   };
-  const stopChecking = every(host.clock, checkEveryMs, check);
+  let stopChecking: () => void;
+  const checkLater = (): void => {
+    const at = nextStep(host.clock.now(), checkEveryMs[recorded?.hasOthers ? 'amongOthers' : 'alone']);
+    stopChecking = host.clock.schedule(at, () => (checkLater(), check()));
+  };
+  checkLater();
   node.on('failed', check);
   const ended = new Promise<NodeEnd>((resolve) => (end = resolve)).then(async (why): Promise<NodeEnd> => {
     stopChecking();
