@@ -25,7 +25,7 @@ type Figures = Record<'cpuMs' | 'p50' | 'perSecond', number>;
 
 const { values } = parseArgs({
   options: {
-    rounds: { type: 'string', default: '5' },
+    rounds: { type: 'string', default: '9' },
     warm: { type: 'string', default: '30000' },
     processes: { type: 'string', default: '3,6' },
     isolated: { type: 'boolean' },
@@ -37,7 +37,7 @@ const [rounds, warmMessages, sizes] = [
   values.processes.split(',').map(Number),
 ];
 if (![rounds, warmMessages, ...sizes].every((count) => Number.isInteger(count) && count > 0))
-  throw new Error('npm run bench -- socket-io [--rounds 5] [--warm 30000] [--processes 3,6]');
+  throw new Error('npm run bench -- socket-io [--rounds 9] [--warm 30000] [--processes 3,6]');
 const loads: readonly Load[] = [
   { bytes: 100 },
   { bytes: 10_000 },

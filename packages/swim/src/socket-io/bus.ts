@@ -13,6 +13,8 @@ export interface AdapterBus {
   readonly joining?: Promise<void> | undefined;
   /** Lets the bus put off its own end while messages are unsent. */
   drainWhile?(isSending: () => boolean): void;
+  /** Allows the bus to overwrite the bytes that a handler has got, as soon as its call returns. */
+  lendBytes?(): void;
   /** Whether a request with `confirmsLater` has resolved, and may not have reached the member yet. */
   isUnconfirmed?(member: string): boolean;
   /** Resolves when batches are to be cut, for all callers at once. Requests that resolve early would leave nothing to collect. */

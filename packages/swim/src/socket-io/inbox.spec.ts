@@ -13,6 +13,13 @@ const batchOf = ([sender, number, flag, ...text]) =>
     bytes: Buffer.from(text.join('').replaceAll('|', '\n')),
   });
 
+function lend(inbox, text) {
+  const bytes = batchOf(text);
+  const taken = inbox.take(decodeBatch(bytes));
+  bytes.fill('?');
+  return taken;
+}
+
 test.each([
   ['pieces are joined', '11:a|b 12+c 13+|d|', 'a bc d'],
   ['a repeated or late batch is dropped', '12:a| 12:a| 11:b|', 'a'],
@@ -22,8 +29,8 @@ test.each([
   ['and one that two processes would share', '11:a 22+b|c|', 'c'],
 ])('%s', async (_, batches, expected) => {
   const lines = [];
-  const inbox = new Inbox({ clock: new ManualClock() }, (line) => lines.push(line));
-  for (const batch of batches.split(' ')) await inbox.take(decodeBatch(batchOf(batch)));
+  const inbox = new Inbox({ clock: new ManualClock() }, (line) => lines.push(`${line}`));
+  for (const batch of batches.split(' ')) await lend(inbox, batch);
   expect(lines.join(' ')).toBe(expected);
 });
 
@@ -31,9 +38,9 @@ test('slow deliveries give the event loop a turn, and keep their order', async (
   const [clock, seen] = [new ManualClock(100), []];
   const inbox = new Inbox(
     { clock, nextTurn: async () => seen.push('turn') },
-    (line) => (seen.push(line), clock.advance(5)),
+    (line) => (seen.push(`${line}`), clock.advance(5)),
   );
-  await Promise.all(['11:a|b|c|', '12:d|'].map((batch) => inbox.take(decodeBatch(batchOf(batch)))));
+  await Promise.all(['11:a|b|c|', '12:d|'].map((batch) => lend(inbox, batch)));
   expect(seen.join(' ')).toBe('a b turn c d');
 });
 

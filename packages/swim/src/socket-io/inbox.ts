@@ -23,7 +23,7 @@ export class Inbox {
     this.#deliver = deliver;
   }
 
-  /** Resolves when the lines that the batch completes are delivered. */
+  /** Resolves when the lines that the batch completes are delivered. What has to wait is copied, because the bytes may be lent. */
   take({ sender, number, continues, bytes }: Batch): Promise<void> {
     const isKnown = sender === this.#last?.sender;
     if (isKnown && number <= this.#last!.number) return this.#delivered;
@@ -36,14 +36,18 @@ export class Inbox {
       if (this.#pieces) lines.push(this.#bytes === 0 ? piece : Buffer.concat([...this.#pieces, piece]));
       [this.#pieces, this.#bytes] = [[], 0];
     }
-    if (start < bytes.length) this.#pieces?.push(bytes.subarray(start));
+    if (start < bytes.length) this.#pieces?.push(Buffer.from(bytes.subarray(start)));
     if ((this.#bytes += bytes.length - start) > queueBytesMax) this.#pieces = undefined;
-    if (lines.length === 1 && this.#delivered === done) {
+    const isFirst = this.#delivered === done;
+    if (isFirst && lines.length === 1) {
       this.#deliver(lines[0]!);
       return done;
     }
+    if (isFirst && this.#deliverSlice(lines)) return done;
+    const waiting = lines.map((line) => Buffer.from(line));
     const delivered: Promise<void> = this.#delivered.then(async () => {
-      await this.#deliverAll(lines);
+      if (isFirst) await this.#host.nextTurn();
+      while (!this.#deliverSlice(waiting)) await this.#host.nextTurn();
       if (this.#delivered === delivered) this.#delivered = done;
     });
     return (this.#delivered = delivered);
@@ -54,13 +58,13 @@ export class Inbox {
     if (this.#bytes > 0) this.#pieces = undefined;
   }
 
-  async #deliverAll(lines: readonly Buffer[]): Promise<void> {
-    let sinceMs = nowMs(this.#host.clock);
-    for (const line of lines) {
-      this.#deliver(line);
-      if (nowMs(this.#host.clock) - sinceMs < sliceMs) continue;
-      await this.#host.nextTurn();
-      sinceMs = nowMs(this.#host.clock);
+  /** Removes the lines that it delivers. Returns false if the event loop needs a turn first. */
+  #deliverSlice(lines: Buffer[]): boolean {
+    const endsAtMs = nowMs(this.#host.clock) + sliceMs;
+    while (lines.length > 0) {
+      this.#deliver(lines.shift()!);
+      if (nowMs(this.#host.clock) >= endsAtMs) return false;
     }
+    return true;
   }
 }

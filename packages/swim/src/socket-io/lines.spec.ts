@@ -12,6 +12,14 @@ test.each(['a', 7, '\0b', '}},"kind":"broadcast","packet":'])('the room %j is re
   expect(read({ message: { ...headOf(room), ...broadcast } })).toEqual(headOf(room));
 });
 
+test.each([[['a b]']], [['']], [['a', 'b']], [['a"]']], [['\\']], [['é']], [['\0b']], [['a'.repeat(200)]], [[]]])(
+  'the rooms %j of the main namespace are read',
+  (rooms) => {
+    const message = { namespace: '/', target: { rooms, flags: {} }, ...broadcast };
+    expect(read({ message })).toMatchObject({ namespace: '/', target: { rooms } });
+  },
+);
+
 test.each([
   ['a question', { message: { ...headOf('a'), ...broadcast }, id: 11 }],
   ['a message of 0.5.0', { message: { ...broadcast, ...headOf('a') } }],

@@ -5,6 +5,8 @@ export const newline = 0x0a;
 /** Begins a text that stands for bytes (`b`), or for a text that begins with the mark itself (`t`). */
 const mark = '\0';
 const headBytesMax = 1_024;
+/** The usual head, which every process reads for every message. */
+const headOfOneRoom = /^{"message":{"namespace":"([ !#-[\]-~]*)","target":{"rooms":\["([ !#-[\]-~]*)"]/;
 
 class Binary {
   readonly text: string;
@@ -28,10 +30,12 @@ function decodeText(text: string): unknown {
   return text.includes('\\u0000') ? JSON.parse(text, revive) : JSON.parse(text);
 }
 
-/** The namespace and target of a message that needs no reply. Release 0.5.0 has another order, and gets undefined. */
+/** The namespace and the rooms of a message that needs no reply. Release 0.5.0 has another order, and gets undefined. */
 export function decodeHead(line: Buffer): unknown {
   // A question ends with its id, and not with two braces.
   if (line[line.length - 2] !== line[line.length - 1]) return undefined;
+  const usual = headOfOneRoom.exec(line.toString('latin1', 0, 160));
+  if (usual) return { namespace: usual[1], target: { rooms: [usual[2]] } };
   const start = line.toString('utf8', 0, headBytesMax);
   // Inside a text, the quotes would be escaped.
   const end = start.startsWith('{"message":{"namespace":') ? start.indexOf('}},"kind":') : -1;

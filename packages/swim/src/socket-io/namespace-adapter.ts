@@ -66,7 +66,7 @@ export class NamespaceAdapter extends Adapter {
 
   override broadcast(packet: Packet, options: BroadcastOptions): void {
     this.#tell({ kind: 'broadcast', packet }, options);
-    super.broadcast(packet, options);
+    if (this.concerns({ rooms: [...options.rooms] })) super.broadcast(packet, options);
   }
 
   /** Socket.IO waits for one count of clients from each of `serverCount` processes, also for a local broadcast. */
@@ -129,14 +129,13 @@ export class NamespaceAdapter extends Adapter {
     );
   }
 
-  /** Whether a socket of this process may be meant. */
-  concerns({ rooms }: Target): boolean {
+  /** Whether a socket of this process may be meant. Socket.IO encodes a packet before it looks for its receivers. */
+  concerns({ rooms }: Pick<Target, 'rooms'>): boolean {
     return rooms.length === 0 || rooms.some((room) => this.rooms.has(room));
   }
 
   /** Does here what another process has asked for. */
   async receive(message: Message, reply: Reply | undefined): Promise<void> {
-    // Socket.IO encodes a packet before it looks for its receivers.
     if (!reply && !this.concerns(message.target)) return;
     const { rooms, except, flags } = message.target;
     const options = { rooms: new Set(rooms), except: new Set(except), flags };

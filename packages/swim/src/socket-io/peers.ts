@@ -23,7 +23,7 @@ export interface Question {
 /** The Socket.IO server that gets the messages of the other members. */
 export interface Receiver<Message> {
   onMessage(message: Message, reply: Reply | undefined): unknown;
-  /** Whether a message is worth decoding, judged without its packet. */
+  /** Whether a message is worth decoding, judged by its namespace and rooms. */
   wants?(head: Message): boolean;
   onError(error: unknown): void;
 }
@@ -90,6 +90,7 @@ export class Peers<Message> {
     this.#receiver = receiver;
     this.#sender = this.#count = Math.floor(swim.host.random() * 2 ** 47);
     swim.drainWhile?.(() => this.#isSending);
+    swim.lendBytes?.();
   }
 
   get #names(): string[] {

@@ -37,6 +37,7 @@ export class Bus {
   #joining: Promise<void> | undefined;
   #gathering: Promise<void> | undefined;
   #polls = 0;
+  #mayLend = false;
 
   constructor(topic: string, host: ServiceHost, router: Router, devices: Devices, log: Log) {
     this.name = host.randomUUID();
@@ -62,6 +63,10 @@ export class Bus {
 
   drainWhile(isSending: () => boolean): void {
     this.#isSending = isSending;
+  }
+
+  lendBytes(): void {
+    this.#mayLend = true;
   }
 
   /** For a client that closes: it hurries the confirmations. */
@@ -128,7 +133,7 @@ export class Bus {
       this.#await([...this.#awaited, from]);
       this.#setMembers(this.#listed, this.#awaited);
     }
-    return this.#handler!(bytes, { from });
+    return this.#handler!(this.#mayLend ? bytes : Buffer.from(bytes), { from });
   }
 
   async #follow(handler: Handler, signal: AbortSignal, onJoined: () => void): Promise<void> {

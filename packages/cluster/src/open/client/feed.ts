@@ -2,7 +2,7 @@ import { EngramError, every, type Clock, type NodeId } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
 import { decodeFeedMessage, encodeFeedMessage, feedWindowBytes, type FeedMessage } from '../protocol/feed-messages.js';
 import { hubPartition } from '../protocol/messages.js';
-import type { Link } from './link.js';
+import type { Link, Push } from './link.js';
 import type { Router } from './router.js';
 
 const tickMs = 1_000;
@@ -16,7 +16,7 @@ const [looksMax, lookMs] = [25, 10];
 export interface FeedListener {
   /** Whether the end of a feed loses nothing. Such a feed leaves a forwarding node as soon as it can. */
   readonly isLossless: boolean;
-  /** Each feed begins with `opened`. */
+  /** Each feed begins with `opened`. The payload is valid only during the call. */
   received(message: FeedMessage): void;
   /** The feed has ended, or could not be opened. */
   lost(why: EngramError): void;
@@ -27,8 +27,10 @@ export class Feed {
   readonly #router: Router;
   readonly #clock: Clock;
   readonly #listener: FeedListener;
-  #present: { push(body: Buffer): void; end(): void } | undefined;
+  #present: { readonly push: Push; end(): void } | undefined;
   #isClosed = false;
+  /** Since the last tick. Any message is a sign of life. */
+  #hasPushed = false;
 
   constructor(router: Router, clock: Clock, listener: FeedListener) {
     this.#router = router;
@@ -37,8 +39,9 @@ export class Feed {
     void this.#keepOpen();
   }
 
-  push(body: Buffer): void {
-    this.#present?.push(body);
+  push(body: Buffer, rest?: Buffer): void {
+    this.#hasPushed = true;
+    this.#present?.push(body, rest);
   }
 
   /** The listener hears nothing more. */
@@ -87,7 +90,8 @@ export class Feed {
       const present = (this.#present = { push, end });
       const stopTicking = every(this.#clock, tickMs, () => {
         if (!this.#isCurrent(primary, link)) end();
-        else if (++ticks % ticksPerSignOfLife === 0) report();
+        else if (++ticks % ticksPerSignOfLife === 0 && !this.#hasPushed) report();
+        this.#hasPushed = false;
       });
     });
   }

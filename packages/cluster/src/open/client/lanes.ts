@@ -5,7 +5,7 @@
  * changes, all that is unconfirmed is sent again, and the receiver drops repetitions. Without both addresses, as with a client or
  * node of 0.5.0, batches go through the hub's mailboxes.
  */
-import { after, EngramError } from '@engram/kernel';
+import { after, EngramError, nowMs } from '@engram/kernel';
 import { unlessAborted } from '@engram/kernel/node';
 import type { Devices } from '../devices.js';
 import { encodeFeedMessage, type FeedMessage } from '../protocol/feed-messages.js';
@@ -69,6 +69,7 @@ export class Lanes {
   #batches = 0;
   /** Collects the receivers of one batch, so that it is sent once. */
   #next: { readonly batch: Batch; readonly topics: string[] } | undefined;
+  #owesSinceMs = Infinity;
   #cancelConfirming: (() => void) | undefined;
 
   constructor(ports: LanePorts) {
@@ -149,12 +150,15 @@ export class Lanes {
   readonly #flush = (): void => {
     const next = this.#next;
     this.#next = undefined;
-    if (next) this.#emit(next.topics, forms.batch, next.batch.number, next.batch.bytes);
+    if (!next) return;
+    this.#emit(next.topics, forms.batch, next.batch.number, next.batch.bytes);
+    // Confirmations that travel with a batch wake no process by themselves.
+    if (nowMs(this.#ports.devices.clock) >= this.#owesSinceMs + confirmMs / 2) this.#confirmAll();
   };
 
-  #emit(topics: readonly string[], form: number, number = 0, payload: Buffer = Buffer.alloc(0)): void {
+  #emit(topics: readonly string[], form: number, number = 0, payload?: Buffer): void {
     const from = this.address;
-    if (from) this.#feed!.push(encodeFeedMessage({ kind: 'post', form, number, from, topics, payload }));
+    if (from) this.#feed!.push(encodeFeedMessage({ kind: 'post', form, number, from, topics }), payload);
   }
 
   #remind(lane: Lane): void {
@@ -230,7 +234,7 @@ export class Lanes {
       if (owed.taking === taking) owed.taking = undefined;
       owed.number = number;
       if ((owed.weight += weightOf(payload)) >= confirmBytes) this.#confirm(from);
-      else this.#cancelConfirming ??= after(this.#ports.devices.clock, confirmMs, () => this.#confirmAll());
+      else if (!this.#cancelConfirming) this.#confirmLater();
     };
     const taking: Promise<void> = take(member, payload).then(taken, taken);
     owed.taking = taking;
@@ -245,7 +249,14 @@ export class Lanes {
     this.#emit([sender], forms.confirmation, owed.number);
   }
 
+  #confirmLater(): void {
+    const { clock } = this.#ports.devices;
+    this.#owesSinceMs = nowMs(clock);
+    this.#cancelConfirming = after(clock, confirmMs, () => this.#confirmAll());
+  }
+
   #confirmAll(): void {
+    this.#owesSinceMs = Infinity;
     this.#cancelConfirming = void this.#cancelConfirming?.();
     for (const sender of this.#owed.keys()) this.#confirm(sender);
   }

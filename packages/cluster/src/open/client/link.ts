@@ -40,6 +40,8 @@ export interface LinkListener {
   closed(why: Error): void;
 }
 
+export type Push = (body: Buffer, rest?: Buffer) => void;
+
 interface OpenRequest {
   readonly kind: Frame['kind'];
   readonly bytes: number;
@@ -82,6 +84,7 @@ export class Link {
     greetNode(stream, secrets).then(
       (greeted) => {
         this.#channel = new Channel(greeted, batcher, {
+          borrowsPushes: true,
           heard: () => {
             this.#silentTicks = 0;
             this.#owedChecks = -1;
@@ -117,8 +120,12 @@ export class Link {
     return this.request('call', encodeJson(call), false, decodeJson<ResultOf<Made>>);
   }
 
-  /** Makes a call during which both ends push frames, until it fails. Returns the function that pushes. The link must have a view. */
-  stream(call: Call, pushed: (body: Buffer) => void, reject: (error: EngramError) => void): (body: Buffer) => void {
+  /**
+   * Makes a call during which both ends push frames, until it fails. Returns the function that pushes. The link must have a view.
+   *
+   * @param pushed Must copy what it keeps.
+   */
+  stream(call: Call, pushed: (body: Buffer) => void, reject: (error: EngramError) => void): Push {
     const id = this.#freeIds.pop() ?? this.#requests.length;
     const resolve = (): void => reject(malformed('a result of a stream'));
     const request = (this.#requests[id] = {
@@ -133,7 +140,8 @@ export class Link {
     if (this.#owedChecks < 0) this.#expectResponse(0);
     this.#idleTicks = 0;
     this.#channel!.send({ kind: 'call', id, body: encodeJson(call) });
-    return (body) => void (this.#requests[id] === request && this.#channel!.send({ kind: 'push', id, body }));
+    return (body, rest) =>
+      void (this.#requests[id] === request && this.#channel!.send({ kind: 'push', id, body, rest }));
   }
 
   /** Postpones the end of an idle link. */

@@ -242,8 +242,11 @@ export class Topics {
     const [{ from, number, topics }, { lately, earlier }] = [message, this.#heard];
     if (number <= (lately.get(from) ?? earlier.get(from) ?? 0)) return;
     if (lately.set(from, number).size >= sendersMax) this.#heard = { lately: new Map(), earlier: lately };
-    for (const subscription of this.#byTopic.get(topics[0]!) ?? [])
-      if (!subscription.request) void this.#tell(subscription, () => subscription.listener(unpackMessage(message)));
+    for (const subscription of this.#byTopic.get(topics[0]!) ?? []) {
+      if (subscription.request) continue;
+      const copy = unpackMessage(message);
+      void this.#tell(subscription, () => subscription.listener(copy));
+    }
   }
 
   async #tell(subscription: Subscription, callback: () => unknown): Promise<void> {

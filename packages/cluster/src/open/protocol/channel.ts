@@ -5,6 +5,8 @@ import { encodeFrames, frameBytes, FrameDecoder, type Frame } from './frames.js'
 import { returnBuffer, takeBuffer } from './write-buffers.js';
 
 export interface ChannelListener {
+  /** Whether it reads the body of a push only during `received`. */
+  readonly borrowsPushes?: boolean;
   /** Some bytes have arrived. */
   heard(): void;
   /** An error closes the channel. */
@@ -26,7 +28,7 @@ export class Channel {
     this.#stream = stream;
     this.#batcher = batcher;
     this.#listener = listener;
-    const decoder = new FrameDecoder();
+    const decoder = new FrameDecoder(listener.borrowsPushes);
     stream.on('error', ({ message }) => this.close(message));
     stream.on('close', () => this.close('the connection was closed'));
     onData(stream, (bytes) => {

@@ -10,8 +10,10 @@ const frames = fc.array(
 );
 
 function readInPieces(stream: Buffer, cuts: number[]) {
-  const [decoder, ends] = [new FrameDecoder(), [0, ...cuts.toSorted((a, b) => a - b), Infinity]];
-  return ends.slice(1).flatMap((end, at) => decoder.read(stream.subarray(ends[at], end)));
+  const [decoder, ends] = [new FrameDecoder(cuts.length % 2 === 0), [0, ...cuts.toSorted((a, b) => a - b), Infinity]];
+  const keep = (frame) =>
+    frame.kind === 'push' && cuts.length % 2 === 0 ? { ...frame, body: Buffer.from(frame.body) } : frame;
+  return ends.slice(1).flatMap((end, at) => decoder.read(stream.subarray(ends[at], end)).map(keep));
 }
 
 function unlessRefused<Result>(read: () => Result): Result | undefined {
@@ -24,6 +26,8 @@ function unlessRefused<Result>(read: () => Result): Result | undefined {
 
 test('frames come back, however their stream is cut', () => {
   const property = fc.property(frames, fc.array(fc.nat(150)), (sent, cuts) => {
+    const inTwo = sent.map((frame) => ({ ...frame, body: frame.body.subarray(0, 3), rest: frame.body.subarray(3) }));
+    expect(encodeFrames(inTwo)).toEqual(encodeFrames(sent));
     expect(readInPieces(encodeFrames(sent), cuts)).toEqual(sent);
   });
   fc.assert(property, { numRuns: cases(2_000) });

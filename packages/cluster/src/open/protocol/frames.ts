@@ -21,14 +21,17 @@ export const frameKinds = ['ping', 'view', 'store', 'call', 'result', 'error', '
 /** The result of a sequence has a value as JSON, in up to six times its bytes. */
 export const bodyBytesMax = 7 * 1024 * 1024;
 const headBytes = 9;
+const lentBytesMax = 256 * 1024;
 
 export interface Frame {
   readonly kind: (typeof frameKinds)[number];
   readonly id: number;
   readonly body: Buffer;
+  /** The end of the body, if the sender has that in a buffer of its own. */
+  readonly rest?: Buffer | undefined;
 }
 
-export const frameBytes = ({ body }: Frame): number => headBytes + body.length;
+export const frameBytes = ({ body, rest }: Frame): number => headBytes + body.length + (rest?.length ?? 0);
 
 export function encodeFrames(
   frames: readonly Frame[],
@@ -36,21 +39,30 @@ export function encodeFrames(
 ): Buffer {
   const bytes = allocate(frames.reduce((sum, frame) => sum + frameBytes(frame), 0));
   let at = 0;
-  for (const { kind, id, body } of frames) {
-    at = bytes.writeUInt32LE(body.length, at);
+  for (const { kind, id, body, rest } of frames) {
+    const length = body.length + (rest?.length ?? 0);
+    at = bytes.writeUInt32LE(length, at);
     at = bytes.writeUInt8(frameKinds.indexOf(kind), at);
     at = bytes.writeUInt32LE(id, at);
     bytes.set(body, at);
-    at += body.length;
+    if (rest) bytes.set(rest, at + body.length);
+    at += length;
   }
   return bytes;
 }
 
 /** Cuts a stream into frames. It holds at most one incomplete frame. */
 export class FrameDecoder {
+  readonly #lendsPushes: boolean;
+  #lent: Buffer | undefined;
   #parts: Buffer[] = [];
   #heldBytes = 0;
   #neededBytes = headBytes;
+
+  /** @param lendsPushes Whether the next `read` may overwrite the body of a push. That spares V8 full collections. */
+  constructor(lendsPushes = false) {
+    this.#lendsPushes = lendsPushes;
+  }
 
   /** @throws EngramError `invalid_argument`, after which the stream cannot be read on */
   read(chunk: Buffer): Frame[] {
@@ -64,7 +76,7 @@ export class FrameDecoder {
       this.#heldBytes -= chunk.length;
       return this.read(chunk.subarray(0, -beyond)).concat(this.read(chunk.subarray(-beyond)));
     }
-    const bytes = this.#parts.length === 0 ? chunk : Buffer.concat([...this.#parts, chunk]);
+    const bytes = this.#parts.length === 0 ? chunk : this.#join([...this.#parts, chunk]);
     const frames: Frame[] = [];
     let at = 0;
     for (this.#neededBytes = headBytes; bytes.length - at >= headBytes; this.#neededBytes = headBytes) {
@@ -84,6 +96,17 @@ export class FrameDecoder {
     this.#heldBytes = bytes.length - at;
     this.#parts = this.#heldBytes > 0 ? [bytes.subarray(at)] : [];
     return frames;
+  }
+
+  /** The parts form one head or one frame. */
+  #join(parts: readonly Buffer[]): Buffer {
+    const isPush = this.#heldBytes > headBytes && frameKinds[parts[0]![4]!] === 'push';
+    if (!this.#lendsPushes || !isPush || this.#heldBytes > lentBytesMax) return Buffer.concat(parts);
+    const lent = (this.#lent ??= Buffer.allocUnsafeSlow(lentBytesMax));
+    return lent.subarray(
+      0,
+      parts.reduce((at, part) => at + part.copy(lent, at), 0),
+    );
   }
 }
 

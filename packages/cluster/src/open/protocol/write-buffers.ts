@@ -2,7 +2,7 @@
  * Buffers for the writes of this thread's sockets, which are used again. V8 runs a full collection whenever some megabytes of
  * buffers have been allocated, and a broker writes each message once for every subscriber.
  */
-const [bytesMin, bytesMax] = [4 * 1024, 256 * 1024];
+const [bytesMin, bytesMax] = [4 * 1024, 1024 * 1024];
 const buffersMax = 16;
 
 const all = new Set<ArrayBufferLike>();

@@ -14,6 +14,12 @@ import { receivedError, sentError } from '../protocol/messages.js';
 import { threadCode } from './thread-code.js';
 import type { FromThread, SourceCall, ThreadOrder, ToThread } from './thread-messages.js';
 
+/**
+ * V8 runs a full collection for every 64 MiB of buffers, unless a collection of the young generation has freed them before. With
+ * the default size of Node.js 24 none does, and a node that passes on large messages spends a third of its time on full ones.
+ */
+const resourceLimits = { maxYoungGenerationSizeMb: 6 };
+
 /** Invariant: the directory stays locked until the node has ended. */
 export async function holdDirectory(
   { settings, source, log }: NodeOrder,
@@ -85,6 +91,7 @@ function start(port: MessagePort, order: ThreadOrder, log: Log): Worker | undefi
       name: 'engram',
       workerData: { port, order },
       transferList: [port],
+      ...(!('bun' in process.versions || 'deno' in process.versions) && { resourceLimits }),
       // What the application preloads, such as a tracer or its own modules, must not run again.
       execArgv: [],
       env: { ...process.env, NODE_OPTIONS: '' },
