@@ -18,7 +18,7 @@ import type { FromThread, SourceCall, ThreadOrder, ToThread } from './thread-mes
  * V8 runs a full collection for every 64 MiB of buffers, unless a collection of the young generation has freed them before. With
  * the default size of Node.js 24 none does, and a node that passes on large messages spends a third of its time on full ones.
  */
-const resourceLimits = { maxYoungGenerationSizeMb: 6 };
+const resourceLimits = { maxYoungGenerationSizeMb: 12 };
 
 /** Invariant: the directory stays locked until the node has ended. */
 export async function holdDirectory(
