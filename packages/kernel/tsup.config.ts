@@ -7,6 +7,7 @@ export default library(
     'src/sim/index.ts',
     'src/realms.ts',
     'src/defaults.ts',
+    'src/in-flight.ts',
     'src/msgpack-texts.ts',
     'src/packr.ts',
     'src/node/internal.ts',

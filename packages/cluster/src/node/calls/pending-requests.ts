@@ -1,4 +1,5 @@
 import { after, EngramError, type Clock } from '@engram/kernel';
+import { InFlight } from '@engram/kernel/internal/in-flight';
 import { systemClock } from '@engram/kernel/node';
 import type { ReplicationEffect } from '@engram/replication/core';
 
@@ -12,7 +13,7 @@ interface Waiting {
 
 /** Requests to replication without an answer. Replication limits their number, and answers each one in time. */
 export class PendingRequests {
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new InFlight<number, Waiting>();
   #next = 1;
   #closed: EngramError | undefined;
   #emptied: (() => void)[] = [];
@@ -54,7 +55,7 @@ export class PendingRequests {
     this.#closed ??= error;
     const { code, message, hint, details } = this.#closed;
     const indeterminate = new EngramError(code, message, { hint, details: { ...details, indeterminate: true } });
-    for (const request of [...this.#waiting.keys()]) this.#take(request)?.reject(indeterminate);
+    for (const request of [...this.#waiting.view.keys()]) this.#take(request)?.reject(indeterminate);
   }
 
   #take(request: number): Waiting | undefined {

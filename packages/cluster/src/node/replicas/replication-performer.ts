@@ -1,5 +1,6 @@
 /** Performs the effects of the replication core on the log, the state machine and the replica records of this node. */
 import { EngramError, type Clock, type NodeId } from '@engram/kernel';
+import { InFlight } from '@engram/kernel/internal/in-flight';
 import { isError } from '@engram/kernel/internal/realms';
 import { backgroundClock, sleep } from '@engram/kernel/node';
 import type { Lsn, WriteAheadLog } from '@engram/replication';
@@ -80,7 +81,7 @@ export class ReplicationPerformer {
   readonly #clock: Clock;
   readonly #walks: LogCursors;
   readonly #snapshots = new Map<number, StateSnapshot>();
-  readonly #underWay = new Set<Promise<void>>();
+  readonly #underWay = new InFlight<Promise<void>>();
   /** The latest record of each partition. An older record must never overwrite it, not even in a retry. */
   readonly #latest = new Map<number, ReplicaRecord>();
   #appends: AppendEvent[] = [];
@@ -199,7 +200,7 @@ export class ReplicationPerformer {
     this.#stopped = true;
     this.requests.close(error);
     this.rounds.stopWaiting();
-    await Promise.all([...this.#underWay]);
+    await Promise.all([...this.#underWay.view.keys()]);
     await this.#walks.close();
   }
 
@@ -358,7 +359,7 @@ export class ReplicationPerformer {
     const settled = work
       .catch((error: unknown) => this.#fail(engramError(error)))
       .finally(() => this.#underWay.delete(settled));
-    this.#underWay.add(settled);
+    this.#underWay.set(settled);
   }
 
   #fail(error: EngramError): void {

@@ -1,4 +1,5 @@
 import { after, nowMs, sometimes, type Clock } from '@engram/kernel';
+import { InFlight } from '@engram/kernel/internal/in-flight';
 
 /** With writes of fewer partitions in flight, waiting would cost more time than sharing saves. */
 const partitionsOfRound = 4;
@@ -17,10 +18,10 @@ const periodMs = 100;
 export class WriteRounds {
   readonly #clock: Clock;
   /** The partitions with writes in flight. */
-  readonly #awaited = new Set<number>();
+  readonly #awaited = new InFlight<number>();
   readonly #overdue = new Set<number>();
   /** By the request of the one write that stands for each of these partitions. */
-  readonly #partitionOf = new Map<number, number>();
+  readonly #partitionOf = new InFlight<number, number>();
   #period = { beganAtMs: 0, idleMs: 0, wasBusy: false };
   #next: Promise<void> | undefined;
   #release: (() => void) | undefined;
@@ -49,7 +50,7 @@ export class WriteRounds {
 
   began(request: number, partition: number): void {
     if (this.#awaited.has(partition) || this.#overdue.has(partition)) return;
-    this.#awaited.add(partition);
+    this.#awaited.set(partition);
     this.#partitionOf.set(request, partition);
   }
 
@@ -62,7 +63,7 @@ export class WriteRounds {
   }
 
   stopWaiting(): void {
-    for (const partition of this.#awaited) this.#overdue.add(partition);
+    for (const partition of this.#awaited.view.keys()) this.#overdue.add(partition);
     this.#awaited.clear();
     this.#release?.();
   }

@@ -1,4 +1,5 @@
 import { EngramError, nowMs, type Random } from '@engram/kernel';
+import { InFlight } from '@engram/kernel/internal/in-flight';
 import { anyVersion, isStep, isTally, isWrite, type Command, type Request } from '../../core/store/commands.js';
 import { never, type Binary } from '../../core/store/rows.js';
 import { resultsOfSequence } from '../../core/store/sequences.js';
@@ -37,7 +38,7 @@ export function requestOf(
 /** What this process knows of its calls to one partition. */
 class Route {
   /** The numbers of the writes that have not settled. */
-  readonly open = new Set<number>();
+  readonly open = new InFlight<number>();
   lowestOpen = 0;
   nextNumber = 0;
   /** The highest number of a write that was given up in doubt, and may still be on its way. */
@@ -63,7 +64,7 @@ export class StoreCaller {
   readonly #routes: Route[] = [];
   readonly #attempts: Attempts;
   /** Only keys that have a command in flight, or are held. */
-  readonly #queues = new Map<Binary, KeyQueue>();
+  readonly #queues = new InFlight<Binary, KeyQueue>();
   readonly #parking: QueueOwner = {
     failUpTo: (timeMs, partition, queue, error) =>
       this.#failUpTo(timeMs, queue, error ?? this.#routes[partition]!.refusal, false),
@@ -105,7 +106,7 @@ export class StoreCaller {
   /** Resolves after the calls so far of the keys with a prefix. Undefined if there are none. */
   afterCallsOf(prefix: Binary): Promise<unknown> | undefined {
     const ends: Promise<void>[] = [];
-    for (const [key, queue] of this.#queues)
+    for (const [key, queue] of this.#queues.view)
       if (key.startsWith(prefix)) ends.push(new Promise((resolve) => void queue.push(async () => resolve())));
     return ends.length > 0 ? Promise.all(ends) : undefined;
   }
@@ -250,7 +251,7 @@ export class StoreCaller {
     const [writes, { abandoned }] = [isWrite(request), route];
     const number = writes ? route.nextNumber++ : group[0]!.number;
     let [isInDoubt, beganAt] = [false, 0];
-    if (writes) route.open.add(number);
+    if (writes) route.open.set(number);
     for (; ; pauseMs = nextPauseMs(pauseMs), first = undefined) {
       let [isSent, isTooOld] = [false, false];
       const endsAtMs = group.reduce((last, { limit }) => Math.max(last, limit.endsAtMs), -Infinity);

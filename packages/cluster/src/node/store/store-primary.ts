@@ -1,3 +1,4 @@
+import { InFlight } from '@engram/kernel/internal/in-flight';
 import { isTally, isWrite, resultOf, underLease, type Command, type Result } from '../../core/store/commands.js';
 import { raisedVersionMax, raisesVersions } from '../../core/store/restoring.js';
 import { never, type Binary } from '../../core/store/rows.js';
@@ -22,7 +23,7 @@ export class StorePrimary {
   readonly #ports: WriterPorts;
   readonly #waits: ChangeWaits;
   /** By key, the last write that has arrived and not ended. */
-  readonly #writing = new Map<Binary, Promise<unknown>>();
+  readonly #writing = new InFlight<Binary, Promise<unknown>>();
   readonly #scans = new Scans();
   readonly #caller: StoreCaller;
   #hits: HitCounter | undefined;

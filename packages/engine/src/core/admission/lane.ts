@@ -2,6 +2,7 @@
  * Decides which requests of one kind run, wait or are refused. It measures time and not counts, so it fits any machine and any
  * cost of a request. `docs/design/overload.md` has the reasons.
  */
+import { InFlight } from '@engram/kernel/internal/in-flight';
 import { FairQueue, type Queued } from './fair-queue.js';
 
 export interface LaneLimits {
@@ -40,9 +41,9 @@ export class Lane<Request extends Ticket> {
   readonly #waiting = new FairQueue<Request>();
   #waitingWeight = 0;
   /** Oldest first, and without those that have stalled. */
-  readonly #running = new Set<Request>();
+  readonly #running = new InFlight<Request>();
   #runningItems = 0;
-  readonly #runningItemsBySpace = new Map<string, number>();
+  readonly #runningItemsBySpace = new InFlight<string, number>();
   #runningWeight = 0;
   /** The time without the pauses of the process. */
   #ms = 0;
@@ -168,7 +169,7 @@ export class Lane<Request extends Ticket> {
     // Little's law: what is in progress is the rate times the latency.
     const itemsMax = this.#servedPerMs * (this.#baseMs + runMs);
     while (this.#runningWeight >= requestsLeast && this.#runningItems >= itemsMax) {
-      const oldest = this.#running.values().next().value!;
+      const oldest = this.#running.view.keys().next().value!;
       if (this.#ms - oldest.sinceMs < 4 * this.#latencyMs + stalledMs) return false;
       this.#release(oldest);
     }
@@ -177,7 +178,7 @@ export class Lane<Request extends Ticket> {
 
   #start(request: Request): Request {
     request.sinceMs = this.#ms;
-    this.#running.add(request);
+    this.#running.set(request);
     this.#countRunning(request.space, request.items);
     this.#runningWeight += weightOf(request);
     this.#startedPerMs += request.items / averageMs;

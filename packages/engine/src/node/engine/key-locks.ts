@@ -1,15 +1,16 @@
 import type { Operation } from '@engram/memory';
 import { isVersion, slotOf } from '@engram/memory/internal/node';
 import type { MemoryId, SpaceId } from '@engram/kernel';
+import { InFlight } from '@engram/kernel/internal/in-flight';
 
 /** The locks of writes that succeed or fail together. Others rarely wait for them, so the promise is created only then. */
 export class LockSet {
-  readonly #held: Map<string, LockSet>;
+  readonly #held: InFlight<string, LockSet>;
   readonly #claims: string[] = [];
   #landed: Promise<void> | undefined;
   #settle: (() => void) | undefined;
 
-  constructor(held: Map<string, LockSet>) {
+  constructor(held: InFlight<string, LockSet>) {
     this.#held = held;
   }
 
@@ -37,7 +38,7 @@ export class LockSet {
  * the first one has succeeded or failed. The queue of the log bounds the number of locks.
  */
 export class KeyLocks {
-  readonly #held = new Map<string, LockSet>();
+  readonly #held = new InFlight<string, LockSet>();
 
   /** Resolves when the write that holds the key has succeeded or failed. Undefined when the key is free. */
   whenReleased(claim: string): Promise<void> | undefined {
@@ -62,7 +63,7 @@ export class KeyLocks {
 
   /** Resolves when every lock that is held now has been released. */
   async settled(): Promise<void> {
-    await Promise.all(Array.from(this.#held.values(), ({ landed }) => landed));
+    await Promise.all(Array.from(this.#held.view.values(), ({ landed }) => landed));
   }
 }
 

@@ -10,7 +10,7 @@ export interface PendingAck {
   deadline: Instant;
   /** Number of deadlines so far, including the current one. */
   rounds: number;
-  /** True if the write was answered. It stays in the deadline queue until its turn. */
+  /** True if the write was answered. It may stay in the deadline queue until its turn. */
   done: boolean;
 }
 

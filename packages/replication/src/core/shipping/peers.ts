@@ -27,7 +27,7 @@ export interface Peer {
   inFlightEntries: number;
   inFlightBytes: number;
   /** Live partitions with entries to ship, in round-robin order. */
-  readonly ready: Set<number>;
+  ready: Set<number>;
   /** Partitions that are served from the log. */
   readonly logging: Set<number>;
   /** Partitions that wait for a snapshot. */

@@ -548,6 +548,9 @@ export class PrimaryRole {
     copy.reign!.acks.add(pending);
     this.#deadlines.push(pending);
     this.#pending++;
+    // Answered writes would grow old here. The first stays, because the timer is set for it.
+    if (this.#deadlines.length > 2 * this.#pending + 64)
+      this.#deadlines = this.#deadlines.filter(({ done }, at) => !done || at === 0);
   }
 
   #settle(pending: PendingAck): void {

@@ -286,6 +286,8 @@ export class Shipper {
         }
       }
     }
+    // The queue is empty. A young Set is cheaper to change, as `InFlight` explains.
+    peer.ready = new Set();
   }
 
   #takeLogged(peer: Peer, batch: Batch): void {

@@ -1,0 +1,15 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { cases } from '../../../test-tier.js';
+import { InFlight } from './in-flight.js';
+
+test('it responds like a Map, and keeps its order', () => {
+  const calls = fc.array(fc.tuple(fc.constantFrom('set', 'delete', 'get', 'has'), fc.nat(3)), { minLength: 200 });
+  const run = (map, each) =>
+    each.map(([name, key], at) => {
+      const result = map[name](key, at);
+      return `${name !== 'set' && result} ${map.size} ${[...(map.view ?? map)]}`;
+    });
+  const property = fc.property(calls, (each) => void expect(run(new InFlight(), each)).toEqual(run(new Map(), each)));
+  fc.assert(property, { numRuns: cases(100) });
+});
