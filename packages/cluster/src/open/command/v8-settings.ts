@@ -1,0 +1,10 @@
+import { setFlagsFromString } from 'node:v8';
+
+/** For a process that is only a node, before its thread starts. An application that holds a node decides about V8 itself. */
+export function tuneV8ForNode(): void {
+  if ('bun' in process.versions || 'deno' in process.versions) return;
+  // Once some calls have had to wait, V8 would allocate all further ones in the old generation.
+  setFlagsFromString('--no-allocation-site-pretenuring');
+  // It discards the optimized code of a node that rests for a few seconds.
+  setFlagsFromString('--no-memory-reducer');
+}
