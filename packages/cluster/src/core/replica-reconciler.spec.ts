@@ -19,6 +19,7 @@ class Bench {
   mayReturn = false;
   hasRecovered = false;
   hasUnconfirmed = false;
+  isOnlyHolder = false;
   now = 0 as Instant;
   readonly keeper = new ReplicaReconciler(node('a'), {
     leads: () => this.leads,
@@ -26,6 +27,7 @@ class Bench {
     isAlive: (id) => !this.dead.has(id) && !this.otherDisks.has(id),
     hasOtherDisk: (id) => this.otherDisks.has(id),
     hasUnconfirmed: () => this.hasUnconfirmed,
+    isOnlyHolder: () => this.isOnlyHolder,
     hasRecovered: () => this.hasRecovered,
     isStoreAhead: (id) => this.storesAhead.has(id),
     lackOfRoom: () => undefined,
@@ -187,6 +189,18 @@ describe('a primary that hands over', () => {
     bench.tend(map);
     expect(bench.asked.slice(1)).toEqual([['fence', 0, map.table[0]!.epoch + 1, 'a', 'b', 'c']]);
   });
+
+  test.each([true, false])(
+    'fences only once a follower has what may be acknowledged (writes in flight: %s)',
+    (hasUnconfirmed) => {
+      const bench = Object.assign(new Bench(), { hasUnconfirmed, isOnlyHolder: true });
+      const fences = () => (bench.after(500), bench.tend(map), bench.asked.filter(([what]) => what === 'fence'));
+      bench.keeper.handOver(map, 0, undefined, bench.now);
+      expect(fences()).toEqual([]);
+      bench.isOnlyHolder = false;
+      expect(fences()).toEqual([['fence', 0, 4, 'a', 'b', 'c']]);
+    },
+  );
 
   test('stays primary while the chosen successor is still catching up, because each handover would restart that', () => {
     const bench = new Bench();

@@ -30,6 +30,8 @@ export interface ReconcilerPorts {
   follows(node: NodeId, partition: number): boolean;
   /** Whether the partition has entries that no quorum is known to have. */
   hasUnconfirmed(partition: number): boolean;
+  /** Whether no follower is known to have all entries that may have been acknowledged. */
+  isOnlyHolder?(partition: number): boolean;
   /** Whether enough replicas have handed their diverged entries to this provisional primary. */
   hasRecovered(partition: number): boolean;
   /** Whether a follower has diverged entries that only a comparison of the stores can hand over. */
@@ -202,9 +204,10 @@ export class ReplicaReconciler {
     this.#ports.confirm(request, partition, 'quorum');
   }
 
+  /** Invariant: a fence cuts off no acknowledged entry, even if the follower that had it has returned with an older disk. */
   #fence(partition: number, now: Instant): void {
     const handover = this.#handovers.get(partition);
-    if (handover?.unfenced === undefined) return;
+    if (handover?.unfenced === undefined || this.#ports.isOnlyHolder?.(partition)) return;
     const { epoch, unfenced } = handover;
     [handover.unfenced, handover.askAgainAt] = [undefined, plusMs(now, askAgainMs)];
     this.#ports.fence(partition, epoch, unfenced);

@@ -56,6 +56,7 @@ export class Succession {
         !replicas.core.unheardFor(unheardMs, ports.now()).has(node),
       isStoreAhead: (node, partition) => replicas.core?.isStoreAhead(partition, node) === true,
       hasUnconfirmed: (partition) => replicas.core?.hasUnconfirmed(partition) === true,
+      isOnlyHolder: (partition) => replicas.core?.isOnlyHolder(partition) === true,
       hasRecovered: (partition) => replicas.core?.hasRecovered(partition) === true,
       hasOtherDisk: (node) => neighbours.hasOtherDisk(node, ports.now()),
       storageOf: (node) => neighbours.storages.get(node),

@@ -472,6 +472,7 @@ export class PrimaryRole {
       entry,
       epoch: entry.epoch,
       epochStartSeq: openSeq,
+      inheritedSeq: copy.durable,
       open: false,
       cursors,
       acks,

@@ -60,6 +60,8 @@ export interface PrimaryState {
    * primary could still overwrite older entries, even if a quorum has them (Raft, section 5.4.2).
    */
   readonly epochStartSeq: number;
+  /** The end of the log when this role began. An earlier primary or process may have acknowledged all of that. */
+  readonly inheritedSeq: number;
   open: boolean;
   readonly cursors: Map<NodeId, ReplicaCursor>;
   readonly acks: AckTracker;

@@ -459,6 +459,14 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     return copy !== undefined && copy.confirmed < copy.lineage.seq;
   }
 
+  /** Whether this primary has an entry that may have been acknowledged, and that no follower is known to have. @internal */
+  isOnlyHolder(partition: number): boolean {
+    const reign = this.#shared.replicas.get(partition)?.reign;
+    if (reign === undefined) return false;
+    const seq = Math.max(reign.inheritedSeq, reign.committed);
+    return [...reign.cursors.values()].every(({ learner, acked }) => learner || acked < seq);
+  }
+
   /** How far the entries of a partition are known to have got. Undefined if this node has no state of it. */
   progress(partition: number): ReplicaProgress | undefined {
     const copy = this.#shared.replicas.get(partition);
