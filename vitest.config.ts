@@ -40,9 +40,8 @@ function testsOf(folder: string): string[] {
  * that code again for each. Other folders are in the group `server`.
  */
 const groups: Readonly<Record<string, RegExp>> = {
-  libraries: /\/(kernel|swim|discovery|placement|replication|gossip|conflict|query|peers|rpc|examples)$/,
-  memory: /\/(memory|embedder)$/,
-  nodes: /\/(cluster|engine|netsim)$/,
+  libraries:
+    /\/(kernel|swim|discovery|placement|replication|gossip|conflict|query|peers|rpc|memory|embedder|examples)$/,
   tools: /^tools$/,
 };
 const groupOf = (folder: string): string => Object.keys(groups).find((name) => groups[name]!.test(folder)) ?? 'server';
@@ -93,6 +92,8 @@ export default defineConfig({
           '--max-semi-space-size=64',
           '--initial-old-space-size=256',
           '--single-threaded-gc',
+          // Otherwise every 64 MiB of buffers would start a full collection.
+          ...(tier === 'quick' ? ['--no-incremental-marking'] : []),
           // Later test files run the same code again.
           '--no-flush-bytecode',
           // Node.js 20 has only the costly one of V8's optimizers, and uses it for much code that a test is nearly done with.

@@ -21,7 +21,7 @@ import { TestReport } from './test-report.mjs';
 const tiers = {
   quick: {
     // In a fresh clone Nx starts them in this order. The longest come first, or one core is idle at the end.
-    unit: ['unit-nodes', 'unit-libraries', 'unit-server', 'unit-memory', 'unit-tools'],
+    unit: ['unit-server', 'unit-libraries', 'unit-tools'],
     types: 'types',
     lint: 'oxlint',
     build: 'build',
@@ -30,6 +30,7 @@ const tiers = {
   slow: {
     sync: 'sync',
     format: 'format',
+    layers: 'layers',
     'unit-slow': 'test-slow',
     simulations: 'simulations',
     api: 'api',

@@ -11,6 +11,7 @@ const root = resolve(import.meta.dirname, '../../..');
 const workspace = realpathSync(mkdtempSync(join(tmpdir(), 'engram-lint-')));
 afterAll(() => rmSync(workspace, { recursive: true }));
 
+const configs = ['.oxlintrc.json', '.oxlintrc.layers.json'];
 const files = new Map<string, string>();
 let diagnostics: { filename: string; code: string }[];
 
@@ -23,7 +24,7 @@ function plant(folder: string, text: string): () => string[] {
 
 beforeAll(() => {
   for (const file of [
-    '.oxlintrc.json',
+    ...configs,
     'nx.json',
     'package.json',
     'tsconfig.base.json',
@@ -36,9 +37,13 @@ beforeAll(() => {
     mkdirSync(join(workspace, dirname(file)), { recursive: true });
     writeFileSync(join(workspace, file), text);
   }
+  diagnostics = configs.flatMap(lint);
+});
+
+function lint(config: string) {
   const { stdout, stderr } = spawnSync(
     process.execPath,
-    [join(root, 'node_modules/oxlint/bin/oxlint'), '--format=json', 'packages', 'apps'],
+    [join(root, 'node_modules/oxlint/bin/oxlint'), `--config=${config}`, '--format=json', 'packages', 'apps'],
     {
       cwd: workspace,
       encoding: 'utf8',
@@ -50,8 +55,8 @@ beforeAll(() => {
     },
   );
   if (!stdout.startsWith('{')) throw new Error(`Oxlint failed: ${stdout}${stderr}`);
-  ({ diagnostics } = JSON.parse(stdout));
-});
+  return JSON.parse(stdout).diagnostics;
+}
 
 describe('core purity', () => {
   const planted: [what: string, text: string, rule: string][] = [
