@@ -79,6 +79,22 @@ test('a node that knows of its loss counts toward no failover after another rest
   expect(await cluster.until(() => cluster.isOnEveryReplica(0, 'paid'), 10_000)).toBe(true);
 });
 
+test('a primary that stops hands over only when a follower has again what an older disk has lost', async () => {
+  const { cluster, a, b, c, write, outage } = await copied(5);
+  const [restore, { epoch }] = [c.copyDisk(), cluster.agreed.table[0]];
+  b.kill();
+  await write('paid');
+  restore();
+  outage(a, b, c);
+  // The entry that opens its next epoch takes longer than a handover waits for writes in flight.
+  await cluster.sim.run(8_000, () => cluster.core(a.id)?.partition(0) !== undefined, 1);
+  a.diskSyncMs = 300;
+  await cluster.sim.run(8_000, () => cluster.core(a.id).replicas.primaryIn(0) > epoch, 1);
+  a.stop();
+  expect(await cluster.sim.run(8_000, () => cluster.agreed.table[0].primary !== a.id, 1)).toBe(true);
+  expect([...cluster.node(cluster.agreed.table[0].primary).state.of(0)]).toContain('paid');
+});
+
 test('entries that only an absent replica still has return with it', async () => {
   const { a, b, c, write, restore, outage, served, allGet } = await copied();
   b.kill();
