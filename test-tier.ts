@@ -32,3 +32,8 @@ export function someOf<Each>(all: readonly Each[]): readonly Each[] {
 export function nightly<Each>(...further: Each[]): Each[] {
   return isComplete() ? further : [];
 }
+
+/** Any code point but a surrogate, as the `unit` of `fc.string`. For its own unit `binary`, fast-check builds and keeps a table of all. */
+export const codePoint: fc.Arbitrary<string> = fc
+  .nat(0x10ffff - 0x800)
+  .map((at) => String.fromCodePoint(at < 0xd800 ? at : at + 0x800));

@@ -1,3 +1,4 @@
+import { deepStrictEqual } from 'node:assert';
 import { Random } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -90,7 +91,7 @@ test('a walk moves exactly the records that differ, and a walk back makes the st
 
       await reconcileRanges(exchangeOf(there, here).exchange);
       const merged = pairs.map(({ key, ours = 0, theirs = 0 }) => [key, Math.max(ours, theirs)]);
-      for (const store of [here, there]) expect([...store.versions].sort()).toEqual(merged);
+      for (const store of [here, there]) deepStrictEqual([...store.versions].sort(), merged);
     }),
     {
       numRuns: cases(50),

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../test-tier.js';
+import { cases, codePoint } from '../../../test-tier.js';
 import { isMemoryId, isNodeId, isSpaceId, parseMemoryId, parseNodeId, parseSpaceId } from './ids.js';
 
 const kinds = [
@@ -14,7 +14,7 @@ test.each(kinds)(
   ({ is, parse, alphabet, lengthMax }) => {
     const fromAlphabet = fc.string({ unit: fc.constantFrom(...alphabet), maxLength: lengthMax + 2, size: 'max' });
     fc.assert(
-      fc.property(fc.oneof(fromAlphabet, fc.string({ unit: 'binary' })), (text) => {
+      fc.property(fc.oneof(fromAlphabet, fc.string({ unit: codePoint })), (text) => {
         if (is(text)) expect(parse(text)).toBe(text);
         else expect(() => parse(text)).toThrow(expect.objectContaining({ code: 'invalid_argument' }));
       }),
@@ -40,7 +40,7 @@ test('no id can escape from its directory or break the line on which it is print
 
 test('the error message is short and printable for any value', () => {
   fc.assert(
-    fc.property(fc.string({ unit: 'binary', size: 'large' }), (text) => {
+    fc.property(fc.string({ unit: codePoint, size: 'large' }), (text) => {
       try {
         parseSpaceId(text);
       } catch (error) {

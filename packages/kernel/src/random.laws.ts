@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { cases } from '../../../test-tier.js';
 import { Random } from './random.js';
 
 describe('ranges', () => {
@@ -16,7 +17,7 @@ describe('ranges', () => {
           expect(Number.isSafeInteger(drawn) && drawn >= 0 && drawn < n).toBe(true);
         },
       ),
-      { numRuns: 2_000 },
+      { numRuns: cases(2_000) },
     );
   });
 
@@ -28,7 +29,7 @@ describe('ranges', () => {
         expect(float >= 0 && float < 1).toBe(true);
         expect(Number.isInteger(word) && word >= 0 && word < 2 ** 32).toBe(true);
       }),
-      { numRuns: 1_000 },
+      { numRuns: cases(1_000) },
     );
   });
 
@@ -38,7 +39,7 @@ describe('ranges', () => {
         const numerically = (a: number, b: number) => a - b;
         expect(Random.fromSeed(seed).shuffle(xs).toSorted(numerically)).toEqual(xs.toSorted(numerically));
       }),
-      { numRuns: 500 },
+      { numRuns: cases(1_000) },
     );
   });
 });
@@ -52,7 +53,7 @@ describe('forks', () => {
         for (const step of actions) (step === 'draw' ? busy : busy.fork(step)).uint32();
         expect(busy.fork(label).bytes(16)).toEqual(Random.fromSeed(seed).fork(label).bytes(16));
       }),
-      { numRuns: 500 },
+      { numRuns: cases(1_000) },
     );
   });
 });

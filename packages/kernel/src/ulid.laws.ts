@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../test-tier.js';
 import { isMemoryId } from './ids.js';
 import { Random } from './random.js';
 import { UlidFactory } from './ulid.js';
@@ -18,6 +19,6 @@ test('each id sorts after the one before, under any wall clock', () => {
       expect(made).toEqual([...new Set(made)].sort());
       expect(made.every(isMemoryId)).toBe(true);
     }),
-    { numRuns: 1_000 },
+    { numRuns: cases(1_000) },
   );
 });

@@ -9,7 +9,7 @@ import { inTempDirectory } from './temp-directory.js';
 import { openMemoryStore } from '../src/node/memory-store.js';
 import type { LoggedOperation } from '../src/node/records/operation.js';
 
-const log = fakeLog('damage', 1_200, 400).map((logged, i) => (i % 50 === 0 ? withLongContent(logged) : logged));
+const wholeLog = fakeLog('damage', 1_200, 400).map((logged, i) => (i % 50 === 0 ? withLongContent(logged) : logged));
 
 interface StoreFile {
   readonly directory: string;
@@ -19,7 +19,8 @@ interface StoreFile {
   expectIntact(): Promise<void>;
 }
 
-export async function withStoreFile(use: (given: StoreFile) => Promise<void>): Promise<void> {
+export async function withStoreFile(use: (given: StoreFile) => Promise<void>, operations = Infinity): Promise<void> {
+  const log = wholeLog.slice(0, operations);
   await inTempDirectory(async (directory) => {
     const model = new MapModel();
     const store = await openMemoryStore({ directory: join(directory, 'good') });

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../test-tier.js';
 import { digest, identity, startPeer } from '../test/peers.js';
 
 test('frames of any size arrive whole and in the order they were sent, both ways at once', async () => {
@@ -29,7 +30,7 @@ test('frames of any size arrive whole and in the order they were sent, both ways
           [there, back].map((side) => side.map(bytesOf).map(digest)),
         );
       }),
-      { numRuns: 25 },
+      { numRuns: cases(25) },
     );
   } finally {
     n2.close();

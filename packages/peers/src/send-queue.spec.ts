@@ -1,6 +1,7 @@
 import { strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../test-tier.js';
 import { SendQueue } from './send-queue.js';
 
 test('take returns as many frames as fit, and at least one of any size', () => {
@@ -36,6 +37,6 @@ test('the queue keeps the order and counts its bytes', () => {
       outbox.clear();
       expect([outbox.frames, outbox.bytes, outbox.shift()]).toEqual([0, 0, undefined]);
     }),
-    { numRuns: 50 },
+    { numRuns: cases(50) },
   );
 });

@@ -1,5 +1,8 @@
 import { nodeFileSystem, type LogFile, type LogFileSystem } from '../src/index.js';
 
+/** The file system of the machine without its lock, which starts a process. */
+export const unlockedFileSystem: LogFileSystem = { ...nodeFileSystem, lock: undefined };
+
 export type FileOperation =
   | 'create'
   | 'write'

@@ -24,7 +24,8 @@ const origin = parseNodeId('node-a');
 /** Returns the entry with this number. All its fields follow from the number, so that a read entry can be verified. */
 export function entryOf(number: number, payloadBytes = 24): LogEntry {
   const payload = new Uint8Array(payloadBytes);
-  for (let index = 0; index < payloadBytes; index++) payload[index] = (number * 31 + index * 7) & 0xff;
+  for (let index = 0; index < Math.min(payloadBytes, 256); index++) payload[index] = (number * 31 + index * 7) & 0xff;
+  for (let filled = 256; filled < payloadBytes; filled *= 2) payload.copyWithin(filled, 0, filled);
   if (payloadBytes >= 4) new DataView(payload.buffer).setUint32(0, number);
   return {
     partition: number % 1024,

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../test-tier.js';
 import { Struct, type JsonObject } from './json-struct.js';
 
 test('any JSON object comes back as it was, keys named __proto__ included', () => {
@@ -10,6 +11,6 @@ test('any JSON object comes back as it was, keys named __proto__ included', () =
       const received = Struct.decode(Struct.encode(sent).finish());
       expect(JSON.stringify(received)).toBe(JSON.stringify(sent));
     }),
-    { numRuns: 300 },
+    { numRuns: cases(600), examples: [[{ ['__proto__']: { ['__proto__']: [1] } }]] },
   );
 });

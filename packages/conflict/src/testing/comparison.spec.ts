@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { Counter, ObservedMap } from '../index.js';
 import { histories, mergeLaws } from './index.js';
 
@@ -16,7 +17,7 @@ function verdictOn(wrap, itemsOf, changes = {}, options = {}): string {
   };
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
   try {
-    mergeLaws(type.merge, histories(type), { seed: 1, runs: 40, ...options });
+    mergeLaws(type.merge, histories(type), { seed: 1, runs: cases(40), ...options });
     return warn.mock.calls.map(([warning]) => `warns: ${warning}`).join('\n') || 'passes';
   } catch (error) {
     return error.message;

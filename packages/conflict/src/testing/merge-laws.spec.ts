@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { histories, mergeLaws } from './index.js';
 
 type Cart = Readonly<Record<string, number>>;
@@ -87,7 +88,7 @@ test('states with a common past show a bug that independent states hide', () => 
 
 test('a correct merge passes with the records of fast-check, which may have no prototype', () => {
   const counters = fc.record({ teas: fc.nat(9) });
-  expect(() => mergeLaws((a, b) => ({ teas: Math.max(a.teas, b.teas) }), counters)).not.toThrow();
+  expect(() => mergeLaws((a, b) => ({ teas: Math.max(a.teas, b.teas) }), counters, { runs: cases(500) })).not.toThrow();
 });
 
 test.each([

@@ -1,6 +1,7 @@
 /** Well-known wrong merges, and their correct relatives. `LAW_SEEDS=200 npx vitest run wrong-merges` tries more seeds. */
 import fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { someOf } from '../../../../test-tier.js';
 import { converges, histories, mergeLaws, type MergeLawsOptions, type ReplicatedType } from './index.js';
 
 type Options = { seed: number; runs?: number };
@@ -301,13 +302,13 @@ describe('default settings catch', () => {
   });
 
   test.each(wrong)('%s', (_name, message, check) => {
-    for (const seed of seeds) expect(() => check.laws({ seed }), `seed ${seed}`).toThrow(message);
+    for (const seed of someOf(seeds)) expect(() => check.laws({ seed }), `seed ${seed}`).toThrow(message);
   });
 
   test.each(wrong.filter((one) => !inPlace.includes(one)))(
     'by what replicas read: %s',
     async (_name, _message, check) => {
-      for (const seed of seeds)
+      for (const seed of someOf(seeds))
         await expect(check.replicas({ seed }), `seed ${seed}`).rejects.toThrow(
           /^(Replicas diverge|A replica changes|An operation has not)/,
         );

@@ -1,7 +1,7 @@
 import { instant, Random, wake, type Instant } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases, codePoint } from '../../../../test-tier.js';
 import { DiscoveryCore, type DiscoveryEffect } from './discovery.js';
 import { tryParseEndpoint, formatEndpoint } from './endpoint.js';
 import { unionOf } from './union.js';
@@ -18,7 +18,7 @@ const endpointText = fc.oneof(
       )
       .map(([host, port]) => `${host}:${port}`),
   },
-  { weight: 1, arbitrary: fc.string({ unit: 'binary', maxLength: 20 }) },
+  { weight: 1, arbitrary: fc.string({ unit: codePoint, maxLength: 20 }) },
   { weight: 1, arbitrary: fc.anything() },
 );
 const answers = fc.array(endpointText, { maxLength: 30 });

@@ -1,7 +1,7 @@
 import { isIPv4, isIPv6 } from 'node:net';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases, codePoint } from '../../../../test-tier.js';
 import { canonicalHost, familyOf, tryParseEndpoint, formatEndpoint } from './endpoint.js';
 
 /** Strings of these characters are valid addresses far more often than arbitrary strings. */
@@ -11,7 +11,7 @@ const anyText = fc.oneof(
   fc.ipV4(),
   fc.ipV6(),
   fc.domain(),
-  fc.string({ unit: 'binary', maxLength: 400 }),
+  fc.string({ unit: codePoint, maxLength: 400 }),
 );
 
 test('parsing never throws, and the canonical notation of an endpoint is parsed to the same endpoint', () => {

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { arbitraryJson } from '../../test/arbitrary-json.js';
 import { tryParseEndpoint } from '../core/endpoint.js';
 import { collectReservations, isRegion, nextToken } from './aws-answer.js';
@@ -25,7 +26,7 @@ describe('arbitrary answers of EC2', () => {
         expect(endpoints.every((endpoint) => tryParseEndpoint(endpoint) !== undefined)).toBe(true);
         expect(nextToken(json) ?? 'x').not.toBe('');
       }),
-      { numRuns: 500 },
+      { numRuns: cases(1_000) },
     );
   });
 
@@ -41,7 +42,7 @@ describe('arbitrary answers of EC2', () => {
         collectReservations(found, { Reservations }, { port: 7946, privateIp: true });
         for (const host of hosts) expect(found.answer().endpoints).toContain(`${host}:7946`);
       }),
-      { numRuns: 200 },
+      { numRuns: cases(500) },
     );
   });
 
@@ -51,7 +52,7 @@ describe('arbitrary answers of EC2', () => {
         fc.string({ unit: fc.constantFrom(...'eu-west1./:@#%') }),
         (text) => isRegion(text) === false || /^[a-z0-9-]+$/.test(text),
       ),
-      { numRuns: 1_000 },
+      { numRuns: cases(1_000) },
     );
   });
 });

@@ -1,6 +1,7 @@
 import { EngramError } from '@engram/kernel';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { forever, ScriptedServer, sendWithoutEnd, type Script } from '../../test/scripted-server.js';
 import { callHttp, openLines, parseJson, refused, textOf, withoutSecrets, type HttpCall } from './bounded-http.js';
 
@@ -45,7 +46,7 @@ describe('a stream of lines', () => {
           expect(received).toEqual(sent.filter((line) => line !== ''));
         },
       ),
-      { numRuns: 40 },
+      { numRuns: cases(40) },
     );
   });
 
@@ -133,7 +134,7 @@ test('all occurrences of a secret are removed from a text', () => {
         expect(withoutSecrets(parts.join(secret), [secret])).not.toContain(secret);
       },
     ),
-    { numRuns: 300 },
+    { numRuns: cases(600) },
   );
 });
 

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { tryParseEndpoint } from '../core/endpoint.js';
 import { CollectedEndpoints } from './collected-endpoints.js';
 
@@ -23,7 +24,7 @@ test('for any entries, all endpoints are unique and valid, and all omitted entri
       expect(endpoints.length + counted).toBeLessThanOrEqual(entries.length);
       if (counted === 0 && entries.length > 0) expect(endpoints.length).toBeGreaterThan(0);
     }),
-    { numRuns: 500 },
+    { numRuns: cases(1_000) },
   );
 });
 

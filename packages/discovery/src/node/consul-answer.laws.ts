@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { healthEntry } from '../../test/consul-fixtures.js';
 import { arbitraryJson } from '../../test/arbitrary-json.js';
 import { tryParseEndpoint } from '../core/endpoint.js';
@@ -16,7 +17,7 @@ describe('arbitrary answers of Consul', () => {
           expect(endpoints.every((endpoint) => tryParseEndpoint(endpoint) !== undefined)).toBe(true);
         }
       }),
-      { numRuns: 500 },
+      { numRuns: cases(1_000) },
     );
   });
 
@@ -36,7 +37,7 @@ describe('arbitrary answers of Consul', () => {
           for (const [host, port] of services) expect(found).toContain(`${host}:${port}`);
         },
       ),
-      { numRuns: 200 },
+      { numRuns: cases(500) },
     );
   });
 
@@ -46,7 +47,7 @@ describe('arbitrary answers of Consul', () => {
         const next = nextIndex(waited, header);
         expect(next === 0 || next >= waited).toBe(true);
       }),
-      { numRuns: 500 },
+      { numRuns: cases(1_000) },
     );
   });
 });

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { arbitraryJson } from '../../test/arbitrary-json.js';
 import { tryParseEndpoint } from '../core/endpoint.js';
 import {
@@ -45,7 +46,7 @@ describe('arbitrary answers of etcd', () => {
         expect(typeof refusalOf(json)).toBe('string');
         for (const text of [grantedLease(json), tokenIn(json)]) expect(text ?? 'x').toMatch(/^[\x21-\x7e]+$/);
       }),
-      { numRuns: 1_000 },
+      { numRuns: cases(1_000) },
     );
   });
 
@@ -61,7 +62,7 @@ describe('arbitrary answers of etcd', () => {
           expect(answerOf(listingOf({ header: { revision: '1' }, kvs })!).endpoints).toContain(`${host}:${port}`);
         },
       ),
-      { numRuns: 300 },
+      { numRuns: cases(600) },
     );
   });
 
@@ -76,7 +77,7 @@ describe('arbitrary answers of etcd', () => {
         const longer = Buffer.concat([from, tried]);
         expect(Buffer.compare(longer, from) >= 0 && Buffer.compare(longer, to) < 0).toBe(true);
       }),
-      { numRuns: 500 },
+      { numRuns: cases(1_000) },
     );
   });
 });

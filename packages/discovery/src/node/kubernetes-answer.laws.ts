@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { pod } from '../../test/kubernetes-fixtures.js';
 import { arbitraryJson } from '../../test/arbitrary-json.js';
 import { tryParseEndpoint } from '../core/endpoint.js';
@@ -49,7 +50,7 @@ describe('arbitrary answers of Kubernetes', () => {
           expect(new Set(endpoints).size).toBe(endpoints.length);
         },
       ),
-      { numRuns: 500 },
+      { numRuns: cases(1_000) },
     );
   });
 
@@ -75,7 +76,7 @@ describe('arbitrary answers of Kubernetes', () => {
         for (const object of left.values()) listed.add(object);
         expect([...followed.answer().endpoints].sort()).toEqual([...listed.answer().endpoints].sort());
       }),
-      { numRuns: 300 },
+      { numRuns: cases(600) },
     );
   });
 });

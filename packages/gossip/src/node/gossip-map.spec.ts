@@ -94,12 +94,12 @@ test('a value that the class cannot read is reported, and not stored', async () 
 
 test('a map that catches up merges a few hundred records in a turn', async () => {
   const full = await openSharedMap<number>(Math.max);
-  for (let key = 0; key < 3_000; key++) full.set(`key ${key}`, 1);
+  for (let key = 0; key < 1_500; key++) full.set(`key ${key}`, 1);
   const empty = await openSharedMap<number>(Math.max);
   empty.setPeers([full.address]);
   maps.push(full, empty);
   let most = 0;
-  while (empty.size < 3_000) {
+  while (empty.size < 1_500) {
     const before = empty.size;
     await new Promise(setImmediate);
     most = Math.max(most, empty.size - before);

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { addProbe, processOf, type Probe } from '../../test/sim-probe.js';
 import { Random } from '../index.js';
 import { applyFaults, randomFaultKinds, randomFaultSchedule, SimWorld, type FaultAction } from './index.js';
@@ -133,7 +134,7 @@ describe('a random schedule', () => {
           expect([...heard].toSorted()).toEqual(nodes);
         }
       }),
-      { numRuns: 60 },
+      { numRuns: cases(60) },
     );
   });
 

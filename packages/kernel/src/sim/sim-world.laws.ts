@@ -144,13 +144,13 @@ describe('replay', () => {
 
   test('other seeds give other runs', () => {
     const hashes = new Set(
-      Array.from({ length: 200 }, (_, seed) => {
+      Array.from({ length: cases(200) }, (_, seed) => {
         const world = chattering({ seed });
         world.run({ untilMs: 100 });
         return world.hash();
       }),
     );
-    expect(hashes.size).toBe(200);
+    expect(hashes.size).toBe(cases(200));
   });
 
   test('recording and a transcript change nothing', () => {

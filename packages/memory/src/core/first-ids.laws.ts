@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { FirstIds } from './first-ids.js';
 
 const size = 9_000;
@@ -24,5 +25,6 @@ test('the memories that are said to have later ids have them, also after ordinal
       expect(ids.slice(from, end).filter((id) => id! <= ids[than]!)).toEqual([]);
       if (reused.length === 0 && from > than + 64) expect(end).toBeGreaterThan(from);
     }),
+    { numRuns: cases(400) },
   );
 });

@@ -2,6 +2,7 @@ import { strictEqual } from 'node:assert';
 import { parseMemoryId, type MemoryId } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { MemoryIds } from './memory-ids.js';
 import { Slices } from './postings/slices.js';
 
@@ -34,6 +35,6 @@ test('ids find their ordinals and ordinals their ids, however few slots there ar
         expect(ordinals.map((ordinal) => ids.of(ordinal))).toEqual([...known.keys()].sort());
       },
     ),
-    { numRuns: 300 },
+    { numRuns: cases(600) },
   );
 });

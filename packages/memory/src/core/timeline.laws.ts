@@ -1,6 +1,7 @@
 import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { Timeline } from './timeline.js';
 
 /** Each ordinal is its own time here, so the expected order is that of the numbers. */
@@ -13,11 +14,11 @@ test('a timeline is ordered for any order of insertion', () => {
       const timeline = new Timeline(ascending);
       for (const member of members) timeline.insert(member);
       const sorted = [...members].sort(ascending);
-      expect([...timeline.forwardFrom({ chunk: 0, slot: 0 })]).toEqual(sorted);
-      expect([...timeline.backwardFrom(timeline.end)]).toEqual(sorted.toReversed());
+      deepStrictEqual([...timeline.forwardFrom({ chunk: 0, slot: 0 })], sorted);
+      deepStrictEqual([...timeline.backwardFrom(timeline.end)], sorted.toReversed());
       expect([timeline.first(), timeline.last(), timeline.size]).toEqual([sorted[0], sorted.at(-1), sorted.length]);
     }),
-    { numRuns: 30 },
+    { numRuns: cases(30) },
   );
 });
 
@@ -29,9 +30,9 @@ test('removed members leave no trace', () => {
       const gone = members.filter((_, i) => i % every === 0);
       for (const member of gone) timeline.remove(member);
       const left = members.filter((_, i) => i % every !== 0).sort(ascending);
-      expect([...timeline.forwardFrom({ chunk: 0, slot: 0 })]).toEqual(left);
+      deepStrictEqual([...timeline.forwardFrom({ chunk: 0, slot: 0 })], left);
     }),
-    { numRuns: 20 },
+    { numRuns: cases(20) },
   );
 });
 
@@ -42,11 +43,12 @@ test('the members before and after any position are all members together', () =>
       for (const member of members) timeline.insert(member);
       const place = timeline.firstWhere((member) => member >= time);
       expect([...timeline.backwardFrom(place)].every((member) => member < time)).toBe(true);
-      expect([...timeline.backwardFrom(place)].toReversed().concat([...timeline.forwardFrom(place)])).toEqual(
+      deepStrictEqual(
+        [...timeline.backwardFrom(place)].toReversed().concat([...timeline.forwardFrom(place)]),
         [...members].sort(ascending),
       );
     }),
-    { numRuns: 20 },
+    { numRuns: cases(20) },
   );
 });
 

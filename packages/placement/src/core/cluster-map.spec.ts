@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { parseClusterId, growingMax, parseNodeId } from '@engram/kernel';
 import {
   checkMap,
@@ -100,7 +101,7 @@ describe('as bytes', () => {
         });
         expect(clusterMapCodec.decode(clusterMapCodec.encode(content(table)))).toEqual(content(table));
       }),
-      { numRuns: 200 },
+      { numRuns: cases(400) },
     );
   });
 
@@ -113,7 +114,7 @@ describe('as bytes', () => {
         const decoded = clusterMapCodec.decode(bytes);
         if (decoded !== undefined) checkMap(decoded);
       }),
-      { numRuns: 2_000 },
+      { numRuns: cases(6_000) },
     );
   });
 });

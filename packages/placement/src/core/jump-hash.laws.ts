@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { jumpHash, jumpHashBucketsMax } from './jump-hash.js';
 
 const key = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
@@ -10,7 +11,7 @@ test('a bucket is a whole number below the number of buckets', () => {
       const bucket = jumpHash(k, buckets);
       expect(Number.isInteger(bucket) && bucket >= 0 && bucket < buckets).toBe(true);
     }),
-    { numRuns: 2_000 },
+    { numRuns: cases(2_000) },
   );
 });
 
@@ -19,7 +20,7 @@ test('one more bucket leaves a key where it was or moves it to the new bucket', 
     fc.property(key, fc.integer({ min: 1, max: 5_000 }), (k, n) => {
       expect([jumpHash(k, n), n]).toContain(jumpHash(k, n + 1));
     }),
-    { numRuns: 5_000 },
+    { numRuns: cases(5_000) },
   );
 });
 

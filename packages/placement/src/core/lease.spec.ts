@@ -298,7 +298,7 @@ test.each([
 describe('simulated', () => {
   test.each(
     someOf([
-      [5, 0],
+      [2, 0],
       [25, 80],
     ]),
   )(

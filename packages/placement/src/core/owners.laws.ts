@@ -1,7 +1,7 @@
 import { hash64 } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases, codePoint } from '../../../../test-tier.js';
 import { ownersOf } from './owners.js';
 import { ranksOf } from './ranks.js';
 
@@ -19,7 +19,7 @@ function plainOwners<Member extends { name: string }>(key: string, all: Member[]
 test('the owners are those of the definition, for any text, any count and repeated names', () => {
   const text = fc.oneof(
     fc.string({ maxLength: 70, size: 'max' }),
-    fc.string({ unit: 'binary' }),
+    fc.string({ unit: codePoint }),
     fc.constantFrom('a', '', '\0', 'é', '\ud800', '\udc00', 'x'.repeat(1_100)),
   );
   const counts = fc.oneof(fc.nat(5), fc.constantFrom(0.5, 2.5, 40, Infinity));

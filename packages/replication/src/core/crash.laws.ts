@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { runCrashTrial, type PlantedLogBug, type Step } from '../../test/crash-trial.js';
 
 const done: Step = { kind: 'disk', outcome: 'done' };
@@ -29,7 +30,7 @@ test('after any disk error and power cut, recovery returns every acknowledged en
       for (const thing of result.seen) seen.add(thing);
       expect(result.violation).toBeUndefined();
     }),
-    { numRuns: 500 },
+    { numRuns: cases(2_000) },
   );
   // Ensures that the trials covered the interesting cases.
   expect([...seen].sort()).toEqual(

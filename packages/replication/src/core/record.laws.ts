@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { parseNodeId, type Hlc } from '@engram/kernel';
 import { checksum } from '../../test/log-fixtures.js';
 import type { LogEntry } from './entry.js';
@@ -46,7 +47,7 @@ test('the reader returns exactly the written entries', () => {
         expect(at).toBe(written.length);
       },
     ),
-    { numRuns: 1_000 },
+    { numRuns: cases(1_000) },
   );
 });
 

@@ -1,7 +1,7 @@
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { faultyFileSystem, systemError } from '../../test/faulty-file-system.js';
+import { faultyFileSystem, systemError, unlockedFileSystem } from '../../test/faulty-file-system.js';
 import { entryOf, flipBit, logId, segmentOf } from '../../test/log-fixtures.js';
 import { temporaryDirectory } from '../../test/temporary-directory.js';
 import { nodeFileSystem } from './file-system.js';
@@ -13,6 +13,7 @@ import { openWriteAheadLog, type WriteAheadLog } from './write-ahead-log.js';
 const name = (first: number): string => segmentFileName(lsn(first));
 const FRAME_BYTES = 88;
 const H = 64;
+const unlocked = { fileSystem: unlockedFileSystem };
 /** Entries 1–3, 4–6 and 7–9 in three segments, each entry in its own group. */
 const segment = (first: number, end: 'continued' | 'sync-marker'): Uint8Array =>
   segmentOf({ first, groups: [[entryOf(first)], [entryOf(first + 1)], [entryOf(first + 2)], end] });
@@ -30,7 +31,7 @@ const soundFiles = (): Record<string, Uint8Array> => ({
 });
 
 async function opened(directory: string): Promise<WriteAheadLog> {
-  const log = await openWriteAheadLog({ directory });
+  const log = await openWriteAheadLog({ directory, ...unlocked, layOutBytes: 1_024 });
   onTestFinished(() => log.close());
   return log;
 }
@@ -102,7 +103,7 @@ describe('salvage keeps everything that can be read', () => {
 
   test('when the header of a segment is damaged but its entries are valid', async () => {
     const directory = await logOf({ ...soundFiles(), [name(4)]: flipBit(segment(4, 'continued'), 30 * 8) });
-    expect(await salvageLog(directory)).toMatchObject({
+    expect(await salvageLog(directory, unlocked)).toMatchObject({
       entriesKept: 9,
       losses: [{ file: name(4), offset: 0, bytes: H }],
     });
@@ -111,14 +112,14 @@ describe('salvage keeps everything that can be read', () => {
 
   test('when the only header has lost one copy of its log id', async () => {
     const directory = await logOf({ [name(1)]: flipBit(segment(1, 'sync-marker'), 16 * 8) });
-    expect(await salvageLog(directory)).toMatchObject({ entriesKept: 3 });
+    expect(await salvageLog(directory, unlocked)).toMatchObject({ entriesKept: 3 });
     expect(await positionsIn(await opened(directory))).toEqual([1, 2, 3]);
   });
 
   test('when a segment in the middle is missing', async () => {
     const { [name(4)]: _missing, ...files } = soundFiles();
     const directory = await logOf(files);
-    expect(await salvageLog(directory)).toMatchObject({
+    expect(await salvageLog(directory, unlocked)).toMatchObject({
       entriesKept: 6,
       losses: [{ file: name(4), offset: 0, bytes: 0, firstLsn: 4, lastLsn: 6 }],
       moved: [name(7)],
@@ -156,7 +157,7 @@ describe('salvage keeps everything that can be read', () => {
     expect((await opened(byMark)).status().nextLsn).toBe(10);
 
     const byStore = await logOf({ ...soundFiles(), [name(7)]: cut });
-    expect(await salvageLog(byStore, { knownDurableLsn: 8 })).toMatchObject({
+    expect(await salvageLog(byStore, { ...unlocked, knownDurableLsn: 8 })).toMatchObject({
       losses: [{ firstLsn: 8, lastLsn: 8 }],
       written: [name(9)],
     });
@@ -165,7 +166,7 @@ describe('salvage keeps everything that can be read', () => {
 
   test('when only the position that the store knows is left', async () => {
     const directory = await temporaryDirectory();
-    expect(await salvageLog(directory, { knownDurableLsn: 41 })).toMatchObject({
+    expect(await salvageLog(directory, { ...unlocked, knownDurableLsn: 41 })).toMatchObject({
       entriesKept: 0,
       losses: [{ firstLsn: 1, lastLsn: 41 }],
     });
@@ -177,7 +178,7 @@ describe('salvage keeps everything that can be read', () => {
   test('next to a segment of another log, which is moved away whole', async () => {
     const foreign = segmentOf({ first: 4, logId: 5n, groups: [[entryOf(4)], [entryOf(5)], [entryOf(6)]] });
     const directory = await logOf({ ...soundFiles(), [name(4)]: foreign });
-    expect(await salvageLog(directory)).toMatchObject({ entriesKept: 6 });
+    expect(await salvageLog(directory, unlocked)).toMatchObject({ entriesKept: 6 });
     expect(await positionsIn(await opened(directory))).toEqual([1, 2, 3, 7, 8, 9]);
   });
 
@@ -189,7 +190,7 @@ describe('salvage keeps everything that can be read', () => {
     await salvageLog(directory);
     const newest = await readFile(join(directory, name(7)));
     await writeFile(join(directory, name(7)), flipBit(newest, (H + 60) * 8));
-    expect(await salvageLog(directory)).toMatchObject({
+    expect(await salvageLog(directory, unlocked)).toMatchObject({
       losses: [{ firstLsn: 7, lastLsn: 7 }],
       damagedDirectory: join(directory, 'damaged-2'),
       entriesKept: 7,
@@ -259,6 +260,9 @@ describe('a resumed salvage', () => {
   test('that finds further damage reports each loss once', async () => {
     const directory = await interruptedAfter(2);
     await writeFile(join(directory, name(1)), damaged(1));
-    expect(await salvageLog(directory)).toMatchObject({ entriesKept: 7, losses: [{ firstLsn: 2 }, { firstLsn: 5 }] });
+    expect(await salvageLog(directory, unlocked)).toMatchObject({
+      entriesKept: 7,
+      losses: [{ firstLsn: 2 }, { firstLsn: 5 }],
+    });
   });
 });

@@ -1,7 +1,13 @@
+import { deepStrictEqual } from 'node:assert';
 import { appendFile, copyFile, mkdir, open, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { faultyFileSystem, systemError, type FileOperation } from '../../test/faulty-file-system.js';
+import {
+  faultyFileSystem,
+  systemError,
+  type FileOperation,
+  unlockedFileSystem,
+} from '../../test/faulty-file-system.js';
 import { entryOf } from '../../test/log-fixtures.js';
 import { temporaryDirectory } from '../../test/temporary-directory.js';
 import { lsn, type LogEntry, type Lsn } from '../core/index.js';
@@ -10,6 +16,7 @@ import { salvageLog } from './salvage.js';
 import { openWriteAheadLog, type WalOptions, type WriteAheadLog } from './write-ahead-log.js';
 
 const small = { segmentBytesMax: 8_192, groupBytesMax: 4_096, entryBytesMax: 2_048, retainBytes: 0 } as const;
+const defaultFiles = { fileSystem: undefined };
 const first = '00000000000000000001.wal';
 
 /**
@@ -17,7 +24,13 @@ const first = '00000000000000000001.wal';
  * the test wrote.
  */
 async function opened(directory: string, options: Partial<WalOptions> = {}): Promise<WriteAheadLog> {
-  const log = await openWriteAheadLog({ directory, ...small, sealAfterMs: 3_600_000, ...options });
+  const log = await openWriteAheadLog({
+    directory,
+    fileSystem: unlockedFileSystem,
+    ...small,
+    sealAfterMs: 3_600_000,
+    ...options,
+  });
   onTestFinished(() => log.close().catch(() => undefined));
   return log;
 }
@@ -59,15 +72,17 @@ describe('a log on real files', () => {
 
   test('has one writer: a second open and a salvage are refused until it is closed', async () => {
     const directory = await temporaryDirectory();
-    const log = await opened(directory);
+    const log = await opened(directory, defaultFiles);
     await appendNumbered(log, 1, 2);
-    await expect(opened(directory)).rejects.toMatchObject({ code: 'data_directory_locked' });
+    await expect(opened(directory, defaultFiles)).rejects.toMatchObject({ code: 'data_directory_locked' });
     await expect(salvageLog(directory)).rejects.toMatchObject({ code: 'data_directory_locked' });
     await appendNumbered(log, 3, 4);
     await log.close();
 
-    await expect(opened(directory, { knownDurableLsn: 9 })).rejects.toMatchObject({ code: 'log_damaged' });
-    expect(await entriesIn(await opened(directory))).toEqual(numbered(1, 4));
+    await expect(opened(directory, { ...defaultFiles, knownDurableLsn: 9 })).rejects.toMatchObject({
+      code: 'log_damaged',
+    });
+    expect(await entriesIn(await opened(directory, defaultFiles))).toEqual(numbered(1, 4));
   });
 
   test('refuses a read without a position, instead of looking empty', async () => {
@@ -118,7 +133,7 @@ describe('a log on real files', () => {
       Array.from({ length: 300 }, (_, index) => log.append([entryOf(2 * index + 1), entryOf(2 * index + 2)])),
     );
     expect(results).toEqual(Array.from({ length: 300 }, (_, index) => ({ first: 2 * index + 1, last: 2 * index + 2 })));
-    expect(await entriesIn(log)).toEqual(numbered(1, 600));
+    deepStrictEqual(await entriesIn(log), numbered(1, 600));
     expect(syncs).toBeLessThan(60);
     expect(log.status()).toMatchObject({ state: 'accepting', nextLsn: 601, durableLsn: 600, queuedBytes: 0 });
   });
@@ -443,7 +458,7 @@ describe('opening', () => {
     for (const file of [`${first}.new`, 'clean-shutdown.new', `${first}.salvaged`])
       await writeFile(join(directory, file), 'x');
     await mkdir(join(directory, 'damaged-1'));
-    const log = await opened(directory);
+    const log = await opened(directory, defaultFiles);
     expect(log.recovery.strays).toEqual([`${first}.bak`, '1.wal', 'notes.txt']);
     expect((await readdir(directory)).sort()).toEqual([
       first,
@@ -571,7 +586,7 @@ test('a log stays in its relative directory when the working directory changes',
   const [original, home, elsewhere] = [process.cwd(), await temporaryDirectory(), await temporaryDirectory()];
   onTestFinished(() => process.chdir(original));
   process.chdir(home);
-  const log = await opened('wal');
+  const log = await opened('wal', defaultFiles);
   process.chdir(elsewhere);
   await appendNumbered(log, 1, 2);
   await log.roll();

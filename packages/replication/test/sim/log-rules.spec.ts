@@ -5,6 +5,7 @@ import { SimWorld } from '@engram/kernel/sim';
 import { expect, test } from 'vitest';
 import { someOf } from '../../../../test-tier.js';
 import { openLog } from '../../src/index.js';
+import { LogHandle } from '../../src/node/log/log-handle.js';
 import { ReplicaLinks } from '../../src/node/log/replica-links.js';
 import { settingsOf } from '../../src/node/log/settings.js';
 import { SimulatedFileSystem, slowFileSystem } from '../../src/testing/index.js';
@@ -58,7 +59,8 @@ function replicaIn(world: SimWorld, id: string) {
     const files = slowFileSystem(replica.files, clock, () => 1);
     const host = simulatedHost(env, files, (bytes) => Buffer.from(bytes).includes(`"kind":"${replica.loses}"`));
     options = { directory: '/log', id, replicas, key, host };
-    log = await openLog(options);
+    const settings = settingsOf(options);
+    log = await LogHandle.open({ ...settings, tuning: { ...settings.tuning, wal: { layOutBytes: 2_048 } } });
   };
   const node = world.addNode(id, (env) => (void boot(env), {}), { address: replicas[id] });
   return replica;

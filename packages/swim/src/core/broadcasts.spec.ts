@@ -1,3 +1,4 @@
+import { deepStrictEqual } from 'node:assert';
 import { describe, expect, test } from 'vitest';
 import {
   addressOf,
@@ -124,7 +125,7 @@ describe('a message to one member', () => {
   test('that must be reliable goes by stream and completes when the peer has received it', () => {
     const bench = CoreHarness.joined(['b']);
     const large = new Uint8Array(100_000);
-    expect(readable(send(bench, true, large))).toEqual([
+    deepStrictEqual(readable(send(bench, true, large)), [
       {
         kind: 'open-stream',
         stream: 1,

@@ -3,6 +3,7 @@
  * are in test/cluster.spec.ts.
  */
 import { describe, expect, test } from 'vitest';
+import { someOf } from '../../../../test-tier.js';
 import { instant, parseClusterId, Random } from '@engram/kernel';
 import {
   addressOf,
@@ -200,7 +201,7 @@ describe('recovery from isolation', () => {
         })
         .map(({ kind }) => kind),
     ).toEqual(['join-finished', 'isolated']);
-    for (let day = 0; day < 3; day++) expect(contacted(bench, 3_600_000).length).toBeGreaterThan(300);
+    for (const _hour of someOf([1, 2, 3])) expect(contacted(bench, 3_600_000).length).toBeGreaterThan(300);
     expect(kindsOf(bench.runMs(60_000))).toContain('resolve-seeds');
   });
 

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { instant } from '@engram/kernel';
 import { addressOf, id, identity } from '../../test/swim-fixtures.js';
 import { compareClaims } from './digest.js';
@@ -65,7 +66,7 @@ test('a sequence of pages brings any two views into agreement, and sends nothing
         expect(digestPage(b, a.fingerprints, 0, 100)).toEqual({ buckets: [], entries: [], more: false });
       },
     ),
-    { numRuns: 300 },
+    { numRuns: cases(600) },
   );
 });
 

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { framed, FrameReader } from './frame-reader.js';
 
 const frameBytesMax = 300;
@@ -24,7 +25,7 @@ test('frames are decoded unchanged, however the bytes are split', () => {
         expect(reader.held).toBe(0);
       },
     ),
-    { numRuns: 300 },
+    { numRuns: cases(600) },
   );
 });
 

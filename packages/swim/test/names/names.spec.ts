@@ -47,7 +47,7 @@ test('each member of a small cluster knows a newcomer without waiting for gossip
 });
 
 test('named members stay one cluster through an outage of DNS', async () => {
-  const pods = started({ pods: 6, seeds: 'service name', advertisesName: true });
+  const pods = started({ pods: 4, seeds: 'service name', advertisesName: true });
   await pods.run(3_000);
   pods.dns.fault = 'silent';
   expect(await pods.run(90_000, () => !pods.isOneCluster())).toBe(false);

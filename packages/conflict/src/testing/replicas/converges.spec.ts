@@ -185,10 +185,14 @@ test.each([
   ],
   [
     'long texts',
-    { ...list, read: (items) => 'x'.repeat(5_000) + items.join() },
+    { ...list, operations: fc.nat(3), read: (items) => 'x'.repeat(5_000) + items.join() },
     /^(?=[^]{0,2000}$).*\nThey first differ at \.slice\(5000\)/,
   ],
-  ['bytes', { ...list, read: (items) => Buffer.from(items.join()) }, /They first differ at \[0]/],
+  [
+    'bytes',
+    { ...list, operations: fc.nat(3), read: (items) => Buffer.from(items.join()) },
+    /They first differ at \[0]/,
+  ],
 ])('the verdict on %s', async (_name, type, expected) => {
   expect(await verdictOn(type)).toMatch(expected);
 });

@@ -1,3 +1,4 @@
+import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { cases } from '../../../../../test-tier.js';
@@ -27,7 +28,7 @@ test('a large vocabulary finds by its index what a small one finds by comparing 
               ([at, closeness]) => vocabulary.key(at) + closeness,
             ).sort(),
           );
-        expect(found(large)).toEqual(found(small));
+        deepStrictEqual(found(large), found(small));
       }
     }),
     { numRuns: cases(60) },
@@ -53,7 +54,7 @@ test('a search that is repeated while terms come and go finds what a comparison 
         else if (texts.add(text)) vocabulary.number('word', text);
         const found = Array.from(vocabulary.lookAlikes.of(asked, 'ending').keys(), (at) => vocabulary.key(at));
         const alike = [...texts].filter((other) => other !== asked && looksLike(asked, other, 'ending'));
-        expect(found.sort()).toEqual(alike.sort());
+        deepStrictEqual(found.sort(), alike.sort());
       }
     }),
     { numRuns: cases(20) },

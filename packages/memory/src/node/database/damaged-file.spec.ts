@@ -37,7 +37,7 @@ describe('a damaged store file', () => {
       for (let at = damaged.indexOf('lighthouse'); at >= 0; at = damaged.indexOf('lighthouse', at)) damaged[at]! ^= 1;
       await writeFile(file, damaged);
       expect(await refusedAsDamaged(directory, expectIntact)).toBe(true);
-    }));
+    }, 200));
 
   test('a file that is not a store is refused', () =>
     inTempDirectory(async (directory) => {

@@ -30,11 +30,11 @@ const deletion: Operation = { kind: 'delete-space', space: large, generation: 1,
 const keyed = (operation: Operation, key: string): Operation =>
   ({ ...operation, idempotency: { key, fingerprint: 'f', expiresAtMs: 2 ** 50 } }) as Operation;
 
-/** A store with 5 000 memories and keys in `large`, and one of each in its neighbour. It commits only when asked. */
-async function filled(directory: string): Promise<{ store: MemoryStore; left: () => number[] }> {
+/** A store with `count` memories and keys in `large`, and one of each in its neighbour. It commits only when asked. */
+async function filled(directory: string, count = 5_000): Promise<{ store: MemoryStore; left: () => number[] }> {
   const database = await Database.open(directory);
   const store = await openMemoryStore({ directory, database, flushEveryMs: 60_000 });
-  const many = Array.from({ length: 5_000 }, (_, id) => keyed(stored(large, `m${id}`), `k${id}`));
+  const many = Array.from({ length: count }, (_, id) => keyed(stored(large, `m${id}`), `k${id}`));
   store.merge([keyed(stored(neighbour, 'stays'), 'stays'), ...many]);
   await store.flush();
   return { store, left: () => [[...database.allMemories()].length - 1, [...database.allIdempotency()].length - 1] };
@@ -89,7 +89,7 @@ test.each(someOf([0, 1, 2, 3]))(
 
 test.each([0, 1])('a name that is used again %i commits after its deletion has only the new records', (commits) =>
   inTempDirectory(async (directory) => {
-    const { store, left } = await filled(directory);
+    const { store, left } = await filled(directory, (commits + 1) * removedAtOnce + 10);
     store.merge([deletion]);
     if (commits > 0) await store.flush();
     store.merge([stored(large, 'm999', 1)]);

@@ -2,6 +2,7 @@ import type { MemoryId, SpaceId } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../../test-tier.js';
 import { sumOf } from '../../../test/fingerprints.js';
 import type { Memory } from '../../core/index.js';
 import { simulatedDatabase, SimulatedTables } from '../../testing/index.js';
@@ -64,6 +65,7 @@ test('a version tombstone removes its memory and no other, in any order and afte
       expect(textsOf(store)).toEqual(left);
       await store.close();
     }),
+    { numRuns: cases(400) },
   );
 });
 

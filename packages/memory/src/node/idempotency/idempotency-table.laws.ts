@@ -1,3 +1,4 @@
+import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { cases } from '../../../../../test-tier.js';
@@ -41,7 +42,7 @@ test('the table equals a Map after any keys, commits and restarts, with and with
           for (const oldest of [...model.values()].slice(0, 2))
             if (model.size > keysMax || oldest.expiresAtMs <= nowMs) model.delete(oldest.key);
         }
-        expect(keys.table.size).toBe(model.size);
+        deepStrictEqual(keys.table.size, model.size);
       }
       expect(names.map((key) => keys.table.find(key, 0))).toEqual(names.map((key) => model.get(key)));
       for (const { key, results } of model.values())
@@ -68,7 +69,8 @@ test('batches that fill whole blocks are found and removed before, during and af
           for (let left = next.size; left > 0; left--) note(results.length, `m${results.length}`);
           if (next.extendsOne) note(Math.max(0, results.length - 50), `further${results.length}`);
         }
-        expect(results.map((_, key) => keys.table.find(`key ${key}`, 0)?.results.map(({ id }) => id))).toEqual(
+        deepStrictEqual(
+          results.map((_, key) => keys.table.find(`key ${key}`, 0)?.results.map(({ id }) => id)),
           results.map((ids, key) => (key < results.length - keysMax ? undefined : ids)),
         );
       }

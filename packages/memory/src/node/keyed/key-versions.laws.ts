@@ -1,3 +1,4 @@
+import { deepStrictEqual } from 'node:assert';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -85,7 +86,7 @@ test('a store whose keys were replaced equals one that got only the last values,
     store.digests.of(0),
     cues.map((cue) => store.recall([space], cue, { limit: 50 }).hits),
   ]);
-  expect(got).toEqual(wanted);
+  deepStrictEqual(got, wanted);
 });
 
 test('keys outlast a restart from a segment, and a full store still replaces their memories @slow', async () => {

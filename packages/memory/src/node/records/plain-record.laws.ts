@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases, codePoint } from '../../../../../test-tier.js';
 import { memoryWith } from '../../../test/memory-fixtures.js';
 import { fromMemoryFields, pack, toMemoryFields, unpackArray } from './memory-fields.js';
 import { decodeOperation, encodeOperation } from './operation-codec.js';
@@ -8,7 +8,7 @@ import { loggedFields, plainEmbedding, plainLoggedStore, plainMemory } from './p
 import { memoryRecord } from './record-codec.js';
 
 const text = fc.oneof(
-  fc.string({ unit: 'binary', maxLength: 40 }),
+  fc.string({ unit: codePoint, maxLength: 40 }),
   fc.constantFrom(0, 31, 32, 255, 256, 65_535, 65_536).map((length) => 'x'.repeat(length)),
   fc.constantFrom('\ufeffmark', 'half \ud800'),
 );
@@ -19,7 +19,7 @@ const embeddingOf = (length: number) => Float32Array.from({ length }, (_, at) =>
 const memory = fc
   .record({
     content: text,
-    tags: fc.array(fc.string({ unit: 'binary', maxLength: 4 }), { maxLength: 17, size: 'max' }),
+    tags: fc.array(fc.string({ unit: codePoint, maxLength: 4 }), { maxLength: 17, size: 'max' }),
     confidence: fc.constantFrom(0, 0.7, 1),
     whenMs: time,
     storedAtMs: time,

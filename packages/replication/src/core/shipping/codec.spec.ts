@@ -1,5 +1,7 @@
+import { deepStrictEqual } from 'node:assert';
 import { hlcFromBigInt, Random, type ClusterId, type NodeId } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
+import { cases } from '../../../../../test-tier.js';
 import { decodeMessage, encodeMessage, messageBytesMax } from './codec.js';
 import type { WireMessage } from './wire.js';
 
@@ -183,7 +185,7 @@ describe('refused are', () => {
 test('decoding never throws, for any bytes, and an accepted message can be encoded again', () => {
   const random = Random.fromSeed('replication codec');
   let accepted = 0;
-  for (let run = 0; run < 20_000; run++) {
+  for (let left = cases(90_000); left > 0; left--) {
     const bytes = Uint8Array.from(encodeMessage(random.pick(golden)[0]));
     // The first three bytes only select the version. Parsing starts after them.
     for (let flips = 1 + random.below(3); flips > 0; flips--)
@@ -192,7 +194,7 @@ test('decoding never throws, for any bytes, and an accepted message can be encod
     const outcome = decodeMessage(cut);
     if (outcome.kind !== 'message') continue;
     accepted++;
-    expect(decodeMessage(encodeMessage(outcome.message))).toEqual(outcome);
+    deepStrictEqual(decodeMessage(encodeMessage(outcome.message)), outcome);
   }
   expect(accepted).toBeGreaterThan(1_000);
 });

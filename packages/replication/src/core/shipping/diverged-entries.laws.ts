@@ -1,6 +1,7 @@
 import { deepStrictEqual, strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../../test-tier.js';
 import { lsn } from '../lsn.js';
 import { DivergedEntries, ReappendedEntries } from './diverged-entries.js';
 
@@ -37,7 +38,7 @@ test('diverged entries are exactly those that were added and not removed, for an
           deepStrictEqual(tails.originalOf({ epoch, seq }), { epoch: original.epoch, seq: original.seq + seq - from });
       }
     }),
-    { numRuns: 500 },
+    { numRuns: cases(1_000) },
   );
 });
 
@@ -66,6 +67,6 @@ test('reappended entries are found by their original and their new position, up 
         }
       },
     ),
-    { numRuns: 500 },
+    { numRuns: cases(1_000) },
   );
 });

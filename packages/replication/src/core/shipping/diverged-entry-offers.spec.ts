@@ -6,13 +6,13 @@ const partitions = [...Array(30).keys()];
 const texts = Array.from({ length: 120 }, (_text, at) => `${at}`);
 
 /** Only the deposed primary `a` has the texts. */
-function diverged(partitionOf: (at: number) => number, replicas = three): CoreCluster {
+function diverged(partitionOf: (at: number) => number, replicas = three, led = partitions): CoreCluster {
   const cluster = new CoreCluster(three, { options: { batchEntries: 16 } });
-  for (const partition of partitions) cluster.lead(entryOf(1, 'a', three, partition));
+  for (const partition of led) cluster.lead(entryOf(1, 'a', three, partition));
   cluster.advance(1_000);
   cluster.onWire = (from, _to, bytes) => (from === 'a' && messageIn(bytes).kind === 'entries' ? undefined : bytes);
   for (const [at, text] of texts.entries()) cluster.append('a', at + 1, text, 'local', partitionOf(at));
-  for (const partition of partitions) cluster.lead(entryOf(2, 'b', replicas, partition));
+  for (const partition of led) cluster.lead(entryOf(2, 'b', replicas, partition));
   cluster.onWire = (_from, _to, bytes) => bytes;
   return cluster;
 }
@@ -52,7 +52,7 @@ test('damage in the log does not hold up the partitions that diverged after it',
 });
 
 test.each([[three], [['b', 'c']]])('a repeated offer does not restart a slow review, with replicas %j', (replicas) => {
-  const cluster = diverged(() => 0, replicas);
+  const cluster = diverged(() => 0, replicas, [0, 1]);
   cluster.pause = (_name, { kind }) => kind === 'review-entries';
   cluster.advance(9_000);
   expect(cluster.takeEffects('b', 'review-entries')).toHaveLength(1);

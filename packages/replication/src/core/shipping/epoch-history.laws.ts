@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../../test-tier.js';
 import { EpochHistory } from './epoch-history.js';
 
 /** The epochs of two logs that were equal up to some position and then had different writers. */
@@ -35,7 +36,7 @@ test('an epoch history knows the epoch of every entry, and of none after its end
       expect(a.map((_, index) => lineage.epochAt(index + 1))).toEqual(a);
       expect([lineage.epochAt(0), lineage.epochAt(a.length + 1)]).toEqual([0, 0]);
     }),
-    { numRuns: 500 },
+    { numRuns: cases(1_000) },
   );
 });
 
@@ -45,7 +46,7 @@ test('the common part of two logs follows from their epoch histories alone, in b
       expect(lineageOf(a).lastCommonPosition(lineageOf(b))).toBe(common.length);
       expect(lineageOf(b).lastCommonPosition(lineageOf(a))).toBe(common.length);
     }),
-    { numRuns: 2_000 },
+    { numRuns: cases(2_000) },
   );
 });
 
@@ -57,6 +58,6 @@ test('cutting an epoch history gives the same result as never writing the rest',
       cut.cut(seq);
       expect([cut.steps, cut.end]).toEqual([lineageOf(a.slice(0, seq)).steps, lineageOf(a.slice(0, seq)).end]);
     }),
-    { numRuns: 500 },
+    { numRuns: cases(1_000) },
   );
 });
