@@ -34,6 +34,8 @@ export interface FormationTrial {
   readonly loss?: number;
   /** Why the first node takes no part, although its greetings still say that it does. */
   readonly outsider?: 'has data' | 'expects nothing';
+  /** Ends the run once the faults are over and every node belongs to a cluster. */
+  readonly endsEarly?: boolean;
   /** A bug to plant. */
   readonly forgets?: 'promises';
 }
@@ -184,6 +186,10 @@ export function formAmongFaults(trial: FormationTrial): { readonly ids: Set<stri
   if (trial.outsider)
     for (let atMs = 0; atMs < 60_000; atMs += 1_000)
       world.at(atMs, () => void world.node<FormationProcess>('n0').process?.initializeIfLate());
-  world.run({ untilMs: 60_000 });
-  return { ids, undecided: belongings(world, trial.nodes).filter((id) => id === undefined).length };
+  const undecided = (): number => belongings(world, trial.nodes).filter((id) => id === undefined).length;
+  for (let untilMs = trial.endsEarly ? 24_000 : 60_000; untilMs <= 60_000; untilMs += 2_000) {
+    world.run({ untilMs });
+    if (undecided() === 0) break;
+  }
+  return { ids, undecided: undecided() };
 }

@@ -77,7 +77,8 @@ test('a primary that is cut off shows neither a store nor a forget that timed ou
   expect(await found(again)).toEqual(['old', 'old']);
 
   cluster.world.network.heal();
-  await cluster.run(15_000);
+  await cluster.run(13_000, () => again.node!.engine.unconfirmed.isEmpty);
+  await cluster.run(2_000);
   const any = { 'x-engram-consistency': 'any' };
   expect([await get(again, 'new', any), await get(again, 'doomed', any)]).toEqual(['tea of new', 'memory_not_found']);
   expect(again.node!.engine.unconfirmed.isEmpty).toBe(true);
@@ -126,7 +127,7 @@ test('a linearizable read does not trust a lease that seems to last, as after a 
   const { cluster, primary, followers, ask, store, get, cutOff } = await begin();
   primary.node!.replicated!.leads = () => true;
   cutOff();
-  await cluster.run(10_000);
+  await cluster.run(10_000, () => followers.some(({ node }) => node!.replicated!.leads(0)));
   expect(await store(followers[0], 'new', 'quorum')).toBe('stored');
   expect([await get(primary, 'new'), await get(primary, 'new', linearizable)]).toEqual([
     'memory_not_found',

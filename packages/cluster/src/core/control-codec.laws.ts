@@ -2,6 +2,7 @@ import type { NodeId } from '@engram/kernel';
 import { contentOf, registerBytesMax, type RegisterState, type MapContent } from '@engram/placement/core';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { mapOf, node, placed, voter } from '../../test/maps.js';
 import { decodeControl, encodeControl, type ControlMessage } from './control-codec.js';
 
@@ -81,7 +82,7 @@ describe('control messages', () => {
         const message = decodeControl(Uint8Array.from([channel, ...body]));
         expect(message === undefined || typeof message.kind === 'string').toBe(true);
       }),
-      { numRuns: 2_000 },
+      { numRuns: cases(2_000) },
     );
   });
 
@@ -95,7 +96,7 @@ describe('control messages', () => {
           if (read) expect(decodeControl(encodeControl(read))).toEqual(read);
         }
       }),
-      { numRuns: 1_000 },
+      { numRuns: cases(3_000) },
     );
   });
 

@@ -1,9 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { cases } from '../../../../test-tier.js';
-import { formAmongFaults as run } from '../../test/formation-world.js';
+import { formAmongFaults, type FormationTrial } from '../../test/formation-world.js';
 import { decodeFormationMessage, encodeFormationMessage, formationBytesMax } from './formation-codec.js';
 import type { FormationMessage } from './formation-messages.js';
+
+const run = (trial: FormationTrial) => formAmongFaults({ ...trial, endsEarly: true });
 
 describe('forming a cluster under faults', () => {
   it('ends with every node in one cluster if all nodes are expected', () => {

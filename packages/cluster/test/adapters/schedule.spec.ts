@@ -8,8 +8,8 @@ import { simulatedNodes } from './simulated-nodes.js';
 const hour = 3_600_000;
 
 /** `late` is by the true time, which no skew touches. */
-async function scheduled(job = () => undefined, skews = []) {
-  const cluster = await simulatedNodes();
+async function scheduled(job = () => undefined, skews = [], nodes = 3) {
+  const cluster = await simulatedNodes(nodes);
   const zero = cluster.nodes[0].latest.env.wallClockMs() - cluster.nowMs;
   skews.forEach((ms, at) => cluster.nodes[at].skew(ms));
   const [runs, errors] = [[], []];
@@ -84,7 +84,7 @@ test('a schedule without a majority gives up its lead at once, and blames no job
 });
 
 test('a second schedule of one name replaces the first, and costs no tick', async () => {
-  const { cluster, runs, follow, expectEachOnce } = await scheduled();
+  const { cluster, runs, follow, expectEachOnce } = await scheduled(undefined, [], 2);
   const newer = await cluster.settle(Promise.all(cluster.nodes.map(follow)));
   await cluster.run(3_000);
   expectEachOnce();

@@ -40,8 +40,8 @@ test('a client needs one of the keys of its node', { timeout: 60_000 }, async ()
   const [peers, other] = [await freeAddress(), Buffer.alloc(32, 9).toString('base64')];
   const directory = await scratch();
   await writeFile(join(directory, 'notes.txt'), '');
-  await opened({ peers, key, directory }).ready();
-  const store = opened({ peers, key: `${other},${key}` }).store();
+  await opened({ peers, key, directory, partitions: 1 }).ready();
+  const store = opened({ peers, key: `${other},${key}`, partitions: 1 }).store();
   await store.set('large', 'x'.repeat(1_000_000));
   expect(await store.get('large')).toHaveLength(1_000_000);
   const stranger = opened({ peers, key: other });

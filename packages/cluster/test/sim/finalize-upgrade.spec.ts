@@ -12,13 +12,16 @@ class UpgradedCluster {
   readonly #installed: { formats: ReadableFormats };
   readonly sim: Cluster<PageViews>;
 
-  constructor(seed: number, formats: ReadableFormats) {
+  constructor(seed: number, formats: ReadableFormats, policies = {}) {
     this.#installed = { formats };
-    this.sim = new Cluster({ seed, stateMachine: () => new PageViews(), node: { preset: 'fast' } }, this.#installed);
+    this.sim = new Cluster(
+      { seed, stateMachine: () => new PageViews(), node: { preset: 'fast', policies } },
+      this.#installed,
+    );
   }
 
-  static async formed(seed: number, formats: ReadableFormats): Promise<UpgradedCluster> {
-    const cluster = new UpgradedCluster(seed, formats);
+  static async formed(seed: number, formats: ReadableFormats, policies = {}): Promise<UpgradedCluster> {
+    const cluster = new UpgradedCluster(seed, formats, policies);
     await cluster.becomes(() => cluster.sim.nodes.every(({ isReady }) => isReady));
     return cluster;
   }
@@ -58,7 +61,7 @@ class UpgradedCluster {
 }
 
 test('nodes can go back until the upgrade is finalized; afterwards the release before is refused, and the others go on', async () => {
-  const cluster = await UpgradedCluster.formed(1, before);
+  const cluster = await UpgradedCluster.formed(1, before, { partitions: 2 });
   const [first, second, third] = cluster.sim.nodes;
   expect(await cluster.finalize()).toMatchObject({ changed: false });
 

@@ -6,15 +6,16 @@ import type { LeaveOptions } from '../../src/index.js';
 import { swimAddressOf } from '../../src/testing/simulated-machine.js';
 import { TestCluster, type Node } from './test-cluster.js';
 
-async function formed(nodes: number, replicas = 3) {
-  const cluster = await TestCluster.formed({ seed: 1, nodes, replicas, partitions: 2 });
+async function formed(nodes: number, replicas = 3, partitions = 2) {
+  const cluster = await TestCluster.formed({ seed: 1, nodes, replicas, partitions });
   await write(cluster, 'early');
   return cluster;
 }
 
 async function write(cluster: TestCluster, name: string) {
   expect(await cluster.until(() => cluster.everyPartitionLeads, 10_000)).toBe(true);
-  for (const partition of [0, 1]) expect((await cluster.write(partition, name))?.kind).toBe('acknowledged');
+  for (const partition of cluster.agreed.table.keys())
+    expect((await cluster.write(partition, name))?.kind).toBe('acknowledged');
 }
 
 /** Returns the messages of the leaves that rejected. */
@@ -52,7 +53,7 @@ test.each(someOf([undefined, false, true]))(
   },
 );
 
-test('nodes that return keep all copies when they stop in turn, and any two can go on', async () => {
+test('nodes that return keep all copies when they stop in turn, and any two can go on @slow', async () => {
   const cluster = await formed(3);
   for (const node of cluster.nodes) expect(await leave(cluster, [node], 12_000, { permanent: false })).toEqual([]);
   for (const node of cluster.nodes.slice(0, 2)) node.restart();
@@ -101,7 +102,7 @@ test('the only replica of a partition moves before its node leaves', async () =>
 });
 
 test('a node without a majority stays ready, and its permanent leave rejects', async () => {
-  const cluster = await formed(3);
+  const cluster = await formed(3, 3, 1);
   const [first, ...others] = cluster.nodes;
   await cluster.until(() => first.isReady, 5_000);
   cluster.sim.partition([first], others);
@@ -133,7 +134,7 @@ test('wrong options of a leave are refused before it begins', async () => {
 });
 
 test('as many newcomers as form a cluster join the existing one, although it answers late', async () => {
-  const cluster = await formed(1);
+  const cluster = await formed(1, 3, 1);
   const { clusterId } = cluster.agreed;
   cluster.nodes[0].pause(7_000);
   cluster.sim.program.optionsOf = () => ({ expect: 3, join: [1, 2, 3, 4].map(swimAddressOf) });
@@ -182,7 +183,7 @@ test('a leave that has begun cannot become permanent', async () => {
   await expect(cluster.sim.settle(second)).rejects.toMatchObject({ code: 'precondition_failed' });
 });
 
-test('a leave does not count on a node that has crashed a moment before', async () => {
+test('a leave does not count on a node that has crashed a moment before @slow', async () => {
   const cluster = await formed(3);
   cluster.nodes[0].kill('power');
   await cluster.run(30);
@@ -253,7 +254,7 @@ test('retiring nodes do not wait for a node that is drained @slow', async () => 
   expect(hasEarly(cluster)).toBe(true);
 });
 
-test('a scale-in waits for the staying node if that crashes and restarts', async () => {
+test('a scale-in waits for the staying node if that crashes and restarts @slow', async () => {
   const cluster = await formed(3);
   const { world, nowMs } = cluster.sim;
   world.at(nowMs + 500, () => cluster.node('n3').kill());

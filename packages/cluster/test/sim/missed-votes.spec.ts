@@ -70,7 +70,7 @@ test.each(someOf([0, 500]))(
   'a voter stores a change that it missed, with a promise %i rounds ahead',
   async (promisesAhead) => {
     const votes = watchVotes();
-    const cluster = await TestCluster.formed({ seed: 1, nodes: 3 });
+    const cluster = await TestCluster.formed({ seed: 1, nodes: 3, partitions: 1 });
     await cluster.run(8_000);
     const [first, , last] = cluster.nodes;
     Object.assign(votes, { deaf: last.id, promisesAhead });

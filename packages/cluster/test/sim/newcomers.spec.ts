@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { someOf } from '../../../../test-tier.js';
 import { holdersIn } from '../../src/core/leaving/leave-marks.js';
 import { TestCluster, type Node } from './test-cluster.js';
 
@@ -82,7 +83,7 @@ test('one node that leaves to return gives a script no primary role', async () =
   expect(await count(first)).toBe(2);
 });
 
-test('a node that scripts have replaced during its restart takes the majorities back', async () => {
+test('a node that scripts have replaced during its restart takes the majorities back @slow', async () => {
   const { cluster, first, count, add } = await service(2);
   const [second, scripts] = [cluster.nodes[1], await add(2)];
   await cluster.sim.settle(second.within((node) => node.leave()));
@@ -106,7 +107,7 @@ test('two nodes are as before once a script has gone @slow', async () => {
   expect([await count(first), cluster.agreed.voters.length]).toEqual([2, 1]);
 });
 
-test.each(['await', 'replace'])(
+test.each(someOf(['await', 'replace']))(
   'one node that keeps absent ones (%s) can remove a vanished script',
   async (absentNodes) => {
     const cluster = await TestCluster.formed({ seed: 1, nodes: 1, partitions: 1, tuning: { core: { absentNodes } } });

@@ -9,13 +9,21 @@ import { ClusterDriver } from '../../src/node/cluster-driver.js';
 import { Ledger } from '../../src/testing/ledger.js';
 import { Cluster } from '../../src/testing/simulate-cluster.js';
 import { SimulatedSocket } from '../../src/testing/simulated-socket.js';
+import { smallLayOut } from './short-log.js';
 
 /** Nodes with one partition. */
-async function formed(nodes, { tuning, ...options } = {}) {
+async function formed(nodes, { tuning = smallLayOut, ...options } = {}) {
   const events = [];
   const node = { preset: 'fast', policies: { partitions: 1, replicas: nodes }, ...options };
   const sim = new Cluster(
-    { seed: 1, nodes, node, stateMachine: () => new Ledger(), onEvent: (event) => events.push(event) },
+    {
+      seed: 1,
+      nodes,
+      node,
+      transcriptLines: 0,
+      stateMachine: () => new Ledger(),
+      onEvent: (event) => events.push(event),
+    },
     tuning,
   );
   const until = async (condition) => expect(await sim.run(30_000, condition)).toBe(true);
@@ -193,7 +201,7 @@ test('a replica is not removed after a confirmation that has failed @slow', asyn
     primary,
     followers: [lost],
     until,
-  } = await formed(3);
+  } = await formed(3, { tuning: {} });
   let failures = 0;
   const restore = tamper((effect) =>
     effect.kind === 'acknowledged' ? (failures++, { ...effect, kind: 'indeterminate' }) : effect,

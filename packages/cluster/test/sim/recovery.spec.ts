@@ -3,8 +3,8 @@ import { RecoveryReports } from './recovery-reports.js';
 import { keys, RecoveryWorld } from './recovery-world.js';
 
 /** Two of three nodes are back with empty disks, which are slow. */
-async function withEmptyDisks() {
-  const world = await RecoveryWorld.formed(1, 3, { preset: 'fast', policies: { partitions: 2 } });
+async function withEmptyDisks(partitions = 2) {
+  const world = await RecoveryWorld.formed(1, 3, { preset: 'fast', policies: { partitions } });
   const [a, ...others] = world.nodes;
   a.restart();
   for (const node of others) node.restart('empty');
@@ -14,7 +14,7 @@ async function withEmptyDisks() {
 }
 
 test('one call begins one era, however slowly the others enter it', async () => {
-  const { world, a } = await withEmptyDisks();
+  const { world, a } = await withEmptyDisks(1);
   const reports = new RecoveryReports();
   reports.listenTo(a);
   await world.recover(a);

@@ -6,3 +6,6 @@ export function withShortLog(seed: number, tuning: NodeTuning): NodeTuning {
   const log = { ...tuning.log, shortBytes: 512, layOutBytes: 16_384 };
   return { checkpointEveryMs: 700, backlogBytesMax: 8_192, ...tuning, log };
 }
+
+/** Spares each start of a node a megabyte of zeros. */
+export const smallLayOut: NodeTuning = { log: { layOutBytes: 16_384 } };

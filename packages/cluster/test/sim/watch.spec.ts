@@ -7,13 +7,13 @@ import { Cluster } from '../../src/testing/simulate-cluster.js';
 const payload = Uint8Array.of(1);
 const back = 'the voters and all partitions have a majority again';
 
-async function formed(nodes: number, replicas = 3) {
+async function formed(nodes: number, replicas = 3, partitions = 6) {
   const stateMachine = () => ({ apply() {}, snapshot: () => [], merge() {} });
   const cluster = new Cluster({
     seed: seeds(1)[0]!,
     nodes,
     stateMachine,
-    node: { policies: { partitions: 6, replicas } },
+    node: { policies: { partitions, replicas } },
   });
   const warnings = cluster.nodes.map((machine) => {
     const lines: string[] = [];
@@ -74,22 +74,23 @@ test('a node reports lost voters once, stays ready, and says when recover() has 
 });
 
 test('two of three nodes that return with empty disks are a lost majority', async () => {
-  const { cluster, machines, node } = await formed(3);
+  const { cluster, machines, node } = await formed(3, 3, 1);
   machines[1].restart('empty');
   machines[2].restart('empty');
-  await cluster.run(25_000);
+  await cluster.run(25_000, () => node.lostMajority?.voters === true, 500);
   expect(node.lostMajority).toMatchObject({ voters: true, absent: [machines[1].id, machines[2].id] });
 });
 
 test('partitions without a majority are reported while the voters have one, until their node is back', async () => {
-  const { cluster, warnings, machines, node } = await formed(3, 1);
+  const { cluster, warnings, machines, node } = await formed(3, 1, 3);
   const { primary } = machines[2].node!.metrics().partitions;
   machines[2].kill();
-  await cluster.run(35_000);
+  await cluster.run(35_000, () => node.lostMajority !== undefined, 500);
   expect(node.lostMajority).toMatchObject({ voters: false, absent: [machines[2].id] });
-  expect(node.metrics()).toMatchObject({ hasQuorum: true, partitions: { total: 6, withoutMajority: primary } });
+  expect(node.metrics()).toMatchObject({ hasQuorum: true, partitions: { total: 3, withoutMajority: primary } });
   machines[2].restart();
-  await cluster.run(10_000);
+  await cluster.run(8_000, () => node.lostMajority === undefined, 500);
+  await cluster.run(2_000);
   expect(warnings[0]).toEqual([expect.stringContaining('no majority of replicas'), back]);
 });
 
@@ -98,7 +99,7 @@ test.each(['state machine', 'disk'])('a node whose %s fails emits failed once', 
     cluster,
     machines: [machine],
     node,
-  } = await formed(1);
+  } = await formed(1, 3, 1);
   const events: unknown[] = [];
   node.on('failed', (event) => events.push(event));
   if (part === 'disk') machine.diskFails = true;
@@ -114,7 +115,7 @@ test('calls are counted and traced, and the function of a lock runs in the store
     cluster,
     machines: [machine],
     node,
-  } = await formed(1);
+  } = await formed(1, 3, 1);
   const [channel, store, ended] = [tracingChannel('engram.cluster.call'), new AsyncLocalStorage(), []];
   const subscribers = { asyncEnd: (call) => ended.push(call) };
   channel.subscribe(subscribers);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { hlcZero, parseNodeId } from '@engram/kernel';
 import { lsn, openWriteAheadLog, type LogEntry, type WriteAheadLog } from '@engram/replication';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { unlockedFiles } from '../../../test/unlocked-files.js';
 import { LogCursors } from './log-cursors.js';
 
 const origin = parseNodeId('a');
@@ -16,6 +17,7 @@ beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'engram-walks-'));
   log = await openWriteAheadLog({
     directory,
+    fileSystem: unlockedFiles,
     segmentBytesMax: 70_000,
     groupBytesMax: 65_000,
     entryBytesMax: 60_000,

@@ -7,6 +7,7 @@ import { epochOpenPayload, reappendedPayload, type ReplicaRecord } from '@engram
 import { SimulatedFileSystem } from '@engram/replication/testing';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { someOf } from '../../../../../test-tier.js';
+import { unlockedFiles } from '../../../test/unlocked-files.js';
 import { recoverReplicas, replayReplicas } from './recover-replicas.js';
 import { openStateStore, type StateStore } from './state-store.js';
 
@@ -15,10 +16,13 @@ let directory: string;
 let log: WriteAheadLog;
 let state: StateStore;
 
+const openLog = () =>
+  openWriteAheadLog({ directory: join(directory, 'wal'), fileSystem: unlockedFiles, layOutBytes: 4_096 });
+
 beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'engram-start-'));
-  log = await openWriteAheadLog({ directory: join(directory, 'wal') });
-  state = await openStateStore(join(directory, 'cluster'), Random.fromSeed(1));
+  log = await openLog();
+  state = await openStateStore(join(directory, 'cluster'), Random.fromSeed(1), { fileSystem: unlockedFiles });
 });
 
 afterEach(async () => {
@@ -46,7 +50,7 @@ const record = (partition: number, seq: number, at: number): ReplicaRecord => ({
 /** The state that the next start of the process finds. */
 async function restarted(): Promise<Awaited<ReturnType<typeof recoverReplicas>>> {
   await log.close();
-  log = await openWriteAheadLog({ directory: join(directory, 'wal') });
+  log = await openLog();
   return recoverReplicas(log, state);
 }
 
@@ -110,7 +114,7 @@ test('entries that a node wrote alone, or under a lost storage id, do not belong
 test('the replicas of a bootstrap node start with the entries that it wrote alone', async () => {
   await log.append([entry(7, 1, 1), entry(7, 1, 2)]);
   await log.close();
-  log = await openWriteAheadLog({ directory: join(directory, 'wal') });
+  log = await openLog();
   const start = await recoverReplicas(log, state, {
     adoptLocalLog: new Map([[7, { epoch: 1, seq: 2 }]]),
   });
@@ -171,7 +175,7 @@ test('after a first start on a full disk, the entries since then still belong to
   await log.append([entry(7, 1, 1, epochOpenPayload), entry(7, 1, 2)]);
   await kept.close();
   await log.close();
-  log = await openWriteAheadLog({ directory: join(directory, 'wal') });
+  log = await openLog();
   kept = await open();
   expect((await recoverReplicas(log, kept)).entries).toHaveLength(2);
   await kept.close();

@@ -6,6 +6,7 @@ import { lsn, nodeFileSystem, openWriteAheadLog, type LogFileSystem } from '@eng
 import type { ReplicaRecord } from '@engram/replication/core';
 import { SimulatedFileSystem } from '@engram/replication/testing';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { unlockedFiles } from '../../../test/unlocked-files.js';
 import { openStateStore, type StateStore, type StateStoreOptions } from './state-store.js';
 
 let directory: string;
@@ -23,7 +24,10 @@ afterEach(async () => {
 
 async function open(options: StateStoreOptions & { readonly seed?: number } = {}): Promise<StateStore> {
   const { seed = 1, ...rest } = options;
-  const store = await openStateStore(join(directory, 'cluster'), Random.fromSeed(seed), rest);
+  const store = await openStateStore(join(directory, 'cluster'), Random.fromSeed(seed), {
+    fileSystem: unlockedFiles,
+    ...rest,
+  });
   opened.push(store);
   return store;
 }
@@ -108,7 +112,7 @@ test('the last value of each key is there after a restart', async () => {
 test('puts of one turn share a sync, and an unchanged record needs none', async () => {
   let syncs = 0;
   const counting: LogFileSystem = {
-    ...nodeFileSystem,
+    ...unlockedFiles,
     openForWriting: async (path) => {
       const file = await nodeFileSystem.openForWriting(path);
       return {
@@ -145,13 +149,13 @@ test('a record that differs from the one before in any field is stored', async (
 
 test('a long log is compacted without a loss @slow', async () => {
   const segmentBytes = 64 * 1024;
-  const store = await open({ segmentBytes });
+  const store = await open({ segmentBytes, fileSystem: nodeFileSystem });
   for (let seq = 3; seq < 400; seq++)
     await Promise.all([store.putReplicaRecord(record(seq % 7, seq)), store.putVote(new Uint8Array(3_000).fill(seq))]);
   const bytes = segmentFiles().reduce((sum, name) => sum + statSync(join(directory, 'cluster', name)).size, 0);
   expect(bytes).toBeLessThan(4 * segmentBytes);
   const { storageId } = store;
-  const again = await reopened({ segmentBytes });
+  const again = await reopened({ segmentBytes, fileSystem: nodeFileSystem });
   expect(again.storageId).toBe(storageId);
   expect(again.acceptor()).toEqual(new Uint8Array(3_000).fill(399));
   expect(
@@ -190,7 +194,11 @@ describe('damage is an error and is never treated as a missing record', () => {
   ])('a record that %s is reported by name', async (_what, text) => {
     await open();
     await opened.pop()!.close();
-    const log = await openWriteAheadLog({ directory: join(directory, 'cluster') });
+    const log = await openWriteAheadLog({
+      directory: join(directory, 'cluster'),
+      fileSystem: unlockedFiles,
+      layOutBytes: 0,
+    });
     const payload = Buffer.concat([Buffer.of(1, 6), Buffer.from(`copy/7${text}`)]);
     await log.append([{ partition: 0, epoch: 1, seq: 1, hlc: hlcZero, origin: 'state' as NodeId, payload }]);
     await log.close();
@@ -198,7 +206,11 @@ describe('damage is an error and is never treated as a missing record', () => {
   });
 
   test('records without a storage id do not count as a new directory', async () => {
-    const log = await openWriteAheadLog({ directory: join(directory, 'cluster') });
+    const log = await openWriteAheadLog({
+      directory: join(directory, 'cluster'),
+      fileSystem: unlockedFiles,
+      layOutBytes: 0,
+    });
     await log.append([
       {
         partition: 0,

@@ -5,7 +5,8 @@ import { isEvictable } from '../../core/store/name-usage.js';
 import { packEvictable, packValue, unpackValue } from './store-values.js';
 
 const fragile = ['__proto__', 'constructor', 'toJSON', 'hasOwnProperty', '\0"x"', '\ud800', `\ufeff${'x'.repeat(80)}`];
-const text = fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom(...fragile));
+const codePoint = fc.nat(0x10ffff).map((code) => String.fromCodePoint(code));
+const text = fc.oneof(fc.string({ unit: codePoint }), fc.constantFrom(...fragile));
 const leaves = [
   text,
   fc.double(),

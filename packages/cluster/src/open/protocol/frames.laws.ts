@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { cases } from '../../../../../test-tier.js';
@@ -27,8 +28,11 @@ function unlessRefused<Result>(read: () => Result): Result | undefined {
 test('frames come back, however their stream is cut', () => {
   const property = fc.property(frames, fc.array(fc.nat(150)), (sent, cuts) => {
     const inTwo = sent.map((frame) => ({ ...frame, body: frame.body.subarray(0, 3), rest: frame.body.subarray(3) }));
-    expect(encodeFrames(inTwo)).toEqual(encodeFrames(sent));
-    expect(readInPieces(encodeFrames(sent), cuts)).toEqual(sent);
+    assert.deepEqual(encodeFrames(inTwo), encodeFrames(sent));
+    assert.deepEqual(
+      readInPieces(encodeFrames(sent), cuts),
+      sent.map((frame) => ({ ...frame })),
+    );
   });
   fc.assert(property, { numRuns: cases(2_000) });
 });
@@ -38,7 +42,7 @@ test('a damaged stream is refused, or read as exactly its bytes', () => {
     const whole = encodeFrames(sent);
     const stream = Buffer.concat([whole.subarray(0, at), noise, whole.subarray(at + 1)]);
     const read = encodeFrames(unlessRefused(() => readInPieces(stream, cuts)) ?? []);
-    expect(read).toEqual(stream.subarray(0, read.length));
+    assert.deepEqual(read, stream.subarray(0, read.length));
   });
   fc.assert(property, { numRuns: cases(2_000) });
 });

@@ -3,12 +3,13 @@ import { expect, test } from 'vitest';
 import { keyvStore } from '../../../src/adapters/keyv.js';
 import { schedule } from '../../../src/adapters/schedule.js';
 import { socketIoAdapter } from '../../../src/adapters/socket-io.js';
+import { smallLayOut } from '../short-log.js';
 import { Directory, key, peers, Processes } from './processes.js';
 
 /** The first process holds the node. */
-async function oneDirectory() {
+async function oneDirectory(tuning = smallLayOut) {
   const [world, directory] = [new Processes(1, 0), new Directory('a')];
-  const [holder, one, other] = [1, 2, 3].map(() => world.add({ directory }));
+  const [holder, one, other] = [1, 2, 3].map(() => world.add({ directory, tuning }));
   await world.ready();
   return { world, directory, holder, one, other };
 }
@@ -68,7 +69,7 @@ test('a write whose response is lost for good says that its outcome is unknown',
 });
 
 test('a takeover of 30 s fails only the call that has its own timeout @slow', async () => {
-  const { world, directory, holder, one, other } = await oneDirectory();
+  const { world, directory, holder, one, other } = await oneDirectory({});
   const store = one.cluster.store();
   await world.settle(store.set('a', 1));
   const calls = (name) => [
@@ -132,7 +133,7 @@ test('the sleep of its machine ends a turn', async () => {
 });
 
 test('processes that lock in a loop all get turns @slow', async () => {
-  const { world } = await oneDirectory();
+  const { world } = await oneDirectory({});
   const turns = [];
   const loop = async ({ id, cluster }) => {
     while (turns.length < 40) await cluster.lock('name', () => (turns.push(id), cluster.host.sleep(20)));
@@ -226,7 +227,7 @@ test('messages of Socket.IO arrive once and in order through a takeover, and a c
 });
 
 test('no message of Socket.IO is lost between two processes while their node stalls @slow', async () => {
-  const { world, holder, one, other } = await oneDirectory();
+  const { world, holder, one, other } = await oneDirectory({});
   const servers = [one, other].map(({ cluster }) => new Server({ adapter: socketIoAdapter(cluster) }));
   let heard = 0;
   for (const server of servers) server.on('news', () => heard++);

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
+import { smallLayOut as tuning } from '../short-log.js';
 import { Directory, key, peers, Processes } from './processes.js';
 
 async function started(...options) {
   const [world, directory] = [new Processes(1, 0), new Directory('a')];
-  const processes = options.map((each) => world.add({ directory, options: { partitions: 1, ...each } }));
+  const processes = options.map((each) => world.add({ directory, tuning, options: { partitions: 1, ...each } }));
   await world.ready();
   const next = ({ cluster }, timeoutMs) =>
     cluster
@@ -66,7 +67,7 @@ test.each([undefined, '{"partiti'])(
     const [service] = processes;
     service.kill();
     directory.files.overwrite('/a/settings.json', text && Buffer.from(text));
-    const visitor = world.add({ directory, options: { partitions: 2 } });
+    const visitor = world.add({ directory, tuning, options: { partitions: 2 } });
     await world.run(400);
     expect(await world.settle(next(visitor))).toContain('must be 1');
     service.restart();

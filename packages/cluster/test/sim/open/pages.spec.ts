@@ -4,12 +4,18 @@ import { rateLimitStore } from '../../../src/adapters/express-rate-limit.js';
 import { sessionStore } from '../../../src/adapters/express-session.js';
 import { ClusterDriver } from '../../../src/node/cluster-driver.js';
 import { Router } from '../../../src/open/client/router.js';
+import { smallLayOut as tuning } from '../short-log.js';
 import { Directory, key, peers, Processes } from './processes.js';
 
 async function started(hasPeers = false) {
   const [world, directory] = [new Processes(1, 0), new Directory('a')];
-  const nodes = hasPeers ? world.addNodes() : [world.add({ directory })];
-  const client = world.add(hasPeers ? { options: { peers, key } } : { directory });
+  const local = { directory, tuning, options: { partitions: 2 } };
+  const nodes = hasPeers
+    ? [...'abc'].map((id) =>
+        world.add({ directory: new Directory(id), tuning, options: { peers, key, partitions: 3 } }),
+      )
+    : [world.add(local)];
+  const client = world.add(hasPeers ? { options: { peers, key, partitions: 3 } } : local);
   await world.ready();
   const { cluster } = client;
   await world.settle(cluster.store().scan().next());
@@ -55,7 +61,7 @@ test.each([
   await world.run(waitMs);
   nodes[0][how]();
   await world.run(100);
-  expect(await admitted(100)).toBe(limit - 3);
+  expect(await admitted(limit + 5)).toBe(limit - 3);
   const writes = spy(ClusterDriver.prototype, 'write');
   expect([await admitted(1), writes.mock.calls.length]).toEqual([0, 0]);
 });

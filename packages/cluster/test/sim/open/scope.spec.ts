@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest';
 import { schedule } from '../../../src/adapters/schedule.js';
 import { openCluster } from '../../../src/index.js';
+import { smallLayOut as tuning } from '../short-log.js';
 import { Directory, key, Processes } from './processes.js';
 
 async function handles(...prefixes) {
   const world = new Processes(1, 0);
-  const process = world.add({ directory: new Directory('a') });
+  const process = world.add({ directory: new Directory('a'), tuning });
   await world.ready();
   const { host } = process.cluster;
   const opened = prefixes.map((prefix) => openCluster({ directory: 'a', partitions: 4, host, prefix }));

@@ -29,7 +29,7 @@ async function scanned(store: Store, prefix?: string) {
 }
 
 test('conditions hold, and a version does not return with its key', async () => {
-  const { on, follower } = await formed();
+  const { on, follower } = await formed(2);
   await on(follower, async (store) => {
     expect(await store.set('k', { at: new Date(5) }, { ifAbsent: true })).toBe(true);
     expect(await store.set('k', 2, { ifAbsent: true })).toBe(false);
@@ -54,15 +54,16 @@ test('increments and updates count once through a failover, and a watch follows 
   const counting = [follower, third].map((machine) =>
     machine.within(async (node) => {
       const store = node.store<number>();
-      for (let round = 0; round < 20; round++)
+      for (let round = 0; round < 8; round++)
         await Promise.all([store.increment('k'), store.update('k', (sum = 0) => sum + 1)]);
     }),
   );
   await cluster.run(1_000, () => seen.length > 5, 1);
+  expect(seen.at(-1)).toBeLessThan(24);
   primary.kill('power');
   await cluster.settle(Promise.all(counting));
   await cluster.run(100);
-  expect(seen.at(-1)).toBe(80);
+  expect(seen.at(-1)).toBe(32);
   expect(seen).toEqual([...new Set(seen)].sort((a, b) => a - b));
 });
 
@@ -105,9 +106,9 @@ test('a full store refuses what grows, and takes it after a delete', async () =>
 });
 
 test('a burst of keys reaches a new node in a snapshot, beside the entries of a state machine', async () => {
-  const log = { segmentBytesMax: 400_000, groupBytesMax: 200_000, entryBytesMax: 150_000, retainBytes: 0 };
+  const log = { segmentBytesMax: 180_000, groupBytesMax: 160_000, entryBytesMax: 150_000, retainBytes: 0 };
   const { cluster, on, primary, ready } = await formed(1, {}, { log, checkpointEveryMs: 200 });
-  const keys = Array.from({ length: 2_500 }, (_, at) => `ü${at}`).sort();
+  const keys = Array.from({ length: 1_100 }, (_, at) => `ü${at}`).sort();
   await cluster.settle(primary.append('k', utf8Encode('entry')));
   await on(primary, (store) => Promise.all([...keys, 'other'].map((key) => store.set(key, 'x'.repeat(150)))));
   await cluster.run(500);
@@ -138,7 +139,7 @@ test('a replica that has run writes which a majority has lost stops, and keeps t
   await ready([primary, follower]);
   await on(primary, (store) => store.set('late', 1));
   third.restart();
-  await cluster.run(5_000);
+  await cluster.run(5_000, () => third.node?.failure !== undefined);
   expect(third.node!.failure).toContain('that the other replicas have lost');
   for (const node of [primary, follower]) node.kill();
   third.restart();

@@ -18,7 +18,7 @@ test.each([
   ['slow disks', 2, 5, {}],
   ['fast disks', 0, 0.4, {}],
   ['slow disks in format 2', 0, 5, { formats: { 1: '0.1.0', 2: '0.2.0' } }],
-])('on %s, %i followers get a write during the sync of its primary @slow', async (_, followers, syncMs, tuning) => {
+])('on %s, %i followers get a write during the sync of its primary', async (_, followers, syncMs, tuning) => {
   expect((await duringSync(syncMs, tuning)).shippedTo).toBe(followers);
 });
 
@@ -37,7 +37,7 @@ test('after a power cut during that sync, the replicas agree on it and on later 
   expect(await cluster.until(agree, 10_000)).toBe(true);
 });
 
-test('a payload that the state machine refuses fails alone, and certainly @slow', async () => {
+test('a payload that the state machine refuses fails alone, and certainly', async () => {
   const check = ([first]) => {
     if (first === 0) throw new Error('bad payload');
   };
