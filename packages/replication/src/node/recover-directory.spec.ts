@@ -1,9 +1,9 @@
 import { appendFile, cp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hlcOf, hlcZero } from '@engram/kernel';
+import { hlcOf, hlcZero, ManualClock } from '@engram/kernel';
 import { expect, onTestFinished, test } from 'vitest';
 import { someOf } from '../../../../test-tier.js';
-import { faultyFileSystem } from '../../test/faulty-file-system.js';
+import { faultyFileSystem, unlockedFileSystem } from '../../test/faulty-file-system.js';
 import { entryOf } from '../../test/log-fixtures.js';
 import { temporaryDirectory } from '../../test/temporary-directory.js';
 import { lsn } from '../core/index.js';
@@ -13,7 +13,7 @@ import { recoverDirectory } from './recover-directory.js';
 import { openWriteAheadLog, type WalOptions, type WriteAheadLog } from './write-ahead-log.js';
 
 async function opened(directory: string, options: Partial<WalOptions> = {}): Promise<WriteAheadLog> {
-  const log = await openWriteAheadLog({ directory, ...options });
+  const log = await openWriteAheadLog({ directory, fileSystem: unlockedFileSystem, ...options });
   onTestFinished(() => log.close());
   return log;
 }
@@ -88,7 +88,8 @@ test.each<[string, (files: string[]) => Promise<void>, number]>(
 /** A log as a kill leaves it: one segment of 8 MB with the entries 1 to 400, in groups of ten. The first is stamped last. */
 async function large(): Promise<{ directory: string; file: string }> {
   const [directory, original] = [await temporaryDirectory(), await temporaryDirectory()];
-  const log = await opened(original, { sealAfterMs: 3_600_000 });
+  // Time stands still, so that no marker proves the last group durable.
+  const log = await opened(original, { clock: Object.assign(new ManualClock(), { soon: setImmediate }) });
   const longEntry = (number: number) => ({
     ...entryOf(number),
     ...(number === 1 && { hlc: latest }),
