@@ -5,6 +5,7 @@ import { expect } from 'vitest';
 import type { RunningServer } from '../src/server.js';
 import type { LocalAccess } from '@engram/api/access/local-access';
 import type { Role } from '@engram/api/access/roles';
+import { quickFetch } from '@engram/api/test/quick-tier';
 
 export const running: RunningServer[] = [];
 
@@ -30,7 +31,7 @@ export async function ask(
   body?: object,
   headers: Record<string, string> = {},
 ): Promise<Answer> {
-  const response = await fetch(`http://${server.httpAddress}${path}`, {
+  const response = await quickFetch(`http://${server.httpAddress}${path}`, {
     method,
     headers: {
       ...(key !== undefined && { authorization: `Bearer ${key}` }),

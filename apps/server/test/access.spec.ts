@@ -8,7 +8,7 @@ import { ManualClock, type EngramError } from '@engram/kernel';
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
 import { createMemoryClient, MemoryDefinition, type MemoryClient } from '@engram/rpc';
 import { pino } from 'pino';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { resolveConfig } from '@engram/cli/config';
 import { startServer, type RunningServer } from '../src/server.js';
 import { Access, apiKeyOf, forNodes, outdatedAfterMs, storedKey, type ApiKey, type AuditLog } from '@engram/api/access';
@@ -16,6 +16,7 @@ import { roleNames, roles, type Role } from '@engram/api/access/roles';
 import { permissionOf } from '@engram/api/http';
 import { hashOfSecret, newSecretKey } from '@engram/api/access/secret-key';
 import { running, localAccess, type Answer, ask, create } from './access-fixtures.js';
+import { someOf } from '../../../test-tier.js';
 
 vi.setConfig({ expect: { poll: { timeout: 60_000, interval: 100 } } });
 
@@ -128,8 +129,10 @@ describe('a node that runs alone', () => {
 
   test('every route refuses requests without a valid key, except those that say nothing', async () => {
     const open: string[] = [];
-    for (const { method, path, operationId } of await routes())
-      for (const [kind, key] of Object.entries(invalid)) {
+    const kinds = Object.entries(invalid);
+    // In the quick tier, the kinds of keys take turns.
+    for (const [at, { method, path, operationId }] of (await routes()).entries())
+      for (const [kind, key] of someOf(kinds.map((_, next) => kinds[(at + next) % kinds.length]!))) {
         if (permissionOf(operationId) === 'nothing') {
           open.push(path);
           expect((await ask(alone, key, method, path)).status, `${method} ${path} with ${kind}`).toBe(200);
@@ -142,7 +145,7 @@ describe('a node that runs alone', () => {
     expect([...new Set(open)].sort()).toEqual(['/', '/api/v1/openapi.json', '/livez', '/openapi.json', '/readyz']);
   });
 
-  test('every route refuses the roles that do not allow it, and no others', async () => {
+  test('every route refuses the roles that do not allow it, and no others @slow', async () => {
     for (const { method, path, operationId } of await routes()) {
       const permission = permissionOf(operationId)!;
       if (permission === 'nothing' || operationId.startsWith('shutdown')) continue;
@@ -174,17 +177,18 @@ describe('a node that runs alone', () => {
       listConflicts: ['read', {}],
       decideConflict: ['manage', { ...spaced, strategy: 1 }],
     };
-    const codeOf = async (key: string | undefined, call: (client: MemoryClient) => Promise<unknown>) => {
-      const client = createMemoryClient({ address: alone.grpcAddress, ...(key !== undefined && { key }) });
-      try {
-        return await call(client).then(
-          () => 'done',
-          (error: EngramError) => error.code,
-        );
-      } finally {
-        client.close();
-      }
-    };
+    const clients = new Map(
+      [...Object.values(invalid), ...keys.values()].map((key) => [
+        key,
+        createMemoryClient({ address: alone.grpcAddress, ...(key !== undefined && { key }) }),
+      ]),
+    );
+    onTestFinished(() => clients.forEach((client) => client.close()));
+    const codeOf = (key: string | undefined, call: (client: MemoryClient) => Promise<unknown>) =>
+      call(clients.get(key)!).then(
+        () => 'done',
+        (error: EngramError) => error.code,
+      );
     const stream = async (client: MemoryClient): Promise<void> => {
       const batches = [{ drafts: [{ memorySpace: 'team-a', content: 'milk' }] }];
       for await (const answer of client.storeStream(batches)) expect(answer.results).toHaveLength(1);

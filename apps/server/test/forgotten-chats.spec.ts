@@ -1,6 +1,5 @@
 /** The exchange that dictated or stored a fact is forgotten with it. Those that mention it stay, and are named. */
 import { join } from 'node:path';
-import { EngramClient } from '@engram/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { someOf } from '../../../test-tier.js';
 import { startNotesLab, type NotesLab } from './notes-lab.js';
@@ -123,7 +122,7 @@ test.each(['id', 'tool'])(
   async (door) => {
     const { space, engram, texts, tools } = await newChat();
     const [{ id }, exchange] = [await tools.remember(fact), 'turn.0123456789abcdef.000000.01234567-0000'];
-    await new EngramClient({ url: lab.url, space }).remember('User: Miete 12,5k', {
+    await lab.client(space).remember('User: Miete 12,5k', {
       id: exchange,
       metadata: { engram_facts: [id] },
     });
@@ -137,7 +136,7 @@ test('a link of release 0.5.0 removes nothing, and --restore brings back what th
   const all = await first.capture([question, answer]);
   const [{ id, content, metadata }] = await lab.list(first.space);
   const similar = await tools.remember(fact);
-  await new EngramClient({ url: lab.url, space }).remember(content, {
+  await lab.client(space).remember(content, {
     id,
     metadata: { ...metadata, engram_facts: [similar.id] },
   });
@@ -183,7 +182,7 @@ test.each(['key', 'id', 'key before the capture'])(
   'the exchange of a keyed fact outlasts a put, but no forget by %s @slow',
   async (door) => {
     const { space, texts, capture } = await newChat();
-    const client = new EngramClient({ url: lab.url, space });
+    const client = lab.client(space);
     const first = await client.put('rent', fact);
     const records = transcripts['dictated in other words'](first.id);
     const { id } = await client.put('rent', 'The rent has risen');
@@ -200,7 +199,7 @@ test.each(['key', 'id', 'key before the capture'])(
 
 test('a repeated forget reaches an exchange that has arrived after the first', async () => {
   const { space, texts } = await newChat();
-  const client = new EngramClient({ url: lab.url, space });
+  const client = lab.client(space);
   const { id } = await client.remember(fact);
   await client.forget(id);
   await client.remember(fact, { id: 'turn.late', metadata: { engram_stated: [id] } });

@@ -1,4 +1,3 @@
-import { EngramClient } from '@engram/client';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startNotesLab, type NotesLab } from './notes-lab.js';
 
@@ -9,7 +8,7 @@ afterAll(() => single.close());
 let spaces = 0;
 function begin(lab = single) {
   const space = `keys-${++spaces}`;
-  const memory = new EngramClient({ url: lab.url, space, discover: false });
+  const memory = lab.client(space);
   const engram = (argv: string[], stdin = '') => lab.engram([...argv, '--space', space], { stdin });
   const values = async () =>
     Object.fromEntries((await lab.list(space)).map(({ metadata, content }) => [metadata['engram.key'], content]));

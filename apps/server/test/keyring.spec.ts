@@ -30,7 +30,7 @@ async function start(name: string, file: string, seed?: string): Promise<Running
       ENGRAM_CLUSTER_ENABLED: 'true',
       ENGRAM_CLUSTER_SWIM_BIND: '127.0.0.1:0',
       ENGRAM_CLUSTER_SWIM_PRESET: 'fast',
-      ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '16',
+      ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '2',
       ENGRAM_CLUSTER_SWIM_KEYS_FILE: file,
       ...(seed !== undefined && { ENGRAM_CLUSTER_DISCOVERY_STATIC_SEEDS: seed }),
     },

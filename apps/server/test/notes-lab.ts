@@ -11,6 +11,7 @@ import { projectOfAgent } from '@engram/cli/agents';
 import { resolveConfig } from '@engram/cli/config';
 import { run, type FakeCliOptions } from '@engram/cli/test/fake-cli';
 import { startServer } from '../src/server.js';
+import { quickFetch } from '@engram/api/test/quick-tier';
 
 export type NotesLab = Awaited<ReturnType<typeof startNotesLab>>;
 
@@ -45,6 +46,7 @@ export async function startNotesLab(settings: Record<string, string> = {}) {
   });
   const server = await startServer(config, pino({ level: 'silent' }));
   const url = `http://${server.httpAddress}`;
+  const clientOf = (space: string) => new EngramClient({ url, space, discover: true, fetch: quickFetch });
   const write = (path: string, text: string | Buffer): void => {
     mkdirSync(dirname(join(home, path)), { recursive: true });
     writeFileSync(join(home, path), text);
@@ -53,6 +55,7 @@ export async function startNotesLab(settings: Record<string, string> = {}) {
     home,
     url,
     write,
+    client: clientOf,
     repository: (path: string, remote?: string) =>
       write(`${path}/.git/config`, remote === undefined ? '' : `[remote "origin"]\n\turl = ${remote}\n`),
     engram: (argv: readonly string[], options: FakeCliOptions = {}) =>
@@ -64,7 +67,7 @@ export async function startNotesLab(settings: Record<string, string> = {}) {
         USERPROFILE: home,
         ...(by === 'variable' && { CLAUDE_PROJECT_DIR: join(home, directory) }),
       };
-      const tools = memoryTools(new EngramClient({ url, space }), { project: (roots) => projectOfAgent(env, roots) });
+      const tools = memoryTools(clientOf(space), { project: (roots) => projectOfAgent(env, roots) });
       const client = new Client({ name: by, version: '1' }, { capabilities: { roots: {} } });
       client.setRequestHandler('roots/list', () => ({ roots: [{ uri: pathToFileURL(join(home, directory)).href }] }));
       const [near, far] = InMemoryTransport.createLinkedPair();
@@ -83,7 +86,7 @@ export async function startNotesLab(settings: Record<string, string> = {}) {
       };
     },
     async list(space: string): Promise<Listed[]> {
-      const response = await fetch(`${url}/api/v1/memory?space=${space}&limit=1000`);
+      const response = await quickFetch(`${url}/api/v1/memory?space=${space}&limit=1000`);
       return response.ok ? ((await response.json()) as Listed[]) : [];
     },
     async close() {

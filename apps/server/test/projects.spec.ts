@@ -3,7 +3,6 @@ import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { projectMetadata } from '@engram/api/origins';
 import { projectOfAgent } from '@engram/cli/agents';
-import { EngramClient } from '@engram/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { someOf } from '../../../test-tier.js';
 import { startNotesLab, type NotesLab } from './notes-lab.js';
@@ -101,7 +100,7 @@ test('what release 0.4.0 has mixed comes apart, and a split moves its correction
     engram_remembered: true,
     'engram.supersedes': id,
   };
-  await new EngramClient({ url: lab.url, space }).remember('Fire at dawn', { id: 'mixed', metadata });
+  await lab.client(space).remember('Fire at dawn', { id: 'mixed', metadata });
   expect(await facts('kiln')).toEqual([]);
   const split = (...more: string[]) => engram('kiln', 'projects', 'split', 'mill', ...more);
   expect((await split()).out).toMatch(/mixed.*Fire at dawn/);
@@ -185,7 +184,7 @@ test.each([true, false])(
     const { engram_within: _, ...metadata } = projectMetadata(
       await projectOfAgent({ HOME: lab.home, CLAUDE_PROJECT_DIR: at('bank/old') }, async () => []),
     );
-    const client = new EngramClient({ url: lab.url, space });
+    const client = lab.client(space);
     await Promise.all(Array.from({ length: 30 }, (_, n) => client.remember(`merger at dawn ${n}`, { metadata })));
     const tagged = await client.remember('Opens at nine', { tags: ['Bank'] });
     const noted = { code: 0, err: expect.stringContaining('(1 in all)') };
@@ -218,7 +217,7 @@ test.each([true, false])(
 
 test('the tools and hooks show keys, change one at a time, and refuse a version that was replaced @slow', async () => {
   const { space, engram, remote, projectId } = await newMill();
-  const [client, tools] = [new EngramClient({ url: lab.url, space }), await lab.agent(space, `${space}/mill`)];
+  const [client, tools] = [lab.client(space), await lab.agent(space, `${space}/mill`)];
   const put = (key: string) =>
     client.put(key, 'Eats no meat', { tags: ['pinned'], metadata: { engram_project: projectId } });
   const [{ id }] = [await put('ada'), await put('bo')];

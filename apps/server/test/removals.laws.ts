@@ -3,7 +3,6 @@
  * What disappears must be meant, and be what the response and the dry run report.
  */
 import { join } from 'node:path';
-import { EngramClient } from '@engram/client';
 import { Random } from '@engram/kernel';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { nightly, seeds, someOf } from '../../../test-tier.js';
@@ -31,7 +30,7 @@ async function newWorld(seed: number) {
   const [random, space] = [Random.fromSeed(seed), `removals-${seed}`];
   const at = (path: string) => join(lab.home, space, path);
   for (const name of ['shop', 'mill']) lab.repository(`${space}/${name}`, `git@git.example:acme/${name}`);
-  const client = new EngramClient({ url: lab.url, space });
+  const client = lab.client(space);
   const [tools, neighbour] = [await lab.agent(space, `${space}/shop`), await lab.agent(space, `${space}/mill`)];
   let count = 0;
 
@@ -179,7 +178,7 @@ const paths: Record<string, (world: World) => Promise<Removal>> = {
   },
   async 'import of keys'({ space, at, client, newTarget, engram, importing }) {
     const { name, content } = await newTarget('key');
-    const source = new EngramClient({ url: lab.url, space: `${space}-source` });
+    const source = lab.client(`${space}-source`);
     const exported = async (...keys: string[]) => {
       for (const [n, key] of keys.entries()) await source.put(key, `${content} ${n}`);
       lab.write(`${space}/keys.jsonl`, (await lab.engram(['export', '--space', `${space}-source`])).out);

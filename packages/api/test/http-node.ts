@@ -10,6 +10,7 @@ import type { HttpServerOptions } from '../src/http/server.js';
 import type { HttpLimits } from '../src/http/limits.js';
 import { openEngine, type Engine } from '@engram/engine/node';
 import { ServerMetrics } from '../src/metrics/index.js';
+import { quickDisk } from './quick-tier.js';
 
 /** A node within the test process: a real engine with its own directory, and an HTTP server. */
 export interface HttpNode {
@@ -46,12 +47,10 @@ export async function httpNode(
   const engine =
     pair?.primary ??
     (await openEngine({
-      dataDirectory,
-      nodeId: parseNodeId('node-1'),
+      ...quickDisk(dataDirectory, parseNodeId('node-1'), { onFsync: metrics.walFsync }),
       version: '0.0.0-test',
       random: Random.fromSeed('http'),
       wallClockMs: Date.now,
-      wal: { onFsync: metrics.walFsync },
     }));
   let shutdowns = 0;
   const server = createHttpServer({

@@ -20,6 +20,7 @@ import { RoutedEngine, type MemoryOperations, type RoutedEngineOptions } from '@
 import { hasEverything, mapOf } from './fake-placement.js';
 import { listenLazily, type LazyHttp } from './lazy-http.js';
 import type { ReplicatedNodes } from '@engram/engine/testing';
+import { quickDisk, quickFetch } from './quick-tier.js';
 
 export const blue = parseClusterId('blue');
 
@@ -156,8 +157,7 @@ export class RoutedNodes {
     const engine =
       copies?.engine ??
       (await openEngine({
-        dataDirectory: join(this.#root, id),
-        nodeId: id,
+        ...quickDisk(join(this.#root, id), id),
         version: '0.0.0-test',
         random: Random.fromSeed(id),
         wallClockMs: Date.now,
@@ -262,7 +262,7 @@ export class RoutedNodes {
         routed.for({ header: (name) => headers[name], remainingMs: () => remainingMs, requestId: '' }),
       async request(method, path, body, headers = {}) {
         const sent = body === undefined ? {} : { body: JSON.stringify(body) };
-        const response = await fetch(`${url}${path}`, {
+        const response = await quickFetch(`${url}${path}`, {
           method,
           ...sent,
           headers: { ...(body === undefined ? {} : { 'content-type': 'application/json' }), ...headers },

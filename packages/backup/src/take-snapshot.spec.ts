@@ -3,12 +3,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { EngramError, parseMemoryId, parseNodeId, parseSpaceId, Random, type NodeId } from '@engram/kernel';
+import { EngramError, parseMemoryId, parseNodeId, parseSpaceId, Random, type Clock, type NodeId } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/node';
 import { openEngine, operationsOfChunk, SpacePartitions, type Engine } from '@engram/engine/node';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { NodesOfCluster, type BackupNodes } from './backup-nodes.js';
 import { takeSnapshot, type TakenSnapshot } from './take-snapshot.js';
+import { someOf } from '../../../test-tier.js';
 
 // The nodes wait for real disks, on a machine that may be busy.
 vi.setConfig({ expect: { poll: { timeout: 60_000 } } });
@@ -64,6 +65,7 @@ function cluster(changed: (ask: Ask) => Ask = (ask) => ask, self = ids[0]!): Bac
 async function snapshotUnderLoad(
   name: string,
   nodes: BackupNodes,
+  clock: Clock = backgroundClock,
 ): Promise<{ readonly taken: TakenSnapshot; readonly found: readonly number[] }> {
   let isTaken = false;
   written = 0;
@@ -79,7 +81,7 @@ async function snapshotUnderLoad(
   const taken = await takeSnapshot({
     backup: name,
     nodes,
-    clock: backgroundClock,
+    clock,
     wallClockMs: Date.now,
     bytesPerSecondMax: 2 ** 30,
     signal: new AbortController().signal,
@@ -96,7 +98,7 @@ async function snapshotUnderLoad(
 const isPrefix = (numbers: readonly number[]): boolean => numbers.every((number, at) => number === at);
 
 test('a snapshot has a write only with all writes that were acknowledged before it', async () => {
-  for (const name of ['a', 'b', 'c']) {
+  for (const name of someOf(['a', 'b', 'c'])) {
     const { found, taken } = await snapshotUnderLoad(name, cluster());
     expect(found.length).toBeGreaterThan(50);
     expect(found.length).toBeLessThanOrEqual(written);
@@ -168,5 +170,12 @@ test('a snapshot fails if the state of a node is interrupted every time', async 
     return answer;
   });
 
-  await expect(snapshotUnderLoad('restarted', forgetful)).rejects.toThrow('partition 1 was interrupted 10 times');
+  const withoutPauses: Clock = {
+    ...backgroundClock,
+    schedule: (_, run) => backgroundClock.schedule(backgroundClock.now(), run),
+  };
+
+  await expect(snapshotUnderLoad('restarted', forgetful, withoutPauses)).rejects.toThrow(
+    'partition 1 was interrupted 10 times',
+  );
 });

@@ -83,7 +83,7 @@ test('an unknown expectation is ignored', async () => {
   ).toBe(200);
 });
 
-test.each([
+test.concurrent.each([
   ['headers', 'GET /livez HTTP/1.1\r\nHost: x\r\nX-Slow'],
   [
     'body',
@@ -94,7 +94,7 @@ test.each([
   expect(answer).toMatchObject({ status: 408, error: { code: 'deadline_exceeded' } });
 });
 
-test('a stream that times out while its results are being sent is cut, without a second response inside the first', async () => {
+test.concurrent('a stream that times out while its results are being sent is cut, without a second response inside the first', async () => {
   const line = '{"space":"streamed","content":"the first line"}\n';
   const head =
     'POST /api/v1/memory/batch HTTP/1.1\r\nHost: x\r\nContent-Type: application/x-ndjson\r\nContent-Length: 999';

@@ -3,10 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openEngine, operationsAlone, type Engine } from '@engram/engine/internal/node';
 import { ReplicatedNodes } from '@engram/engine/testing';
-import { parseMemoryId, parseSpaceId, Random } from '@engram/kernel';
+import { parseMemoryId, parseNodeId, parseSpaceId, Random } from '@engram/kernel';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { someOf } from '../../../../test-tier.js';
 import { withVectors } from './embedded-operations.js';
+import { quickDisk } from '../../test/quick-tier.js';
 
 const draft = { space: parseSpaceId('default'), content: 'The ferry leaves at nine', tags: [] };
 const named = { ...draft, id: parseMemoryId('ferry') };
@@ -16,7 +17,7 @@ const [one, other] = [Float32Array.of(1, 0), Float32Array.of(1, 0.001)];
 async function alone(): Promise<Engine> {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'engram-embedded-'));
   const engine = await openEngine({
-    dataDirectory,
+    ...quickDisk(dataDirectory, parseNodeId('ana')),
     version: 'test',
     random: Random.fromSeed('a'),
     wallClockMs: Date.now,

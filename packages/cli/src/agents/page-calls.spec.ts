@@ -4,6 +4,7 @@ import { httpNode } from '@engram/api/test/http-node';
 import { EngramClient } from '@engram/client';
 import { expect, onTestFinished, test } from 'vitest';
 import { servePage } from './local-page.js';
+import { quickFetch } from '@engram/api/test/quick-tier';
 
 const folder = new URL('../../../api/page/', import.meta.url);
 // The playground has a server of its own, and `node.ts` defines the calls.
@@ -63,6 +64,8 @@ test('the token allows the routes that the page calls, and no other', async () =
   };
   for (const [path, methods] of Object.entries(paths).filter(([each]) => each !== '/'))
     for (const method of Object.keys(methods))
-      await (await fetch(origin + path.replace(/\{.*?\}/g, 'name'), { method: method.toUpperCase(), headers })).text();
+      await (
+        await quickFetch(origin + path.replace(/\{.*?\}/g, 'name'), { method: method.toUpperCase(), headers })
+      ).text();
   expect([...allowed].sort()).toEqual([...needed].sort());
 });

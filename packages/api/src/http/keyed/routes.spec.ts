@@ -3,6 +3,7 @@ import { createMemoryClient } from '@engram/rpc';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { someOf } from '../../../../../test-tier.js';
 import { RoutedNodes } from '../../../test/routed-nodes.js';
+import { quickFetch } from '../../../test/quick-tier.js';
 
 let nodes: RoutedNodes;
 beforeAll(async () => void (nodes = await RoutedNodes.start(['n1', 'n2'])));
@@ -21,7 +22,7 @@ describe.each(['n1', 'n2'])('through %s', (name) => {
   function begin(options = {}) {
     const [space, { url }] = [`${name}-${++spaces}`, nodes.get(name)];
     nodes.place(space, 'n1', []);
-    return { space, url, memory: new EngramClient({ url, space, discover: false, ...options }) };
+    return { space, url, memory: new EngramClient({ url, space, discover: false, fetch: quickFetch, ...options }) };
   }
 
   test.each(

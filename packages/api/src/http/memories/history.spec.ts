@@ -3,6 +3,7 @@ import { EngramClient, type Memory } from '@engram/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { RoutedNodes } from '../../../test/routed-nodes.js';
 import { inheritedMetadata } from '../../corrections.js';
+import { quickFetch } from '../../../test/quick-tier.js';
 
 let nodes: RoutedNodes;
 beforeAll(async () => void (nodes = await RoutedNodes.start(['n1', 'n2'])));
@@ -13,7 +14,8 @@ const idsOf = ({ memories }: { readonly memories: readonly Memory[] }): readonly
 
 // One of the two forwards the requests of a space.
 describe.each(['n1', 'n2'])('through %s', (name) => {
-  const clientOf = (space: string): EngramClient => new EngramClient({ url: nodes.get(name).url, space });
+  const clientOf = (space: string): EngramClient =>
+    new EngramClient({ url: nodes.get(name).url, space, discover: true, fetch: quickFetch });
 
   test('lists and recalls are filtered by author, metadata and time, on every page @slow', async () => {
     const memory = clientOf('filters');

@@ -13,7 +13,8 @@ beforeAll(async () => {
   url = await node.server.listen({ host: '127.0.0.1', port: 0 });
   client = new EngramClient(url);
   // So long that a page ends early: that of the store at its bytes, and that of the tool at its characters.
-  const content = 'tea'.padEnd(80_000, '.');
+  // Only the slow tests read whole pages.
+  const content = 'tea'.padEnd(process.env['TEST_TIER'] === 'quick' ? 0 : 80_000, '.');
   await Promise.all(ids.map((id, at) => client.remember(content, { id, whenMs: (at >> 1) - 20, tags: ['tea'] })));
 });
 afterAll(() => node.close());

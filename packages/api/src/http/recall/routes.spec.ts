@@ -157,7 +157,8 @@ test.each([
 });
 
 test('a long answer, which is serialized in turns, has the same content as a short one', async () => {
-  const content = `lighthouse ${'"\n\u00e9 '.repeat(60_000)}`;
+  // Three of these exceed the 262 144 characters of a short answer.
+  const content = `lighthouse ${'"\n\u00e9 '.repeat(22_500)}`;
   for (const id of ['one', 'two', 'three'])
     expect(
       (

@@ -1,26 +1,32 @@
 import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { httpNode } from '@engram/api/test/http-node';
-import { expect, onTestFinished, test } from 'vitest';
+import { httpNode, type HttpNode } from '@engram/api/test/http-node';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { someOf } from '../../../../../test-tier.js';
 import { run } from '../../../test/fake-cli.js';
 
-async function withFile(name: string) {
+let node: HttpNode;
+let url: string;
+let spaces = 0;
+beforeAll(async () => {
+  node = await httpNode();
+  url = await node.server.listen({ host: '127.0.0.1', port: 0 });
+});
+afterAll(() => node.close());
+
+function withFile(name: string) {
   const root = mkdtempSync(join(tmpdir(), 'engram-changing-'));
-  const node = await httpNode();
-  onTestFinished(() => node.close().then(() => rmSync(root, { recursive: true })));
-  const url = await node.server.listen({ host: '127.0.0.1', port: 0 });
-  const engram = (...argv: string[]) => run([...argv, '--url', url], { env: { HOME: root } });
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const space = `files-${spaces++}`;
+  const engram = (...argv: string[]) => run([...argv, '--url', url, '--space', space], { env: { HOME: root } });
   const importing = (content: string | Buffer, ...flags: string[]) => {
     writeFileSync(join(root, name), content);
     utimesSync(join(root, name), new Date(), new Date());
     return engram('import', join(root, name), ...flags);
   };
-  const list = async (): Promise<{ id: string; content: string; superseded?: boolean }[]> => {
-    const page = JSON.parse((await engram('list', '--json')).out);
-    return page.memories ?? page;
-  };
+  const list = async (): Promise<{ id: string; content: string; superseded?: boolean }[]> =>
+    (await node.server.inject(`/api/v1/memory?space=${space}`)).json();
   return {
     importing,
     list,
@@ -48,14 +54,14 @@ test.each(
     ['- Todo: ask Noor about the keys', '- Todo: water all plants on Friday', false],
   ]),
 )('when %j becomes %j, its correction yields: %s', async (before, after, yields) => {
-  const { sync, correct } = await withFile('a.md');
+  const { sync, correct } = withFile('a.md');
   await sync(before);
   await correct('Noor', 'It is Sam');
   expect((await sync(after)).includes('It is Sam')).toBe(!yields);
 });
 
 test('a correction that has yielded stays outdated without its line, until the corrected text returns', async () => {
-  const { sync, correct, list } = await withFile('a.md');
+  const { sync, correct, list } = withFile('a.md');
   const file = (port: number) => `- Ask Bo\n- The port is ${port}`;
   await sync(file(5433));
   await correct('5433', 'The port is 7000');
@@ -71,14 +77,14 @@ test('a correction that has yielded stays outdated without its line, until the c
 });
 
 test('store says so when the tags of a correction unpin a note', async () => {
-  const { sync, correct } = await withFile('a.md');
+  const { sync, correct } = withFile('a.md');
   await sync('---\ntags: [pinned]\n---\n- Use pnpm 9');
   expect((await correct('pnpm 9', 'Use pnpm 10')).err).toBe('');
   expect((await correct('pnpm 10', 'Use pnpm 11', '--tag', 'tooling')).err).toContain('--tag pinned');
 });
 
 test('a transcript may end in the middle of a line or a character, but a broken whole line fails', async () => {
-  const { importing, list } = await withFile('chat.jsonl');
+  const { importing, list } = withFile('chat.jsonl');
   const line = (type: string, content: string) => JSON.stringify({ type, uuid: type, message: { content } });
   const whole = Buffer.from(`${line('user', 'Which café?')}\n${line('assistant', 'Chez René')}`);
   const codeOf = async (content: string | Buffer) => (await importing(content, '--from', 'transcript')).code;

@@ -4,6 +4,7 @@ import { httpNode, type HttpNode } from '@engram/api/test/http-node';
 import { EngramClient } from '@engram/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { run, type FakeCliOptions } from '../../../test/fake-cli.js';
+import { quickFetch } from '@engram/api/test/quick-tier';
 
 let node: HttpNode;
 let url: string;
@@ -17,7 +18,7 @@ afterAll(() => node.close());
 
 async function filledSpace() {
   const space = `space-${spaces++}`;
-  const client = new EngramClient({ url, space });
+  const client = new EngramClient({ url, space, fetch: quickFetch });
   const fill = () =>
     client.rememberMany([
       { id: 'a', content: 'tea', tags: ['ada'], metadata: { written_by: 'cy', room: 'hall' } },

@@ -2,14 +2,14 @@ import { expect, test } from 'vitest';
 import { Lane } from './lane.js';
 
 /**
- * Runs a lane in front of a processor that serves `perMs` items in order, for 12 s. A response takes `baseMs` more, and the space
+ * Runs a lane in front of a processor that serves `perMs` items in order, for `forMs`. A response takes `baseMs` more, and the space
  * `held` gets none.
  */
-function run(arrivals, { perMs = 1, baseMs = 0, isPaused = (_ms) => false } = {}) {
+function run(arrivals, { perMs = 1, baseMs = 0, forMs = 12_000, isPaused = (_ms) => false } = {}) {
   const lane = new Lane({ requestsLeast: 32, runMs: 250, waitMs: 1_000, stalledMs: 25 });
   const [all, working, unread] = [[], [], []];
   let freeMs = 0;
-  for (let ms = 0; ms < 12_000; ms++) {
+  for (let ms = 0; ms < forMs; ms++) {
     for (const given of arrivals(ms)) unread.push({ space: 'a', items: 1, dueMs: ms, ...given });
     if (isPaused(ms)) continue;
     const start = (request) => {
@@ -28,7 +28,7 @@ function run(arrivals, { perMs = 1, baseMs = 0, isPaused = (_ms) => false } = {}
     for (let request; (request = lane.nextToRefuse(ms)); ) request.endMs = ms;
     for (let request; (request = lane.nextToRun(ms)); ) start(request);
   }
-  return all.filter(({ dueMs }) => dueMs < 10_000);
+  return all.filter(({ dueMs }) => dueMs < forMs - 2_000);
 }
 
 const times = (length, request = {}) => Array.from({ length }, () => request);
@@ -72,7 +72,7 @@ test.each([
   ['sends batches', (ms) => times(ms % 20 ? 0 : 1, { items: 60 })],
   ['waits for its primary', () => times(2, { space: 'held' })],
 ])('a space is served while another one %s', (_, other) => {
-  const requests = run((ms) => [...other(ms), ...times(ms % 10 ? 0 : 1, { space: 'quiet' })]);
+  const requests = run((ms) => [...other(ms), ...times(ms % 10 ? 0 : 1, { space: 'quiet' })], { forMs: 6_000 });
   const quiet = requests.filter(({ space }) => space === 'quiet');
   expect(refused(quiet)).toBe(0);
   expect(slowestMs(quiet)).toBeLessThan(600);

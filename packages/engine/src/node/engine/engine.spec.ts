@@ -10,6 +10,7 @@ import type { Engine } from './engine.js';
 import { openEngine } from './open-engine.js';
 import { prepareSearchableParts, searchablePart } from './searchable-part.js';
 import type { EngineOptions } from './engine-types.js';
+import { quickLog } from '../../../test/quick-log.js';
 
 const space = parseSpaceId('default');
 const id = parseMemoryId;
@@ -36,6 +37,7 @@ async function open(options: Partial<EngineOptions> = {}): Promise<Engine> {
     random: Random.fromSeed('engine.spec'),
     wallClockMs: () => (wallMs += 1),
     checkpointEveryMs: 3_600_000,
+    wal: quickLog,
     ...options,
   });
   opened.push(engine);

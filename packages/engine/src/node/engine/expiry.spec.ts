@@ -6,9 +6,12 @@ import { pinnedTag, type Memory } from '@engram/memory';
 import { expect, onTestFinished, test } from 'vitest';
 import { openEngine } from './open-engine.js';
 import { Expiry, pageMax } from './expiry.js';
+import { quickLog } from '../../../test/quick-log.js';
 
 const notes = parseSpaceId('notes');
 const dayMs = 86_400_000;
+/** After each jump of its clock, an engine expires nothing for 120 rounds. */
+const expireEveryMs = 1;
 
 test('memories of a space with a time to live are forgotten, on a running engine, except for pinned ones', async () => {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'engram-expiry-'));
@@ -19,7 +22,8 @@ test('memories of a space with a time to live are forgotten, on a running engine
     version: 'test',
     random: Random.fromSeed('expiry'),
     wallClockMs: () => nowMs,
-    expireEveryMs: 10,
+    expireEveryMs,
+    wal: quickLog,
   });
   try {
     const store = (id: string, tags: readonly string[] = [], space: SpaceId = notes) =>
@@ -54,7 +58,8 @@ test('a memory that names its own time is forgotten then, also after a restart, 
       version: 'test',
       random: Random.fromSeed('expiry'),
       wallClockMs: () => nowMs,
-      expireEveryMs: 10,
+      expireEveryMs,
+      wal: quickLog,
     });
   let engine = await open();
   try {
@@ -203,7 +208,8 @@ async function expiring(draft: { readonly metadata?: Record<string, string> } = 
     version: 'test',
     random: Random.fromSeed('expiry'),
     wallClockMs: () => time.nowMs,
-    expireEveryMs: 10,
+    expireEveryMs,
+    wal: quickLog,
   });
   onTestFinished(async () => {
     await engine.close();

@@ -21,6 +21,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { until } from '../../testing/index.js';
 import { MemoryState, type MemoryStateParts } from './memory-state.js';
 import { encodeChunk } from './snapshot-chunk.js';
+import { quickLog } from '../../../test/quick-log.js';
 
 const here = parseNodeId('here');
 const there = parseNodeId('there');
@@ -61,7 +62,7 @@ const stateOf = (parts: Partial<MemoryStateParts> = {}): MemoryState =>
 
 beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'engram-performer-'));
-  log = await openWriteAheadLog({ directory: join(directory, 'wal') });
+  log = await openWriteAheadLog({ ...quickLog, directory: join(directory, 'wal') });
   store = await openMemoryStore({ directory: join(directory, 'store') });
   [events, applied, observed, reports, failures] = [[], [], [], [], []];
   put = async () => {};

@@ -6,6 +6,7 @@ import { expect, test } from 'vitest';
 import type { RecallAnswer, StoreResult } from '../engine/index.js';
 import { draftOf, memoryOf, recallAnswerOf, storeResultOf } from './from-message.js';
 import { draftMessage, memoryMessage, recallMessage, storeMessage } from './to-message.js';
+import { cases } from '../../../../../test-tier.js';
 
 const space = parseSpaceId('notes');
 const text = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 20 });
@@ -59,7 +60,7 @@ test('the primary receives the draft that the client sent', () => {
     fc.property(drafts, (draft) => {
       expect(draftOf(DraftMessage.decode(DraftMessage.encode(draftMessage(draft)).finish()))).toEqual(draft);
     }),
-    { numRuns: 300 },
+    { numRuns: cases(300) },
   );
 });
 
@@ -70,7 +71,7 @@ test('the client receives the memory that the primary has', () => {
         memory,
       );
     }),
-    { numRuns: 300 },
+    { numRuns: cases(300) },
   );
 });
 
@@ -82,7 +83,7 @@ test('the client receives the result of the primary, including the vector', () =
         storeResultOf(StoreResponse.decode(StoreResponse.encode(storeMessage(result)).finish()), { ...memory }),
       ).toEqual(result);
     }),
-    { numRuns: 300 },
+    { numRuns: cases(300) },
   );
 });
 

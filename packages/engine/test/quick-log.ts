@@ -1,0 +1,6 @@
+import { nodeFileSystem } from '@engram/replication';
+
+const { lock: _, ...fileSystem } = nodeFileSystem;
+
+/** In the quick tier, a log on real files has no lock of its own, which starts a process on Linux, and preallocates little. */
+export const quickLog = process.env['TEST_TIER'] === 'quick' ? { fileSystem, layOutBytes: 16_384 } : {};
