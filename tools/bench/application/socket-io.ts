@@ -58,12 +58,13 @@ if (values.isolated) {
 
 async function compare(lab: Lab, size: number): Promise<void> {
   const chats = await Promise.all([await lab.redis(), await lab.plainNodes()].map((each) => start(lab, each, size)));
-  // With few in flight, the code for each packet gets as warm as that for each message.
+  // With few in flight, the code for each packet gets as warm as that for each message. Both sizes are sent, because the
+  // first large message discards the optimized code of `ws`, and the slower system would take more rounds to get it back.
   for (const chat of chats)
     await keepInFlight(
       8,
       (sent) => sent < warmMessages,
-      () => chat.say('warm'),
+      (sent) => chat.say('m'.repeat(sent % 8 === 0 ? 10_000 : 100)),
     );
   for (const load of loads) {
     const [peer, own]: [Figures[], Figures[]] = [[], []];
@@ -136,12 +137,12 @@ async function measure({ processes, say }: Chat, { bytes, rate }: Load): Promise
 async function keepInFlight(
   length: number,
   goesOn: (sent: number) => boolean,
-  send: () => Promise<void>,
+  send: (sent: number) => Promise<void>,
 ): Promise<void> {
   let sent = 0;
   await Promise.all(
     Array.from({ length }, async () => {
-      while (goesOn(sent++)) await send();
+      while (goesOn(sent++)) await send(sent);
     }),
   );
 }

@@ -14,10 +14,7 @@ import { receivedError, sentError } from '../protocol/messages.js';
 import { threadCode } from './thread-code.js';
 import type { FromThread, SourceCall, ThreadOrder, ToThread } from './thread-messages.js';
 
-/**
- * V8 runs a full collection for every 64 MiB of buffers, unless a collection of the young generation has freed them before. With
- * the default size of Node.js 24 none does, and a node that passes on large messages spends a third of its time on full ones.
- */
+/** Node.js 24 would take up to 192 MB, and leave more buffers to full collections. With 6 MB, calls in flight would grow old. */
 const resourceLimits = { maxYoungGenerationSizeMb: 12 };
 
 /** Invariant: the directory stays locked until the node has ended. */
