@@ -58,13 +58,13 @@ if (values.isolated) {
 
 async function compare(lab: Lab, size: number): Promise<void> {
   const chats = await Promise.all([await lab.redis(), await lab.plainNodes()].map((each) => start(lab, each, size)));
-  // With few in flight, the code for each packet gets as warm as that for each message. Both sizes are sent, because the
-  // first large message discards the optimized code of `ws`, and the slower system would take more rounds to get it back.
+  // With few in flight, the code for each packet gets as warm as that for each message. Some messages span two reads,
+  // because the first such one discards the optimized code of `ws`, and the slower system would take more rounds to get it back.
   for (const chat of chats)
     await keepInFlight(
       8,
       (sent) => sent < warmMessages,
-      (sent) => chat.say('m'.repeat(sent % 8 === 0 ? 10_000 : 100)),
+      (sent) => chat.say('m'.repeat(sent % 97 === 0 ? 100_000 : sent % 7 === 0 ? 10_000 : 100)),
     );
   for (const load of loads) {
     const [peer, own]: [Figures[], Figures[]] = [[], []];

@@ -10,6 +10,6 @@ export function tuneV8ForNode(): void {
   setFlagsFromString('--no-allocation-site-pretenuring');
   // It discards the optimized code of a node that rests for a few seconds.
   setFlagsFromString('--no-memory-reducer');
-  // Dead buffers that are not swept yet count against the old generation, and would start several full collections a second.
-  setFlagsFromString('--no-concurrent-array-buffer-sweeping');
+  // For `noteMessage`.
+  setFlagsFromString('--expose-gc');
 }

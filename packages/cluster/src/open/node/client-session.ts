@@ -8,6 +8,7 @@ import { FrameBatcher } from '../protocol/frame-batcher.js';
 import { malformed, type Frame } from '../protocol/frames.js';
 import { decodeCall, encodeJson, sentError, type Call } from '../protocol/messages.js';
 import { feedEnded, type FeedEnd } from './broker.js';
+import { noteMessage } from './dead-buffers.js';
 
 /** What one connection may have open: of calls that the node works on, and as much again of those that wait for a change. */
 export const clientBounds = { calls: 2_048, bytes: 16 * 1024 * 1024 };
@@ -68,7 +69,10 @@ export class ClientSession {
   #receive(frame: Frame): void {
     this.isProven = true;
     if (frame.kind === 'ping') return this.sendView(this.#service.view());
-    if (frame.kind === 'push') return this.#feeds.get(frame.id)?.push(frame.body);
+    if (frame.kind === 'push') {
+      noteMessage(frame.body.length);
+      return this.#feeds.get(frame.id)?.push(frame.body);
+    }
     if (frame.kind === 'store') {
       const { partition, command } = decodeRequest(frame.body);
       if (!isBelow(partition, this.#service.partitions) || !isSound(command)) throw malformed('an impossible command');
