@@ -183,7 +183,7 @@ test('a message of Socket.IO leaves its process once, and needs no call', async 
   from.serverSideEmit('news', 'x'.repeat(300_000));
   await world.run(500);
   expect([heard.mock.calls.length, calls.length]).toEqual([3, 0]);
-  expect(Buffer.concat(pushes.flat()).length).toBeLessThan(302_000);
+  expect(Buffer.concat(pushes.flat().filter(Boolean)).length).toBeLessThan(302_000);
 });
 
 test('a stalled server of Socket.IO delays no other, and then gets more than a window', async () => {
