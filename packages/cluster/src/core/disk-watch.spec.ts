@@ -10,6 +10,7 @@ class Disk {
   lateMs = 0;
   nowMs = 0;
   isUnfit = false;
+  isRefilling = false;
   #appendedMs = 0;
   readonly #map = mapOf(['a', 'b', 'c'], [placed('a', ['b', 'c'])]);
   readonly watch = new DiskWatch({
@@ -17,6 +18,7 @@ class Disk {
     outbox: { report: () => undefined },
     canLead: (id) => !this.dead.includes(id),
     syncMsOf: (id) => this.announced[id],
+    isRefilling: () => this.isRefilling,
   });
 
   /** Returns the seconds until `isUnfit` changes, and stops there. Undefined if it does not. */
@@ -49,10 +51,12 @@ test.each([
   ['the other disks are slow as well', 1_500, { announced: { b: 400, c: 400 } }],
   ['every quorum needs a slow disk', 1_500, { announced: { b: 1_500 } }],
   ['the others could not choose a primary without it', 1_500, { dead: ['b'] }],
+  ['no follower has all its acknowledged entries', 1_500, { isRefilling: true }],
   ['the process is busy, and not the disk', 1_500, { lateMs: 400 }],
   ['all disks hang', 600_000, { announced: { b: 8_000, c: 8_000 } }],
 ])('a node keeps its partitions if %s', (_, syncMs, others) => {
-  expect(Object.assign(new Disk(), others).run(syncMs, 60)).toBeUndefined();
+  const disk = Object.assign(new Disk(), others);
+  expect([disk.run(syncMs, 60), disk.watch.toHandOver]).toEqual([undefined, []]);
 });
 
 test('a few slow seconds change nothing', () => {

@@ -35,6 +35,7 @@ interface DiskWatchPorts {
   canLead(node: NodeId): boolean;
   /** What another node announces. */
   syncMsOf(node: NodeId): number | undefined;
+  isRefilling(partition: number): boolean;
 }
 
 /**
@@ -116,10 +117,11 @@ export class DiskWatch {
       .map((replicas) =>
         replicas.includes(self) ? replicas.filter((id) => faster.has(id)).length / replicas.length : 1,
       );
-    if (shares.every((share) => share > 0.5)) return true;
+    const isDispensable = shares.map((share, at) => share > 0.5 && !this.#ports.isRefilling(at));
+    if (!isDispensable.includes(false)) return true;
     // If all replicas of a partition are slow, the other nodes may seem fast only because they write nothing.
     if (!shares.includes(0))
-      this.#toHandOver = map.table.flatMap(({ primary }, at) => (primary === self && shares[at]! > 0.5 ? [at] : []));
+      this.#toHandOver = map.table.flatMap(({ primary }, at) => (primary === self && isDispensable[at] ? [at] : []));
     return false;
   }
 

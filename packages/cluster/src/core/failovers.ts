@@ -107,7 +107,7 @@ export class Failovers {
    * its disk, and a failover needs none.
    */
   abdicate(self: NodeId, partitions: ReadonlySet<number>, map: ClusterMap, now: Instant): void {
-    this.#begin(self, map, now, partitions, 'the disk of this node is full or slow, so its followers take over');
+    this.#begin(self, map, now, partitions, 'this node cannot write, or only slowly, so its followers take over');
   }
 
   /** Cancels failovers of nodes that are no longer primary of any partition. */

@@ -95,6 +95,7 @@ export class LocalReplicas {
       outbox,
       canLead: (node) => room.canWrite(node),
       syncMsOf: (node) => neighbours.syncMsOf(node),
+      isRefilling: (partition) => this.isRefilling(partition),
     });
   }
 
@@ -113,6 +114,11 @@ export class LocalReplicas {
     const placement = this.#ports.map()?.table[partition];
     if (placement === undefined || !this.#ports.lease.mayAcknowledge(placement, now)) return false;
     return this.#core?.primaryIn(partition) === placement.epoch;
+  }
+
+  /** A failover asks only the followers, so this primary does not cause one while it returns what an older disk may have lost. */
+  isRefilling(partition: number): boolean {
+    return this.#core?.isRefilling(partition) === true || this.restart.awaitsAnswers(this.#ports.map()!, partition);
   }
 
   hasEntriesSetAside(now: Instant): boolean {

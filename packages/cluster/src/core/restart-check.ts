@@ -89,6 +89,11 @@ export class RestartCheck {
     return this.#checks.has(partition) || this.#superseded.has(partition);
   }
 
+  /** Whether fewer followers have told their position than a failover would need. */
+  awaitsAnswers({ table }: ClusterMap, partition: number): boolean {
+    return 2 * (this.#checks.get(partition)?.positions.size ?? Infinity) <= table[partition]!.followers.length + 1;
+  }
+
   /** @param isInRoster whether the map names the disk of this node */
   mapChanged({ table }: ClusterMap, isInRoster: boolean): void {
     this.#lookForLostMap(table);

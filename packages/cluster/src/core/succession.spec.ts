@@ -16,6 +16,7 @@ import { withMark } from './leaving/leave-marks.js';
 import { MapSource } from './map-source.js';
 import { NodeDirectory } from './node-directory.js';
 import { NodeLease } from './node-lease.js';
+import { RestartCheck } from './restart-check.js';
 import { Succession } from './succession.js';
 
 const at = (ms: number) => instant(ms * 1_000);
@@ -248,4 +249,15 @@ describe('a voter', () => {
     source.heardOfMap(node('b'), { ...accepted, value: { ...first.value, table: [] } }, at(0));
     expect(learned).toEqual([accepted]);
   });
+});
+
+test('a restarted primary awaits as many positions as a failover would, before it causes one', () => {
+  const restart = new RestartCheck({ id: 'a', replica: nothing });
+  const waits = [restart.awaitsAnswers(map, 0)];
+  restart.mapChanged(map, true);
+  for (const follower of 'bc') {
+    restart.answered(follower, 0, { epoch: 1, seq: 1 });
+    waits.push(restart.awaitsAnswers(map, 0));
+  }
+  expect(waits).toEqual([false, true, false]);
 });

@@ -114,7 +114,8 @@ export class Succession {
   toAbdicate(map: ClusterMap, now: Instant): ReadonlySet<number> {
     const { id, replicas, neighbours, room, lease } = this.#ports;
     const slow = replicas.disk.toHandOver;
-    if (slow.length === 0 || room.cannotWrite(id)) return room.toHandOver(map);
+    if (slow.length === 0 || room.cannotWrite(id))
+      return new Set([...room.toHandOver(map)].filter((partition) => !replicas.isRefilling(partition)));
     // A controller of an earlier release would hand them back.
     const mayGiveUp = neighbours.allKnowSlowDisks && room.mayChange(map) && lease.isHeld(now);
     return new Set(mayGiveUp ? slow : []);

@@ -95,6 +95,27 @@ test('a primary that stops hands over only when a follower has again what an old
   expect([...cluster.node(cluster.agreed.table[0].primary).state.of(0)]).toContain('paid');
 });
 
+test('a primary whose disk is full steps down only when a follower has again what an older disk has lost', async () => {
+  const { cluster, a, b, c, write } = await copied();
+  const restore = c.copyDisk();
+  b.kill();
+  // More than fits in one window.
+  for (let count = 0; count < 60; count++) await write(`${count} ${'x'.repeat(200_000)}`);
+  await write('paid');
+  restore();
+  a.diskIsFull = true;
+  await cluster.write(0, 'refused', 'quorum', 200);
+  await cluster.run(10_000);
+  for (const each of [b, c]) {
+    each.restart();
+    await cluster.sim.run(8_000, () => cluster.core(each.id)?.partition(0) !== undefined, 1);
+    each.diskSyncMs = 200;
+  }
+  const primary = () => cluster.core(b.id)?.map?.table[0].primary ?? a.id;
+  expect(await cluster.sim.run(30_000, () => primary() !== a.id, 1)).toBe(true);
+  expect([...cluster.node(primary()).state.of(0)].includes('paid')).toBe(true);
+});
+
 test('entries that only an absent replica still has return with it', async () => {
   const { a, b, c, write, restore, outage, served, allGet } = await copied();
   b.kill();

@@ -467,6 +467,18 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     return [...reign.cursors.values()].every(({ learner, acked }) => learner || acked < seq);
   }
 
+  /** Whether no connected follower has all entries that may have been acknowledged, and this primary can still ship them. @internal */
+  isRefilling(partition: number): boolean {
+    const reign = this.#shared.replicas.get(partition)?.reign;
+    if (!reign?.open) return false;
+    const seq = Math.max(reign.inheritedSeq, reign.committed);
+    const followers = [...reign.cursors.values()].filter(({ learner }) => !learner);
+    return (
+      followers.every(({ mode, acked }) => mode === 'detached' || acked < seq) &&
+      followers.some(({ mode }) => mode !== 'halted')
+    );
+  }
+
   /** How far the entries of a partition are known to have got. Undefined if this node has no state of it. */
   progress(partition: number): ReplicaProgress | undefined {
     const copy = this.#shared.replicas.get(partition);
