@@ -27,3 +27,8 @@ test.each([
 ])('%s must be decoded whole', (_, line) => {
   expect(read(line)).toBeUndefined();
 });
+
+test('lines keep their bytes, also around the size of the buffer that they are encoded in', () => {
+  const messages = [1, 65_531, 65_532, 65_536, 2].map((count) => ['€'.repeat(count)]);
+  expect(messages.map(encodeLine).map(String)).toEqual(messages.map((each) => `${JSON.stringify(each)}\n`));
+});

@@ -7,6 +7,9 @@ const mark = '\0';
 const headBytesMax = 1_024;
 /** The usual head, which every process reads for every message. */
 const headOfOneRoom = /^{"message":{"namespace":"([ !#-[\]-~]*)","target":{"rooms":\["([ !#-[\]-~]*)"]/;
+const scratchBytes = 192 * 1024;
+/** Copying the bytes of a text is faster than counting them first. */
+let scratch: Buffer | undefined;
 
 class Binary {
   readonly text: string;
@@ -21,7 +24,11 @@ class Binary {
 
 /** @throws TypeError for what JSON cannot hold, such as a cycle */
 export function encodeLine(message: object): Buffer {
-  return Buffer.from(`${isPlain(message, 0) ? JSON.stringify(message) : JSON.stringify(message, replace)}\n`);
+  const text = isPlain(message, 0) ? JSON.stringify(message) : JSON.stringify(message, replace);
+  if (3 * text.length >= scratchBytes) return Buffer.from(`${text}\n`);
+  const length = (scratch ??= Buffer.allocUnsafeSlow(scratchBytes)).write(text);
+  scratch[length] = newline;
+  return Buffer.from(scratch.subarray(0, length + 1));
 }
 
 export const decodeLine = (line: Buffer): unknown => decodeText(line.toString());

@@ -7,11 +7,12 @@ import { dirname, join } from 'node:path';
 import { guardOfLock, retryWhileBusy, withGuard } from '@engram/kernel/internal/node';
 import type { LogFile, LogFileSystem } from '@engram/replication';
 import type { Host } from '../host.js';
+import { isNodeJs } from '../runtime.js';
 import { FileThread } from './file-thread.js';
 
 /** The host of one real node. The thread runs while its directory is open. Where none can start, the logs use the pool. */
 export function withLogThread(host: Host): Host {
-  if (!host.hasRealSockets || 'deno' in process.versions || 'bun' in process.versions) return host;
+  if (!host.hasRealSockets || !isNodeJs()) return host;
   const { files } = host;
   const threads = new Map<string, FileThread>();
   function inLog<Rest extends unknown[], Result>(

@@ -7,5 +7,4 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') console.error(`engram-cluster: ${error.message}`);
   process.exit(error.code === 'EPIPE' ? 0 : 1);
 });
-if (process.argv[2] === 'node') tuneV8ForNode();
-void runCommand(process.argv.slice(2), process).then((code) => (process.exitCode = code));
+void runCommand(process.argv.slice(2), process, tuneV8ForNode).then((code) => (process.exitCode = code));

@@ -54,7 +54,11 @@ interface Surroundings {
 }
 
 /** Runs `engram-cluster`. Resolves to its exit code, which is 2 after an error. */
-export async function runCommand(args: readonly string[], { env, stdout, stderr }: Surroundings): Promise<number> {
+export async function runCommand(
+  args: readonly string[],
+  { env, stdout, stderr }: Surroundings,
+  beforeNode?: () => void,
+): Promise<number> {
   try {
     const { values: flags, positionals } = parse(args);
     const [name, ...operands] = positionals;
@@ -75,6 +79,7 @@ export async function runCommand(args: readonly string[], { env, stdout, stderr 
     const mayCreate = name === 'node' || (name === 'restore' && flags.directory && !peers);
     if (directory && !mayCreate && !existsSync(join(directory, 'node.json')))
       throw misused(`There is no store in ${directory}. Name one with --directory, or with --peers.`);
+    if (name === 'node') beforeNode?.();
     const log = logTo(stderr, name === 'node');
     const client = openClient(
       { ...options, directory, log },

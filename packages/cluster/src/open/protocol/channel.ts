@@ -2,6 +2,7 @@ import { Socket } from 'node:net';
 import type { ByteStream } from '@engram/peers';
 import type { FrameBatcher } from './frame-batcher.js';
 import { encodeFrames, frameBytes, FrameDecoder, type Frame } from './frames.js';
+import { onRead } from './socket-reads.js';
 import { returnBuffer, takeBuffer } from './write-buffers.js';
 
 export interface ChannelListener {
@@ -31,7 +32,7 @@ export class Channel {
     const decoder = new FrameDecoder(listener.borrowsPushes);
     stream.on('error', ({ message }) => this.close(message));
     stream.on('close', () => this.close('the connection was closed'));
-    onData(stream, (bytes) => {
+    onRead(stream, (bytes) => {
       const waited = this.#waiting.length;
       this.#isReading = true;
       try {
@@ -77,17 +78,5 @@ export class Channel {
       this.#unsentBytes -= bytes.length;
       returnBuffer(bytes);
     });
-  };
-}
-
-/** A channel never pauses, so its bytes can skip the buffer of a socket and its tick per read. TLS on an open socket has no `onread`. */
-function onData(stream: ByteStream, listener: (bytes: Buffer) => void): void {
-  stream.on('data', listener);
-  if (!(stream instanceof Socket)) return;
-  const push = stream.push.bind(stream);
-  stream.push = (bytes: Buffer | null): boolean => {
-    if (bytes === null || stream.readableLength > 0) return push(bytes);
-    listener(bytes);
-    return true;
   };
 }

@@ -14,7 +14,12 @@ function readInPieces(stream: Buffer, cuts: number[]) {
   const [decoder, ends] = [new FrameDecoder(cuts.length % 2 === 0), [0, ...cuts.toSorted((a, b) => a - b), Infinity]];
   const keep = (frame) =>
     frame.kind === 'push' && cuts.length % 2 === 0 ? { ...frame, body: Buffer.from(frame.body) } : frame;
-  return ends.slice(1).flatMap((end, at) => decoder.read(stream.subarray(ends[at], end)).map(keep));
+  return ends.slice(1).flatMap((end, at) => {
+    const chunk = Buffer.from(stream.subarray(ends[at], end));
+    const read = decoder.read(chunk).map(keep);
+    chunk.fill(0xff);
+    return read;
+  });
 }
 
 function unlessRefused<Result>(read: () => Result): Result | undefined {

@@ -51,62 +51,59 @@ export function encodeFrames(
   return bytes;
 }
 
-/** Cuts a stream into frames. It holds at most one incomplete frame. */
+/** Cuts a stream into frames. It holds at most one incomplete frame, and no reference to a chunk. */
 export class FrameDecoder {
   readonly #lendsPushes: boolean;
-  #lent: Buffer | undefined;
-  #parts: Buffer[] = [];
+  /** Used in turns, because one chunk can end a body and begin the next. */
+  readonly #lent: [Buffer | undefined, Buffer | undefined] = [undefined, undefined];
+  readonly #head = Buffer.alloc(headBytes);
+  /** Present once its head is complete. */
+  #incomplete: Frame | undefined;
+  /** Of that frame's body, or else of the head. */
   #heldBytes = 0;
-  #neededBytes = headBytes;
 
-  /** @param lendsPushes Whether the next `read` may overwrite the body of a push. That spares V8 full collections. */
+  /** @param lendsPushes Whether the body of a push need only last until the next chunk. That spares V8 full collections. */
   constructor(lendsPushes = false) {
     this.#lendsPushes = lendsPushes;
   }
 
   /** @throws EngramError `invalid_argument`, after which the stream cannot be read on */
   read(chunk: Buffer): Frame[] {
-    if ((this.#heldBytes += chunk.length) < this.#neededBytes) {
-      this.#parts.push(chunk);
-      return [];
-    }
-    // Only the frame that spans chunks is copied.
-    const beyond = this.#heldBytes - this.#neededBytes;
-    if (this.#parts.length > 0 && beyond > 0) {
-      this.#heldBytes -= chunk.length;
-      return this.read(chunk.subarray(0, -beyond)).concat(this.read(chunk.subarray(-beyond)));
-    }
-    const bytes = this.#parts.length === 0 ? chunk : this.#join([...this.#parts, chunk]);
     const frames: Frame[] = [];
-    let at = 0;
-    for (this.#neededBytes = headBytes; bytes.length - at >= headBytes; this.#neededBytes = headBytes) {
-      const length = bytes.readUInt32LE(at);
-      const kind = frameKinds[bytes[at + 4]!];
+    let copy: Buffer | undefined;
+    for (let at = 0; at < chunk.length; ) {
+      let head = chunk;
+      let headAt = at;
+      if (this.#incomplete || this.#heldBytes > 0 || chunk.length - at < headBytes) {
+        const target = this.#incomplete?.body ?? this.#head;
+        const count = chunk.copy(target, this.#heldBytes, at);
+        at += count;
+        if ((this.#heldBytes += count) < target.length) break;
+        this.#heldBytes = 0;
+        if (this.#incomplete) {
+          frames.push(this.#incomplete);
+          this.#incomplete = undefined;
+          continue;
+        }
+        [head, headAt] = [target, 0];
+      } else at += headBytes;
+      const length = head.readUInt32LE(headAt);
+      const kind = frameKinds[head[headAt + 4]!];
+      const id = head.readUInt32LE(headAt + 5);
       if (kind === undefined) throw malformed('a frame of an unknown kind');
       if (length > bodyBytesMax) throw malformed(`a frame of ${length} bytes`);
-      this.#neededBytes += length;
-      if (bytes.length - at < this.#neededBytes) break;
-      frames.push({
-        kind,
-        id: bytes.readUInt32LE(at + 5),
-        body: bytes.subarray(at + headBytes, at + this.#neededBytes),
-      });
-      at += this.#neededBytes;
+      const isLent = this.#lendsPushes && kind === 'push';
+      if (at + length > chunk.length) this.#incomplete = { kind, id, body: this.#allocate(length, isLent) };
+      else
+        frames.push({ kind, id, body: (isLent ? chunk : (copy ??= Buffer.from(chunk))).subarray(at, (at += length)) });
     }
-    this.#heldBytes = bytes.length - at;
-    this.#parts = this.#heldBytes > 0 ? [bytes.subarray(at)] : [];
     return frames;
   }
 
-  /** The parts form one head or one frame. */
-  #join(parts: readonly Buffer[]): Buffer {
-    const isPush = this.#heldBytes > headBytes && frameKinds[parts[0]![4]!] === 'push';
-    if (!this.#lendsPushes || !isPush || this.#heldBytes > lentBytesMax) return Buffer.concat(parts);
-    const lent = (this.#lent ??= Buffer.allocUnsafeSlow(lentBytesMax));
-    return lent.subarray(
-      0,
-      parts.reduce((at, part) => at + part.copy(lent, at), 0),
-    );
+  #allocate(length: number, isLent: boolean): Buffer {
+    if (!isLent || length > lentBytesMax) return Buffer.allocUnsafe(length);
+    this.#lent.reverse();
+    return (this.#lent[0] ??= Buffer.allocUnsafeSlow(lentBytesMax)).subarray(0, length);
   }
 }
 

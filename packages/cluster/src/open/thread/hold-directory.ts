@@ -7,6 +7,7 @@ import type { DiscoverySource } from '@engram/discovery';
 import { EngramError, type Log } from '@engram/kernel';
 import { guardOfLock, lockedFileAt, lockFileName, type DirectoryGuard } from '@engram/kernel/internal/node';
 import { systemRandom } from '@engram/kernel/node';
+import { isNodeJs } from '../../node/runtime.js';
 import { openDataDirectory } from '../../node/storage/data-directory.js';
 import { defaultStoreBytes, memoryLimits } from '../../node/store/default-bound.js';
 import type { HeldNode, NodeEnd, NodeOrder } from '../devices.js';
@@ -88,7 +89,7 @@ function start(port: MessagePort, order: ThreadOrder, log: Log): Worker | undefi
       name: 'engram',
       workerData: { port, order },
       transferList: [port],
-      ...(!('bun' in process.versions || 'deno' in process.versions) && { resourceLimits }),
+      ...(isNodeJs() && { resourceLimits }),
       // What the application preloads, such as a tracer or its own modules, must not run again.
       execArgv: [],
       env: { ...process.env, NODE_OPTIONS: '' },
