@@ -13,6 +13,18 @@ test.each(Object.entries(peerLists(100)))(
   },
 );
 
+test.each(['all know all', 'each knows only the first', 'each knows only the one before'] as const)(
+  'a change reaches 8 processes with n log n pushes, if %s',
+  (name) => {
+    const peersOf = peerLists(8)[name];
+    const world = new MapWorld({ seed: 1, nodes: 8, ...(peersOf && { peersOf }) });
+    world.processes[0]!.set('key', 1);
+    expect(world.msUntilAllHave('key', 1)).toBeLessThan(200);
+    world.world.runFor(500);
+    expect(world.pushes).toBeLessThan(8 * Math.log2(8));
+  },
+);
+
 test('a change is pushed to a process that has called, although it is not listed', () => {
   const world = new MapWorld({ seed: 1, nodes: 2, peersOf: (at) => (at === 0 ? [] : [0]) });
   world.processes[1]!.set('first', 1);

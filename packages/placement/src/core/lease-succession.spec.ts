@@ -43,6 +43,16 @@ describe('the lease of a previous primary has expired', () => {
     expect(expiredAt(12_000, 12_199, 12_220)).toEqual([false, false, true]);
   });
 
+  test('no later because further maps have followed', () => {
+    const { learn, expiredAt } = successor();
+    for (const mapEpoch of [4, 5, 6]) learn(mapEpoch, 10_000 + 500 * (mapEpoch - 4));
+    expect(expiredAt(12_199, 12_220)).toEqual([false, true]);
+  });
+
+  test('not for a node that knows no map', () => {
+    expect(new LeaseHolder(self, options).haveExpired(old, 4, at(10_000))).toBe(false);
+  });
+
   test('only if a majority says so, under the new map', () => {
     const { learn, grant, expiredAt } = successor();
     learn(4, 10_000);
@@ -104,6 +114,13 @@ test('after a suspension neither a late reply nor the grants of former voters gi
   expect(core.holdsLease(at(200))).toBe(false);
 });
 
+test('a holder renews only when that is due, and wakes earlier if its lease expires', () => {
+  const { core, grant } = successor();
+  grant([a, b], 0);
+  expect([499, 500, 1_900].map((ms) => core.handle(wake, at(ms)).length)).toEqual([0, 3, 3]);
+  expect(core.nextWake()).toBe(at(2_000));
+});
+
 describe('a granter', () => {
   const renew = (core: LeaseGranter, from = old, mapEpoch = 3, ms = 0) =>
     core.handle(
@@ -117,6 +134,15 @@ describe('a granter', () => {
     expect(core.withoutLeaseForMs(old, at(2_199))).toBe(0);
     expect(renew(core, self, 3, 2_199)).toMatchObject({ unknownForMs: expect.toSatisfy((ms: number) => ms > 0) });
     expect(core.runsOutInMs(old, at(2_220))).toBe(0);
+  });
+
+  test('reports neither the leases of the same map nor those that have expired', () => {
+    const core = new LeaseGranter({ now: at(0), mapEpoch: 3, fresh: true }, options);
+    renew(core, a.id, 3, 0);
+    renew(core, old, 3, 2_000);
+    core.handle({ kind: 'map-chosen', mapEpoch: 4 }, at(3_000));
+    renew(core, b.id, 4, 3_000);
+    expect(renew(core, self, 4, 3_000)).toMatchObject({ others: [{ node: old }] });
   });
 
   test('grants nothing under a map that it does not know, or below one that was chosen', () => {

@@ -9,6 +9,9 @@ import { CheckpointedState } from './checkpointed-state.js';
 async function holding(parts: readonly string[], files = new SimulatedFileSystem()): Promise<CheckpointedState> {
   const machine: StateMachine = {
     apply: () => undefined,
+    check([first]) {
+      if (first === 0) throw new Error('bad payload');
+    },
     merge: () => undefined,
     snapshot: () => parts.map((part) => Buffer.from(part)),
   };
@@ -61,4 +64,10 @@ test('the checkpoints of a flush survive a power cut, also if its first sync of 
   await state.flush();
   for (const seed of [1, 2, 3])
     expect(await files.afterPowerCut(Random.fromSeed(seed)).list('/data/checkpoints')).toEqual(['0', '1', '2']);
+});
+
+test('the state machine can refuse a payload', async () => {
+  const state = await holding([]);
+  expect(() => state.check(Uint8Array.of(1))).not.toThrow();
+  expect(() => state.check(Uint8Array.of(0))).toThrow('bad payload');
 });

@@ -356,3 +356,10 @@ test.each([
     writer.replica.accept({ epoch: 1, number: at + 1, parent: head, committed: head, commands: each });
   expect(writer.isTickDue).toBe(isDue);
 });
+
+test('a scan leaves out a key below its prefix that has just expired', async () => {
+  const { clock, serve, call } = primaryAlone();
+  for (const ttlMs of [100, 900]) await serve(requestOf('set', `k${ttlMs}`, 'v', anyVersion, ttlMs));
+  await clock.pass(200);
+  expect(decodePage((await call('scan')).value)).toMatchObject([{ key: 'k900' }]);
+});
