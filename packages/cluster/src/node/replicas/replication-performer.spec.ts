@@ -1,4 +1,5 @@
 import { EngramError, ManualClock } from '@engram/kernel';
+import { epochOpenPayload } from '@engram/replication/core';
 import { expect, test } from 'vitest';
 import { ReplicationPerformer } from './replication-performer.js';
 
@@ -56,6 +57,12 @@ test('an entry that the state refuses does not enter the log', async () => {
   const { perform, events, work } = performer({ check });
   await perform({ kind: 'append-log', entries: [{ payload: Uint8Array.of(1) }] });
   expect([events, work]).toMatchObject([[{ kind: 'log-append-failed', indeterminate: false }], []]);
+});
+
+test('the state is not asked about the entry that opens an epoch', async () => {
+  const { perform, events, work } = performer({ check: () => expect.unreachable() });
+  await perform({ kind: 'append-log', entries: [{ payload: epochOpenPayload }] });
+  expect([events, work.length]).toEqual([[], 1]);
 });
 
 test('a record that arrives while another one is written waits for a write of its own', async () => {
