@@ -121,6 +121,38 @@ test('a holder renews only when that is due, and wakes earlier if its lease expi
   expect(core.nextWake()).toBe(at(2_000));
 });
 
+test('a holder tells the voters for how long it has had no lease', () => {
+  const { core, grant } = successor();
+  const requestAt = (ms: number) => core.handle(wake, at(ms)).at(-1).request;
+  expect(requestAt(500).unheldMs).toBe(500);
+  grant([a, b], 600);
+  expect(requestAt(1_000)).not.toHaveProperty('unheldMs');
+  expect(requestAt(3_000).unheldMs).toBe(2_000);
+});
+
+const changing: VoterConfig = { voters: [a, b, c], previousVoters: [c, d, e] };
+
+test.each([
+  ['a newer map', 3, abc, { mapEpoch: 4 }],
+  ['a newer map that may wait', 0, abc, { mapEpoch: 4, mayWait: true }],
+  ['the same map', 0, abc, { mapEpoch: 3 }],
+  ['the end of a change of voters', 3, changing, { mapEpoch: 3 }],
+  ['an older map during that change', 0, changing, { mapEpoch: 2 }],
+  ['a newer map with other voters, even if it may wait', 3, changing, { mapEpoch: 4, mayWait: true }],
+])('on %s, a holder asks %i voters at once', (_, asked, before, map) => {
+  const { core, grant } = successor(before);
+  grant([b, c, d], 0);
+  expect(core.handle({ kind: 'map-learned', electorate: abc, ...map }, at(1))).toHaveLength(asked);
+});
+
+test('a lease rests on the latest grants of a majority, also after the voters have changed', () => {
+  const { core, learn, grant } = successor();
+  grant([a, b, c], 0);
+  learn(4, 1_000, { voters: [a, b, d], previousVoters: undefined });
+  grant([a, d], 1_000);
+  expect(core.expiresAt).toBe(at(3_000));
+});
+
 describe('a granter', () => {
   const renew = (core: LeaseGranter, from = old, mapEpoch = 3, ms = 0) =>
     core.handle(
@@ -143,6 +175,16 @@ describe('a granter', () => {
     core.handle({ kind: 'map-chosen', mapEpoch: 4 }, at(3_000));
     renew(core, b.id, 4, 3_000);
     expect(renew(core, self, 4, 3_000)).toMatchObject({ others: [{ node: old }] });
+  });
+
+  test.each([
+    [0, 1_500],
+    [60_000, 0],
+  ])('answers that a node which has had no majority for %i ms stays primary for %i ms', (unheldMs, runsOutInMs) => {
+    const core = new LeaseGranter({ now: at(0), mapEpoch: 3, fresh: true }, { ...options, driftPpm: 0 });
+    const ask = (from, request, ms) => core.handle({ kind: 'request-received', from, request }, at(ms))[0]!.reply;
+    ask(old, { kind: 'renew', attempt: 1, mapEpoch: 3, unheldMs }, 0);
+    expect(ask(self, { kind: 'inquire', attempt: 1, node: old }, 500)).toMatchObject({ kind: 'state', runsOutInMs });
   });
 
   test('grants nothing under a map that it does not know, or below one that was chosen', () => {

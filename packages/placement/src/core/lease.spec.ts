@@ -181,6 +181,7 @@ describe('a holder', () => {
   });
 
   test('asks for the map when a voter knows a newer one', () => {
+    expect(hears(holder(), a, { kind: 'withheld', attempt: 1, mapEpoch: 3 }, 10_010)).toEqual([]);
     expect(hears(holder(), a, { kind: 'withheld', attempt: 1, mapEpoch: 5 }, 10_010)).toEqual([
       { kind: 'map-outdated', mapEpoch: 5 },
     ]);

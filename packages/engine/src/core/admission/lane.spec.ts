@@ -48,6 +48,15 @@ test.each([
   expect(refused(requests.filter(({ dueMs }) => dueMs > 6_200))).toBe(0);
 });
 
+test('a surge is answered in time and at full capacity, and nothing is refused of a later burst', () => {
+  const arrivals = (ms) => times(ms === 5_000 ? 150 : ms < 3_000 && ms % 3 === 0 ? 1 : 0);
+  const requests = run(arrivals, { perMs: 0.1, forMs: 7_001 });
+  const [surge, burst] = [requests.slice(0, -150), requests.slice(-150)];
+  expect(surge.filter(({ isStarted, endMs }) => isStarted && endMs < 3_000).length).toBeGreaterThan(285);
+  expect(slowestMs(surge)).toBeLessThan(1_500);
+  expect(refused(burst)).toBe(0);
+});
+
 test.each([
   ['a burst of five seconds of work', (ms) => times(ms === 0 ? 5_000 : 0), {}],
   [
@@ -76,4 +85,21 @@ test.each([
   const quiet = requests.filter(({ space }) => space === 'quiet');
   expect(refused(quiet)).toBe(0);
   expect(slowestMs(quiet)).toBeLessThan(600);
+});
+
+test('an overloaded lane queues what it starts in a third of waitMs, and drops old requests once it has refused many', () => {
+  const lane = new Lane({ requestsLeast: 2, runMs: 50, waitMs: 150, stalledMs: 25 });
+  const arrive = (length, ms) =>
+    Array.from({ length }, () => lane.arrive({ space: 'a', items: 1 }, ms, false)).join(' ');
+  // This makes a rate of 4.5 items in 50 ms.
+  const batch = { space: 'a', items: 45 };
+  expect(lane.arrive(batch, 0)).toBe('run');
+  lane.end(batch, 0, true);
+
+  arrive(2, 0);
+  expect(arrive(4, 150)).toBe('wait wait wait refuse');
+  expect(lane.nextToRefuse(150)).toBeUndefined();
+  expect(arrive(1, 150)).toBe('refuse');
+  expect([1, 2, 3].map(() => lane.nextToRefuse(150)?.sinceMs)).toEqual([0, 0, undefined]);
+  expect(arrive(3, 150)).toBe('wait wait refuse');
 });
