@@ -27,7 +27,7 @@ test('importing @engram/cluster loads the kernel, the cores that it exports and 
   const others = (await loadedBy('on-demand.ts')).filter((file) => !light.test(file));
   expect(others.map((file) => basename(file, '.ts')).sort()).toEqual(
     [
-      ...['on-demand', 'cluster-node', 'cluster-keyring', 'advice', 'remedies', 'open-calls', 'call-watch'],
+      ...['on-demand', 'runtime', 'cluster-node', 'cluster-keyring', 'advice', 'remedies', 'open-calls', 'call-watch'],
       ...['named-store', 'store-caller', 'store-codec', 'store-values', 'text-record', 'store-watches'],
       ...[
         'attempts',
