@@ -169,9 +169,7 @@ export class SimulatedFileSystem implements LogFileSystem {
         return bytes.length;
       },
       read: async (bytes, offset) => {
-        const found = inode.cached.view().subarray(offset, offset + bytes.length);
-        bytes.set(found);
-        return found.length;
+        return inode.cached.read(offset, bytes);
       },
       dataSync: async () => {
         await this.#step();
@@ -232,16 +230,18 @@ function survivingBytes(inode: Inode, random: Random): FileBytes {
  * simulation.
  */
 class FileBytes {
+  /** May lack the zeros at the end of the file, which are most of a preallocated segment. */
   #bytes = new Uint8Array(0);
   length = 0;
 
   view(): Uint8Array {
-    return this.#bytes.subarray(0, this.length);
+    return this.#reserve(this.length).subarray(0, this.length);
   }
 
   copy(): FileBytes {
     const copy = new FileBytes();
-    copy.write(0, this.view());
+    copy.#bytes = this.#bytes.slice(0, this.length);
+    copy.length = this.length;
     return copy;
   }
 
@@ -250,18 +250,32 @@ class FileBytes {
     else this.resize(change.bytes);
   }
 
+  /** Returns the number of bytes that the file has there. */
+  read(offset: number, target: Uint8Array): number {
+    const count = Math.max(0, Math.min(target.length, this.length - offset));
+    target.fill(0, 0, count).set(this.#bytes.subarray(offset, offset + count));
+    return count;
+  }
+
   write(offset: number, bytes: Uint8Array): void {
-    if (offset + bytes.length > this.length) this.resize(offset + bytes.length);
-    this.#bytes.set(bytes, offset);
+    if (offset < this.length || !areZeros(bytes)) this.#reserve(offset + bytes.length).set(bytes, offset);
+    this.length = Math.max(this.length, offset + bytes.length);
   }
 
   /** Truncates the file, or extends it with zeros. */
   resize(length: number): void {
-    if (length > this.#bytes.length) {
-      const larger = new Uint8Array(Math.max(length, 2 * this.#bytes.length));
-      larger.set(this.view());
-      this.#bytes = larger;
-    } else if (length < this.length) this.#bytes.fill(0, length, this.length);
+    this.#bytes.fill(0, length, this.length);
     this.length = length;
   }
+
+  #reserve(length: number): Uint8Array {
+    if (length <= this.#bytes.length) return this.#bytes;
+    const larger = new Uint8Array(Math.max(length, 2 * this.#bytes.length));
+    larger.set(this.#bytes);
+    return (this.#bytes = larger);
+  }
 }
+
+/** The first is zero, and each equals the next. */
+const areZeros = (bytes: Uint8Array): boolean =>
+  bytes[0] === 0 && Buffer.compare(bytes.subarray(1), bytes.subarray(0, -1)) === 0;

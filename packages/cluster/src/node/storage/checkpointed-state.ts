@@ -12,6 +12,7 @@ import { Inventory } from './inventory.js';
 import { incompleteDirectory, needsCheckpoint, type LoggedRun } from './missing-files.js';
 import type { SlowSnapshots } from './slow-snapshots.js';
 import { join32, partOf, ReceivedChunks, snapshotOf, split32 } from './snapshot-parts.js';
+import { replayLog } from './replay-log.js';
 
 /**
  * Keeps a state machine that lives in memory on disk: one checkpoint per partition, and the log for everything after.
@@ -245,7 +246,7 @@ export class CheckpointedState implements ReplicatedState {
 
   async #replay(log: WriteAheadLog): Promise<void> {
     const from = (this.#inventory.durableLsn + 1) as Lsn;
-    for await (const { lsn, entry } of log.read(from, new Uint8Array(2 ** 20))) {
+    for await (const { lsn, entry } of replayLog(log, from)) {
       const { partition, seq, payload } = entry;
       if (!this.#checkpoints.has(partition)) {
         const run = this.#logged.get(partition);

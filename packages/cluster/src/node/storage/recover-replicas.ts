@@ -5,6 +5,7 @@ import { readPayload, type ReplicaRecord, type LoggedEntry, type ReplicationStar
 import { LogReplay } from '@engram/replication/internal/core';
 import { rebuildHint } from './replica-record-codec.js';
 import type { StateStore } from './state-store.js';
+import { replayLog } from './replay-log.js';
 
 /** What becomes of entries from before the node belonged to a cluster. */
 export interface StartOptions {
@@ -50,7 +51,7 @@ export async function replayReplicas(
     if (lsn >= nextLsn) throw broken(`copy/${partition} has entry ${lsn}, and the log ends before entry ${nextLsn}`);
   if (firstLsn > logFirst) sometimes('a trimmed log is replayed');
   const replay = new LogReplay(records);
-  for await (const logged of log.read(Math.max(logFirst, firstLsn) as Lsn, new Uint8Array(2 ** 20))) {
+  for await (const logged of replayLog(log, Math.max(logFirst, firstLsn) as Lsn)) {
     const misfit = replay.add(logged);
     if (misfit) throw broken(misfit);
     onEntry?.(logged);

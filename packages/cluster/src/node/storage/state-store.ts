@@ -10,6 +10,7 @@ import {
 } from '@engram/replication';
 import type { LogState, ReplicaRecord } from '@engram/replication/core';
 import { damaged, decodeReplicaRecord, encodeReplicaRecord, rebuildHint } from './replica-record-codec.js';
+import { replayLog } from './replay-log.js';
 
 /**
  * A small durable map. Each put appends an entry to a separate log, and the last entry of a key counts. Unlike lmdb,
@@ -99,7 +100,7 @@ export async function openStateStore(
   });
   try {
     const values = new Map<string, Uint8Array>();
-    for await (const { entry } of log.read(log.recovery.firstLsn, new Uint8Array(MIB))) {
+    for await (const { entry } of replayLog(log, log.recovery.firstLsn)) {
       const { key, value } = decodePut(entry.payload, directory);
       values.set(key, value);
     }

@@ -26,7 +26,7 @@ export class UnmappedTable {
   #isWriting = false;
   #isClosed = false;
   #pageBytes = 0;
-  /** The branch pages, each in the place that its number gives it, and the leaf that was read last. */
+  /** The leaf that was read last, and the branch pages, each in the place that its number gives it. */
   #pages = noPages;
   readonly #numbers = new Float64Array(keptPages + 1);
   /** The key of the last search, as bytes, which are compared four at a time. */
@@ -142,8 +142,6 @@ export class UnmappedTable {
       const { main, pageBytes, transaction } = latestMeta(this.#fd);
       this.#transaction = transaction;
       this.#pageBytes = pageBytes;
-      // The system provides memory for the pages that are in use.
-      if (this.#pages === noPages) this.#pages = new Pages(Buffer.allocUnsafeSlow((keptPages + 1) * pageBytes));
       this.#numbers.fill(0);
       const node = this.#find(main, `${this.#name}\0`);
       if (node !== undefined) this.#tree = this.#pages.treeAt(this.#pages.dataOf(node));
@@ -170,7 +168,7 @@ export class UnmappedTable {
     let number = root!;
     this.#nextLeafKey = undefined;
     for (let level = 1; level < depth; level++) {
-      const page = this.#page(number, number % keptPages, pageKinds.branch);
+      const page = this.#page(number, 1 + (number % keptPages), pageKinds.branch);
       // The first node of a branch has no key.
       let next = this.#firstFrom(page, 1);
       const count = this.#pages.countOf(page);
@@ -179,12 +177,13 @@ export class UnmappedTable {
       number = this.#pages.childOf(this.#pages.nodeAt(page, next - 1));
     }
     if (this.#nextLeafKey !== undefined && this.#nextLeafKey <= key) throw new RangeError('keys are out of order');
-    return this.#page(number, keptPages, pageKinds.leaf);
+    return this.#page(number, 0, pageKinds.leaf);
   }
 
   #page(number: number, place: number, kind: number): number {
-    const pages = this.#pages;
     const at = place * this.#pageBytes;
+    if (at >= this.#pages.bytes.length) this.#grow(Math.min(keptPages, 8 * place) + 1);
+    const pages = this.#pages;
     if (this.#numbers[place] === number) return at;
     this.#numbers[place] = 0;
     const read = readSync(this.#fd!, pages.bytes, at, this.#pageBytes, number * this.#pageBytes);
@@ -192,6 +191,12 @@ export class UnmappedTable {
       throw new RangeError('a page is not the one that belongs here');
     this.#numbers[place] = number;
     return at;
+  }
+
+  /** A small file has only low page numbers, so it never needs the whole cache. */
+  #grow(places: number): void {
+    this.#pages = new Pages(Buffer.allocUnsafeSlow(places * this.#pageBytes));
+    this.#numbers.fill(0);
   }
 
   /** The index of the first node from `low` on whose key is not below the sought one. */
