@@ -1,4 +1,4 @@
-/** What differs between the two tiers of tests, and between seeds (CONTRIBUTING.md). Vitest also loads it before each test file. */
+/** What differs between the two tiers of tests, and between seeds (CONTRIBUTING.md). Vitest also loads it before the tests. */
 import fc from 'fast-check';
 
 const text = process.env['TEST_SEED'] || '0';

@@ -4,6 +4,7 @@ import { join, sep } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { LongestFirst } from './tools/workspace/longest-first.js';
 import { quickTitles, SkippedReporter } from './tools/workspace/skipped-reporter.js';
+import { StoresFirst } from './tools/workspace/stores-first.js';
 import { packageFolders } from './tools/workspace/checkout.mjs';
 
 const allFolders = [...packageFolders(import.meta.dirname), 'tools'];
@@ -71,6 +72,7 @@ export default defineConfig({
     reporters: ['default', new SkippedReporter()],
     ...(isSimulations && { sequence: { sequencer: LongestFirst } }),
     ...(tier === 'quick' && { testNamePattern: quickTitles }),
+    ...(tier === 'quick' && group !== undefined && { sequence: { sequencer: StoresFirst } }),
     // A package may have no test in one of the tiers.
     passWithNoTests: tier !== undefined,
     // On Node.js 20, Vitest reports each import for its watch mode without waiting, and a short file can end first.
@@ -98,15 +100,19 @@ export default defineConfig({
           '--no-flush-bytecode',
           // Node.js 20 has only the costly one of V8's optimizers, and uses it for much code that a test is nearly done with.
           ...(process.version.startsWith('v20.') ? ['--interrupt-budget=400000'] : []),
+          // Short tests do not earn back its costliest steps.
+          ...(process.version.startsWith('v20.') && tier === 'quick'
+            ? ['--max-inlined-bytecode-size-cumulative=100', '--no-turbo-loop-peeling', '--no-turbo-escape']
+            : []),
           // To optimize all of the ONNX runtime would cost more than the tests of models.
           '--wasm-tiering-budget=100000000',
           '--conditions=@engram/source',
           `--import=${new URL('tools/workspace/typescript.mjs', import.meta.url).href}`,
         ],
         include,
+        ...(tier !== undefined && { environment: './tools/workspace/tier-environment.mjs' }),
         setupFiles: [
-          ...(tier === undefined ? [] : ['tools/workspace/typescript-first.mjs']),
-          'test-tier.ts',
+          ...(tier === undefined ? ['test-tier.ts'] : []),
           ...(isInBackground ? ['tools/workspace/lowest-priority.ts'] : []),
         ].map((file) => join(import.meta.dirname, file)),
         testTimeout: timeoutMs,
