@@ -37,7 +37,7 @@ export function emitDeclarations(directory, entry) {
   execFileSync(process.execPath, [tsc, '--project', project, '--singleThreaded'], {
     stdio: 'inherit',
     // It ends too soon to need its garbage collected.
-    env: { ...process.env, GOGC: 'off' },
+    env: { ...process.env, GOGC: 'off', GOMAXPROCS: '1' },
   });
   dropUnreachable(join(directory, 'dist'), entry);
 }

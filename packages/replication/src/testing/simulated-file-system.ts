@@ -168,9 +168,7 @@ export class SimulatedFileSystem implements LogFileSystem {
         inode.cached.write(offset, bytes);
         return bytes.length;
       },
-      read: async (bytes, offset) => {
-        return inode.cached.read(offset, bytes);
-      },
+      read: async (bytes, offset) => inode.cached.read(offset, bytes),
       dataSync: async () => {
         await this.#step();
         if (this.#broken === 'data sync does nothing') return;
