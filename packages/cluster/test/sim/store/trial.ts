@@ -86,6 +86,8 @@ export class Trial<World extends StoreWorld = StoreWorld> {
       retryable ||
       (code === 'log_failed' && this.has('ailing disk')) ||
       (message.includes('is finalized') && this.has('upgrade')) ||
+      // That story stops a node on purpose, and checks that its writes survive.
+      (message.includes('that the other replicas have lost') && this.has('lost end of a log')) ||
       (machine instanceof Instance && (machine.mayRefuse || machine.onRefusedDisk !== undefined));
     if (!(error instanceof EngramError && isAllowed(error)))
       this.violate(`error: ${machine.id} at ${Math.round(this.cluster.nowMs)}: ${error.stack}`);
