@@ -37,3 +37,22 @@ test('calls whose connection has broken leave the window', async () => {
   await vi.advanceTimersByTimeAsync(0);
   expect(send).toHaveBeenCalledTimes(200);
 });
+
+test('a window that refusals have shrunk grows by one call for sixteen responses', async () => {
+  const [calls, refusal] = [new CallWindow(), new EngramError('overloaded', 'full')];
+  for (let at = 0; at < 112; at++) await calls.run(2_000, () => Promise.reject(refusal)).catch(() => undefined);
+  for (let at = 0; at < 16; at++) await calls.run(2_000, async () => undefined);
+  const send = vi.fn(() => new Promise(() => {}));
+  for (let at = 0; at < 20; at++) void calls.run(2_000, send);
+  expect(send).toHaveBeenCalledTimes(17);
+});
+
+test('a waiting call is not sent with less time left than responses take', async () => {
+  const calls = new CallWindow();
+  for (let at = 0; at < 16; at++) await calls.run(2_000, async () => void vi.advanceTimersByTime(1_000));
+  const response = new Promise((resolve) => setTimeout(resolve, 1_000));
+  for (let at = 0; at < 128; at++) void calls.run(2_000, () => response);
+  const outcomes = [1_500, 5_000].map((ms) => calls.run(ms, async () => 'sent').catch(({ code }) => code));
+  vi.advanceTimersByTime(1_000);
+  expect(await Promise.all(outcomes)).toEqual(['deadline_exceeded', 'sent']);
+});

@@ -65,3 +65,21 @@ test('without onError, an error goes to the console', async () => {
   for (const _ of [1, 2]) await clock.pass(void schedule(node, 'job', '@daily', () => {}));
   expect(printed).toHaveBeenCalledTimes(2);
 });
+
+test('the reason for a lost lead is not reported as a claim in doubt', async () => {
+  const [clock, turn, onError] = [new SteppedClock(), new AbortController(), vi.fn()];
+  const getEntry = vi.fn(() => new Promise(() => {}));
+  const node = {
+    busOf() {},
+    host: hostOn(clock),
+    store: () => ({ getEntry }),
+    lead: (_name, work) => work({ signal: turn.signal }),
+  };
+  const running = schedule(node, 'job', '@daily', () => {}, { onError });
+  await clock.pass();
+  await failure('unavailable', { indeterminate: true }).catch((reason) => turn.abort(reason));
+  await clock.pass();
+  await running.stop();
+  expect(getEntry).toHaveBeenCalledOnce();
+  expect(onError).not.toHaveBeenCalled();
+});

@@ -81,3 +81,12 @@ test('a range tells apart more keys than its hashes do', () => {
 
   expect(found).toEqual(keys.map(() => 1));
 });
+
+test('a narrow range of time supplies the members, with its start and without its end', () => {
+  const { table, memories } = usedTable(200);
+
+  const admits = filterOf(table, { afterMs: 120, beforeMs: 122 });
+
+  expect(admits.members!.ordinals).toHaveLength(2);
+  expect(memories.map(({ id }) => id).filter((id) => admits(table.ordinalOf(id)!))).toEqual(['m120', 'm121']);
+});

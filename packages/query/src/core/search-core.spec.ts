@@ -112,3 +112,9 @@ test('of incomplete answers, the one with the most different hits counts', () =>
   const failed = { kind: 'failed', replica: 'a', cause: 0 } as const;
   expect(answerAfter(9, ...streamed('a', 1, 1, 1), failed, ...streamed('b', 1, 2)).hits).toEqual([1, 2]);
 });
+
+test.each(['hits', 'complete'] as const)('a replica that has just sent %s does not count as silent', (kind) => {
+  const [times, start] = [usualTimes(false), new ManualClock().now()];
+  run(times, 1, 10, () => [10, kind], ['a']);
+  expect([25, 35].map((ms) => times.takeFailover('a', start, plusMs(start, ms)))).toEqual([false, true]);
+});

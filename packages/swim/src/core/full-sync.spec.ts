@@ -93,3 +93,11 @@ test.each(['dead', 'left'])('a node that restarts with an earlier clock is told 
     { kind: 'send-stream', says: [{ id: 'a' }, { id: 'c', state, generation: 2_000 }, { kind: 'sync-digest' }] },
   ]);
 });
+
+test('pings of two members with other views start only one sync at a time', () => {
+  const bench = CoreHarness.joined(['b', 'c'], options);
+  bench.runWellMs(10_000);
+  const before = syncs(bench);
+  for (const name of ['b', 'c']) bench.datagram(identity(name), { kind: 'ping', seq: 1, target: id('a'), view: 1 });
+  expect(syncs(bench)).toBe(before + 1);
+});

@@ -119,3 +119,10 @@ test('more structure than a memory can have is refused without parsing, and text
   const text = `${'\\"[{,:'.repeat(60_000)}\\\\`;
   expect(await readJson(Buffer.from(`{"a":"${text}"}`))).toEqual({ a: JSON.parse(`"${text}"`) as string });
 });
+
+test('the position of an error counts the lines and code units of the items before it', async () => {
+  const text = '["北京",\n"🎈", {"ß": x}]';
+  const message = await messageOf(() => items(text));
+  expect(message).toContain(`at position ${text.indexOf('x')}`);
+  expect(message).toBe(await messageOf(() => parseJson(Buffer.from(text))));
+});

@@ -85,3 +85,14 @@ test('the disks are purged again when a node comes back, because it may bring fo
   await whole.purges.run(0, (await without.purges.run(0)).id);
   expect(whole.asked.at(-1)!.purge).not.toBe(without.asked.at(-1)!.purge);
 });
+
+test('a purge that has ended returns at once, with the state of each node', async () => {
+  expect((await cluster('purge', 'blocked').purges.run(60_000)).nodes).toEqual([
+    { node: a, state: 'purged' },
+    { node: b, state: 'blocked' },
+  ]);
+});
+
+test('an id that no purge can have is refused', async () => {
+  await expect(cluster().purges.run(0, 'mine')).rejects.toMatchObject({ code: 'invalid_argument' });
+});

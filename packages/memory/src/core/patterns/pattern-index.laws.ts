@@ -223,3 +223,25 @@ describe('patterns', () => {
     );
   });
 });
+
+/** Two memories share each day. */
+const draftsOf = (contents: readonly string[]): Draft[] =>
+  contents.map((content, n) => ({ id: parseMemoryId(`m${n}`), content, whenMs: (n >> 1) * dayMs, confidence: 1 }));
+
+test('removed memories leave neither words nor vectors, and form their pattern again when they return', () => {
+  const [index, all] = [new PatternIndex(), draftsOf(Array(4).fill('wizard castle'))];
+  for (const memory of all) index.add({ ...memory, embedding: vectors[0]! });
+  for (const { id } of all) index.remove(id);
+  expect(index.bytes).toBe(0);
+  for (const memory of all) index.add(memory);
+  expect(patternsOf(index)).toMatchObject([{ sources: ['m0', 'm1', 'm2', 'm3'] }]);
+});
+
+test('a word that becomes common after its pairs were counted is no topic any more', () => {
+  const index = new PatternIndex();
+  const all = draftsOf([...Array(4).fill('wizard castle'), ...Array(13).fill('wizard')]);
+  for (const memory of all.slice(0, 16)) index.add(memory);
+  expect(patternsOf(index)).toHaveLength(1);
+  index.add(all[16]!);
+  expect(patternsOf(index)).toEqual([]);
+});

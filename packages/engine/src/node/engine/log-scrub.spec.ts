@@ -1,0 +1,30 @@
+import { setImmediate } from 'node:timers/promises';
+import { EngramError, ManualClock } from '@engram/kernel';
+import { expect, test } from 'vitest';
+import { LogScrub } from './log-scrub.js';
+
+// The log is a stand-in with ten entries in each file. The slow tier damages real files.
+test('a scrub reports each damaged file once, and warns until retention has removed the last', async () => {
+  const [clock, status] = [new ManualClock(), { firstLsn: 11 }];
+  const errors: string[] = [];
+  const log = {
+    recovery: { unverifiedLsn: 40 },
+    status: () => status,
+    read(from: number) {
+      if (from > 30) return [];
+      const details = { file: `${from}.wal`, offset: 7, reason: 'wrong checksum', lastLsn: from + 9 };
+      throw new EngramError('log_damaged', 'damaged', { details });
+    },
+  };
+  const scrub = new LogScrub(log as never, clock, { info() {}, warn() {}, error: (_, text) => void errors.push(text) });
+  for (let step = 0; step < 4; step++) {
+    clock.advance(1_000);
+    await setImmediate();
+  }
+  expect(clock.pending).toBe(0);
+  expect(errors).toEqual([11, 21].map((lsn) => expect.stringContaining(`at byte 7 of ${lsn}.wal`)));
+  status.firstLsn = 30;
+  expect(scrub.warning).toBe(errors[1]);
+  status.firstLsn = 31;
+  expect(scrub.warning).toBeUndefined();
+});
