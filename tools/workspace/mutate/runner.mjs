@@ -1,122 +1,121 @@
 /**
- * Stryker's test runner for this repository. Stryker's own runner for Vitest starts a worker and loads every module again for
- * each mutant, which takes a hundred times as long as a short test. This one keeps the modules, switches the mutant, and runs
- * the shortest tests that reach it with Vitest's task runner. It relies on modules keeping no state, as `isolate: false` does.
+ * The process that runs tests under mutants. Vitest would start a worker and load every module again for each run, which takes a
+ * hundred times as long as a short test. This keeps the modules, sets the mutants' switches, and calls Vitest's task runner.
  */
-import { globSync } from 'node:fs';
-import { availableParallelism, loadavg } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { quickTitles } from '../skipped-reporter.ts';
-import { isSampled } from './sample.mjs';
 
-/** What instrumented code reads and writes. */
-const stryker = (globalThis.__stryker__ ??= {});
+// `expect` and `vi` look for the state of a Vitest worker.
+const worker = { config: { expect: { poll: { timeout: 5_000 } }, fakeTimers: {} }, providedContext: {} };
+globalThis.__vitest_worker__ = worker;
+// These must be the instances that the sandbox's tests import.
+const entry = resolve(`runner-${process.pid}.mjs`);
+writeFileSync(
+  entry,
+  `export { collectTests, startTests } from '@vitest/runner';
+   export { getTasks, getTests } from '@vitest/runner/utils';
+   export { vi } from 'vitest';
+   export { default as fc } from 'fast-check';
+   import './test-tier.ts';`,
+);
+const { collectTests, startTests, getTasks, getTests, vi, fc } = await import(pathToFileURL(entry));
+fc.configureGlobal({ ...fc.readConfigureGlobal(), endOnFailure: true });
+process.setSourceMapsEnabled(false);
 
-/** A test that times out on a busy machine would count as having noticed its mutant. */
-const stretched = (ms) => ms * Math.max(1, loadavg()[0] / availableParallelism());
+// Tests replace both.
+const [now, send] = [performance.now.bind(performance), process.send.bind(process)];
+const [isActive, isReached] = [0, 1].map(() => new Uint8Array(Number(process.argv[2])));
+const loaded = new Set();
+let [imports, hits, deadline, unhandled] = [0, 0, Infinity, undefined];
 
-class ShortTests {
-  static inject = ['options'];
-  #options;
-  #vitest;
-  #imports = 0;
+globalThis.isMutantActive = (mutant) => {
+  isReached[mutant] = 1;
+  if (isActive[mutant] === 0) return false;
+  if (++hits % 1024 === 0 && now() > deadline) throw new Error('A loop does not end.');
+  return true;
+};
+for (const event of ['uncaughtException', 'unhandledRejection'])
+  process.on(event, (error) => (unhandled ??= `${event}: ${error?.message}`));
+process.on('disconnect', () => process.exit());
+process.on('message', async (request) => {
+  // Modules must load while no mutant is active, or they would keep its effects.
+  if (!loaded.has(request.file)) await collectTests([resolve(request.file)], taskRunner(request));
+  loaded.add(request.file);
+  isReached.fill(0);
+  await new Promise((sent) => send({ mutate: 'started' }, sent));
+  const result = await (request.active === undefined ? survey(request) : run(request));
+  vi.useRealTimers().restoreAllMocks().unstubAllEnvs().unstubAllGlobals();
+  send({ mutate: 'ended', result, rss: process.memoryUsage.rss() });
+});
+send({ mutate: 'ready' });
 
-  constructor({ shortTests }) {
-    this.#options = shortTests;
-  }
-
-  capabilities() {
-    return { reloadEnvironment: true };
-  }
-
-  async init() {
-    // `expect` and `vi` look for the state of a Vitest worker.
-    globalThis.__vitest_worker__ = {
-      config: { expect: { poll: { timeout: 5_000 } }, fakeTimers: {} },
-      providedContext: {},
-    };
-    this.#vitest = { ...(await import('@vitest/runner')), ...(await import('@vitest/runner/utils')) };
-    await import(pathToFileURL('test-tier.ts'));
-    // A mutant can make work fail after its test has ended.
-    for (const event of ['uncaughtException', 'unhandledRejection'])
-      process.removeAllListeners(event).on(event, () => {});
-  }
-
-  /** Leaves out the tests that fail here, such as those with snapshots. The id of a test carries its time. */
-  async dryRun() {
-    // `exclude` is not asked about the files of every pattern.
-    const found = globSync(this.#options.specs, { exclude: (path) => path.includes('node_modules') });
-    const files = found.filter((file) => !file.includes('.slow.'));
-    const coverage = (stryker.mutantCoverage ??= { static: {}, perTest: {} });
-    const [tests, perTest] = [[], {}];
-    for (const file of files) {
-      for (const { id, name, result, ms } of await this.#run(file, stretched(30_000))) {
-        if (result?.state !== 'pass') continue;
-        const test = { id: JSON.stringify([ms, file, id]), name, status: 0, timeSpentMs: ms };
-        tests.push(test);
-        perTest[test.id] = coverage.perTest[id] ?? {};
-      }
-    }
-    return { status: 'complete', tests, mutantCoverage: { static: {}, perTest } };
-  }
-
-  async mutantRun({ activeMutant, testFilter = [], hitLimit }) {
-    if (!isSampled(activeMutant, this.#options)) return { status: 'survived', nrOfTests: 0 };
-    const chosen = [];
-    let leftMs = this.#options.testsMs;
-    for (const [ms, file, id] of testFilter.map((text) => JSON.parse(text)).sort(([a], [b]) => a - b))
-      if ((leftMs -= ms) >= 0) chosen.push({ ms, file, id });
-    Object.assign(stryker, { activeMutant: activeMutant.id, hitCount: 0, hitLimit });
-    try {
-      for (const [file, tests] of Map.groupBy(chosen, ({ file }) => file)) {
-        const timeoutMs = 2_000 + stretched(4 * tests.at(-1).ms);
-        const ran = await this.#run(file, timeoutMs, new Set(tests.map(({ id }) => id)));
-        const failed = ran.find(({ result }) => result?.state === 'fail');
-        const failureMessage = `${failed?.name}: ${failed?.result.errors?.[0]?.message}`;
-        if (failed) return { status: 'killed', killedBy: [], failureMessage, nrOfTests: ran.length };
-      }
-      return { status: 'survived', nrOfTests: chosen.length };
-    } finally {
-      stryker.activeMutant = undefined;
-    }
-  }
-
-  /** Runs the tests of a file, or those with the given ids up to the first failure. Times are CPU time, unless a test waits. */
-  async #run(file, timeoutMs, ids) {
-    const { startTests, getTests } = this.#vitest;
-    const worker = globalThis.__vitest_worker__;
-    let [hasFailed, began] = [false, undefined];
-    const [collected] = await startTests([resolve(file)], {
-      config: {
-        root: process.cwd(),
-        setupFiles: [],
-        sequence: {},
-        maxConcurrency: 1,
-        testTimeout: timeoutMs,
-        hookTimeout: timeoutMs,
-        tags: [],
-        testNamePattern: quickTitles,
-      },
-      importFile: (path) => import(`${pathToFileURL(path)}?${this.#imports++}`),
-      onCollected: ([task]) => {
-        for (const test of getTests(task)) if (ids && !ids.has(test.id)) test.mode = 'skip';
-      },
-      onBeforeRunTask: (test) => {
-        if (hasFailed) test.mode = 'skip';
-        worker.current = test;
-        stryker.currentTestId = ids ? undefined : test.id;
-        began = { cpu: process.cpuUsage(), loop: performance.eventLoopUtilization() };
-      },
-      onAfterRunTask: (test) => {
-        const { user, system } = process.cpuUsage(began.cpu);
-        test.ms = (user + system) / 1000 + performance.eventLoopUtilization(began.loop).idle;
-        stryker.currentTestId = undefined;
-        hasFailed ||= ids !== undefined && test.result.state === 'fail';
-      },
-    });
-    return getTests(collected);
-  }
+/** Runs all quick tests of a file without mutants. Times are CPU time, unless a test waits. */
+async function survey(request) {
+  const elapsed = () => {
+    const { user, system } = process.cpuUsage();
+    return (user + system) / 1000 + performance.eventLoopUtilization().idle;
+  };
+  let last = elapsed();
+  const addTo = (part) => {
+    for (let at = isReached.indexOf(1); at >= 0; at = isReached.indexOf(1, at + 1)) part.reached.push(at);
+    isReached.fill(0);
+    part.ms += -last + (last = elapsed());
+    return part;
+  };
+  const [setup, parts] = [{ ms: 0, reached: [] }, new Map()];
+  const [file] = await startTests([resolve(request.file)], {
+    ...taskRunner(request),
+    onBeforeRunTask: (test) => void ((worker.current = test), addTo(setup)),
+    onAfterRunTask: (test) => void parts.set(test, addTo({ id: test.id, ms: 0, reached: [] })),
+  });
+  const passed = getTests(file).filter(({ result }) => result?.state === 'pass');
+  return { setup: addTo(setup), tests: passed.map((test) => parts.get(test)), failures: failuresIn(file) };
 }
 
-export const strykerPlugins = [{ kind: 'TestRunner', name: 'short-tests', injectableClass: ShortTests }];
+/** Runs the tests with the given ids, up to the first failure. */
+async function run(request) {
+  const { ids, active, timeoutMs } = request;
+  let hasFailed = false;
+  for (const mutant of active) isActive[mutant] = 1;
+  [deadline, unhandled] = [now() + timeoutMs, undefined];
+  const [file] = await startTests([resolve(request.file)], {
+    ...taskRunner(request),
+    onCollected: ([task]) => {
+      for (const each of getTasks(task))
+        if (!getTests(each).some(({ id }) => ids.includes(id)) && each !== task) each.mode = 'skip';
+    },
+    onBeforeRunTask: (test) => {
+      if (hasFailed) test.mode = 'skip';
+      worker.current = test;
+    },
+    onAfterRunTask: (test) => void (hasFailed ||= test.result.state === 'fail'),
+  });
+  isActive.fill(0);
+  return { failure: failuresIn(file)[0] ?? unhandled, reached: active.filter((mutant) => isReached[mutant] === 1) };
+}
+
+/** Includes a file that does not load, and a hook that fails. */
+function failuresIn(file) {
+  return getTasks(file)
+    .filter(({ result }) => result?.state === 'fail' && result.errors?.length > 0)
+    .map(({ name, result }) => `${name}: ${String(result.errors[0].message).split('\n')[0].slice(0, 200)}`);
+}
+
+function taskRunner({ timeoutMs }) {
+  return {
+    config: {
+      root: process.cwd(),
+      setupFiles: [],
+      sequence: { hooks: 'stack' },
+      maxConcurrency: 1,
+      testTimeout: timeoutMs,
+      hookTimeout: timeoutMs,
+      passWithNoTests: true,
+      tags: [],
+      testNamePattern: quickTitles,
+    },
+    importFile: (path) => import(`${pathToFileURL(path)}?${imports++}`),
+  };
+}
