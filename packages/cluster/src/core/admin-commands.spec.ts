@@ -303,3 +303,42 @@ describe('the queue of admin commands', () => {
     expect(verbs.held).toBe(16);
   });
 });
+
+test.each([
+  [
+    { x: '1', y: '2' },
+    { expected: '1', value: '3' },
+    { x: '3', y: '2' },
+  ],
+  [{ x: '1', y: '2' }, { expected: '1' }, { y: '2' }],
+  [{ x: '1' }, { expected: '1' }, undefined],
+  [{ x: '1' }, { value: '3' }, 'precondition_failed'],
+  [undefined, { expected: '1', value: '3' }, 'precondition_failed'],
+  [undefined, { name: 'toString', value: '3' }, { toString: '3' }],
+])('among the values %j, setting x with %j gives %j', (values, command, expected) => {
+  const plan = planCommand({ ...three, values }, { kind: 'set-value', name: 'x', ...command });
+  expect(plan.code ?? plan.content.values).toStrictEqual(expected);
+});
+
+const unknown = { kind: 'refused', refusal: { kind: 'indeterminate' } };
+
+test.each([
+  [{ kind: 'drain', node: 'x' }, unknown, 'node_not_found', /no node "x"/],
+  [{ kind: 'pause-moves' }, { kind: 'invalid', problem: 'why' }, 'invalid_argument', /refused: why$/],
+  [{ kind: 'pause-moves' }, unknown, 'unavailable', /stops .* may still be carried out$/],
+  [
+    { kind: 'pause-moves' },
+    { kind: 'refused', refusal: { kind: 'unavailable' } },
+    'unavailable',
+    /stops .* has agreed$/,
+  ],
+  [{ kind: 'set-value', name: 'x', value: '1' }, unknown, 'unavailable', /the value may still change$/],
+])('%j is refused once if its change ends in %j, and the node stops', (command, outcome, code, message) => {
+  const answers = [];
+  const queue = new AdminCommandQueue((request, answer) => answers.push({ request, ...answer }));
+  queue.enqueue(4, command, 0);
+  queue.next(three);
+  queue.changeFinished(outcome);
+  queue.abandon();
+  expect(answers).toMatchObject([{ request: 4, kind: 'refused', code, message: expect.stringMatching(message) }]);
+});

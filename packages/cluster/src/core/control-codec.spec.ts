@@ -50,3 +50,16 @@ describe('a refused message is explained', () => {
     expect(controlProblem(Uint8Array.from(bytes))).toBe(problem);
   });
 });
+
+test('a request for moves is an object, and no other JSON', () => {
+  expect(decodeControl(encodeControl({ kind: 'plan-moves' }))).toEqual({ kind: 'plan-moves' });
+  for (const text of ['null', '[]', '1']) expect(decodeControl(Buffer.from(`\x07${text}`))).toBeUndefined();
+});
+
+test.each([null, { node: 'a', runsOutInMs: -1 }, { node: '', runsOutInMs: 1 }])(
+  'a grant that lists %j is refused',
+  (other) => {
+    const reply = { kind: 'granted', attempt: 1, mapEpoch: 1, unknownForMs: 0, others: [other] };
+    expect(decodeControl(encodeControl({ kind: 'lease-reply', storageId: 'disk', reply }))).toBeUndefined();
+  },
+);

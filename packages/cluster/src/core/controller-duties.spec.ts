@@ -1,7 +1,9 @@
+import { plusMs } from '@engram/kernel';
 import { expect, test } from 'vitest';
-import { mapOf, placed } from '../../test/maps.js';
+import { cardOf, mapOf, placed } from '../../test/maps.js';
 import { ControllerDuties } from './controller-duties.js';
 import { withMark } from './leaving/leave-marks.js';
+import { NodeDirectory } from './node-directory.js';
 
 test.each([
   ['', true],
@@ -22,4 +24,80 @@ test.each([
     new ControllerDuties({}, ports).addFirstVoters(map, 0);
   }
   expect(proposed.some(({ id }) => id === 'd')).toBe(getsVote);
+});
+
+/** The duties of one node among members that have all appeared at time 0. `a` is the controller. */
+function dutiesOf(id, map, seen = {}) {
+  const [neighbours, done] = [new NodeDirectory(cardOf(id), () => false, 0), []];
+  neighbours.updateMembers(
+    map.roster.filter((each) => each.id !== id).map((each) => ({ id: each.id, alive: true, ...seen[each.id] })),
+    0,
+  );
+  neighbours.updateMap(map);
+  const duties = new ControllerDuties(
+    { stabilizationMs: 10_000, lostMs: 60_000, founding: { strategy: 'zone_aware' } },
+    {
+      id,
+      neighbours,
+      signs: { areNone: true, has: () => false, isCutOff: () => false, declines: () => false },
+      room: { cannotWrite: () => false },
+      targets: { standingOf() {}, endBackOffs: () => done.push('end back-offs') },
+      outbox: { send: (to, { kind }) => done.push(`${kind} to ${to}`) },
+      ticks: { dueAt: () => done.push('tick') },
+      failovers: { startFor() {} },
+      writer: { change: (content, voters) => done.push(voters?.map((each) => each.id).join('') ?? content) },
+      hasSlowDisk: (node) => neighbours.hasSlowDisk(node),
+      handOver: (_map, _partition, from, to) => done.push(`${from} hands over to ${to}`),
+    },
+  );
+  return { duties, doneBy: (ms) => (duties.perform(map, plusMs(0, ms)), done.splice(0)) };
+}
+
+const ledBy = (primaries) =>
+  mapOf(
+    [...'abc'],
+    [...primaries].map((id) => placed(id, [...'abc'.replace(id, '')])),
+    { copiesReached: 3 },
+  );
+
+test('primaries move for balance once membership is stable, each second those of one node', () => {
+  const { doneBy } = dutiesOf('a', ledBy('aaabbb'));
+  const one = [expect.stringMatching(/^[ab] hands over to c$/)];
+  expect([9_000, 10_000, 10_999, 11_000].map(doneBy)).toEqual([[], one, [], one]);
+});
+
+test('no primary moves to a slow disk', () => {
+  expect(dutiesOf('a', ledBy('aab'), { c: { hasSlowDisk: true } }).doneBy(10_000)).toEqual([]);
+});
+
+test.each([
+  ['a', ['end back-offs', 'tick', 'a hands over to c']],
+  ['b', ['plan-moves to a']],
+])('an operator who asks %s for moves has the controller plan at once', (id, expected) => {
+  const { duties, doneBy } = dutiesOf(id, ledBy('aab'));
+  expect(doneBy(1_000)).toEqual([]);
+  duties.askForPlan(ledBy('aab'), plusMs(0, 1_000));
+  expect(doneBy(1_000)).toEqual(expected);
+});
+
+test('that request ends the probation of the nodes that run', () => {
+  const map = ledBy('abc');
+  map.roster.push(...[...'de'].map((id) => ({ ...cardOf(id), state: 'active', probation: 'newcomer' })));
+  const { duties, doneBy } = dutiesOf('a', map, { e: { alive: false } });
+  duties.planNow(0);
+  expect(
+    doneBy(0)
+      .at(-1)
+      .roster.filter(({ probation }) => probation === 'newcomer'),
+  ).toMatchObject([{ id: 'e' }]);
+});
+
+test.each([
+  ['b', 'c', ['abd']],
+  ['b', 'd', [{ table: [{ moving: { from: 'd', to: 'c' } }] }]],
+  ['c', 'd', []],
+])('if the controller ignores marks, only the next node acts for it (%s sees %s replaced)', (id, gone, expected) => {
+  const map = mapOf([...'abcd'], [placed('a', ['b', 'd'])]);
+  const { doneBy } = dutiesOf(id, { ...map, ...withMark(map, [gone], 'replaced') }, { a: { lacksLeaveMarks: true } });
+  expect(doneBy(0)).toMatchObject(expected);
 });

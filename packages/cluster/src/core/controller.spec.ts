@@ -9,6 +9,7 @@ import {
   controllerOf,
   handOverControllerOf,
   voterCount,
+  withoutLost,
 } from './controller.js';
 import { withMark } from './leaving/leave-marks.js';
 
@@ -299,3 +300,48 @@ describe('during a hand-over', () => {
     expect(ids?.join('')).toBe(next);
   });
 });
+
+test('a lost voter of five is removed before its replacement is added', () => {
+  const map = mapOf([...'abcdef'], [abc], { voters: [...'abcde'].map((id) => voter(id)) });
+  expect(nextVoters(map, without('e'), (id) => id === 'e')).toEqual(map.voters.slice(0, 4));
+});
+
+test.each([
+  ['d', ['d']],
+  ['cd', []],
+])('with %s lost of four nodes, moves are planned without %j', (lost, expected) => {
+  const { roster } = withoutLost(mapOf([...'abcd'], [abc]), (id) => lost.includes(id));
+  expect(roster.filter(({ state }) => state === 'decommissioning').map(({ id }) => id)).toEqual(expected);
+});
+
+test.each([
+  ['is created', true, {}],
+  ['is created on a node that takes only repairs', true, { standing: 'repairs-only' }],
+  ['waits for a node to which moves were just given up', false, { standing: 'paused' }],
+  ['waits while moves are paused', false, { movesPaused: true }],
+])('a missing replica %s', (_, begins, { standing, movesPaused }) => {
+  const map = mapOf([...'abc'], [placed('a', ['b'])], { movesPaused });
+  const { content } = nextMoves(map, everybody, 'zone_aware', {
+    standingOf: (id) => (id === 'c' ? standing : undefined),
+  });
+  expect(content?.table).toEqual(begins ? [placed('a', ['b'], { epoch: 2, moving: { to: 'c' } })] : undefined);
+});
+
+test.each([
+  ['ab', '', false],
+  ['ab', 'c', true],
+  ['abc', '', true],
+  ['b', '', true],
+])(
+  'a move waits for the handover of a primary that has an heir (leaving: %s, failed: "%s", begins: %s)',
+  (leaving, failed, begins) => {
+    const map = mapOf([...'abcdef'], [abc]);
+    const { content } = nextMoves(
+      { ...map, ...withMark(map, [...leaving], 'retiring') },
+      without(failed),
+      'zone_aware',
+      { leaversOnly: true },
+    );
+    expect(content !== undefined).toBe(begins);
+  },
+);

@@ -3,7 +3,7 @@ import { contentOf, LeaseHolder, type LeaseReply, type LeaseRequest, type Regist
 import { expect, test } from 'vitest';
 import { mapOf, node, placed } from '../../test/maps.js';
 import { externalVoter, type RegisterOutcome } from './coordinator.js';
-import { bytesOf, ExternalCoordinator, storedOutside } from './external-coordinator.js';
+import { bytesOf, ExternalCoordinator, stateIn, storedOutside } from './external-coordinator.js';
 import type { ExternalAnswer, ExternalLease, ExternalRequest } from './external-messages.js';
 
 const at = (ms: number): Instant => instant(ms * 1_000);
@@ -30,6 +30,8 @@ function coordinatorWith(stored?: State) {
   const asked: { readonly request: number; readonly what: ExternalRequest }[] = [];
   const replies: LeaseReply[] = [];
   const learned: State[] = [];
+  const persisted: number[] = [];
+  const distrusted: string[] = [];
   const self = { id: node('n1'), storageId: 'n1-disk' };
   const core = new ExternalCoordinator(
     self,
@@ -40,15 +42,17 @@ function coordinatorWith(stored?: State) {
       ask: (request, what) => void asked.push({ request, what }),
       learn: (state) => void learned.push(state),
       clusterId: () => map.clusterId,
-      persist: () => undefined,
+      persist: (bytes) => void persisted.push(stateIn(bytes)!.version),
       leaseAnswered: (_from, reply) => void replies.push(reply),
-      distrusted: () => undefined,
+      distrusted: (from) => void distrusted.push(from),
     },
   );
   return {
     core,
     replies,
     learned,
+    persisted,
+    distrusted,
     /** Answers the last request of a kind, and returns it. */
     answer<Kind extends ExternalRequest['kind']>(kind: Kind, answer: ExternalAnswer | undefined, ms: number) {
       const last = asked.findLast(({ what }) => what.kind === kind)!;
@@ -162,4 +166,129 @@ test('an engine that has lost changes grants nothing, also to a node that was re
   core.read(() => undefined);
   answer('read', { kind: 'view', mapTag: undefined, leases: [] }, 0);
   expect([core.problem, core.mayFound]).toEqual([{ kind: 'no-map' }, false]);
+});
+
+function knowing() {
+  const coordinator = coordinatorWith();
+  coordinator.core.learned(stateOf(3));
+  return coordinator;
+}
+
+test('the first map is created only in an empty engine, with one request at a time', () => {
+  const { core, answer, asks } = coordinatorWith();
+  const ended = [];
+  const found = () => core.found(contentOf(map), (now) => ended.push(now));
+  core.read(() => undefined);
+  expect([core.mayFound, core.pending]).toEqual([false, 1]);
+  answer('read', { kind: 'view', leases: [] }, 0);
+  expect([core.mayFound, core.pending]).toEqual([true, 0]);
+  found();
+  found();
+  const { expectedTag, map: bytes } = answer('change-map', undefined, 5);
+  expect([expectedTag, stateIn(bytes), ended]).toEqual([undefined, stateOf(1, expect.any(String)), [at(5)]]);
+  found();
+  expect(asks('change-map')).toBe(2);
+});
+
+const mismatch = { kind: 'refused', refusal: { kind: 'version-mismatch', current: stateOf(3) } };
+
+test.each([
+  ['that the engine makes is completed', 3, {}, { 'change-map': done }, { kind: 'completed', state: { version: 4 } }],
+  [
+    'that it refuses is a mismatch',
+    3,
+    {},
+    { 'change-map': { ...done, isDone: false }, read: view(stateOf(3)) },
+    mismatch,
+  ],
+  ['of an older map is a mismatch', 2, {}, { read: view(stateOf(3)) }, mismatch],
+  ['of an older map needs the engine to say so', 2, {}, { read: undefined }, { refusal: { kind: 'unavailable' } }],
+  ['that contradicts itself is invalid', 3, { roster: [] }, {}, { kind: 'invalid' }],
+])('a change %s', (_, version, content, answers, expected) => {
+  const [{ core, answer }, outcomes] = [knowing(), []];
+  core.change(version, { ...contentOf(map), ...content }, undefined, (outcome) => outcomes.push(outcome), at(0));
+  for (const [kind, each] of Object.entries(answers)) answer(kind, each, 0);
+  expect([outcomes, core.pending]).toMatchObject([[expected], 0]);
+});
+
+test.each([
+  [
+    { kind: 'other-cluster', clusterId: 'other' },
+    bytesOf({ ...stateOf(4), value: { ...contentOf(map), clusterId: 'other' } }),
+  ],
+  [{ kind: 'no-map' }, Uint8Array.of(1)],
+])('an engine with the problem %j gives neither a map nor a lease', (problem, bytes) => {
+  const { core, answer, learned, asks } = knowing();
+  core.askLease(externalVoter, renewal(1, 3), at(0));
+  answer('read', { ...view(stateOf(4)), map: bytes }, 0);
+  expect([core.problem, learned, asks('take-lease')]).toEqual([problem, [], 0]);
+});
+
+test('a lease is kept once a second, and at most eight renewals wait, all under the known map', () => {
+  const { core, asks } = knowing();
+  const keptBy = (ms) => (core.askLease(externalVoter, renewal(1, 2), at(ms)), asks('keep-lease'));
+  expect([[0, 999, 1_000].map(keptBy), asks('read')]).toEqual([[1, 1, 2], 0]);
+  for (let attempt = 1; attempt <= 9; attempt++) core.askLease(externalVoter, renewal(attempt, 3), at(1_000));
+  expect(asks('read')).toBe(8);
+});
+
+/** Two renewals have found no lease. The node has taken one, and reads again. */
+function taken() {
+  const coordinator = knowing();
+  for (const attempt of [1, 2]) {
+    coordinator.core.askLease(externalVoter, renewal(attempt, 3), at(0));
+    coordinator.answer('read', view(stateOf(3)), 0);
+  }
+  return { ...coordinator, own: lease('n1', coordinator.answer('take-lease', done, 0).term, true) };
+}
+
+test.each([{ isHeld: false }, { term: 'other' }, { declines: true }])(
+  'a lease that is read back with %j is not granted',
+  (more) => {
+    const { answer, replies, asks, own } = taken();
+    answer('read', view(stateOf(3), { ...own, ...more }), 0);
+    expect([replies, asks('take-lease')]).toEqual([[], 1]);
+  },
+);
+
+test('a released lease is ended once, and neither granted nor renewed', () => {
+  const { core, answer, replies, asks, own } = taken();
+  core.release();
+  core.release();
+  answer('read', view(stateOf(3), own), 0);
+  core.askLease(externalVoter, renewal(3, 3), at(0));
+  expect(answer('end-lease', done, 0)).toEqual({ kind: 'end-lease', node: 'n1', term: own.term });
+  expect([replies, asks('end-lease'), asks('read')]).toEqual([[], 1, 3]);
+});
+
+test('another node is without a lease since that was first seen, and anew when its term is deleted', () => {
+  const { core, answer } = knowing();
+  const seen = (ms, ...leases) => {
+    core.read(() => undefined);
+    answer('read', view(stateOf(3), ...leases), ms);
+    return [core.declines('n2'), core.withoutLeaseForMs('n2', at(100)), core.lastUntil('n2')];
+  };
+  expect(seen(10)).toEqual([false, 90, undefined]);
+  expect(seen(20, lease('n2', 'a', true))).toEqual([false, 0, undefined]);
+  expect(seen(30, { ...lease('n2', 'b', true), declines: true })).toEqual([true, 0, undefined]);
+  expect(seen(40, { ...lease('n2', 'b', false), declines: true })).toEqual([false, 60, at(2_040)]);
+  for (const ms of [50, 60]) expect(seen(ms)).toEqual([false, 50, at(2_050)]);
+});
+
+test('neither a silent engine nor another node answers an inquiry', () => {
+  const { core, answer, replies, distrusted } = knowing();
+  core.askLease(externalVoter, { kind: 'inquire', attempt: 1, node: node('n2') }, at(0));
+  answer('read', undefined, 0);
+  core.received(node('n2'), { kind: 'lease-reply' }, at(0));
+  expect([replies, distrusted]).toEqual([[], ['n2']]);
+});
+
+test('the newest map is stored, one at a time, also after a failed write', () => {
+  const { core, persisted } = knowing();
+  for (const version of [4, 5]) core.learned(stateOf(version));
+  core.persisted();
+  expect(core.persistFailed()).toBe(false);
+  core.learned(stateOf(6));
+  core.persisted();
+  expect(persisted).toEqual([3, 5, 6]);
 });

@@ -100,3 +100,21 @@ describe('the encoding of formation messages', () => {
     );
   });
 });
+
+it.each([
+  'prepare 1 a 1001',
+  'prepare 1 a 3 x',
+  'promise 2 a 1 b',
+  'promise 2 a 0 b id',
+  'promise 2 a 1 b id x',
+  'accept 1 a ?',
+  'accept 1 a id x',
+  'accepted 1 a x',
+  'refuse 1 a 2',
+  'refuse 1 a 2 b x',
+  'decline 1 a toString',
+  'decline 1 a no-expectation x',
+  'other 1 a',
+])('"%s" is no formation message', (text) => {
+  expect(decodeFormationMessage(Buffer.from(`form1 ${text}`))).toBeUndefined();
+});

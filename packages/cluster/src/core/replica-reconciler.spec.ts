@@ -341,3 +341,45 @@ test('a primary that leaves with a follower hands over only when a staying one h
   bench.keeper.drain(map, bench.now);
   expect(bench.asked).toEqual([['fence', 0, 2, 'a', 'b', 'c']]);
 });
+
+test('a handover asks a silent successor once more, and waits for it although another has every entry', () => {
+  const [bench, map] = [new Bench(), mapOf(names, [placed('a', ['b', 'c'])])];
+  bench.keeper.handOver(map, 0, node('c'), bench.now);
+  for (const id of 'ab') bench.keeper.fenced(map, 0, 2, id, { epoch: 1, seq: 9 });
+  for (const ms of [149, 1, 150]) {
+    bench.after(ms);
+    expect(bench.tend(map)).toBeUndefined();
+  }
+  expect(bench.asked.slice(1)).toEqual([['fence', 0, 2, 'c']]);
+  bench.dead.add('c');
+  expect(bench.tend(map)).toEqual(placed('b', ['c', 'a'], { epoch: 2 }));
+});
+
+test.each(['retiring', 'away'])('a move to a node that is %s is cancelled at once', (mark) => {
+  const map = mapOf(names, [placed('a', ['b', 'c'], { moving })]);
+  expect(new Bench().tend({ ...map, ...withMark(map, ['d'], mark) })).toEqual(placed('a', ['b', 'c'], { epoch: 2 }));
+});
+
+test('a confirmation is requested once for each partition, epoch and level, and at most 64 are open', () => {
+  const bench = new Bench();
+  const askedAfter = (partitions, epoch) => {
+    bench.tend(mapOf(names, Array(partitions).fill(placed('a', [...'bcd'], { epoch }))));
+    return bench.asked.length;
+  };
+  expect([askedAfter(1, 1), askedAfter(1, 1), askedAfter(2, 1), askedAfter(1, 2)]).toEqual([1, 1, 2, 3]);
+  bench.dead.add('d');
+  expect([askedAfter(1, 2), askedAfter(70, 2)]).toEqual([4, 64]);
+});
+
+test.each([
+  ['a new replica counts without a quorum if half have failed', 'b', 'b', { to: 'd' }, 'local', 'bd'],
+  ['a replica that replaces the primary comes first', 'bc', '', { from: 'a', to: 'd' }, 'quorum', 'dbc'],
+  ['a failed replica goes if the majority needs the last one', 'bcd', 'bc', undefined, 'replica', 'bd'],
+])('%s', (_, followers, dead, moving, level, expected) => {
+  const bench = Object.assign(new Bench(), { dead: new Set(dead) });
+  const map = mapOf(names, [placed('a', [...followers], { moving })]);
+  bench.keeper.learnerReady(0, 1, node('d'), 'd-disk');
+  bench.tend(map);
+  bench.confirmLast();
+  expect([bench.asked, bench.tend(map).followers]).toEqual([[['confirm', -1, 0, level]], [...expected]]);
+});

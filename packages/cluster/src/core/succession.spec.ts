@@ -1,4 +1,4 @@
-import { instant, Random, type Instant } from '@engram/kernel';
+import { growingStepMax, instant, Random, type Instant } from '@engram/kernel';
 import {
   contentOf,
   initialState,
@@ -130,7 +130,7 @@ describe('the lease of a node', () => {
 
 describe('a voter', () => {
   /** @param shown what the other voters have stored, if they answer at its start */
-  function voting(fresh = true, shown = { b: stored, c: stored }) {
+  function voting(fresh = true, shown = { b: stored, c: stored }, isDiskFull = false) {
     const sent: unknown[] = [];
     const ports = {
       send: (_: unknown, message: unknown) => sent.push(message),
@@ -139,7 +139,7 @@ describe('a voter', () => {
       isRunning: () => false,
       distrusted: () => sent.push('distrusted'),
       heardOfVersion: nothing,
-      isDiskFull: () => false,
+      isDiskFull: () => isDiskFull,
     };
     const start = { now: at(0), self: voter('a'), acceptor: stored, fresh };
     const coordinator = new BuiltInCoordinator(start, {}, Random.fromSeed('voter'), ports as never);
@@ -191,6 +191,12 @@ describe('a voter', () => {
     coordinator.persisted(at(0));
     coordinator.persisted(at(0));
     expect(sent.at(-1)).toMatchObject({ message: { reply: { kind: 'refused', promised } } });
+  });
+
+  test('adopts nothing while its disk is full', () => {
+    const accepted = { ballot: { round: 1, proposer: 'a.1' }, state: { ...first, version: 2 } };
+    const { coordinator } = voting(false, { b: stored, c: { promised: accepted.ballot, accepted } }, true);
+    expect(coordinator.vote).toEqual(stored.accepted);
   });
 
   test('goes on without a silent voter, unless its disk is known to have gone back', () => {
@@ -260,4 +266,130 @@ test('a restarted primary awaits as many positions as a failover would, before i
     waits.push(restart.awaitsAnswers(map, 0));
   }
   expect(waits).toEqual([false, true, false]);
+});
+
+test('a primary follows one replica towards an implausible epoch for 64 steps, and a majority further', () => {
+  const fenced = new FencedEpochs();
+  const step = (by) => {
+    fenced.addImplausible(0, 1, by, names);
+    return fenced.reopen(map, 'a', () => false)?.table[0].epoch;
+  };
+  const next = 1 + growingStepMax;
+  expect([...'b'.repeat(65), ...'cc'].map(step)).toEqual([...Array(64).fill(next), undefined, next, undefined]);
+});
+
+describe('the succession on node a', () => {
+  /** Each list names the nodes for which something holds. */
+  function succeeding(
+    { full = '', slow = '', declining = '', behind = '', unheard = '', earlier = '', ...more },
+    known = map,
+  ) {
+    const [neighbours, done] = [new NodeDirectory(cardOf('a'), () => false, 0), []];
+    neighbours.updateMembers(
+      [...'bc'].map((id) => ({ id, alive: true, hasSlowDisk: slow.includes(id), canRelay: !earlier.includes(id) })),
+      0,
+    );
+    neighbours.updateMap(known);
+    const succession = new Succession(
+      {},
+      {
+        id: 'a',
+        now: () => 0,
+        map: () => known,
+        neighbours,
+        ticks: { dueAt: nothing },
+        outbox: { send: (to, message) => done.push([to, message]), report: nothing },
+        refused: { add: (from) => done.push(`refuse ${from}`) },
+        lease: { isHeld: () => !more.lacksLease, haveExpired: () => more.haveExpired },
+        room: {
+          cannotWrite: (id) => full.includes(id),
+          canWrite: () => true,
+          mayChange: () => !more.isMapStuck,
+          toHandOver: () => (full ? [1, 2] : []),
+        },
+        signs: { declines: (id) => declining.includes(id) },
+        writer: { changeForFailover: (_, content) => done.push(content) },
+        batches: { submit: (_, content) => content },
+        replicas: {
+          isCurrentPrimary: () => true,
+          isRefilling: (partition) => partition === 2,
+          handle: ({ nodes }) => done.push(`fence ${nodes}`),
+          disk: { condition: {}, toHandOver: slow.includes('a') ? [0] : [] },
+          core: {
+            hasFollower: (_, id) => !behind.includes(id),
+            unheardFor: (ms) => new Map([...unheard].map((id) => [id, ms])),
+            hasUnconfirmed: () => false,
+            isOnlyHolder: () => false,
+          },
+        },
+      },
+    );
+    return { succession, done };
+  }
+
+  test.each([
+    ['a', {}, ['fence a,b,c']],
+    ['a', { behind: 'b' }, []],
+    ['a', { declining: 'b' }, []],
+    ['a', { full: 'b' }, []],
+    ['a', { unheard: 'b' }, []],
+    ['c', {}, [['c', { kind: 'hand-over', partition: 0, to: 'b' }]]],
+  ])('begins a hand-over from %s to b, given %j, with %j', (from, given, expected) => {
+    const { succession, done } = succeeding(given);
+    succession.handOver(map, 0, from, 'b', 0);
+    expect(done).toEqual(expected);
+  });
+
+  test.each([
+    [{}, []],
+    [{ slow: 'a' }, [0]],
+    [{ slow: 'a', earlier: 'c' }, []],
+    [{ slow: 'a', lacksLease: true }, []],
+    [{ slow: 'a', isMapStuck: true }, []],
+    [{ slow: 'a', full: 'a' }, [1]],
+  ])('with %j gives up the partitions %j', (given, expected) => {
+    expect([...succeeding(given).succession.toAbdicate(map, 0)]).toEqual(expected);
+  });
+
+  test.each([
+    [{ slow: 'ab' }, ['fence c']],
+    [{ full: 'ab' }, ['fence c']],
+    [{ full: 'a', slow: 'b' }, ['fence b', 'fence c']],
+  ])('with %j abdicates only to better disks', (given, expected) => {
+    const { succession, done } = succeeding(given);
+    succession.failovers.abdicate('a', new Set([0]), map, 0);
+    expect(done).toEqual(expected);
+  });
+
+  test.each([true, false])('forgets an earlier primary only if its lease has expired: %s', (haveExpired) => {
+    const known = mapOf(
+      names,
+      Array(2).fill(placed('a', ['b', 'c'], { previousPrimaries: { nodes: ['c'], since: 6 } })),
+    );
+    const { succession, done } = succeeding({ haveExpired }, known);
+    succession.handOver(known, 0, 'a', 'b', 0);
+    succession.failovers.abdicate('a', new Set([1]), known, 0);
+    const answer = { kind: 'replica-fenced', epoch: 2, granted: true, position: { epoch: 1, seq: 1 } };
+    for (const partition of [0, 1]) for (const id of names) succession.found({ ...answer, partition, node: id }, 0);
+    const next = [succession.changeAsPrimary(known, 0).table[0], done.at(-1).table[1]];
+    expect(next.map((each) => each.previousPrimaries?.nodes)).toEqual(
+      haveExpired ? [undefined, ['a']] : [['c'], ['c', 'a']],
+    );
+  });
+
+  test('reports a silent primary, and relieves it once another replica agrees', () => {
+    const known = mapOf(names, [placed('b', ['a', 'c'])]);
+    const { succession, done } = succeeding({ unheard: 'b' }, known);
+    succession.relieve(known, at(0));
+    succession.toldOfSilence('c', ['b'], at(0));
+    for (const ms of [999, 1_000]) succession.relieve(known, at(ms));
+    const report = ['c', { kind: 'unheard', nodes: ['b'] }];
+    expect(done).toEqual([report, report, 'fence a', 'fence c']);
+  });
+
+  test('reports an implausible promise, and goes one step towards it', () => {
+    const { succession, done } = succeeding({});
+    succession.found({ kind: 'fenced-by-epoch', partition: 0, epoch: 1, promised: 2 ** 40, by: 'b' }, 0);
+    expect([done, succession.changeAsPrimary(map, 0).table[0].epoch]).toEqual([['refuse b'], 1 + growingStepMax]);
+  });
 });

@@ -39,6 +39,7 @@ test.each([
   ['b:away 30', { hasScaledIn: false }],
   ['b:away b: 4 +d', { replaces: false }],
   ['b:away b: 5', { replaces: true }],
+  ['b:away b: 5 +d', { replaces: true }],
 ])('after "%s", a node infers %j', (script, expected) => {
   expect(after(script)).toMatchObject(expected);
 });
