@@ -34,6 +34,7 @@ beforeAll(async () => {
         random: Random.fromSeed(nodeId),
         wallClockMs: Date.now,
         partitions,
+        wal: { layOutBytes: 16_384 },
       }),
     ),
   );
@@ -45,13 +46,13 @@ afterAll(async () => {
 
 type Ask = BackupNodes['ask'];
 
-/** The nodes note their log positions one after the other, 80 ms apart. */
-function cluster(changed: (ask: Ask) => Ask = (ask) => ask, self = ids[0]!): BackupNodes {
+/** The nodes note their log positions one after the other, `apartMs` apart. */
+function cluster(changed: (ask: Ask) => Ask = (ask) => ask, self = ids[0]!, apartMs = 80): BackupNodes {
   const nodes = engines.map((engine) => new NodesOfCluster(engine, { partitions, messageBytesMax: 4 * 2 ** 20 }));
   const primaryOf = (partition: number): NodeId => ids[partition % ids.length]!;
   const ask = (async (node, method, request, options) => {
     const at = ids.indexOf(node);
-    if (method === 'BackupCut') await pause(80 * at);
+    if (method === 'BackupCut') await pause(apartMs * at);
     const answer = await nodes[at]!.ask(node, method, request, options);
     const { positions } = answer as { positions?: readonly (readonly [number, number, number])[] };
     return positions === undefined
@@ -61,11 +62,18 @@ function cluster(changed: (ask: Ask) => Ask = (ask) => ask, self = ids[0]!): Bac
   return { self, partitions, chunkBytes: 4_096, reachable: () => ids, primaryOf, ask: changed(ask) };
 }
 
+const snapshotting = {
+  clock: backgroundClock,
+  wallClockMs: Date.now,
+  bytesPerSecondMax: 2 ** 30,
+  signal: new AbortController().signal,
+  write: async () => {},
+};
+
 /** Writes numbered memories, each after the one before was acknowledged, until the snapshot is taken. */
 async function snapshotUnderLoad(
   name: string,
   nodes: BackupNodes,
-  clock: Clock = backgroundClock,
 ): Promise<{ readonly taken: TakenSnapshot; readonly found: readonly number[] }> {
   let isTaken = false;
   written = 0;
@@ -79,12 +87,9 @@ async function snapshotUnderLoad(
   await expect.poll(() => written, { interval: 1 }).toBeGreaterThan(50);
   const found = new Set<number>();
   const taken = await takeSnapshot({
+    ...snapshotting,
     backup: name,
     nodes,
-    clock,
-    wallClockMs: Date.now,
-    bytesPerSecondMax: 2 ** 30,
-    signal: new AbortController().signal,
     write: async (chunk) => {
       for (const operation of operationsOfChunk(chunk))
         if (operation.kind === 'store' && operation.memory.id.startsWith(`${name}-`))
@@ -149,10 +154,14 @@ test('a second backup of another node is refused, and the first goes on', async 
       (async (node, method, request, options) => {
         if (method === 'BackupScan' && outcomes.length === 0)
           outcomes.push(
-            await snapshotUnderLoad('second', cluster(undefined, ids[1]!)).catch((error: unknown) => error),
+            await takeSnapshot({ ...snapshotting, backup: 'second', nodes: cluster(undefined, ids[1]!) }).catch(
+              (error: unknown) => error,
+            ),
           );
         return ask(node, method, request, options);
       }) as Ask,
+    ids[0],
+    0,
   );
   expect(isPrefix((await snapshotUnderLoad('first', during)).found)).toBe(true);
   expect(outcomes).toEqual([refused]);
@@ -175,7 +184,8 @@ test('a snapshot fails if the state of a node is interrupted every time', async 
     schedule: (_, run) => backgroundClock.schedule(backgroundClock.now(), run),
   };
 
-  await expect(snapshotUnderLoad('restarted', forgetful, withoutPauses)).rejects.toThrow(
-    'partition 1 was interrupted 10 times',
-  );
+  await engines[1]!.storeBatch(spaces.map((space) => ({ space, content: 'tea', tags: [] })));
+  await expect(
+    takeSnapshot({ ...snapshotting, backup: 'restarted', nodes: forgetful, clock: withoutPauses }),
+  ).rejects.toThrow('partition 1 was interrupted 10 times');
 });

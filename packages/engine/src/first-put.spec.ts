@@ -7,7 +7,7 @@ import { openMemoryNode } from './memory-node.js';
 
 test('the first put of a new node waits until its format is recorded', async () => {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'engram-put-'));
-  const memory = await openMemoryNode({ id: 'one', dataDirectory, listen: '127.0.0.1:0' });
+  const memory = await openMemoryNode({ id: 'one', dataDirectory, listen: '127.0.0.1:0', policies: { partitions: 1 } });
   await memory.ready();
   let refusals = 2;
   const recording = vi

@@ -7,31 +7,34 @@ import { Lane } from './lane.js';
  */
 function run(arrivals, { perMs = 1, baseMs = 0, forMs = 12_000, isPaused = (_ms) => false } = {}) {
   const lane = new Lane({ requestsLeast: 32, runMs: 250, waitMs: 1_000, stalledMs: 25 });
-  const [all, working, unread] = [[], [], []];
+  const [all, working] = [[], []];
+  let read = 0;
   let freeMs = 0;
+  const start = (request, ms) => {
+    request.isStarted = true;
+    if (request.space === 'held') return;
+    freeMs = Math.max(freeMs, ms) + request.items / perMs;
+    request.endMs = freeMs + baseMs;
+    working.push(request);
+  };
   for (let ms = 0; ms < forMs; ms++) {
-    for (const given of arrivals(ms)) unread.push({ space: 'a', items: 1, dueMs: ms, ...given });
+    for (const { space = 'a', items = 1 } of arrivals(ms))
+      all.push({ space, items, dueMs: ms, isStarted: false, endMs: NaN });
     if (isPaused(ms)) continue;
-    const start = (request) => {
-      request.isStarted = true;
-      if (request.space === 'held') return;
-      freeMs = Math.max(freeMs, ms) + request.items / perMs;
-      working.push(Object.assign(request, { endMs: freeMs + baseMs }));
-    };
-    for (const request of unread.splice(0)) {
-      all.push(request);
+    while (read < all.length) {
+      const request = all[read++];
       const verdict = lane.arrive(request, ms);
-      if (verdict === 'run') start(request);
+      if (verdict === 'run') start(request, ms);
       if (verdict === 'refuse') request.endMs = ms;
     }
     while (working[0]?.endMs <= ms) lane.end(working.shift(), ms, true);
     for (let request; (request = lane.nextToRefuse(ms)); ) request.endMs = ms;
-    for (let request; (request = lane.nextToRun(ms)); ) start(request);
+    for (let request; (request = lane.nextToRun(ms)); ) start(request, ms);
   }
   return all.filter(({ dueMs }) => dueMs < forMs - 2_000);
 }
 
-const times = (length, request = {}) => Array.from({ length }, () => request);
+const times = (length, request = {}) => new Array(length).fill(request);
 const refused = (requests) => requests.filter(({ isStarted }) => !isStarted).length;
 const slowestMs = (requests) => requests.reduce((most, { dueMs, endMs }) => Math.max(most, endMs - dueMs), 0);
 

@@ -3,6 +3,7 @@ import type { ConflictStrategy, Memory } from '@engram/memory';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { operationsOf } from './conflict-resolution.js';
+import { cases } from '../../../../../test-tier.js';
 
 const [space, id, nowMs] = [parseSpaceId('notes'), parseMemoryId('plan'), 9];
 
@@ -60,7 +61,7 @@ test.each(['keep_both', 'higher_confidence', 'last_write', 'merge'] as const)(
           },
         ]);
       }),
-      { numRuns: 300 },
+      { numRuns: cases(1_000) },
     );
   },
 );

@@ -11,6 +11,7 @@ import { openEngine } from './open-engine.js';
 import { prepareSearchableParts, searchablePart } from './searchable-part.js';
 import type { EngineOptions } from './engine-types.js';
 import { quickLog } from '../../../test/quick-log.js';
+import { simulatedDisk } from '../../../test/simulated-disk.js';
 
 const space = parseSpaceId('default');
 const id = parseMemoryId;
@@ -85,7 +86,7 @@ describe('storing', () => {
   });
 
   test('storing the same id again succeeds with the same content and is refused with different content', async () => {
-    const engine = await open();
+    const engine = await open(simulatedDisk());
     const first = await engine.store(draft('one', { id: id('a') }));
     expect(await engine.store(draft('one', { id: id('a') }))).toMatchObject({
       outcome: 'already-stored',
@@ -96,7 +97,7 @@ describe('storing', () => {
   });
 
   test('of many concurrent stores of one id exactly one wins', async () => {
-    const engine = await open();
+    const engine = await open(simulatedDisk());
     const results = await Promise.allSettled(
       ['x', 'x', 'y', 'x', 'y'].map((content) => engine.store(draft(content, { id: id('same') }))),
     );
@@ -119,14 +120,14 @@ describe('storing', () => {
   });
 
   test('an Idempotency-Key expires after 24 hours', async () => {
-    const engine = await open();
+    const engine = await open(simulatedDisk());
     await engine.store(draft('once'), { idempotencyKey: 'k' });
     wallMs += 24 * 60 * 60 * 1000;
     expect(await engine.store(draft('later'), { idempotencyKey: 'k' })).toMatchObject({ outcome: 'stored' });
   });
 
   test('an explicit default value does not make the request a different one', async () => {
-    const engine = await open();
+    const engine = await open(simulatedDisk());
     await engine.store(draft('once'), { idempotencyKey: 'k' });
     expect(await engine.store(draft('once', { confidence: 0.7 }), { idempotencyKey: 'k' })).toMatchObject({
       outcome: 'already-stored',
@@ -143,7 +144,7 @@ describe('storing', () => {
   });
 
   test('the order of metadata keys makes no difference, their values do', async () => {
-    const engine = await open();
+    const engine = await open(simulatedDisk());
     await engine.store(draft('m', { metadata: { a: 1, b: { c: 2, d: 3 } } }), { idempotencyKey: 'k' });
     expect(
       await engine.store(draft('m', { metadata: { b: { d: 3, c: 2 }, a: 1 } }), { idempotencyKey: 'k' }),
@@ -154,7 +155,7 @@ describe('storing', () => {
   });
 
   test('the first vector fixes the dimension, also for a memory that is stored concurrently', async () => {
-    const engine = await open();
+    const engine = await open(simulatedDisk());
     const [first, second] = await Promise.allSettled([
       engine.store(draft('a', { embedding: new Float32Array([1, 2]) })),
       engine.store(draft('b', { embedding: new Float32Array([1, 2, 3]) })),
@@ -164,13 +165,14 @@ describe('storing', () => {
   });
 
   test('an ack level that needs replicas on other nodes is refused, and nothing is stored', async () => {
-    const engine = await open();
+    const engine = await open(simulatedDisk());
     await expect(engine.store(draft('x'), { ack: 'quorum' })).rejects.toThrow(code('runs_alone'));
     expect(engine.list(space, { limit: 10 }).memories).toEqual([]);
   });
 
   test('reaching the limit of memories is reported as such', async () => {
-    const engine = await open({ memory: { maxMemories: 1 } });
+    const disk = simulatedDisk();
+    const engine = await open({ ...disk, memory: { ...disk.memory, maxMemories: 1 } });
     await engine.store(draft('a'));
     await expect(engine.store(draft('b'))).rejects.toThrow(code('capacity_exhausted'));
   });
@@ -178,7 +180,7 @@ describe('storing', () => {
 
 describe('batches', () => {
   test('each item has its own result, in order', async () => {
-    const engine = await open();
+    const engine = await open(simulatedDisk());
     await engine.store(draft('there', { id: id('there') }));
     const results = await engine.storeBatch([
       draft('a', { id: id('a') }),
@@ -207,7 +209,7 @@ describe('batches', () => {
   });
 
   test('a batch repeated under one Idempotency-Key stores nothing twice', async () => {
-    const engine = await open();
+    const engine = await open(simulatedDisk());
     const batch = [draft('a'), draft('b'), draft('a')];
     const ids = (results: Awaited<ReturnType<Engine['storeBatch']>>): unknown[] =>
       results.map((result) => (result.outcome === 'refused' ? result.error : result.memory.id));
@@ -233,7 +235,7 @@ describe('forgetting', () => {
   });
 
   test('forgetting a memory twice succeeds, and forgetting an unknown one is an error', async () => {
-    const engine = await open();
+    const engine = await open(simulatedDisk());
     await engine.store(draft('x', { id: id('x') }));
     const answers = await Promise.all([engine.forget(space, id('x')), engine.forget(space, id('x'))]);
     expect(answers[0]).toEqual(answers[1]);
@@ -243,7 +245,7 @@ describe('forgetting', () => {
 
 describe('spaces', () => {
   test('the default space exists from the start, and an unknown space is an error', async () => {
-    const engine = await open();
+    const engine = await open(simulatedDisk());
     expect(engine.list(space, { limit: 1 })).toEqual({ memories: [] });
     const unknown = parseSpaceId('nowhere');
     expect(() => engine.list(unknown, { limit: 1 })).toThrow(code('space_not_found'));
@@ -263,7 +265,7 @@ describe('spaces', () => {
   });
 
   test('a recall over all spaces reports those that it did not search in time, and lowers its confidence', async () => {
-    const engine = await open();
+    const engine = await open(simulatedDisk());
     await engine.store(draft('tea in the garden'));
     await engine.store({ ...draft('tea in the kitchen'), space: parseSpaceId('other') });
     const whole = await engine.recall({ spaces: '*', cue: { text: 'tea' }, limit: 10 });

@@ -1,29 +1,52 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseMemoryId, parseNodeId, parseSpaceId, Random, type MemoryId, type SpaceId } from '@engram/kernel';
+import {
+  instant,
+  parseMemoryId,
+  parseNodeId,
+  parseSpaceId,
+  plusMs,
+  Random,
+  type Clock,
+  type MemoryId,
+  type SpaceId,
+} from '@engram/kernel';
 import { pinnedTag, type Memory } from '@engram/memory';
+import { systemClock } from '@engram/kernel/node';
 import { expect, onTestFinished, test } from 'vitest';
 import { openEngine } from './open-engine.js';
 import { Expiry, pageMax } from './expiry.js';
 import { quickLog } from '../../../test/quick-log.js';
+import { simulatedDisk } from '../../../test/simulated-disk.js';
 
 const notes = parseSpaceId('notes');
 const dayMs = 86_400_000;
 /** After each jump of its clock, an engine expires nothing for 120 rounds. */
 const expireEveryMs = 1;
 
+/** Real timers, and time that can pass on both clocks at once, which is no jump. */
+function passingTime() {
+  let passedMs = 0;
+  const clock: Clock = {
+    now: () => plusMs(systemClock.now(), passedMs),
+    schedule: (at, run) => systemClock.schedule(instant(Math.max(0, at - 1_000 * passedMs)), run),
+    soon: (run) => systemClock.soon(run),
+  };
+  return {
+    clocks: { clock, wallClockMs: () => Date.UTC(2026, 0, 1) + passedMs },
+    passDay: () => void (passedMs += dayMs),
+  };
+}
+
 test('memories of a space with a time to live are forgotten, on a running engine, except for pinned ones', async () => {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'engram-expiry-'));
   let nowMs = Date.UTC(2026, 0, 1);
   const engine = await openEngine({
-    dataDirectory,
-    nodeId: parseNodeId('one'),
+    ...simulatedDisk(),
     version: 'test',
     random: Random.fromSeed('expiry'),
     wallClockMs: () => nowMs,
     expireEveryMs,
-    wal: quickLog,
   });
   try {
     const store = (id: string, tags: readonly string[] = [], space: SpaceId = notes) =>
@@ -44,20 +67,19 @@ test('memories of a space with a time to live are forgotten, on a running engine
     await expect(engine.setSpacePolicy(notes, { ttlMs: 5 })).rejects.toMatchObject({ code: 'invalid_argument' });
   } finally {
     await engine.close();
-    rmSync(dataDirectory, { recursive: true });
   }
 });
 
 test('a memory that names its own time is forgotten then, also after a restart, unless it is pinned', async () => {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'engram-expiry-'));
-  let nowMs = Date.UTC(2026, 0, 1);
+  const { clocks, passDay } = passingTime();
   const open = () =>
     openEngine({
       dataDirectory,
       nodeId: parseNodeId('one'),
       version: 'test',
       random: Random.fromSeed('expiry'),
-      wallClockMs: () => nowMs,
+      ...clocks,
       expireEveryMs,
       wal: quickLog,
     });
@@ -69,12 +91,12 @@ test('a memory that names its own time is forgotten then, also after a restart, 
     await store('later', '2026-01-03T00:00:00Z');
     await store('kept', '2026-01-02T00:00:00Z', [pinnedTag]);
     await store('soon', '2026-01-02T01:00:00+01:00');
-    nowMs += dayMs;
-    await expect.poll(left, { timeout: 20_000 }).toEqual(['kept', 'later']);
+    passDay();
+    await expect.poll(left, { timeout: 20_000, interval: 5 }).toEqual(['kept', 'later']);
     await engine.close();
     engine = await open();
-    nowMs += dayMs;
-    await expect.poll(left, { timeout: 20_000 }).toEqual(['kept']);
+    passDay();
+    await expect.poll(left, { timeout: 20_000, interval: 5 }).toEqual(['kept']);
   } finally {
     await engine.close();
     rmSync(dataDirectory, { recursive: true });
@@ -199,23 +221,18 @@ test('a shorter time to live counts at once', async () => {
   expect(await expiry.round()).toBe(1);
 });
 
-/** An engine whose space has many pages of memories that are a day old, and a way to act on it when the first has expired. */
+/** An engine whose space has three pages of memories that are a day old, and a way to act on it when the first has expired. */
 async function expiring(draft: { readonly metadata?: Record<string, string> } = {}) {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'engram-expiry-'));
-  const time = { nowMs: Date.UTC(2026, 0, 1) };
+  const { clocks, passDay } = passingTime();
   const engine = await openEngine({
-    dataDirectory,
+    ...simulatedDisk(),
     version: 'test',
     random: Random.fromSeed('expiry'),
-    wallClockMs: () => time.nowMs,
+    ...clocks,
     expireEveryMs,
-    wal: quickLog,
   });
-  onTestFinished(async () => {
-    await engine.close();
-    rmSync(dataDirectory, { recursive: true });
-  });
-  const ids = Array.from({ length: 10 * pageMax }, (_, at) => parseMemoryId(`m${at}`));
+  onTestFinished(() => engine.close());
+  const ids = Array.from({ length: 2 * pageMax + 1 }, (_, at) => parseMemoryId(`m${at}`));
   const fill = (more = {}) =>
     engine.storeBatch(ids.map((id) => ({ space: notes, id, content: id, tags: [], ...more })));
   await fill(draft);
@@ -232,7 +249,7 @@ async function expiring(draft: { readonly metadata?: Record<string, string> } = 
       };
       const expiryMs = engine.wallClock.expiryMs.bind(engine.wallClock);
       engine.wallClock.expiryMs = () => (hasActed && resolve(), expiryMs());
-      time.nowMs += dayMs;
+      passDay();
     });
   return { engine, fill, interrupt, total: ids.length };
 }
@@ -247,7 +264,7 @@ test.each([
   expect(engine.space(notes).memories).toBe(total - pageMax);
 });
 
-test('a round spares the ids of a space that is deleted and filled again while it runs @slow', async () => {
+test('a round spares the ids of a space that is deleted and filled again while it runs', async () => {
   const { engine, fill, interrupt, total } = await expiring({
     metadata: { 'engram.expires_at': '2026-01-02T00:00:00Z' },
   });
@@ -293,16 +310,18 @@ test('an older memory that arrives during a visit expires in the next round', as
 
 /** Spaces without an index and with a time to live of a day. Memory `n` of each was stored at `n` ms. */
 function scanned(sizes: Record<string, number>, onStep = (): void => {}) {
-  const memoriesOf = (length: number) =>
-    new Map(
-      Array.from({ length }, (_, at) => (at * 7) % length).map((n) => [
-        `m${n}`,
-        { id: `m${n}`, tags: [], storedAtMs: n },
-      ]),
-    );
+  const memoriesOf = (length: number) => {
+    const [memories, tags] = [new Map(), []];
+    for (let at = 0; at < length; at++) {
+      const storedAtMs = (at * 7) % length;
+      const id = `m${storedAtMs}`;
+      memories.set(id, { id, tags, storedAtMs });
+    }
+    return memories;
+  };
   const spaces = new Map(Object.entries(sizes).map(([name, size]) => [name, memoriesOf(size)]));
   const lifetimes = new Map([...spaces.keys()].map((name) => [name, dayMs]));
-  const state = { nowMs: 2 * dayMs, scans: 0, steps: [] as string[] };
+  const state = { nowMs: 2 * dayMs, leads: true, scans: 0, steps: [] as string[] };
   const expiry = new Expiry({
     store: {
       lifetimes,
@@ -310,11 +329,12 @@ function scanned(sizes: Record<string, number>, onStep = (): void => {}) {
       generationOf: () => 0,
       *storedUntil(name: string) {
         state.scans++;
-        for (const all = [...spaces.get(name)!.values()]; all.length > 0; ) yield all.splice(0, pageMax);
+        const all = [...spaces.get(name)!.values()];
+        for (let at = 0; at < all.length; at += pageMax) yield all.slice(at, at + pageMax);
         return Infinity;
       },
     } as never,
-    leads: () => true,
+    leads: () => state.leads,
     forget: async (name, ids) => {
       state.steps.push(name);
       onStep();
@@ -347,10 +367,17 @@ test('a backlog gives way to what becomes due meanwhile, and goes on where it wa
 test.each([640, 20_000])('a scan of %i memories serves many rounds, and each memory expires on time', async (size) => {
   const { expiry, state } = scanned({ notes: size });
   const rounds = 2 * Math.floor(size / 64);
-  for (state.nowMs = dayMs; state.nowMs < dayMs + rounds; state.nowMs++) {
-    expect(await expiry.round()).toBe(1);
-    expect(state.scans).toBeLessThanOrEqual(3);
-  }
+  const expired = new Set<number>();
+  for (state.nowMs = dayMs; state.nowMs < dayMs + rounds; state.nowMs++) expired.add(await expiry.round());
+  expect([...expired]).toEqual([1]);
+  expect(state.scans).toBeLessThanOrEqual(3);
   state.nowMs += dayMs;
   expect(await expiry.round()).toBe(size - rounds);
+});
+
+test.each(['is stopped', 'loses the space'])('a node that %s forgets no further page', async (what) => {
+  const { expiry, state } = scanned({ notes: 2 * pageMax }, () =>
+    what === 'is stopped' ? expiry.stop() : (state.leads = false),
+  );
+  expect(await expiry.round()).toBe(pageMax);
 });

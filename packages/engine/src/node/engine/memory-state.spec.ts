@@ -17,11 +17,11 @@ import {
   type ReplicationEvent,
 } from '@engram/replication/core';
 import { ReplicationPerformer, type StateStore } from '@engram/cluster/node';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { until } from '../../testing/index.js';
 import { MemoryState, type MemoryStateParts } from './memory-state.js';
 import { encodeChunk } from './snapshot-chunk.js';
-import { quickLog } from '../../../test/quick-log.js';
+import { simulatedDisk } from '../../../test/simulated-disk.js';
 
 const here = parseNodeId('here');
 const there = parseNodeId('there');
@@ -31,7 +31,6 @@ const storing = (name: string): Operation => ({
   memory: { id: parseMemoryId(name), space, content: name, tags: [], confidence: 0.7, whenMs: 1, storedAtMs: 1 },
 });
 
-let directory: string;
 let log: WriteAheadLog;
 let store: MemoryStore;
 let events: ReplicationEvent[];
@@ -61,9 +60,9 @@ const stateOf = (parts: Partial<MemoryStateParts> = {}): MemoryState =>
   });
 
 beforeEach(async () => {
-  directory = mkdtempSync(join(tmpdir(), 'engram-performer-'));
-  log = await openWriteAheadLog({ ...quickLog, directory: join(directory, 'wal') });
-  store = await openMemoryStore({ directory: join(directory, 'store') });
+  const { wal, memory, directory } = simulatedDisk();
+  log = await openWriteAheadLog({ ...wal, directory: directory.walPath });
+  store = await openMemoryStore({ ...memory, directory: directory.storePath });
   [events, applied, observed, reports, failures] = [[], [], [], [], []];
   put = async () => {};
   apply = (entries) => void applied.push(...entries);
@@ -88,7 +87,6 @@ afterEach(async () => {
   await performer.close(new EngramError('shutting_down', 'the test is over'));
   await log.close();
   await store.close();
-  rmSync(directory, { recursive: true, force: true });
 });
 
 const entry = (seq: number, payload: Uint8Array, origin = here): LogEntry => ({
@@ -327,7 +325,9 @@ describe('snapshots', () => {
       cursor = answer.next;
     }
     expect(chunks.length).toBeGreaterThan(2);
-    const copy = await openMemoryStore({ directory: join(directory, 'copy') });
+    const directory = mkdtempSync(join(tmpdir(), 'engram-performer-'));
+    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+    const copy = await openMemoryStore({ directory });
     const other = new ReplicationPerformer(
       { nodeId: there, log, state: stateOf({ nodeId: there, store: copy }) },
       {} as StateStore,

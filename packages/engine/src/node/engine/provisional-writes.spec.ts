@@ -5,6 +5,7 @@ import { parseMemoryId, parseNodeId, parseSpaceId, Random } from '@engram/kernel
 import { SimulatedFileSystem } from '@engram/replication/testing';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { ProvisionalWrites, type ProvisionalOperation } from './provisional-writes.js';
+import { quickLog } from '../../../test/quick-log.js';
 
 const [space, other] = [parseSpaceId('travel'), parseSpaceId('kitchen')];
 const store = (id: string, content = id, of = space): ProvisionalOperation => ({
@@ -16,7 +17,7 @@ const forget = (id: string): ProvisionalOperation => ({ kind: 'forget', space, i
 let directory: string;
 beforeEach(() => void (directory = mkdtempSync(join(tmpdir(), 'engram-provisional-'))));
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
-const open = (): Promise<ProvisionalWrites> => ProvisionalWrites.open({ directory }, parseNodeId('a'));
+const open = (): Promise<ProvisionalWrites> => ProvisionalWrites.open({ ...quickLog, directory }, parseNodeId('a'));
 const all = (writes: ProvisionalWrites) => writes.first(100, Infinity, () => true);
 
 test('writes survive a restart until a log has them, and a later write to the same memory replaces the earlier one', async () => {
@@ -86,4 +87,17 @@ test('no power cut makes a discarded segment look lost @slow', async () => {
     if (isDone) expect(writes.count).toBe(7);
     await writes.close();
   }
+});
+
+test('a purge succeeds once no write waits, and a power cut then brings no text back', async () => {
+  const files = new SimulatedFileSystem();
+  files.overwrite('/data/node.json', Buffer.from('{"format":5,"node_id":"a"}'));
+  const writes = await openOn(files);
+  await writes.add(store('a', 'swordfish'));
+  await writes.replicated(all(writes));
+  await writes.purge();
+  expect([...files.contents()].some(([, bytes]) => Buffer.from(bytes).includes('swordfish'))).toBe(false);
+  const again = await openOn(files.afterPowerCut(Random.fromSeed(1)));
+  expect(again.count).toBe(0);
+  await Promise.all([writes.close(), again.close()]);
 });

@@ -1,8 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { SingleNodeFormat } from '@engram/cluster/internal/membership';
-import { openDataDirectory } from '@engram/cluster/internal/node';
 import { parseMemoryId, parseNodeId, parseSpaceId, Random } from '@engram/kernel';
 import { openMemoryStore } from '@engram/memory';
 import { openWriteAheadLog } from '@engram/replication';
@@ -10,6 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Engine } from './engine.js';
 import { LocalCommitLog } from './local-commit-log.js';
 import { SpacePartitions } from './space-partitions.js';
+import { simulatedDisk } from '../../../test/simulated-disk.js';
 
 const space = parseSpaceId('notes');
 const after02 = ['versionTombstones', 'withDimension'];
@@ -28,21 +25,26 @@ const after01 = [
 
 /** An engine with two memories, over a program's own store that forwards only the members that it knows. */
 async function engineWithout(members: readonly PropertyKey[]): Promise<Engine> {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'engram-released-store-'));
+  const { dataDirectory, directory, wal, memory } = simulatedDisk();
   const [nodeId, random, partitions] = [parseNodeId('one'), Random.fromSeed('store'), new SpacePartitions(4)];
-  const directory = await openDataDirectory(dataDirectory, nodeId, random);
-  const inner = await openMemoryStore({ directory: directory.storePath, partitionOf: (name) => partitions.of(name) });
+  const inner = await openMemoryStore({
+    ...memory,
+    directory: directory.storePath,
+    partitionOf: (name) => partitions.of(name),
+  });
   const store = new Proxy(inner, {
     get(_, name) {
       const member = members.includes(name) ? undefined : Reflect.get(inner, name);
       return typeof member === 'function' ? member.bind(inner) : member;
     },
   });
-  const log = await openWriteAheadLog({ directory: directory.walPath });
-  const options = { dataDirectory, nodeId, version: 'test', random, wallClockMs: Date.now };
+  const log = await openWriteAheadLog({ ...wal, directory: directory.walPath });
+  const options = { dataDirectory, wal, nodeId, version: 'test', random, wallClockMs: Date.now };
   const engine = new Engine(options, directory, log, store, partitions);
-  await engine.openCommitLog(async (parts) => new LocalCommitLog(parts, await SingleNodeFormat.open(directory, true)));
-  onTestFinished(() => engine.close().then(() => rmSync(dataDirectory, { recursive: true })));
+  await engine.openCommitLog(
+    async (parts) => new LocalCommitLog(parts, await SingleNodeFormat.open(directory, true, wal.fileSystem)),
+  );
+  onTestFinished(() => engine.close());
   for (const id of ['ferry', 'train'])
     await engine.store({ space, id: parseMemoryId(id), content: `the ${id} is late`, tags: [id] });
   return engine;
@@ -51,7 +53,7 @@ async function engineWithout(members: readonly PropertyKey[]): Promise<Engine> {
 test.each([
   ['0.1.0', after01],
   ['0.2.0', after02],
-])('an engine stores, recalls and forgets with a store of release %s @slow', async (_, members) => {
+])('an engine stores, recalls and forgets with a store of release %s', async (_, members) => {
   const engine = await engineWithout(members);
   expect(engine.get(space, parseMemoryId('ferry')).content).toBe('the ferry is late');
   const { memories } = await engine.recall({ spaces: '*', cue: { text: 'train' }, limit: 1 });

@@ -29,7 +29,9 @@ test.each([
 test('a filter and its dry run count each exchange once, whichever steps meet it', async () => {
   const node = await engineWithReplicas();
   const tags = ['private'];
-  for (let at = 100; at < 210; at++) await node.store(`fact${at}`, { tags });
+  await node.engine.storeBatch(
+    Array.from({ length: 110 }, (_, at) => ({ space: notes, id: `fact${100 + at}`, content: 'fact', tags })),
+  );
   await node.store('fact0');
   await node.store('turn.1', quoting('fact100', 'fact101', 'fact209'));
   await node.store('turn.2', { ...quoting('fact100'), tags });
