@@ -1,13 +1,14 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { decodeLogChunk } from '@engram/engine/internal/node';
 import { EngramError, ManualClock, Random } from '@engram/kernel';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { backupAt, chunkOf, idAt, timeAt, type Entry } from '../test/backup-fixtures.js';
 import { archiveName, untilName } from './archive-names.js';
 import { BackupDirectory } from './backup-directory.js';
+import type { BackupNodes } from './backup-nodes.js';
 import { Backups } from './backups.js';
 import { framesOf } from './frames.js';
 import { LogArchive } from './log-archive.js';
@@ -309,4 +310,104 @@ test.each([
   await backupsAfter(0);
   if (pauseMs > 0) expect(await backupsAfter(pauseMs - 1)).toBe(0);
   expect(await backupsAfter(1)).toBe(1);
+});
+
+test('a backup is reported as running and then as complete, also in the counters after a restart', async () => {
+  const { state, backups, options, directory, dataDirectory } = backingUp();
+  state.last = 1;
+  let goOn!: () => void;
+  const { ask } = options.nodes as BackupNodes;
+  const held = new Promise<void>((resolve) => (goOn = resolve));
+  Object.assign(options.nodes, { ask: (...asked: Parameters<typeof ask>) => held.then(() => ask(...asked)) });
+  onTestFinished(goOn);
+  const { id } = await backups.create('nightly');
+  const running = {
+    id,
+    state: 'running',
+    description: 'nightly',
+    startedAt: timeAt(10),
+    bytes: 0,
+    partitionsDone: 0,
+    partitions: 1,
+  };
+  expect([await backups.status(id), await backups.list()]).toEqual([running, [running]]);
+  await expect(backups.create('second')).rejects.toThrow(`already: ${id}`);
+  state.seconds = 20;
+  goOn();
+  while ((await backups.status(id)).state === 'running') await pause(1);
+
+  const part = readFileSync(join(directory.path, id, 'part-000001'));
+  expect(await backups.list()).toEqual([
+    { ...running, state: 'complete', takenAt: timeAt(20), bytes: part.length, partitionsDone: 1 },
+  ]);
+  expect(await backups.read(id, 'part-000001', 2, 3)).toEqual(part.subarray(2, 5));
+  await expect(backups.read(id, 'part-000002', 0, 1)).rejects.toMatchObject({ code: 'invalid_argument' });
+  const restarted = new Backups({ ...options, directory: directory.path, dataDirectory });
+  await restarted.open();
+  for (const { counters } of [backups, restarted])
+    expect(counters).toEqual({ failures: 0, last: { takenAtMs: Date.parse(timeAt(20)), bytes: part.length } });
+});
+
+test('an unfinished backup has failed or was interrupted, unless another node began it within a day', async () => {
+  const { state, backups, directory } = backingUp();
+  const notes = ['{"node":"two"}', '{"node":"two"}', '{"node":"one"}', '{"node":"two","error":"full"}', '{', undefined];
+  for (const [at, text] of notes.entries()) {
+    mkdirSync(join(directory.path, idAt(at)), { recursive: true });
+    if (text) writeFileSync(join(directory.path, idAt(at), 'started.json'), text);
+  }
+  state.seconds = 86_400;
+  expect((await backups.list()).map((status) => status.state)).toEqual([
+    'interrupted',
+    'interrupted',
+    'failed',
+    'interrupted',
+    'running',
+    'interrupted',
+  ]);
+  expect(await backups.status(idAt(3))).toMatchObject({ error: 'full', bytes: 0, partitionsDone: 0, partitions: 1 });
+  await expect(backups.status(idAt(9))).rejects.toThrow('has no backup');
+});
+
+test('a snapshot keeps to its speed, and reads a log no further than its cut', async () => {
+  const { state, options } = scriptedNode();
+  state.last = 1;
+  state.changes['BackupLog'] = () => ({ isEnd: false, next: 2 });
+  const bytesPerSecondMax = chunkOf([[0, 1, 1, 10]]).length / 2;
+  let isTaken = false;
+  void new Snapshot({
+    ...options,
+    bytesPerSecondMax,
+    backup: 'one',
+    signal: new AbortController().signal,
+    write: async () => {},
+  })
+    .take()
+    .then(() => (isTaken = true));
+  const isTakenAfter = async (ms: number) => (options.clock.advance(ms), await nextTurn(), isTaken);
+  expect([await isTakenAfter(0), await isTakenAfter(1_999), await isTakenAfter(1)]).toEqual([false, false, true]);
+  expect(state.asked.filter((method) => method === 'BackupLog')).toHaveLength(1);
+});
+
+test('a snapshot waits for a primary, and reads its state again if it has forgotten the backup', async () => {
+  const { state, options } = scriptedNode();
+  Object.assign(options.nodes, {
+    primaryOf: vi.fn().mockReturnValueOnce(undefined).mockReturnValueOnce('away').mockReturnValue('one'),
+  });
+  state.changes['BackupState'] = vi.fn().mockImplementationOnce(() => {
+    throw new EngramError('unavailable', 'It has restarted.');
+  });
+  const taken = new Snapshot({
+    ...options,
+    backup: 'one',
+    signal: new AbortController().signal,
+    write: async () => {},
+  }).take();
+  const attempts = [];
+  for (const ms of [0, 200, 200, 200]) {
+    options.clock.advance(ms);
+    await nextTurn();
+    attempts.push(state.asked.splice(0).join(' ').replaceAll('Backup', ''));
+  }
+  expect(attempts).toEqual(['Begin', 'Begin', 'Begin Scan State', 'Begin Scan State Begin Cut Release Begin']);
+  expect((await taken).positions).toEqual([[0, 1, 0]]);
 });

@@ -9,6 +9,10 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { listS3, openS3Place } from './s3-place.js';
+import { connectBucket } from './s3-bucket.js';
+import { openShelf } from './backup-shelf.js';
+import { manifestName } from './manifest.js';
+import { idAt } from '../test/backup-fixtures.js';
 
 /** Points the SDK at a server on loopback, by a variable or by a profile, and at nothing else. */
 async function serve(listener: RequestListener, by: 'variable' | 'profile' = 'variable'): Promise<void> {
@@ -119,4 +123,35 @@ test.each<[string, RequestListener]>([
   const place = await openS3Place('s3://backups/1', 50);
   const calls = [place.read('part', 0), place.write('part', Buffer.from('x')), listS3('s3://backups/1', ':', 50)];
   await Promise.all(calls.map((call) => expect(call).rejects.toThrow('did not respond in time')));
+});
+
+test('a prefix is taken literally, and has an encoded form unless a URL would cut it', async () => {
+  await serve(lockedBucket(new Map()));
+  for (const [prefix, encodedPrefix] of [['büro', 'b%C3%BCro'], ['100%'], ['a%20b+c'], ['so what?'], ['no#1']]) {
+    const bucket = await connectBucket(`s3://backups/${prefix}`);
+    expect([bucket.prefix, bucket.encodedPrefix]).toEqual([prefix, encodedPrefix]);
+  }
+});
+
+test('a shelf lists its complete backups over several pages, and stops before the archive', async () => {
+  const pages = [
+    [],
+    [`${idAt(1)}/${manifestName}`, `${idAt(2)}/part`],
+    ['archive/until'],
+    [`${idAt(3)}/${manifestName}`],
+  ];
+  await serve((request, response) => {
+    const at = Number(/continuation-token=(\d)/.exec(request.url!)?.[1] ?? 0);
+    const keys = pages[at]!.map((name) => `<Contents><Key>engram/${name}</Key></Contents>`).join('');
+    const next = at < 3 ? `<NextContinuationToken>${at + 1}</NextContinuationToken>` : '';
+    response.end(`<ListBucketResult>${keys}${next}</ListBucketResult>`);
+  });
+  expect(await openShelf('s3://backups/engram', undefined).ids('backups')).toEqual([idAt(1)]);
+});
+
+test('an upload fails if the store has kept only a part', async () => {
+  await serve((_, response) => response.writeHead(200, { 'content-length': 0 }).end());
+  await expect((await openS3Place('s3://backups/1')).write('part', Buffer.from('tea'))).rejects.toThrow(
+    'took 3 bytes of part and has 0',
+  );
 });
