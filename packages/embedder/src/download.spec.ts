@@ -74,7 +74,7 @@ test.each<[string, RequestListener]>([
   await expect(download((await serve(listener)).url, 100)).rejects.toThrow('nothing arrived for 0.1 s');
 });
 
-test('HTTP_PROXY is used, also without a scheme, but not for this machine @slow', async () => {
+test('HTTP_PROXY is used, also without a scheme, but not for this machine', async () => {
   const proxy = await serve((_, response) => response.end('by proxy'));
   const hub = await serve((_, response) => response.end('direct'));
   vi.stubEnv('HTTP_PROXY', proxy.address);
@@ -92,4 +92,10 @@ test('the refusal of HTTPS_PROXY is reported without its password', async () => 
   expect(proxy.asked).toEqual(['CONNECT hub.invalid:443']);
   expect([message, hint]).toEqual([expect.stringContaining('407'), expect.stringMatching(/HTTPS_PROXY.*HF_ENDPOINT/)]);
   expect(message).not.toContain('secret');
+});
+
+test('a proxy that is no URL is refused without its value', async () => {
+  const hub = await serve((_, response) => response.end('direct'));
+  vi.stubEnv('HTTP_PROXY', 'ada:secret@');
+  await expect(download(hub.url)).rejects.toThrow(/^HTTP_PROXY is not a URL$/);
 });

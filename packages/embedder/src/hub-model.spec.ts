@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { provideHubModel } from './hub-model.js';
+import { sentenceSettings } from './sentence-settings.js';
 
 const layers = (...types) => types.map((type) => ({ type: `sentence_transformers.models.${type}`, path: type }));
 const usual = {
@@ -43,7 +44,7 @@ const prompts = (given, byDefault = null) => ({
   'config_sentence_transformers.json': { prompts: given, default_prompt_name: byDefault },
 });
 
-test.each([
+const models = [
   ['acme/first', { 'Pooling/config.json': { pooling_mode_cls_token: true } }, { pooling: 'cls' }],
   ['acme/named', { 'Pooling/config.json': { pooling_mode: 'cls' } }, { pooling: 'cls' }],
   [
@@ -58,7 +59,13 @@ test.each([
     prompts({ query: '', document: '' }),
     { prefixes: { text: 'passage: ', question: 'query: ' } },
   ],
-])('%s gets its own pooling and prefixes @slow', async (name, files, expected) => {
+];
+
+test.each(models)('the files of %s state its pooling and prefixes', async (name, files, expected) => {
+  expect(await sentenceSettings(name, async (path) => ({ ...usual, ...files })[path])).toMatchObject(expected);
+});
+
+test.each(models)('%s gets its own pooling and prefixes @slow', async (name, files, expected) => {
   expect(await (await hubWith(files, name)).provide()).toMatchObject(expected);
 });
 
