@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { openMemoryNode } from './memory-node.js';
 import { RoutedEngine } from './node/routing/routed-engine.js';
+import { Purges } from './node/purge/purges.js';
 
 let memory, dataDirectory;
 beforeAll(async () => {
@@ -40,4 +41,20 @@ test.each([
   await memory[method](...operands, { ...options, timeoutMs: 3_600_000 });
   expect(operation.mock.calls).toMatchObject([expected]);
   expect(routing.mock.calls[0][0].remainingMs()).toBeGreaterThan(3_000_000);
+});
+
+test('each memory without an id gets its own before it is routed', async () => {
+  const routing = vi.spyOn(RoutedEngine.prototype, 'for').mockReturnValue({ store: (draft) => ({ memory: draft }) });
+  onTestFinished(() => routing.mockRestore());
+  const [first, second] = [await memory.remember('tea'), await memory.remember('tea')];
+  expect([first.id.length, first.id < second.id]).toEqual([26, true]);
+});
+
+test('purge passes on its id and its time limit, and refuses wrong options', async () => {
+  const run = vi.spyOn(Purges.prototype, 'run').mockResolvedValue('report');
+  onTestFinished(() => run.mockRestore());
+  expect(await memory.purge({ id, timeoutMs: 7 })).toBe('report');
+  await expect(memory.purge({ timeoutMs: -1 })).rejects.toThrow('timeoutMs');
+  await expect(memory.purge({ space })).rejects.toThrow('space');
+  expect(run.mock.calls).toEqual([[7, id]]);
 });

@@ -102,3 +102,13 @@ test('of two nodes that disagree, the one that is behind stamps the time of the 
   judge.compare(now, [{ ...right, isSteady: false }]);
   expect(judge.stampMs(now)).toBe(now.wallMs);
 });
+
+test.each([
+  ['119 min', 119 * minuteMs],
+  ['2 hours', 2 * hourMs],
+  ['2 days', 2 * dayMs],
+])('a jump back by %s is named', (span, ms) => {
+  const { now, judge } = machine();
+  now.wallMs -= ms;
+  expect(judge.doubt(now)).toContain(`has jumped ${span} back`);
+});

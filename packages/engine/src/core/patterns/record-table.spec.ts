@@ -3,6 +3,7 @@ import type { Pattern } from '@engram/memory';
 import { expect, test } from 'vitest';
 import { pattern } from '../../../test/pattern-fixtures.js';
 import { lapseMs, RecordTable, type RecordTableOptions } from './record-table.js';
+import { ConsolidationRecord } from './consolidation-record.js';
 
 const notes = 'notes' as SpaceId;
 const table = (options: Partial<RecordTableOptions> = {}): RecordTable =>
@@ -108,4 +109,30 @@ test('a record with a wrong value anywhere is refused, and loses nothing', () =>
   damage(later);
   expect(() => records.merge('No Space', later)).toThrow('invalid space');
   expect(records.get(notes)).toBe(before);
+});
+
+test('of two consolidations that a node has numbered alike, the same one wins on both sides', () => {
+  const records = [
+    [1, 9, true],
+    [2, 1, true],
+    [2, 2, false],
+    [2, 2, true],
+  ].map(([atMs, digest, isWhole]) =>
+    ConsolidationRecord.empty.write('n1', { atMs, digest, isWhole, isScrubbed: false, patterns: [] } as never),
+  );
+  for (const [at, later] of records.entries())
+    for (const earlier of records.slice(0, at))
+      expect([earlier.merge(later).current, later.merge(earlier).current]).toEqual([later.current, later.current]);
+});
+
+test('a later generation replaces a record on both sides, and keeps the time of the last question', () => {
+  const old = written(table(), 'n1', [pattern('tea', ['a'])]).get(notes)!;
+  const next = new ConsolidationRecord({ ...ConsolidationRecord.empty, generation: 1 });
+  for (const merged of [old.merge(next), next.merge(old)])
+    expect(merged.toJSON()).toEqual({ generation: 1, askedAtMs: 1_000, known: {}, current: [] });
+});
+
+test('a replica that has not heard of a deletion writes no patterns over it', () => {
+  const lagging = heard(table(), written(table({ generationOf: () => 1 }), 'n1', []));
+  expect(seen(written(lagging, 'n2', [pattern('secret', ['a'])]))).toEqual([]);
 });

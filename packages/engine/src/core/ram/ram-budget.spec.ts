@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { RamBudget, type RamLimitKind, type RamStep } from './ram-budget.js';
+import { isNearlyFull, RamBudget, type RamLimitKind, type RamStep } from './ram-budget.js';
 
 /** A budget with a limit of 100 bytes, on which a collection frees nothing. */
 function budgetOf(kind: RamLimitKind = 'cgroup') {
@@ -72,4 +72,10 @@ test('each rebuild that does not last doubles the pause', () => {
 test('the limit of the heap does not bound the size of a rebuilt index, but a full heap delays it', () => {
   const { observe } = budgetOf('heap');
   expect([observe(81, 50, 1), observe(50, 50, 1)]).toEqual([{ kind: 'none' }, { kind: 'rebuild', bytes: Infinity }]);
+});
+
+test('a node is nearly full from 78 % of its tightest limit on', () => {
+  const readings = (used: number) =>
+    [1, used, 2].map((usedBytes) => ({ kind: 'cgroup', limitBytes: 1_000, usedBytes }) as const);
+  expect([779, 780].map((used) => isNearlyFull(readings(used)))).toEqual([false, true]);
 });

@@ -21,7 +21,7 @@ function start() {
     const end = queues.yield();
     return () => (end(), clock.advance(1));
   };
-  return { clock, engine, as, hold };
+  return { clock, engine, as, hold, queues };
 }
 const draft = { space: 'a', content: 'tea' };
 
@@ -166,4 +166,18 @@ test('while connections wait, a surge over many quiet spaces only trickles', () 
     void queues.admit('forwarded_write', { space: `s${at % 16}`, items: 1, caller, run });
   clock.advance(110);
   expect(run).toHaveBeenCalledTimes(6);
+});
+
+test('a request is refused unread only under overload', () => {
+  const { clock, engine, as, queues } = start();
+  const spaceOf = vi.fn(() => 'a');
+  expect([queues.refuses('write', spaceOf), spaceOf.mock.calls]).toEqual([false, []]);
+  engine.store.mockReturnValue(new Promise(() => undefined));
+  for (const ms of [0, 0, 0, 0, 150]) {
+    clock.advance(ms);
+    as()
+      .store(draft)
+      .catch(() => {});
+  }
+  expect(queues.refuses('write', spaceOf)).toBe(true);
 });

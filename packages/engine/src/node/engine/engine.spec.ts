@@ -5,13 +5,17 @@ import { parseMemoryId, parseNodeId, parseSpaceId, Random } from '@engram/kernel
 import { systemClock } from '@engram/kernel/node';
 import type { MemoryDraft } from '@engram/memory';
 import { limitAllocations } from '@engram/memory/internal/node';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { SimulatedTables } from '@engram/memory/testing';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import type { Engine } from './engine.js';
 import { openEngine } from './open-engine.js';
 import { prepareSearchableParts, searchablePart } from './searchable-part.js';
 import type { EngineOptions } from './engine-types.js';
 import { quickLog } from '../../../test/quick-log.js';
 import { simulatedDisk } from '../../../test/simulated-disk.js';
+import { openPurges } from '../purge/open-purges.js';
+import { BatchParts } from './batch-parts.js';
+import { KeyLocks } from './key-locks.js';
 
 const space = parseSpaceId('default');
 const id = parseMemoryId;
@@ -371,4 +375,87 @@ test('a node whose log does not fit into RAM beside its indexes starts without t
   await open({ memory: { ram } }).finally(() => limitAllocations(undefined));
 
   expect(await indexes.rebuild(Infinity)).toBe(1);
+});
+
+test('a node that runs alone names a damaged memory, recalls the others, and takes the memory anew', async () => {
+  const tables = new SimulatedTables();
+  const engine = await open({ ...simulatedDisk(tables), partitions: 1 });
+  const door = draft('the door code is 4711', { id: id('door') });
+  await engine.storeBatch([door, draft('the door is green'), draft('tea', { space: parseSpaceId('intact') })]);
+  await engine.checkpoint();
+  const { bytes } = tables.records.get(space)!.get(id('door')) as { bytes: Uint8Array };
+  bytes[Buffer.from(bytes).indexOf('4711')]! ^= 1;
+  await engine.scrub.now();
+
+  const reason = '1 memory is damaged on the disk of this node: default/door';
+  expect(engine.health()).toEqual({
+    status: 'degraded',
+    reasons: [expect.stringContaining(`${reason}; each is repaired`)],
+  });
+  expect(() => engine.get(space, id('door'))).toThrow('The memory door in space default is damaged');
+  expect(await engine.recall({ spaces: '*', cue: { text: 'door' }, limit: 5, timeoutMs: 600_000 })).toMatchObject({
+    memories: [{ memory: { content: 'the door is green' } }],
+    partial: true,
+    missing: [{ space, partition: 0, reason }],
+  });
+  await engine.store(door);
+  expect([engine.get(space, id('door')).content, engine.health().status]).toEqual([door.content, 'healthy']);
+});
+
+test('writes are refused with their reason for as long as they are blocked', async () => {
+  const engine = await open(simulatedDisk());
+  const reasons = ['it is joining'];
+  engine.blockWritesWhile(() => reasons[0]);
+  await expect(engine.store(draft('tea'))).rejects.toMatchObject({
+    code: 'not_ready',
+    message: 'This node accepts no writes yet: it is joining.',
+  });
+  reasons.pop();
+  expect((await engine.store(draft('tea'))).outcome).toBe('stored');
+});
+
+test('a node that runs alone writes a new format only once its upgrade is finalized', async () => {
+  const disk = simulatedDisk();
+  const engine = await open({ ...disk, directory: { ...disk.directory, isNew: false } });
+  expect([engine.mayWrite(1), engine.mayWrite(2)]).toEqual([true, false]);
+  const { changed, format } = await engine.finalizeUpgrade();
+  expect([changed, engine.mayWrite(2), await engine.finalizeUpgrade()]).toEqual([
+    true,
+    true,
+    { changed: false, format },
+  ]);
+  await engine.close();
+  await expect(engine.finalizeUpgrade()).rejects.toThrow(code('shutting_down'));
+});
+
+test('a node that runs alone goes through all steps of a purge, and no file keeps the forgotten text', async () => {
+  const disk = simulatedDisk();
+  const engine = await open(disk);
+  const hasText = () =>
+    [...disk.wal.fileSystem.contents()].some(([, bytes]) => Buffer.from(bytes).includes('swordfish'));
+  await engine.forget(space, (await engine.store(draft('swordfish'))).memory.id);
+  expect(hasText()).toBe(true);
+  const dropForeign = vi.spyOn(engine.consolidator, 'dropForeign');
+  const purges = openPurges(engine, undefined, { random: Random.fromSeed('purge'), clock: systemClock } as never);
+  expect(await purges.run(240_000)).toMatchObject({ state: 'done', nodes: [{ node: 'one', state: 'purged' }] });
+  expect(hasText()).toBe(false);
+  expect(dropForeign).toHaveBeenCalled();
+  await purges.close();
+});
+
+test('a part of a batch has one space, and at most 2 MiB and 4096 entries', () => {
+  const lengths = (sizes: number[], spaces: string[] = []) => {
+    const parts = new BatchParts<number>(new KeyLocks());
+    sizes.forEach((byteLength, at) =>
+      parts.add({ space: spaces[at] ?? space, payload: { byteLength }, locks: [] } as never, at),
+    );
+    return parts.all.map(({ items }) => items.length);
+  };
+  expect(lengths([2 ** 20, 2 ** 20, 1, 1])).toEqual([2, 2]);
+  expect(lengths(new Array(4_097).fill(1))).toEqual([4_096, 1]);
+  expect(lengths([1, 1, 1], ['art', 'zoo', 'art'])).toEqual([2, 1]);
+});
+
+test('only the first 32768 words of a text can be found', () => {
+  expect([1, 32_769].map((words) => searchablePart({ content: 'word '.repeat(words) }))).toEqual([undefined, 163_840]);
 });

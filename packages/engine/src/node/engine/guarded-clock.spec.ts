@@ -20,7 +20,7 @@ async function machine() {
     await clock.open();
     return clock;
   };
-  return { time, start };
+  return { time, start, files };
 }
 
 test('a clock that jumps ahead expires nothing and tells others so, also across a restart', async () => {
@@ -40,4 +40,11 @@ test('a comparison during which the clock jumps decides nothing', async () => {
     return [{ offsetMs: startMs, isSteady: true }];
   });
   expect(await clock.compare()).toBe(false);
+});
+
+test('a full disk does not stop expiry, and the time is saved in the next round', async () => {
+  const { start, files } = await machine();
+  const clock = await start();
+  for (files.isFull of [true, false]) expect(await clock.expiryMs()).toBe(startMs);
+  expect(String(Buffer.from(await files.readWhole('/data/clock')))).toBe('2026-01-01T00:00:00.000Z\n');
 });

@@ -32,3 +32,10 @@ test.each([
 ])('%s makes the node failed, and the reason advises a restart', (_what, logStatus, storeStatus, failure) => {
   expect(healthOf(logStatus, storeStatus, failure).status).toBe('failed');
 });
+
+test('full RAM and a full disk are both named, the disk only once', () => {
+  const reasons = (state: LogStatus['state']) =>
+    healthOf(log(state), { state: 'ok' }, undefined, undefined, undefined, 'no RAM', 'no disk').reasons;
+  expect(reasons('accepting')).toEqual(['no RAM', 'no disk']);
+  expect(reasons('full')).toEqual(['no RAM', 'the disk is full; writes resume when space returns']);
+});

@@ -28,3 +28,21 @@ test('a scrub reports each damaged file once, and warns until retention has remo
   status.firstLsn = 31;
   expect(scrub.warning).toBeUndefined();
 });
+
+test('a scrub pauses after 128 KiB, leaves a file that was deleted, and ends behind the unverified entries', async () => {
+  const [clock, status, seen] = [new ManualClock(), { firstLsn: 1 }, [] as number[]];
+  function* read(from: number) {
+    for (let lsn = from; lsn < 20; lsn++) {
+      seen.push(lsn);
+      yield { lsn, entry: { payload: { length: 2 ** 16 - 100 } } };
+    }
+  }
+  new LogScrub({ recovery: { unverifiedLsn: 12 }, status: () => status, read } as never, clock, undefined);
+  const steps = [];
+  for (status.firstLsn of [1, 2, 11, 11, 11]) {
+    clock.advance(25);
+    await setImmediate();
+    steps.push(seen.splice(0));
+  }
+  expect([steps, clock.pending]).toEqual([[[1, 2], [3, 4], [], [11, 12], [13]], 0]);
+});

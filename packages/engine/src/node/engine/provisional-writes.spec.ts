@@ -101,3 +101,23 @@ test('a purge succeeds once no write waits, and a power cut then brings no text 
   expect(again.count).toBe(0);
   await Promise.all([writes.close(), again.close()]);
 });
+
+test('the log opens after a power cut at any step of a discard', async () => {
+  const before = new SimulatedFileSystem();
+  before.overwrite('/data/node.json', Buffer.from('{"format":5,"node_id":"a"}'));
+  const first = await openOn(before);
+  await first.add(store('a'));
+  await first.close();
+  for (let step = 1, isDone = false; !isDone; step++) {
+    let files;
+    isDone = await new Promise((resolve, reject) => {
+      files = before.afterPowerCut(Random.fromSeed(0), step, () => resolve(false));
+      openOn(files)
+        .then((writes) => writes.replicated(all(writes)).then(() => writes.close()))
+        .then(() => resolve(true), reject);
+    });
+    const writes = await openOn(files.afterPowerCut(Random.fromSeed(step)));
+    expect(writes.count).toBeLessThanOrEqual(isDone ? 0 : 1);
+    await writes.close();
+  }
+});

@@ -1,6 +1,6 @@
 import { ManualClock, type SpaceId } from '@engram/kernel';
 import type { VerifiedUntil } from '@engram/memory';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Scrub } from './scrub.js';
 
 test.each([
@@ -28,4 +28,20 @@ test.each([
   }
   scrub.stop();
   expect(read).toMatch(new RegExp(`^${order}.?!$`));
+});
+
+test('callers share a round without pauses, which logs a store that cannot be read, and ends with a stop', async () => {
+  const [clock, verify, error] = [new ManualClock(), vi.fn(), vi.fn()];
+  const scrub = new Scrub({ verify }, clock, { error } as never);
+  const round = async () => {
+    await Promise.all([scrub.now(), scrub.now(), clock.advance(0)]);
+    return [verify.mock.calls.length, error.mock.calls.length];
+  };
+  expect(await round()).toEqual([1, 0]);
+  verify.mockImplementation(() => {
+    throw new Error('EIO');
+  });
+  expect(await round()).toEqual([2, 1]);
+  scrub.stop();
+  expect([await round(), clock.pending]).toEqual([[2, 1], 0]);
 });

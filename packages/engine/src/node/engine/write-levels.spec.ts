@@ -1,4 +1,5 @@
 import { parseMemoryId, parseSpaceId } from '@engram/kernel';
+import { slotOfKey } from '@engram/memory/internal/node';
 import { describe, expect, test, vi } from 'vitest';
 import { erasureOf } from '../erasure/erasure-operations.js';
 import { engineWithReplicas, notes } from '../../../test/scripted-replicas.js';
@@ -322,4 +323,41 @@ test('a replica with diverged entries takes the dimension of a vector that its p
   const operation = { kind: 'store', memory: { ...memory, id: tea, embedding: Float32Array.of(1, 0, 0) } } as const;
   parts.state.applyOperations([{ lsn: 2, hlc: 0n, partition: 0, epoch: 2, seq: 1, operation }]);
   expect(engine.space(notes).dimension).toBe(3);
+});
+
+test.each(['filter', 'decision'])(
+  'a filter and the decision of a conflict wait for each other, and leave no copy: the %s is first',
+  async (first) => {
+    const { engine, parts, store, ids, replicas } = await engineWithReplicas();
+    const memory = { space: notes, id: tea, content: 'coffee', tags: ['ann'], confidence: 1, whenMs: 1, storedAtMs: 1 };
+    await Promise.all([store('tea'), parts.state.contents.append(0, encodeChunk([{ kind: 'store', memory }]))]);
+    const forget = () => erasureOf(engine).forgetMatching(notes, { tag: 'ann', confirm: true });
+    const decide = () =>
+      engine
+        .decideConflict(notes, tea, { strategy: 'keep_both' })
+        .catch(({ code }) => expect(code).toBe('precondition_failed'));
+    const [earlier, later] = first === 'filter' ? [forget, decide] : [decide, forget];
+    let waiting;
+    vi.spyOn(replicas, 'write').mockImplementationOnce(async (...written) => {
+      waiting = later();
+      await new Promise(setImmediate);
+      return replicas.write(...written);
+    });
+    await earlier();
+    await waiting;
+    expect(ids()).toEqual(['tea']);
+  },
+);
+
+test('a put that may have been acknowledged puts only its own key in doubt', async () => {
+  const { engine, replicas, store } = await engineWithReplicas();
+  replicas.format = 5;
+  await store('tea');
+  replicas.answers = () => false;
+  await engine
+    .store({ space: notes, content: 'Graz', tags: [], metadata: { 'engram.key': 'city' } }, { ack: 'quorum' })
+    .catch(() => {});
+  replicas.epoch++;
+  const doubts = (space, key) => engine.unconfirmed.doubts(space, slotOfKey(key)).length;
+  expect([doubts(notes, 'city'), doubts(notes, 'name'), doubts('other', 'city')]).toEqual([1, 0, 0]);
 });

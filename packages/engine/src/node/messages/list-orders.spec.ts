@@ -11,3 +11,7 @@ test('the page of a node that knows no orders is accepted only for a list by id'
 test('an order of a later release is refused', () => {
   expect(() => orderOf(3)).toThrow('no ListOrder');
 });
+
+test.each(['id', 'oldest', 'newest'] as const)('the order %s arrives as it was sent', (order) => {
+  expect(orderOf(orderMessage(order))).toBe(order);
+});

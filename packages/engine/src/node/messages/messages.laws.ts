@@ -4,9 +4,29 @@ import { MemoryDraft as DraftMessage, RecallResponse, StoredMemory, StoreRespons
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { RecallAnswer, StoreResult } from '../engine/index.js';
-import { draftOf, memoryOf, recallAnswerOf, storeResultOf } from './from-message.js';
-import { draftMessage, memoryMessage, recallMessage, storeMessage } from './to-message.js';
+import {
+  cueOf,
+  draftOf,
+  durabilityOf,
+  memoryOf,
+  patternOf,
+  policyOf,
+  recallAnswerOf,
+  spaceSummaryOf,
+  storeResultOf,
+} from './from-message.js';
+import {
+  draftMessage,
+  durabilityMessage,
+  memoryMessage,
+  patternMessage,
+  recallMessage,
+  recallRequestMessage,
+  spaceMessage,
+  storeMessage,
+} from './to-message.js';
 import { cases } from '../../../../../test-tier.js';
+import { pattern } from '../../../test/pattern-fixtures.js';
 
 const space = parseSpaceId('notes');
 const text = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 20 });
@@ -118,4 +138,65 @@ test('the client receives the recall of the primary unchanged, including the mis
     }),
     { numRuns: 300 },
   );
+});
+
+test('every optional part of a recall reaches the client, and none is made up', () => {
+  const memory = { id: parseMemoryId('tea'), space, content: 'tea', tags: [], confidence: 1, whenMs: 1, storedAtMs: 2 };
+  const hit = { memory, score: 0.3, confidence: 0.5 };
+  const parts = { lexical: 1, vector: 2, neighbours: 3, time: 4, recency: 5 };
+  const topic = { id: 'p', label: 'tea', space, sources: [memory.id], memories: [memory] };
+  const plain = { memories: [hit], confidence: 0.5, partial: false, penalty: 0, tookMs: 1.5, missing: [] };
+  const full = {
+    ...plain,
+    memories: [{ ...hit, parts, context: true, matched: { words: [{ text: 'tea', start: 0 }], tags: ['hot'] } }],
+    partial: true,
+    penalty: 0.25,
+    missing: [
+      { partition: 7, space, reason: 'late' },
+      { partition: 8, node: 'n2', reason: 'away' },
+    ],
+    vectorFits: true,
+    sizes: new Map([[7, 2]]),
+    asked: [{ node: 'n2', partitions: 1, afterMs: 2, tookMs: 3 }],
+    patterns: [topic, { ...topic, ageMs: 9 }],
+  } as unknown as RecallAnswer;
+  for (const answer of [plain, full]) expect(recallAnswerOf(recallMessage(answer))).toStrictEqual(answer);
+
+  const ofEarlierBuild = recallMessage(full);
+  ofEarlierBuild.memories[0]!.parts!.associations = 4;
+  expect(recallAnswerOf(ofEarlierBuild).memories[0]!.parts).toEqual({ ...parts, neighbours: 7 });
+});
+
+test('a cue reaches the primary with its vector and its filter, and a match is refused without its guard', () => {
+  const cue = {
+    embedding: Float32Array.of(1, 2),
+    metadata: { owner: 'ann' },
+    match: { city: 'Graz' },
+    afterMs: 1,
+    beforeMs: 2,
+  };
+  const message = recallRequestMessage({ spaces: '*', cue, limit: 1 }, '*', 9).cue!;
+  expect(cueOf(message)).toStrictEqual(cue);
+  expect(() => cueOf({ ...message, metadata: new Map() })).toThrow('match needs the key');
+});
+
+test.each([
+  { policy: {} },
+  { policy: { partitionPolicy: 'majority' } },
+  { dimension: 4, policy: { ack: 'all', partitionPolicy: 'available', ttlMs: 5_000 } },
+] as const)('a space arrives unchanged, unless its partition policy is unknown: %j', (more) => {
+  const summary = { space, memories: 1, forgotten: 2, bytes: 3, ...more };
+  expect(spaceSummaryOf(spaceMessage(summary))).toStrictEqual(summary);
+  expect(() => policyOf({ ...spaceMessage(summary).policy!, partitionPolicy: 9 as never })).toThrow(
+    'partition_policy is 9',
+  );
+});
+
+test('a pattern and a provisional durability arrive unchanged', () => {
+  const sent = {
+    ...pattern('tea', ['a', 'b']),
+    why: { words: ['green', 'tea'], together: 2, each: [3, 4], days: 5 },
+  } as const;
+  const durability = { requested: 'quorum', reached: 'provisional', copies: 1 } as const;
+  expect([patternOf(patternMessage(sent)), durabilityOf(durabilityMessage(durability))]).toEqual([sent, durability]);
 });

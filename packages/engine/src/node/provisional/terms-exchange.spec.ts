@@ -5,8 +5,9 @@ import { HeardListings } from './heard-listings.js';
 import { ListingOutbox } from './listing-outbox.js';
 import { PeerCalls } from './peer-calls.js';
 import { ProvisionalCluster } from './provisional-cluster.js';
-import { listingOf, termsIn, type SpaceTerms } from './space-terms.js';
+import { listingOf, parseListing, termsIn, type SpaceTerms } from './space-terms.js';
 import { TermsExchange } from './terms-exchange.js';
+import { directCalls } from '../../../test/direct-calls.js';
 
 const [notes, other] = [parseSpaceId('notes'), parseSpaceId('other')];
 
@@ -114,4 +115,125 @@ test('the silence of a primary does not mean that no space was deleted', async (
   const ask = vi.spyOn(PeerCalls.prototype, 'ask').mockResolvedValue({ kind: 'silent' });
   onTestFinished(() => ask.mockRestore());
   await expect(outsider(0).deletionsOf(0, [notes])).rejects.toMatchObject({ code: 'unavailable' });
+});
+
+/** Node `a` has the only replica of the only partition, with the space `notes`. */
+function pair() {
+  const network = directCalls({
+    table: [{ primary: 'a', followers: [] as string[], epoch: 1 }],
+    policies: { partitionPolicy: 'majority' },
+  });
+  const own = {
+    terms: { policy: 'available', dimension: 3 } as SpaceTerms,
+    spacesOf: () => [notes],
+    termsOf: () => own.terms,
+  };
+  const deletions = {
+    note: vi.fn(),
+    ageOf: (space: SpaceId) => (space === notes ? { generation: 1, ageMs: 5 } : undefined),
+  };
+  const start = async (id: string, files = new SimulatedFileSystem(), more = {}) => {
+    const heard = await HeardListings.open('/data', files, { warn: () => {} } as never);
+    const waiting = () => (id === 'a' ? 1 : 2);
+    return new ProvisionalCluster({
+      driver: network.driverOf(id, more),
+      clock: network.clock,
+      own,
+      heard,
+      deletions,
+      waiting,
+    } as never);
+  };
+  return { ...network, own, deletions, start };
+}
+
+test('a node without a replica hears the terms of a space once, and again after each change', async () => {
+  const { start, calledAfter, own, deletions } = pair();
+  const [a, b] = [await start('a'), await start('b')];
+  const known = () => [b.termsOf(0, notes), b.hasAvailableSpaces(0), a.hasAvailableSpaces(0)];
+  expect([await calledAfter(199), known()]).toEqual([[], [undefined, false, true]]);
+  expect([await calledAfter(1), known(), b.termsOf(0, other)]).toEqual([['b'], [own.terms, true, true], {}]);
+  a.changed(0, notes);
+  expect(await calledAfter(5_000)).toEqual([]);
+  for (own.terms of [{ policy: 'available', generation: 1 }, { policy: 'majority' }, {}] as const) {
+    a.changed(0, notes);
+    const isAvailable = own.terms.policy === 'available';
+    expect([await calledAfter(200), known()]).toEqual([['b'], [own.terms, isAvailable, isAvailable]]);
+  }
+  expect(deletions.note.mock.calls).toEqual([[notes, 1]]);
+});
+
+test('a listing is offered to a live node each second until its disk has it, and to an earlier release each minute', async () => {
+  const { start, calledAfter, state } = pair();
+  await start('a');
+  state.isAlive = false;
+  expect(await calledAfter(200)).toEqual([]);
+  state.isAlive = true;
+  expect([await calledAfter(1_000), await calledAfter(59_999)]).toEqual([['b'], []]);
+  const files = Object.assign(new SimulatedFileSystem(), { isFull: true });
+  await start('b', files);
+  state.isSilent = true;
+  expect(await calledAfter(1)).toEqual(['b']);
+  state.isSilent = false;
+  expect(await calledAfter(1_000)).toEqual(['b']);
+  files.isFull = false;
+  expect([await calledAfter(2_000), await calledAfter(2_000)]).toEqual([['b'], []]);
+});
+
+test('a node that restarts without a map knows the policy, and of which partitions it had a replica', async () => {
+  const { start, calledAfter, map } = pair();
+  const files = new SimulatedFileSystem();
+  map.policies.partitionPolicy = 'available';
+  await start('a');
+  for (const followers of [[], ['b']]) {
+    map.table[0]!.followers = followers;
+    await start('b', files);
+    await calledAfter(200);
+    const restarted = await start('b', files, { map: () => undefined });
+    expect([restarted.policy, restarted.hasReplica(0)]).toEqual(['available', followers.length > 0]);
+  }
+});
+
+test('nodes ask each other for waiting writes and deletions, of which an earlier release has none', async () => {
+  const { start, state } = pair();
+  const b = await start('b');
+  const ask = async (node: ProvisionalCluster) => [
+    await node.waitingOn(parseNodeId('a')),
+    [...(await node.deletionsOf(0, [notes, other]))],
+  ];
+  expect(await ask(b)).toEqual([0, []]);
+  const a = await start('a');
+  const answers = [1, [[notes, { generation: 1, ageMs: 5 }]]];
+  expect(await ask(b)).toEqual(answers);
+  state.isSilent = true;
+  expect([await ask(a), await b.waitingOn(parseNodeId('a'))]).toEqual([answers, undefined]);
+});
+
+test.each([
+  ['a', ['replica', 'quorum', 'all']],
+  ['ab', ['quorum', 'all']],
+  ['abc', ['all']],
+  ['abcd', []],
+])('a primary that hears %s of four replicas leads in vain for %j', async (alive, levels) => {
+  const { start, map } = pair();
+  map.table[0]!.followers = ['b', 'c', 'd'];
+  const a = await start('a', undefined, { isAlive: (node: string) => alive.includes(node) });
+  expect((['local', 'replica', 'quorum', 'all'] as const).filter((level) => a.leadsInVain(0, level))).toEqual(levels);
+});
+
+test('a listing that is heard again, and the removal of none, cost no write', async () => {
+  const files = new SimulatedFileSystem();
+  const heard = await HeardListings.open('/data', files, { warn: () => {} } as never);
+  for (files.isFull of [false, true]) {
+    heard.set(0, listingOf([], 'available', 9));
+    heard.delete(1);
+    expect(await heard.save()).toBe(true);
+  }
+});
+
+test('a malformed listing is refused', () => {
+  for (const json of [null, { spaces: [] }, { isComplete: true }])
+    expect(() => parseListing(json)).toThrow('invalid listing');
+  for (const terms of [{ policy: 'any' }, { dimension: 0 }, { generation: 1.5 }])
+    expect(() => parseListing({ spaces: [[notes, terms]], isComplete: true })).toThrow('not the terms');
 });

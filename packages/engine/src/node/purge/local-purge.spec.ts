@@ -5,6 +5,7 @@ import { createWhole } from '@engram/replication';
 import { SimulatedFileSystem } from '@engram/replication/testing';
 import { expect, test } from 'vitest';
 import { openEngine, type Engine } from '../engine/index.js';
+import { readPurgeNotes, writePurgeNotes } from './purge-notes.js';
 
 const space = parseSpaceId('travel');
 const hourMs = 3_600_000;
@@ -260,5 +261,32 @@ test.each(['the step passes', 'a request', 'the stated time'])(
     if (event === 'a request') purge.request();
     await machine.run(event === 'the stated time' ? hourMs : 100_000, hasEnded, 2_000);
     expect([hasEnded(), purge.owedSeconds > 0, await machine.placesWithSecret()]).toEqual([!isBlocked, isBlocked, []]);
+  },
+);
+
+test.each([
+  { owedSinceMs: 5, isArchived: false },
+  { owedSinceMs: undefined, isArchived: true },
+])('the notes %j outlast a power cut', async (written) => {
+  const files = new SimulatedFileSystem();
+  await writePurgeNotes(files, '/data', written);
+  expect(await readPurgeNotes(files.afterPowerCut(Random.fromSeed(1)), '/data', 9)).toEqual(written);
+});
+
+test.each(['create', 'rename', 'remove'] as const)(
+  'a power cut before a purge can %s a log file loses no write, and not the debt',
+  async (operation) => {
+    const machine = await withSecret();
+    const perform = machine.files[operation].bind(machine.files);
+    let isCut = false;
+    machine.files[operation] = (path, to) => {
+      isCut ||= path.includes('.wal');
+      return isCut ? new Promise(() => {}) : perform(path, to);
+    };
+    machine.engine.purge.request();
+    await machine.run(5_000, () => isCut);
+    await machine.crash();
+    await machine.finish(machine.engine.purge.runIfOwed());
+    expect([isCut, machine.ids, await machine.placesWithSecret()]).toEqual([true, ['kept'], []]);
   },
 );

@@ -1,6 +1,8 @@
-import { parseSpaceId } from '@engram/kernel';
-import { expect, test } from 'vitest';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { ManualClock, parseSpaceId, Random } from '@engram/kernel';
+import { expect, test, vi } from 'vitest';
 import { PurgeSteps, type PurgeStepsParts, type StepRequest } from './purge-steps.js';
+import { openPurges } from './open-purges.js';
 
 /** A node with a replica of the only partition, whose log ends at entry 5 of epoch 1. */
 function node() {
@@ -87,4 +89,42 @@ test('a node has not settled while an entry waits for its disk', async () => {
   expect(await stateOf('settle')).toBe('waiting');
   Object.assign(state, { queued: { epoch: 1, seq: 7 }, seq: 6 });
   expect(await ask('settle')).toEqual({ state: 'done', positions: [[0, 1, 6]] });
+});
+
+test('a partition that has settled stays so at its position, whatever comes later', async () => {
+  const { state, ask } = node();
+  await ask('settle');
+  Object.assign(state, { epoch: 2, seq: 9 });
+  expect(await ask('settle')).toEqual({ state: 'done', positions: [[0, 1, 5]] });
+});
+
+test('a purge hurries provisional writes, and lets followers with full disks catch up by snapshots', async () => {
+  const withoutPrimary = { outstandingIn: vi.fn(() => 0).mockReturnValueOnce(1), hurry: vi.fn() };
+  const purge = { request: () => () => true, leftovers: async () => undefined, followers: undefined };
+  const engine = { nodeId: 'self', withoutPrimary, purge, consolidator: { dropForeign() {} } };
+  const driver = {
+    card: { id: 'self' },
+    links: {},
+    answerCall() {},
+    isAlive: () => true,
+    map: () => ({ roster: [{ id: 'self' }], table: [] }),
+    core: { replicas: { slowestFollower: () => 'other' } },
+    logRolled: vi.fn(),
+    preferSnapshotsForFullDisks: vi.fn(),
+  };
+  const clock = new ManualClock();
+  const report = vi.fn();
+  void openPurges(engine as never, driver as never, { random: Random.fromSeed(1), clock } as never)
+    .run(60_000)
+    .then(report);
+  for (let step = 0; step < 5; step++) {
+    clock.advance(1_000);
+    await nextTurn();
+  }
+  expect(report.mock.calls).toMatchObject([[{ state: 'done' }]]);
+  // Once in each of the two rounds.
+  expect(driver.preferSnapshotsForFullDisks).toHaveBeenCalledTimes(2);
+  purge.followers.logRolled();
+  for (const called of [withoutPrimary.hurry, driver.logRolled]) expect(called).toHaveBeenCalledOnce();
+  expect(purge.followers.slowest()).toBe('other');
 });

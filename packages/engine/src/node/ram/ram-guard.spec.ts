@@ -1,6 +1,7 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock } from '@engram/kernel';
 import type { RecallIndexes } from '@engram/memory';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { machineRam } from './machine-ram.js';
 import { RamGuard } from './ram-guard.js';
 
@@ -50,4 +51,72 @@ test('a node that fills again before its rest does not shrink', async () => {
 
 test('a node that is short of RAM shrinks at once', async () => {
   expect((await purgedNode(85)).node.shrinks).toBe(1);
+});
+
+const MiB = 2 ** 20;
+
+/** A guard of a machine with 100 MiB, whose usage the test sets. */
+function guarded() {
+  const reading = { kind: 'cgroup' as const, limitBytes: 100 * MiB, usedBytes: 0 };
+  const host = { limitBytes: 100 * MiB, read: () => [reading], collectGarbage: vi.fn(), shrink: vi.fn() };
+  const indexes = { dataBytes: 1, missing: 0, drop: vi.fn(() => 0), rebuild: vi.fn() };
+  const [clock, log, lacksRoomWhile] = [new ManualClock(), { info: vi.fn(), warn: vi.fn(), error() {} }, vi.fn()];
+  const guard = new RamGuard(host, clock, log);
+  const use = (mebibytes: number) => {
+    reading.usedBytes = mebibytes * MiB;
+    guard.grown(indexes);
+    return guard.shortage;
+  };
+  use(10);
+  guard.start({ add() {} }, { lacksRoomWhile });
+  return { guard, host, indexes, clock, log, use, gossiped: lacksRoomWhile.mock.calls[0]![0] };
+}
+
+test('a purge shrinks the heap once after the data has fallen from 16 MiB to 4 MiB', async () => {
+  const { guard, host, indexes, use } = guarded();
+  const shrinks = [];
+  for (indexes.dataBytes of [16 * MiB - 1, 0, 16 * MiB, 4 * MiB + 1, 4 * MiB, 0]) {
+    use(10);
+    await guard.purged();
+    shrinks.push(host.shrink.mock.calls.length);
+  }
+  expect(shrinks).toEqual([0, 0, 0, 0, 1, 1]);
+});
+
+test('a shortage is told to clients, other nodes and the log, and so is its end', () => {
+  const { guard, indexes, log, use, gossiped } = guarded();
+  const usage = (percent: number) => `the node uses ${percent} % of the 100 MiB that its cgroup allows`;
+  expect([use(70), guard.isFull]).toEqual([`RAM is running low: ${usage(70)}; stores are refused at 80 %`, false]);
+  expect([use(80), guard.isFull, gossiped()]).toEqual([
+    `RAM is full: ${usage(80)}; stores are refused`,
+    true,
+    'its RAM is full',
+  ]);
+  expect(guard.refusal()).toMatchObject({ code: 'capacity_exhausted', details: { limit: 100 * MiB, resource: 'ram' } });
+  indexes.dataBytes = 0;
+  expect(use(80)).toContain('stores only reuse the room of forgotten memories');
+  expect([use(10), gossiped(), log.warn.mock.calls.length, log.info.mock.calls.length]).toEqual([
+    undefined,
+    undefined,
+    3,
+    1,
+  ]);
+});
+
+test('indexes are dropped near the limit, and rebuilt after a pause, one attempt at a time', async () => {
+  const { indexes, clock, log, use } = guarded();
+  indexes.drop.mockImplementation(() => (indexes.missing++, 10 * MiB));
+  indexes.rebuild.mockRejectedValueOnce(new Error('no RAM')).mockResolvedValue(2);
+  expect(use(90)).toContain('the recall index of 1 space:');
+  expect(indexes.drop.mock.calls).toEqual([[expect.closeTo(10 * MiB)]]);
+  expect(use(97)).toContain('the recall index of 2 spaces:');
+  use(50);
+  const attempts = [];
+  for (const ms of [1_900, 300, 1_900, 100]) {
+    clock.advance(ms);
+    await nextTurn();
+    attempts.push(indexes.rebuild.mock.calls.length);
+  }
+  expect([attempts, indexes.rebuild.mock.lastCall![0]]).toEqual([[0, 1, 1, 2], 35 * MiB]);
+  expect(log.info.mock.calls).toMatchObject([[{ spaces: 2 }, 'rebuilt recall indexes']]);
 });

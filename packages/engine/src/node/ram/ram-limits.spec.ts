@@ -1,8 +1,9 @@
 import { totalmem } from 'node:os';
 import { limitAllocations } from '@engram/memory/internal/node';
-import { afterEach, expect, test } from 'vitest';
+import { webAssemblyUse } from '@engram/memory/internal/web-assembly';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { machineRam } from './machine-ram.js';
-import { cgroupLimit } from './ram-limits.js';
+import { cgroupLimit, processUsage, resourceLimits } from './ram-limits.js';
 
 afterEach(() => limitAllocations(undefined));
 
@@ -80,4 +81,23 @@ test('the range that V8 reserves for code is neither used nor available under a 
   const readings = machineRam(Infinity, undefined, reader(files)).read({ ramBytes: 0 });
 
   expect(readings).toContainEqual({ kind: 'data_rlimit', limitBytes: 272 * MiB, usedBytes: 72 * MiB });
+});
+
+test('what the system does not tell is no limit, and the anonymous RAM stands in for other usage', () => {
+  expect([processUsage(reader({})), resourceLimits(reader({}))]).toEqual([
+    undefined,
+    { data_rlimit: Infinity, address_rlimit: Infinity },
+  ]);
+  expect(processUsage(() => '\nRssAnon:\t2 kB\n')).toEqual({ anonymous: 2_048, data: 2_048, addressSpace: 2_048 });
+});
+
+test('without the files of Linux, heap and buffers count once, up to the resident size', () => {
+  const usage = vi.spyOn(process, 'memoryUsage');
+  onTestFinished(() => usage.mockRestore());
+  const used = (rss: number, external: number, arrayBuffers: number) => {
+    usage.mockReturnValue({ rss, heapTotal: 100, heapUsed: 1, external, arrayBuffers });
+    return machineRam(undefined, undefined, reader({})).read({ ramBytes: () => 0 })[0]!.usedBytes;
+  };
+  const others = 64 * MiB + webAssemblyUse().sharedBytes;
+  expect([used(2 ** 50, 20, 3), used(2 ** 50, 3, 30), used(9, 3, 3)]).toEqual([others + 120, others + 130, 9]);
 });

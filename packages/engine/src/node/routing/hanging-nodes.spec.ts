@@ -29,3 +29,13 @@ test.each([
 
   expect(outcome).toEqual({ result: given.result, atMs: given.atMs });
 });
+
+test('if both nodes fail, the error is that of the first', async () => {
+  const clock = new ManualClock();
+  const answer = new Promise((_, reject) => after(clock, 300, () => reject(new Error('first'))));
+  const outcome = new HangingNodes(clock).firstAnswer(parseNodeId('n1'), answer, () =>
+    Promise.reject(new Error('other')),
+  );
+  clock.advance(300);
+  await expect(outcome).rejects.toThrow('first');
+});

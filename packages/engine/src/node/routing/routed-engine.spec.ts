@@ -5,8 +5,9 @@ import { engineWithReplicas, notes } from '../../../test/scripted-replicas.js';
 import type { ForwardedCall } from '../requests/peer-requests.js';
 import { memoryCalls } from '../requests/memory-calls.js';
 import { retryAgeHeader } from '../requests/retry-age.js';
-import { consistencyHeader, noForwardHeader } from './request-context.js';
+import { consistencyHeader, noForwardHeader, readMaybeStale } from './request-context.js';
 import { RoutedEngine } from './routed-engine.js';
+import { encodeChunk } from '../engine/snapshot-chunk.js';
 
 type Headers = Record<string, string | undefined>;
 const clusterId = '0123456789abcdefghjkmnpqrs';
@@ -27,6 +28,7 @@ async function cluster(partitionPolicy?: 'available' | 'majority') {
   [two.replicas.isPrimary, one.replicas.calls.length] = [false, 0];
   const state = {
     hasMap: true,
+    clusterId: clusterId as string | undefined,
     isCut: false,
     isConfirmed: true,
     lacking: 1,
@@ -79,7 +81,7 @@ async function cluster(partitionPolicy?: 'available' | 'majority') {
     const view = {
       map: () => (state.hasMap ? map : undefined),
       mapChanged: async () => {},
-      clusterId: () => clusterId,
+      clusterId: () => state.clusterId,
       leads: () => replicas.isPrimary,
       isAlive: () => !state.isCut,
       hasQuorum: () => !state.isCut && state.isConfirmed,
@@ -369,4 +371,72 @@ describe('a recall of all spaces on a node that has restarted, and has no map ye
     await expect(at('two').recall({ ...cue, spaces: '*', partitions: [0] })).rejects.toMatchObject(unavailable);
     await expect(reader.recall({ ...cue, spaces: '*' })).rejects.toMatchObject({ code: 'copy_behind' });
   });
+});
+
+test('a node without a map refuses a linearizable read, and one without a cluster what is forwarded to it', async () => {
+  const { at, state } = await cluster();
+  Object.assign(state, { hasMap: false, clusterId: undefined });
+  const operations = at('two', { [consistencyHeader]: 'linearizable', [noForwardHeader]: '1' });
+  await expect(operations.get(notes, tea)).rejects.toMatchObject(unavailable);
+  expect(() => at('two', { [peerHeaders.forwardedBy]: 'one' })).toThrow('belongs to no cluster yet');
+});
+
+test.each([
+  ['space_not_found', 'unavailable'],
+  ['invalid_argument', 'invalid_argument'],
+] as const)('%s of a stale replica is reported as %s', (thrown, code) =>
+  expect(readMaybeStale('it lags', notes, () => Promise.reject(new EngramError(thrown, 'No.')))).rejects.toMatchObject({
+    code,
+  }),
+);
+
+test('only an explained recall names the nodes that were asked', async () => {
+  const { at } = await cluster();
+  const asked = async (explain: boolean) => (await at('two').recall({ ...cue, spaces: '*', explain })).asked;
+  expect([await asked(false), (await asked(true))?.[0]]).toMatchObject([undefined, { node: 'one', partitions: 1 }]);
+});
+
+test('conflicts are listed as the primary has them, and as a follower does while the primary is missing', async () => {
+  const { at, one, two, state } = await cluster();
+  for (const [{ engine, parts, replicas }, id] of [
+    [one, cake],
+    [two, tea],
+  ] as const) {
+    replicas.isPrimary = true;
+    await parts.state.contents.append(
+      0,
+      encodeChunk([{ kind: 'store', memory: { ...engine.get(notes, id), content: 'soup' } }]),
+    );
+  }
+  two.replicas.isPrimary = false;
+  expect(await at('two').listConflicts({ limit: 9 })).toMatchObject({
+    conflicts: [{ memory: { id: cake } }],
+    missingNodes: [],
+  });
+  state.isCut = true;
+  expect(await at('two').listConflicts({ limit: 9 })).toMatchObject({
+    conflicts: [{ memory: { id: tea } }],
+    missingNodes: ['one'],
+  });
+});
+
+test('what the primary refuses is not taken provisionally, nor said to be', async () => {
+  const { at } = await cluster('available');
+  for (const options of [{}, { ack: 'local' }] as const)
+    await expect(at('two').store({ ...draft, id: cake }, options)).rejects.toMatchObject({
+      code: 'id_conflict',
+      hint: expect.not.stringContaining('provisionally'),
+    });
+});
+
+test('a deletion waits for a primary to record the format of its cluster, but for no later format', async () => {
+  const { at, one } = await cluster();
+  const deleteNeeding = (neededFormat: number) => {
+    vi.spyOn(one.engine.erasure, 'deleteSpace').mockRejectedValueOnce(
+      new EngramError('precondition_failed', 'Too old.', { details: { neededFormat } }),
+    );
+    return at('one').erasure!.deleteSpace(notes, { generation: 0 });
+  };
+  await expect(deleteNeeding(3)).rejects.toThrow('Too old.');
+  expect(await deleteNeeding(2)).toMatchObject({ memories: 2 });
 });
