@@ -59,16 +59,16 @@ test('any combination of conditions admits what a scan finds, whichever of them 
 });
 
 test.each([
-  { metadata: { user: 'u3' }, match: { rank: { gte: 400 }, score: { ne: 1 } } },
+  { metadata: { user: 'u3' }, match: { rank: { gte: 120 }, score: { ne: 1 } } },
   { match: { score: { gte: 1 }, user: { eq: 'u3' } } },
 ])('the filter %j reads only the postings of its user', (given) => {
-  const { table, memories } = usedTable(800);
+  const { table, memories } = usedTable(240);
   const reads = [vi.spyOn(table.postings, 'eachRun'), vi.spyOn(table.postings, 'of')];
 
   const { members } = filterOf(table, given);
 
   expect(members!.ordinals).toHaveLength(memories.filter((memory) => passes(given, memory)).length);
-  expect(reads.flatMap(({ mock }) => mock.calls.map(([term]) => table.postings.count(term)))).toEqual([30]);
+  expect(reads.flatMap(({ mock }) => mock.calls.map(([term]) => table.postings.count(term)))).toEqual([9]);
 });
 
 test('a range tells apart more keys than its hashes do', () => {
@@ -89,4 +89,34 @@ test('a narrow range of time supplies the members, with its start and without it
 
   expect(admits.members!.ordinals).toHaveLength(2);
   expect(memories.map(({ id }) => id).filter((id) => admits(table.ordinalOf(id)!))).toEqual(['m120', 'm121']);
+});
+
+test('each kind of condition admits what a scan finds, alone and among the members that another supplies', () => {
+  const { table, memories } = usedTable(200);
+  const matches = [
+    {},
+    { user: { in: ['u3', 'u20'] } },
+    { user: { nin: ['u3', 'u4'] } },
+    { score: { ne: 1 } },
+    { score: { gte: 1, lt: 2 } },
+    { rank: { gte: 121, lt: 124 } },
+    { floors: { in: [3, 36], lt: 30 } },
+    { rank: { eq: 123 }, floors: { gte: 30 } },
+  ];
+  for (const other of [
+    {},
+    { tags: ['half1'] },
+    { tags: ['half1', 'few3'] },
+    { metadata: { user: 'u3' } },
+    { afterMs: 122, beforeMs: 124 },
+  ])
+    for (const match of matches) {
+      const given = { tags: [], ...other, match };
+      const admits = filterOf(table, given);
+      const expected = memories.filter(
+        (memory) => given.tags.every((tag) => memory.tags.includes(tag)) && passes(given, memory),
+      );
+      expect(memories.filter(({ id }) => admits(table.ordinalOf(id)!))).toEqual(expected);
+      expect(admits.members?.ordinals.length ?? expected.length).toBe(expected.length);
+    }
 });

@@ -1,3 +1,4 @@
+import { deepStrictEqual } from 'node:assert';
 import { parseMemoryId } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -58,7 +59,7 @@ test('a space answers like a full index, packed or not, and after memories were 
       const kept = list.filter((memory, at) => at % 4 !== every || !lazy.remove(memory.id, memory));
       const full = indexOf(kept);
       const options = { limit: 50, explain: true };
-      for (const asked of cues) expect(lazy.recall(asked, options)).toEqual(full.recall(asked, options));
+      for (const asked of cues) deepStrictEqual(lazy.recall(asked, options), full.recall(asked, options));
       const facts = (index: Pick<LazyIndex, 'has' | 'isSuperseded' | 'idsWithoutVector'>) => [
         index.idsWithoutVector(5),
         list.map(({ id }) => [index.has(id), index.isSuperseded(id)]),

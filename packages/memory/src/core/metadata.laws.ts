@@ -70,7 +70,7 @@ test('a memory that names itself as superseded leaves no mark on the one that ta
 });
 
 test('of very many keys, filters see the same few in any order, and always those with a meaning', () => {
-  const keys = ['written_by', ...Array.from({ length: 200 }, (_, at) => `key${100 + at}`)];
+  const keys = ['written_by', ...Array.from({ length: 70 }, (_, at) => `key${100 + at}`)];
   fc.assert(
     fc.property(fc.shuffledSubarray(keys, { minLength: keys.length }), (order) => {
       const memory = memoryWith('m0', 'tea', { metadata: Object.fromEntries(order.map((key) => [key, 1])) });

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { someOf } from '../../../../test-tier.js';
 import { indexOf, memoryWith } from '../../test/memory-fixtures.js';
 import { SpaceIndex } from './space-index.js';
 
@@ -48,16 +49,21 @@ test('a memory of the maximum size is accepted, and its first words are searchab
   expect([find('32000'), find('33000')]).toEqual([1, 0]);
 });
 
-test('adding and removing memories repeatedly does not increase the size @slow', () => {
+test.each(
+  someOf([
+    [10, 12],
+    [200, 1],
+  ]),
+)('adding and removing %i memories repeatedly does not increase the size', (count, firstRounds) => {
   const index = new SpaceIndex();
   const round = (r: number): void => {
-    for (let i = 0; i < 200; i++)
+    for (let i = 0; i < count; i++)
       index.add(memoryWith(`m${r}-${i}`, `round ${r} word${r}x${i} tea boat garden`, { tags: [`t${r}`] }));
-    for (let i = 0; i < 200; i++) index.remove(memoryWith(`m${r}-${i}`, 'x').id);
+    for (let i = 0; i < count; i++) index.remove(memoryWith(`m${r}-${i}`, 'x').id);
   };
-  round(0);
+  for (let r = 0; r < firstRounds; r++) round(r);
   const { bytes } = index;
-  for (let r = 1; r < 30; r++) round(r);
+  for (let r = firstRounds; r < 30; r++) round(r);
   expect(index.bytes).toBeLessThan(1.2 * bytes);
 });
 
@@ -71,8 +77,8 @@ test('a space of one short memory needs a few KiB, plus the size of its vector',
   );
 });
 
-test('the size of an index is proportional to its contents', () => {
-  const sizes = [10, 100, 1_000, 10_000];
+test.each(someOf([1_000, 10_000]))('the size of an index is proportional to its contents, up to %i', (most) => {
+  const sizes = [10, 100, 1_000, most];
   const index = new SpaceIndex();
   for (const size of sizes) {
     while (index.size < size)
@@ -81,4 +87,20 @@ test('the size of an index is proportional to its contents', () => {
       );
     expect(index.bytes / size).toBeLessThan(512);
   }
+});
+
+test('vectors that replace those of another dimension count as if they had come with their memories', () => {
+  const memories = [1, 2, 3].map((n) => memoryWith(`m${n}`, 'tea', { embedding: Float32Array.of(n, 2 - n) }));
+  const index = indexOf(memories.map((memory) => ({ ...memory, embedding: Float32Array.of(1) })).reverse());
+  index.removeVectors();
+  expect(index.idsWithoutVector(9).sort()).toEqual(['m1', 'm2', 'm3']);
+  const added = [...memories, memories[0], { ...memories[0], id: 'unknown' }].map(({ id, embedding }) =>
+    index.addVector(id, embedding),
+  );
+  expect(added).toEqual([true, true, true, false, false]);
+  const asked = [
+    { text: 'tea', embedding: Float32Array.of(1, 1) },
+    { limit: 3, explain: true },
+  ] as const;
+  expect(index.recall(...asked)).toEqual(indexOf(memories).recall(...asked));
 });

@@ -1,3 +1,4 @@
+import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { cases } from '../../../../test-tier.js';
@@ -56,7 +57,7 @@ test('a table that was made from an image goes on like one that had only the mem
 
       const expected = new MemoryTable();
       for (const [at, memory] of all.entries()) if (!isGone(memory, at)) expected.add(memory);
-      expect(recallsOf(reader, cues)).toEqual(recallsOf(expected, cues));
+      deepStrictEqual(recallsOf(reader, cues), recallsOf(expected, cues));
       expect(reader.vocabulary.size).toBe(expected.vocabulary.size);
     }),
     { numRuns: cases(60) },

@@ -1,4 +1,5 @@
-import { deepStrictEqual } from 'node:assert';
+import { deepStrictEqual, strictEqual } from 'node:assert';
+import { mix32 } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { cases } from '../../../../test-tier.js';
@@ -6,7 +7,9 @@ import { Timeline } from './timeline.js';
 
 /** Each ordinal is its own time here, so the expected order is that of the numbers. */
 const ascending = (a: number, b: number): number => a - b;
-const times = fc.uniqueArray(fc.nat(100_000), { maxLength: 3_000, size: 'max' });
+const times = fc
+  .tuple(fc.nat(3_000), fc.nat())
+  .map(([length, seed]) => [...new Set(Array.from({ length }, (_, at) => (mix32(seed + at) >>> 0) % 100_001))]);
 
 test('a timeline is ordered for any order of insertion', () => {
   fc.assert(
@@ -62,10 +65,13 @@ test('the members around a member are those next to it in order', () => {
       const sorted = members.filter(isKept).sort(ascending);
       for (const [i, member] of sorted.entries()) {
         const first = Math.max(0, i - reach);
-        deepStrictEqual(timeline.around(member, reach), {
-          ordinals: sorted.slice(first, i + reach + 1),
-          at: i - first,
-        });
+        const { ordinals, at } = timeline.around(member, reach);
+        strictEqual(at, i - first);
+        strictEqual(ordinals.length, Math.min(sorted.length, i + reach + 1) - first);
+        strictEqual(
+          ordinals.findIndex((ordinal, place) => ordinal !== sorted[first + place]),
+          -1,
+        );
       }
     }),
     { numRuns: 10 },

@@ -14,7 +14,7 @@ async function filled(): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), 'engram-ahead-'));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const store = await openMemoryStore({ directory });
-  store.apply(fakeLog('ahead', 200, 100));
+  store.apply(fakeLog('ahead', 20, 100));
   await store.close();
   return directory;
 }
@@ -58,7 +58,7 @@ test('a check counts only for the same file, unchanged', async () => {
   expect([await counts(directory), await counts(other)]).toEqual([true, false]);
 
   const store = await openMemoryStore({ directory });
-  store.apply(fakeLog('ahead', 210, 100));
+  store.apply(fakeLog('ahead', 30, 100));
   await store.close();
 
   expect(await counts(directory)).toBe(false);

@@ -207,3 +207,29 @@ test('a space that is named in the wrong way is not taken for the default space'
     for (const where of [memory, memories.recall('Rome', { space: 'travel' })[0]] as never[])
       expect(memories.get('a', where)?.content).toBe('Rome');
   }));
+
+test('a key has one memory, which even a full store replaces, unless its version has changed', () =>
+  inTempDirectory(async (directory) => {
+    const memories = await openMemories({ directory, maxMemories: 1 });
+    const where = { space: 'facts' };
+    const refused = (call: Promise<unknown>, code: string) => expect(call).rejects.toMatchObject({ code });
+    const first = await memories.put('city', 'Porto', { ...where, ifVersion: null, tags: ['home'], embedding: [1, 2] });
+    expect(first).toMatchObject({ ...where, content: 'Porto', tags: ['home'], embedding: Float32Array.of(1, 2) });
+    expect([memories.getByKey('city', where), memories.getByKey('city')]).toEqual([first, undefined]);
+    await refused(memories.put('drink', 'tea', where), 'capacity_exhausted');
+    await refused(memories.put('city', 'Oslo', { ...where, ifVersion: null }), 'version_conflict');
+
+    const second = await memories.put('city', 'Oslo', { ...where, ifVersion: first.id });
+    const correction = { ...where, metadata: { 'engram.supersedes': second.id } };
+    await refused(memories.put('drink', 'Rome', correction), 'invalid_argument');
+    const third = await memories.remember('Rome', correction);
+    expect([third.metadata, memories.list(where).memories]).toEqual([{ 'engram.key': 'city' }, [third]]);
+    await refused(memories.remember('Bern', correction), 'version_conflict');
+
+    for (const key of ['unknown', 'city']) await memories.forgetByKey(key, where);
+    expect(memories.getByKey('city', where)).toBeUndefined();
+    await refused(memories.remember('Bern', correction), 'version_conflict');
+    await memories.put('drink', 'tea');
+    await refused(memories.put('city', 'Bern', where), 'capacity_exhausted');
+    await memories.close();
+  }));

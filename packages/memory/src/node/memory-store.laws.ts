@@ -127,3 +127,24 @@ function simulatedDisk(tables: SimulatedTables): Disk {
     copy: async () => simulatedDisk(structuredClone(tables)),
   };
 }
+
+test.each<[string, (directory: string) => Disk]>([
+  ['lmdb', lmdbDisk],
+  ['the database of simulations', () => simulatedDisk(new SimulatedTables())],
+])('a store equals a plain Map after a restart, a repeated log and a removed space: over %s', (_name, diskIn) =>
+  inTempDirectory(async (directory) => {
+    const [disk, log, model] = [diskIn(directory), fakeLog(1, 60, 12), new MapModel()];
+    const first = await disk.open();
+    first.apply(log.slice(0, 45));
+    await first.close();
+    const store = await disk.open();
+    expect(store.applied.lsn).toBe(45);
+    store.apply(log.slice(30));
+    for (const operation of log) model.apply(operation);
+    for (const each of [store, model]) await each.removeSpace(spaces[0]!);
+    const nowMs = 1_700_000_000_000 + model.lsn;
+    expect(seenInStore(store, nowMs)).toEqual(seenInModel(model, nowMs));
+    expect(store.digests.of(0)).toBe(sumOf(fingerprintsOf(store, 7)));
+    await store.close();
+  }),
+);

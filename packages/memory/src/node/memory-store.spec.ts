@@ -1,5 +1,7 @@
 import { EngramError, parseMemoryId, parseSpaceId } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
+import { SimulatedTables } from '../testing/index.js';
+import { simulatedStore } from '../../test/simulated-store.js';
 import { inTempDirectory } from '../../test/temp-directory.js';
 import type { Memory } from '../core/index.js';
 import { openMemoryStore } from './memory-store.js';
@@ -36,7 +38,7 @@ const logged = (operations: readonly Operation[], from = 1): LoggedOperation[] =
   }));
 
 test('a different memory under a known id is refused before it is logged; the same one is not', () =>
-  withStore((opened) => {
+  withoutCommits((opened) => {
     opened.apply(logged([store('m1')]));
     expect(codeOf(() => opened.checkCapacity(store('m1', { content: 'Breakfast is served until ten' })))).toBe(
       'id_conflict',
@@ -69,7 +71,7 @@ test('a removed space leaves nothing, not even uncommitted operations, and other
   }));
 
 test('a recall with arguments of the wrong type names the mistake instead of finding nothing', () =>
-  withStore((opened) => {
+  withoutCommits((opened) => {
     opened.apply(logged([store('m1')]));
     expect(() => opened.recall('travel' as never, { text: 'ferry' }, { limit: 5 })).toThrow(/a list of spaces/);
     expect(() => opened.recall([travel], { text: 'ferry', tag: ['sea'] } as never, { limit: 5 })).toThrow(
@@ -93,7 +95,7 @@ describe('memory store: reads', () => {
     }));
 
   test('a recall returns the memory with each hit', () =>
-    withStore((opened) => {
+    withoutCommits((opened) => {
       opened.apply(logged([store('m1'), store('m2', { content: 'Bread is baked on Tuesdays' })]));
       const { hits, confidence } = opened.recall([travel], { text: 'bread' }, { limit: 10 });
       expect(hits[0]?.memory).toEqual(memory('m2', { content: 'Bread is baked on Tuesdays' }));
@@ -101,7 +103,7 @@ describe('memory store: reads', () => {
     }));
 
   test('hits of several spaces are merged by score, and limit counts over all of them', () =>
-    withStore((opened) => {
+    withoutCommits((opened) => {
       const home = parseSpaceId('home');
       opened.apply(
         logged([
@@ -116,7 +118,7 @@ describe('memory store: reads', () => {
     }));
 
   test('a vector of the wrong dimension is refused, unless another asked space has it', () =>
-    withStore((opened) => {
+    withoutCommits((opened) => {
       const home = parseSpaceId('home');
       opened.apply(
         logged([
@@ -130,7 +132,7 @@ describe('memory store: reads', () => {
     }));
 
   test('a vector with text of stop words does not search a space of another dimension', () =>
-    withStore((opened) => {
+    withoutCommits((opened) => {
       const home = parseSpaceId('home');
       opened.apply(
         logged([
@@ -171,7 +173,7 @@ describe('memory store: reads', () => {
     ));
 
   test('a page of large memories ends at the maximum bytes, and the next one continues after it', () =>
-    withStore(
+    withoutCommits(
       (opened) => {
         opened.apply(logged(['m1', 'm2', 'm3'].map((name) => store(name, { content: 'x'.repeat(700) }))));
         const first = opened.list(travel, { limit: 10 });
@@ -182,7 +184,7 @@ describe('memory store: reads', () => {
     ));
 
   test('a recall names the memories that are too large for its answer, and returns the others', () =>
-    withStore(
+    withoutCommits(
       (opened) => {
         const long = ['m1', 'm2'].map((name) => store(name, { content: `ferry ${'x'.repeat(700)}` }));
         opened.apply(logged([...long, store('m3', { content: 'the ferry to Bergen leaves at nine' })]));
@@ -194,7 +196,7 @@ describe('memory store: reads', () => {
     ));
 
   test('spaces that are not searched in time are reported', () =>
-    withStore((opened) => {
+    withoutCommits((opened) => {
       const home = parseSpaceId('home');
       opened.apply(logged([store('m1'), store('m2', { space: home })]));
       let asked = 0;
@@ -248,14 +250,14 @@ describe('memory store: reads', () => {
 
 describe('memory store: operations', () => {
   test('the same memory stored again changes nothing', () =>
-    withStore((opened) => {
+    withoutCommits((opened) => {
       opened.apply(logged([store('m1'), store('m1')]));
       expect(opened.lookup(travel, id('m1'))).toEqual({ kind: 'memory', memory: memory('m1') });
       expect(opened.space(travel)?.memories).toBe(1);
     }));
 
   test('a logged memory replaces one that only this store has, independent of their times', () =>
-    withStore((opened) => {
+    withoutCommits((opened) => {
       for (const [name, storedAtMs] of [
         ['m1', 10],
         ['m2', 30],
@@ -316,7 +318,7 @@ describe('memory store: operations', () => {
           if (next === '') break;
           cursor = next;
         }
-        await withStore((copy) => {
+        await withoutCommits((copy) => {
           copy.merge(operations);
           expect(copy.conflicts(10)).toEqual([{ memory: kept, others: [lost] }]);
         });
@@ -329,13 +331,13 @@ describe('memory store: operations', () => {
   });
 
   test('a tombstone that arrives before its memory prevents the memory', () =>
-    withStore((opened) => {
+    withoutCommits((opened) => {
       opened.apply(logged([forget('m1'), store('m1')]));
       expect(opened.lookup(travel, id('m1')).kind).toBe('forgotten');
     }));
 
   test('operations at or below the applied position are skipped', () =>
-    withStore((opened) => {
+    withoutCommits((opened) => {
       opened.apply(logged([store('m1'), store('m2')]));
       opened.apply(logged([forget('m1'), forget('m2'), store('m3')]));
       expect(opened.space(travel)).toMatchObject({ memories: 3, forgotten: 0 });
@@ -446,7 +448,7 @@ describe('memory store: durability', () => {
 
 describe('memory store: operations that must not be logged', () => {
   test('a memory beyond the limit is refused, an existing one is not', () =>
-    withStore(
+    withoutCommits(
       (opened) => {
         opened.apply(logged([store('m1')]));
         expect(codeOf(() => opened.checkCapacity(store('m2')))).toBe('capacity_exhausted');
@@ -459,7 +461,7 @@ describe('memory store: operations that must not be logged', () => {
     ));
 
   test('a space beyond the limit is refused', () =>
-    withStore(
+    withoutCommits(
       (opened) => {
         opened.apply(logged([store('m1')]));
         expect(codeOf(() => opened.checkCapacity(store('m1', { space: parseSpaceId('third') })))).toBe(
@@ -474,7 +476,7 @@ describe('memory store: operations that must not be logged', () => {
     ));
 
   test('an embedding of another dimension is refused, even after the first one was forgotten', () =>
-    withStore((opened) => {
+    withoutCommits((opened) => {
       opened.apply(logged([store('m1', { embedding: Float32Array.of(1, 2) }), forget('m1')]));
       expect(codeOf(() => opened.checkCapacity(store('m2', { embedding: Float32Array.of(1) })))).toBe(
         'embedding_dimension_mismatch',
@@ -493,6 +495,14 @@ describe('memory store: operations that must not be logged', () => {
     await expect(openMemoryStore(options!)).rejects.toMatchObject({ code: 'invalid_options' });
   });
 });
+
+/** For tests that end before the first commit, and so need no file. */
+async function withoutCommits<T>(
+  use: (opened: MemoryStore) => T,
+  options: Partial<MemoryStoreOptions> = {},
+): Promise<T> {
+  return use(await simulatedStore(options));
+}
 
 async function withStore<T>(
   use: (opened: MemoryStore) => Promise<T> | T,
@@ -563,7 +573,7 @@ describe('memory store: a snapshot of spaces', () => {
   );
 
   test('is complete for any size of its parts', () =>
-    withStore((opened) => {
+    withoutCommits((opened) => {
       opened.apply(logged(filled));
       const whole = partsOf(opened, 1_000_000).flat();
       for (const bytesMax of [1, 100, 200]) expect(partsOf(opened, bytesMax).flat()).toEqual(whole);
@@ -571,7 +581,7 @@ describe('memory store: a snapshot of spaces', () => {
     }));
 
   test('continues after a cursor even if the following memory was forgotten since', () =>
-    withStore((opened) => {
+    withoutCommits((opened) => {
       opened.apply(logged(filled));
       const { next } = opened.readSnapshot([home], '', 70);
       expect(next).toBe('home 0 -');
@@ -582,14 +592,14 @@ describe('memory store: a snapshot of spaces', () => {
     }));
 
   test.each(['nonsense', 'travel 7 m1', 'travel 1 m1 more', 'travel 1 ../x'])('refuses the cursor %o', (cursor) =>
-    withStore((opened) => {
+    withoutCommits((opened) => {
       expect(() => opened.readSnapshot([travel], cursor, 1_000)).toThrow(/cursor/);
     }),
   );
 
   test('merged into another store removes nothing there, keeps the log position, and is durable after a flush', () =>
     inTempDirectory(async (directory) => {
-      const copied = await withStore((from) => {
+      const copied = await withoutCommits((from) => {
         from.apply(logged(filled));
         return partsOf(from, 150);
       });
@@ -613,7 +623,7 @@ describe('memory store: a snapshot of spaces', () => {
 test('a store recognises a retry of a request from a merged snapshot, also after a restart', () =>
   inTempDirectory(async (directory) => {
     const idempotency = { key: 'travel/k1', fingerprint: 'f', expiresAtMs: 9_000_000 };
-    const { operations } = await withStore((from) => {
+    const { operations } = await withoutCommits((from) => {
       from.apply(
         logged([
           { ...store('m1'), idempotency } as Operation,
@@ -645,3 +655,16 @@ test('an entry without an operation only advances the position', () =>
     await opened.flush();
     expect(opened.durableApplied).toBe(1);
   }));
+
+test('a space with more records than one step takes is removed entirely, and its neighbour stays', async () => {
+  const [tables, home] = [new SimulatedTables(), parseSpaceId('home')];
+  const opened = await simulatedStore({}, tables);
+  opened.merge([store('a'), store('a', { space: home }), ...Array.from({ length: 1_001 }, (_, i) => forget(`m${i}`))]);
+  await opened.flush();
+  opened.merge([store('uncommitted')]);
+  const removing = opened.removeSpace(travel);
+  expect(opened.space(travel)).toBeUndefined();
+  await removing;
+  await opened.close();
+  expect([travel, home].map((space) => tables.records.get(space)?.size ?? 0)).toEqual([0, 1]);
+});

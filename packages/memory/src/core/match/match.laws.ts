@@ -117,3 +117,29 @@ test.each<[unknown, string]>([
 ])('the match %o is refused', (match, complaint) => {
   expect(() => checkCue({ text: 'tea', match: match as Match })).toThrow(complaint);
 });
+
+test('each operator compares numbers and times alike in a table and for one memory', () => {
+  const values = [
+    ...numbers.keys(),
+    ...times.keys(),
+    'ada',
+    '',
+    true,
+    ':3',
+    null,
+    { a: 3 },
+    [[3]],
+    [],
+    [-1, 10],
+    ['ada', 3],
+  ];
+  const all = values.map((a, at) => memoryWith(`m${at}`, 'tea', { metadata: { a, ab: 3 } }));
+  const index = indexOf(all);
+  for (const bound of [3, '2026-05-01'])
+    for (const name of ['eq', 'ne', 'in', 'nin', 'gt', 'gte', 'lt', 'lte']) {
+      const match = { a: { [name]: name.endsWith('in') ? [bound, true] : bound } };
+      const expected = idsOf(all.filter(({ metadata }) => isMet(metadata.a, match.a)));
+      expect(idsOf(index.recall({ match }, { limit: 100 }).hits)).toEqual(expected);
+      expect(idsOf(all.filter((memory) => passes({ match }, memory)))).toEqual(expected);
+    }
+});

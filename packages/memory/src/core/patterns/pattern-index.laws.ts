@@ -1,3 +1,4 @@
+import { deepStrictEqual, ok, strictEqual } from 'node:assert';
 import { parseMemoryId } from '@engram/kernel';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -85,12 +86,15 @@ describe('patterns', () => {
         for (const { why, sources, firstMs, lastMs } of patternsIn(all)) {
           const [a, b] = why.words;
           const both = all.filter((memory) => has(memory, a) && has(memory, b));
-          expect(both).toHaveLength(why.together);
-          expect(new Set(both.map(({ whenMs }) => whenMs)).size).toBe(why.days);
-          expect(why.each).toEqual([a, b].map((word) => all.filter((memory) => has(memory, word)).length));
-          expect(sources).toEqual(expect.arrayContaining(both.map(({ id }) => id)));
+          strictEqual(both.length, why.together);
+          strictEqual(new Set(both.map(({ whenMs }) => whenMs)).size, why.days);
+          deepStrictEqual(
+            why.each,
+            [a, b].map((word) => all.filter((memory) => has(memory, word)).length),
+          );
+          ok(both.every(({ id }) => sources.includes(id)));
           const times = all.filter(({ id }) => sources.includes(id)).map(({ whenMs }) => whenMs);
-          expect([firstMs, lastMs]).toEqual([Math.min(...times), Math.max(...times)]);
+          deepStrictEqual([firstMs, lastMs], [Math.min(...times), Math.max(...times)]);
         }
       }),
       { numRuns: cases(1_000) },
@@ -110,7 +114,7 @@ describe('patterns', () => {
             const isCohesive = both.length / Math.sqrt(withA!.length * withB!.length) >= 0.3;
             const days = new Set(both.map(({ whenMs }) => whenMs)).size;
             if (termOf(a) === termOf(b) || !isRare || !isCohesive || both.length < 3 || days < 2) continue;
-            expect(patterns.some(({ sources }) => both.every(({ id }) => sources.includes(id)))).toBe(true);
+            ok(patterns.some(({ sources }) => both.every(({ id }) => sources.includes(id))));
           }
       }),
       { numRuns: cases(1_000) },
@@ -209,6 +213,24 @@ describe('patterns', () => {
       }),
       { numRuns: cases(60) },
     );
+  });
+
+  test('end when their words are mostly used apart, and return when those memories are removed', () => {
+    const index = new PatternIndex();
+    const texts = [...Array(3).fill('violin castle'), ...Array(7).fill('violin'), ...Array(8).fill('castle')];
+    const all = texts.map((content, n) => ({ id: parseMemoryId(`m${n}`), content, whenMs: n * dayMs, confidence: 1 }));
+    const counts = all.map((memory) => (index.add(memory), patternsOf(index).length));
+    expect(counts).toEqual([0, 0, ...Array(15).fill(1), 0]);
+    while (all.length > 2) {
+      const { id } = all.pop()!;
+      index.remove(id);
+      expect([index.has(id), index.has(all[0]!.id), patternsOf(index)]).toEqual([false, true, patternsIn(all)]);
+    }
+  });
+
+  test('are all found if there are more than one turn describes', () => {
+    const topics = [...'bcdfghkl'].flatMap((a) => [...'bcdfghkl'].map((b) => `zo${a}u${b}ox vi${a}a${b}ox`));
+    expect(labelsOf(...topics, ...topics, ...topics).sort()).toEqual(topics);
   });
 
   test('contain no word that was forgotten', () => {

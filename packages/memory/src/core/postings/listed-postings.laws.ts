@@ -36,23 +36,25 @@ test.each([
       const listed = new ListedPostings(2_000, isFast);
       for (const { lists, least, room } of cues) {
         listed.begin(table, room);
-        const expected = Array.from({ length: table.size }, (): number[][] => []);
+        const expected = Array<string>(table.size).fill('');
         for (const [at, { term, share }] of lists.entries()) {
           listed.add(table, term, at, share);
-          for (const posting of table.postings.of(term)) expected[ordinalIn(posting)]!.unshift([at, posting]);
+          for (const posting of table.postings.of(term)) expected[ordinalIn(posting)] += ` ${at}:${posting}`;
         }
         const { columns } = listed;
-        const chainFrom = (entry: number): number[][] =>
+        const chainTo = (entry: number): string =>
           entry === noEntry
-            ? []
-            : [[columns.lists[entry]!, columns.postings[entry]!], ...chainFrom(columns.previous[entry]!)];
-        expect(expected.map((_, ordinal) => chainFrom(listed.lastOf(ordinal))).join(';')).toBe(expected.join(';'));
+            ? ''
+            : `${chainTo(columns.previous[entry]!)} ${columns.lists[entry]}:${columns.postings[entry]}`;
+        expect(expected.findIndex((chain, ordinal) => chainTo(listed.lastOf(ordinal)) !== chain)).toBe(-1);
 
         const chosen = new Set(columns.chosen.subarray(0, listed.choose(1, listed.end, least)));
-        const isWrong = (entry: number): boolean => {
-          const sum = chainFrom(entry).reduce((all, [at, posting]) => all + lists[at!]!.share * countIn(posting!), 0);
-          return chosen.has(entry) ? sum < least - 1e-4 : sum >= least;
-        };
+        const sumTo = (entry: number): number =>
+          entry === noEntry
+            ? 0
+            : sumTo(columns.previous[entry]!) + lists[columns.lists[entry]!]!.share * countIn(columns.postings[entry]!);
+        const isWrong = (entry: number): boolean =>
+          chosen.has(entry) ? sumTo(entry) < least - 1e-4 : sumTo(entry) >= least;
         expect(Array.from({ length: listed.end - 1 }, (_, at) => at + 1).filter(isWrong)).toEqual([]);
       }
     }),

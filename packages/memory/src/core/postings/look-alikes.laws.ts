@@ -23,10 +23,9 @@ test('a large vocabulary finds by its index what a small one finds by comparing 
       for (const likeness of ['beginning', 'ending', 'typo'] as const) {
         const found = (vocabulary: Vocabulary) =>
           asked.map((word) =>
-            Array.from(
-              vocabulary.lookAlikes.of(word, likeness),
-              ([at, closeness]) => vocabulary.key(at) + closeness,
-            ).sort(),
+            Array.from(vocabulary.lookAlikes.of(word, likeness), ([at, closeness]) => vocabulary.key(at) + closeness)
+              .sort()
+              .join(),
           );
         deepStrictEqual(found(large), found(small));
       }

@@ -1,7 +1,9 @@
-import { deepStrictEqual } from 'node:assert';
+import { deepStrictEqual, strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { cases } from '../../../../../test-tier.js';
+import { BlockLists } from './block-lists.js';
+import { holdsAny } from './holders.js';
 import { lengthFactor } from '../ranking/bm25.js';
 import { rangeSize } from './count-column.js';
 import { defaultRecallTuning } from '../options.js';
@@ -146,4 +148,65 @@ test('long lists keep every posting while ranges of ordinals are filled and empt
     }),
     { numRuns: cases(30) },
   );
+});
+
+test('a long list keeps its postings while its blocks are made, split, joined and given up', () => {
+  const postings = listsOnly();
+  const held = new Uint32Array(12_000);
+  for (const [adds, from, to, step] of [
+    [true, 0, 12_000, 2],
+    [true, 4_001, 4_601, 2],
+    [true, 1, 601, 2],
+    [false, 11_400, 12_000, 1],
+    [false, 0, 4_400, 1],
+    [false, 9_000, 10_400, 2],
+    [true, 0, 100, 1],
+  ] as const) {
+    for (let ordinal = from; ordinal < to; ordinal += step) {
+      const posting = packPosting(ordinal, 1 + (ordinal % 3));
+      if (adds) postings.append(0, posting, 10);
+      else strictEqual(postings.remove(0, ordinal), held[ordinal] !== 0);
+      held[ordinal] = adds ? posting : 0;
+    }
+    deepStrictEqual(postings.of(0).toSorted(), held.filter(Boolean));
+  }
+});
+
+test('a full block is split, two that fill half a block are joined, and a freed list leaves its room to the next', () => {
+  const slices = new Slices();
+  const lists = new BlockLists(slices);
+  const even = new Uint32Array(3_850).map((_, at) => packPosting(2 * at, 1));
+  let list = lists.create(even.toReversed());
+  const fillsAfter = (change: 'add' | 'remove', from: number, count: number): number[] => {
+    for (let ordinal = from; ordinal < from + 2 * count; ordinal += 2)
+      list = change === 'add' ? lists.add(list, packPosting(ordinal, 1)) : lists.remove(list, ordinal)!;
+    const fills: number[] = [];
+    lists.eachRun(list, (_, start, end) => fills.unshift(end - start));
+    return fills;
+  };
+  expect(fillsAfter('add', 3_841, 127)).toEqual([1_920, 2_047, 10]);
+  expect(fillsAfter('add', 4_095, 1)).toEqual([1_920, 1_024, 1_024, 10]);
+  expect(fillsAfter('remove', 7_000, 9)).toEqual([1_920, 1_024, 1_015, 10]);
+  expect(fillsAfter('remove', 7_018, 1)).toEqual([1_920, 1_024, 1_024]);
+  expect(fillsAfter('add', 8_000, 1_024)).toEqual([1_920, 1_024, 1_920, 128]);
+  expect(fillsAfter('remove', 9_792, 128)).toEqual([1_920, 1_024, 1_920]);
+  const { bytes } = slices;
+  for (let round = 0; round < 20; round++) {
+    lists.free(list);
+    list = lists.create(even);
+  }
+  expect(slices.bytes).toBe(bytes);
+});
+
+test('the holders of several terms come from columns and from lists', () => {
+  const postings = new Postings(new Slices(), tenWords, 2);
+  for (const [term, ordinal] of [
+    [0, 0],
+    [0, 1],
+    [0, 2],
+    [1, 40],
+  ] as const)
+    postings.append(term, packPosting(ordinal, 1), 10);
+  expect([0, 1].map((term) => postings.column(term) !== undefined)).toEqual([true, false]);
+  expect([0, 2, 3, 8, 40].filter(holdsAny({ postings, ordinalsEnd: 41 }, [0, 1]))).toEqual([0, 2, 40]);
 });

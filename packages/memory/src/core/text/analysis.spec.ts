@@ -1,4 +1,6 @@
+import { deepStrictEqual } from 'node:assert';
 import { describe, expect, test } from 'vitest';
+import { someOf } from '../../../../../test-tier.js';
 import { analyse, analysisLimits, isQuestion, searchableCharacters } from './analysis.js';
 import { ownCopy } from './own-copy.js';
 
@@ -133,15 +135,15 @@ describe('bounds of analysis', () => {
   });
 });
 
-test('a letter with half a million combining marks is analysed without delay', () => {
-  expect(analyse(`x${'\u0301\u0316'.repeat(250_000)}`).terms).toEqual(['x']);
-  expect(analyse(`ก${'\u0e31\u0e38'.repeat(250_000)}`).terms.length).toBeLessThan(40);
+test.each(someOf([50_000, 500_000]))('a letter with %i combining marks is analysed without delay', (marks) => {
+  expect(analyse(`x${'\u0301\u0316'.repeat(marks / 2)}`).terms).toEqual(['x']);
+  expect(analyse(`ก${'\u0e31\u0e38'.repeat(marks / 2)}`).terms.length).toBeLessThan(40);
 });
 
 test('no word of a long text is split between two pieces', () => {
   const numbers = Array.from({ length: 8_000 }, (_, each) => `${10_000_000 + each}`);
-  expect(analyse(`é ${numbers.join(' ')} ?`)).toEqual({ terms: ['e', ...numbers], asks: true });
-  expect(analyse(`é ${'🎈'.repeat(8_000)}`).terms).toEqual(['e', ...Array<string>(8_000).fill('🎈')]);
+  deepStrictEqual(analyse(`é ${numbers.join(' ')} ?`), { terms: ['e', ...numbers], asks: true });
+  deepStrictEqual(analyse(`é ${'🎈'.repeat(8_000)}`).terms, ['e', ...Array<string>(8_000).fill('🎈')]);
 });
 
 test.each(['word ', 'wörd ', 'aB_', '茶。'])('a text of %j says where its searchable part ends', (unit) => {

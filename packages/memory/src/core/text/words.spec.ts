@@ -22,6 +22,7 @@ test('a word is analysed once, wherever it occurs and whatever its case', () => 
   expect(read(words, 'no coffee', 3, 9).term).toBe('COFFEE');
   expect(read(words, 'No Tea', 3, 6).term).toBe('TEA');
   expect(asked).toEqual(['tea', 'coffee']);
+  expect(words.size).toBe(2);
 });
 
 test('words with a common beginning, and words in other scripts, are distinguished', () => {

@@ -1,46 +1,16 @@
-import { Random, type MemoryId } from '@engram/kernel';
+import { Random } from '@engram/kernel';
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
+import { dayMs, tableOf, worldOf } from '../../../test/vector-fixtures.js';
 import { memoryWith } from '../../../test/memory-fixtures.js';
 import type { Cue } from '../cue.js';
 import type { Memory } from '../memory.js';
-import { MemoryTable } from '../memory-table.js';
 import { defaultRecallTuning } from '../options.js';
 import { OrdinalSet } from '../ordinal-set.js';
 import { recall } from '../recall.js';
 import { addVector } from './table-vectors.js';
 import { VectorScan } from './vector-scan.js';
 import { normalised } from './vectors.js';
-
-const dayMs = 86_400_000;
-const words = ['tea', 'boat', 'garden', 'ferry', 'rent', 'piano', 'winter', 'sold?'];
-
-/** @param common How strong a direction is that all vectors share: at 2, any two have a cosine of about 0.8. */
-function worldOf(seed: string, count: number, dimension: number, common: number) {
-  const random = Random.fromSeed(seed);
-  const pick = <T>(list: readonly T[]): T => list[Math.floor(random.float() * list.length)]!;
-  const noise = () => Float32Array.from({ length: dimension }, () => random.float() - 0.5);
-  const [shared, ...topics] = Array.from({ length: 21 }, noise);
-  const vector = (topic = pick(topics)) => noise().map((own, i) => 0.8 * own + 0.6 * topic[i]! + common * shared![i]!);
-  const memories = Array.from({ length: count }, (_, at) =>
-    memoryWith(`m${at}`, `${pick(words)} ${pick(words)} note${at % 97}`, {
-      tags: [at % 2 === 0 ? 'even' : 'odd', ...(at % 100 === 7 ? ['rare'] : [])],
-      whenMs: at * (dayMs / 24),
-      confidence: at % 10 === 0 ? 1 : 0.2,
-      embedding: vector(),
-    }),
-  );
-  return { memories, vector };
-}
-
-function tableOf(memories: readonly Memory[], exactMax: number, store?: readonly Memory[]): MemoryTable {
-  const table = new MemoryTable();
-  table.vectors.exactMax = exactMax;
-  const embeddings = new Map<MemoryId, Memory['embedding']>(store?.map(({ id, embedding }) => [id, embedding]));
-  if (store) table.vectors.stored = (id) => embeddings.get(id);
-  for (const memory of memories) table.add(memory);
-  return table;
-}
 
 const withoutVector = ({ embedding: _, ...memory }: Memory): Memory => memory;
 
@@ -150,13 +120,6 @@ describe('a search by codes ends with valid scores', () => {
           expect(coded.filter(({ score }) => !(score > 0 && score <= 1))).toEqual([]);
         }
   });
-});
-
-test('a memory whose record cannot be read is ranked by its code', () => {
-  const { memories } = worldOf('damage', 300, 64, 0);
-  const table = tableOf(memories, 100, memories.slice(1));
-  const { hits } = recall(table, defaultRecallTuning, { embedding: memories[0]!.embedding! }, { limit: 1 });
-  expect(hits.map(({ id }) => id)).toEqual(['m0']);
 });
 
 describe('among the 420 memories of one team in a space of 42 000', () => {

@@ -1,5 +1,6 @@
 import { parseMemoryId } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
+import { FloatVectors } from './float-vectors.js';
 import { normalised, Vectors } from './vectors.js';
 
 const emptyVectors = (): Vectors => new Vectors((ordinal) => parseMemoryId(`m${ordinal}`));
@@ -100,4 +101,14 @@ test('the size grows with the number of vectors, and growing keeps them @slow', 
       if (ordinal % 3 !== 0 || cosine !== (ordinal % 128 === axis ? 1 : 0)) expect.fail(`${ordinal} has ${cosine}`);
     }
   }
+});
+
+test('each further page of floats is as large as all before it, and keeps its vectors', () => {
+  const floats = new FloatVectors();
+  const mebibytes = Array.from({ length: 9 }, (_, at) => {
+    floats.add(at, new Float32Array(2 ** 17).fill(1, at, at + 1));
+    return Math.floor(floats.bytes / 2 ** 20);
+  });
+  expect(mebibytes).toEqual([0, 1, 2, 2, 4, 4, 4, 4, 8]);
+  expect(mebibytes.map((_, at) => floats.of(at)!.indexOf(1))).toEqual([...mebibytes.keys()]);
 });

@@ -37,7 +37,25 @@ describe('a damaged store file', () => {
       for (let at = damaged.indexOf('lighthouse'); at >= 0; at = damaged.indexOf('lighthouse', at)) damaged[at]! ^= 1;
       await writeFile(file, damaged);
       expect(await refusedAsDamaged(directory, expectIntact)).toBe(true);
-    }, 200));
+    }, 20));
+
+  test('a file that ends within its first two pages is refused, and says where', () =>
+    inTempDirectory(async (directory) => {
+      await (await openMemoryStore({ directory })).close();
+      for (const [length, why] of [
+        [8_191, 'ends inside a page'],
+        [512, 'ends inside a page'],
+        [511, 'shorter than its first page'],
+        [1, 'shorter than its first page'],
+      ] as const) {
+        await truncate(join(directory, 'data.mdb'), length);
+        await expect(openMemoryStore({ directory })).rejects.toMatchObject({
+          code: 'store_damaged',
+          message: expect.stringContaining(why),
+          details: { directory },
+        });
+      }
+    }));
 
   test('a file that is not a store is refused', () =>
     inTempDirectory(async (directory) => {

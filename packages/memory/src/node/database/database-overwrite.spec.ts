@@ -26,11 +26,11 @@ function newFile(seed) {
   return { directory, path: join(directory, 'data.mdb'), root, table, expected, put };
 }
 
-test.each(someOf(seeds(1, 2, 3, 4)))(
-  'no removed text is left, and commits between the steps lose nothing (%i) @slow',
-  async (seed) => {
+test.each(someOf([[1, 40], ...seeds(1, 2, 3, 4).map((seed) => [seed, 600])]))(
+  'no removed text is left, and commits between the steps lose nothing (seed %i, %i records at a time)',
+  async (seed, count) => {
     const { directory, path, root, table, expected, put } = newFile(seed);
-    for (const word of ['public', 'secret', 'public', 'secret']) await put(600, word);
+    for (const word of ['public', 'secret', 'public', 'secret']) await put(count, word);
     await root.batch(() => {
       for (const [key, text] of expected) if (text.startsWith('secret')) void (expected.delete(key), table.remove(key));
     });
@@ -38,13 +38,13 @@ test.each(someOf(seeds(1, 2, 3, 4)))(
     root.resetReadTxn();
     const pin = root.useReadTransaction();
     const afterCommits = async (work) => {
-      for (let commits = 0; commits < 4; commits++) await put(20, 'later');
+      for (let commits = 0; commits < 4; commits++) await put(count / 30, 'later');
       return work();
     };
     await overwriteRemains(path, afterCommits, signal).finally(() => pin.done());
 
     expect(readFileSync(path).includes('secret')).toBe(false);
-    await put(600, 'last');
+    await put(count, 'last');
     inspectDataFile(directory);
     root.resetReadTxn();
     const found = [...table.getRange({})].filter(({ key, value }) => expected.get(key) === value.toString());

@@ -1,9 +1,10 @@
 import { mkdtempSync, rmSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import fc from 'fast-check';
 import { open } from 'lmdb';
 import { expect, onTestFinished, test } from 'vitest';
+import { readTable } from './read-table.js';
 import { UnmappedTable } from './unmapped-table.js';
 
 function openTable() {
@@ -65,4 +66,23 @@ test('it gives up on a file that ends too early', async () => {
   truncateSync(path, 100);
   expect(unmapped.get('a\0one')).toBeUndefined();
   expect(unmapped.range('a\0', 'b').next()).toEqual({ done: true, value: false });
+});
+
+test('it finds every record of a deep tree, and those of the commit before while one is written', async () => {
+  const { root, table, unmapped, path } = openTable();
+  const records = Array.from(
+    { length: 60 },
+    (_, at) => [`a\0${String(100 + at).repeat(200)}`, `${at}.`.repeat(at % 20 === 0 ? 3_000 : 200)] as const,
+  );
+  const read = (found) => Array.from(found, ({ key, value }) => [key, value.toString()]);
+  await unmapped.during(() =>
+    root.batch(() => records.forEach(([key, value]) => void table.put(key.split('\0'), Buffer.from(value)))),
+  );
+  expect(read(readTable(dirname(path), 'memories'))).toEqual(records);
+  await unmapped.during(async () => {
+    await table.remove(records[20]![0].split('\0'));
+    expect(records.map(([key]) => [key, unmapped.get(key)?.toString()])).toEqual(records);
+  });
+  expect(unmapped.get(records[20]![0])).toBeUndefined();
+  expect(read(unmapped.range(records[9]![0], 'a\x00150'))).toEqual(records.toSpliced(20, 1).slice(10, 49));
 });

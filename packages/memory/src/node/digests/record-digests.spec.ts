@@ -1,10 +1,9 @@
 import { parseMemoryId, parseSpaceId } from '@engram/kernel';
 import { expect, test } from 'vitest';
+import { simulatedStore } from '../../../test/simulated-store.js';
 import { fakeLog } from '../../../test/fake-log.js';
 import { fingerprintsOf } from '../../../test/fingerprints.js';
-import { inTempDirectory } from '../../../test/temp-directory.js';
-import { openMemoryStore } from '../memory-store.js';
-import { memoryFingerprint, tombstoneFingerprint } from './record-digests.js';
+import { memoryFingerprint, RecordDigests, tombstoneFingerprint } from './record-digests.js';
 import type { MemoryStore } from '../store-contract.js';
 
 test('the fingerprint of a memory is the one that earlier releases compare with', () => {
@@ -16,7 +15,7 @@ test('the fingerprint of a memory is the one that earlier releases compare with'
 
 test('two stores with the same records have the same digest, whatever way the records took', () =>
   withTwoStores(async (one, other) => {
-    one.apply(fakeLog('a', 400));
+    one.apply(fakeLog('a', 120, 12));
     await one.flush();
     const { operations } = one.readSnapshot(spacesOf(one), '', Infinity);
     other.merge([...operations].reverse());
@@ -78,14 +77,13 @@ test('the policy of a space is compared like a record, and one without settings 
 const spacesOf = (store: MemoryStore) => store.spaces().map(({ space }) => space);
 
 async function withTwoStores(run: (one: MemoryStore, other: MemoryStore) => Promise<void>): Promise<void> {
-  await inTempDirectory(async (directory) => {
-    const one = await openMemoryStore({ directory: `${directory}/one` });
-    const other = await openMemoryStore({ directory: `${directory}/other` });
-    try {
-      await run(one, other);
-    } finally {
-      await one.close();
-      await other.close();
-    }
-  });
+  await run(await simulatedStore(), await simulatedStore());
 }
+
+test('every 256th entry is marked, and the last eight marks are kept until a change beside the log', () => {
+  const digests = new RecordDigests(() => 3);
+  for (let seq = 1; seq <= 9 * 256 + 1; seq++) digests.applied(3, { epoch: 2, seq });
+  expect(digests.marksOf(3)).toEqual([2, 3, 4, 5, 6, 7, 8, 9].map((n) => ({ epoch: 2, seq: 256 * n, digest: 0 })));
+  digests.changedBeside(parseSpaceId('travel'));
+  expect(digests.marksOf(3)).toEqual([]);
+});

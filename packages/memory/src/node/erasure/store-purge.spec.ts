@@ -13,6 +13,7 @@ import { join } from 'node:path';
 import { parseMemoryId, parseSpaceId } from '@engram/kernel';
 import { open as openLmdb } from 'lmdb';
 import { expect, onTestFinished, test } from 'vitest';
+import { someOf } from '../../../../../test-tier.js';
 import { rawTables } from '../database/database-copy.js';
 import { completeDraft } from '../records/draft.js';
 import { openMemories } from '../memories.js';
@@ -63,16 +64,16 @@ const filesWith = (directory: string, text: string | Buffer): string[] =>
   readdirSync(directory).filter((name) => readFileSync(join(directory, name)).includes(text));
 
 /** Three of four memories are secret, and share their pages with the others. */
-async function withSecrets(directory: string): Promise<MemoryStore> {
+async function withSecrets(directory: string, count = 2_000): Promise<MemoryStore> {
   const store = await opened(directory);
   apply(
     store,
-    range(0, 2_000).map((number) => stored(number, number % 4 === 0 ? 'public' : 'secret')),
+    range(0, count).map((number) => stored(number, number % 4 === 0 ? 'public' : 'secret')),
   );
   await store.flush();
   apply(
     store,
-    range(0, 2_000)
+    range(0, count)
       .filter((number) => number % 4 !== 0)
       .map(forgotten),
   );
@@ -173,21 +174,24 @@ test('a store that an earlier release has written since owes a purge', async () 
   expect((await opened(directory)).purge!.isOwed).toBe(true);
 });
 
-test('closing ends a purge, which is still owed, and no copy stays behind @slow', async () => {
-  const directory = newDirectory();
-  const store = await withSecrets(directory);
-  const purged = store.purge!.run().catch((error: unknown) => error);
-  while (!readdirSync(directory).includes('rewrite')) await new Promise(setImmediate);
-  await store.close();
-  expect(await purged).toMatchObject({ code: 'shutting_down' });
-  expect(readdirSync(directory).sort()).toEqual(['data.mdb', 'engram.lock', 'lock.mdb']);
+test.each(someOf([8, 2_000]))(
+  'closing ends a purge of %i, which is still owed, and no copy stays behind',
+  async (count) => {
+    const directory = newDirectory();
+    const store = await withSecrets(directory, count);
+    const purged = store.purge!.run().catch((error: unknown) => error);
+    while (!readdirSync(directory).includes('rewrite')) await new Promise(setImmediate);
+    await store.close();
+    expect(await purged).toMatchObject({ code: 'shutting_down' });
+    expect(readdirSync(directory).sort()).toEqual(['data.mdb', 'engram.lock', 'lock.mdb']);
 
-  mkdirSync(join(directory, 'rewrite'));
-  writeFileSync(join(directory, 'rewrite', 'data.mdb'), 'what a crash has left');
-  const again = await opened(directory);
-  expect(readdirSync(directory).sort()).toEqual(['data.mdb', 'engram.lock', 'lock.mdb']);
-  expect([again.purge!.isOwed, again.space(space)?.memories]).toEqual([true, 500]);
-});
+    mkdirSync(join(directory, 'rewrite'));
+    writeFileSync(join(directory, 'rewrite', 'data.mdb'), 'what a crash has left');
+    const again = await opened(directory);
+    expect(readdirSync(directory).sort()).toEqual(['data.mdb', 'engram.lock', 'lock.mdb']);
+    expect([again.purge!.isOwed, again.space(space)?.memories]).toEqual([true, count / 4]);
+  },
+);
 
 test('late vectors survive a purge @slow', async () => {
   const store = await withSecrets(newDirectory());
@@ -243,7 +247,7 @@ test('what is forgotten once the copy has it stays forgotten, and is owed to the
   expect([again.purge.isOwed, again.lookup(space, idOf(1)).kind]).toEqual([true, 'forgotten']);
 });
 
-test('purges that overlap run one after the other, also behind one that fails @slow', async () => {
+test('purges that overlap run one after the other, also behind one that fails', async () => {
   const directory = newDirectory();
   const store = await opened(directory);
   apply(store, [stored(1, 'secret'), stored(2, 'public')]);

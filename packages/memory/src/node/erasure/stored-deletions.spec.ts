@@ -4,17 +4,19 @@ import { setImmediate } from 'node:timers/promises';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { someOf } from '../../../../../test-tier.js';
+import { areInOrder } from '../keys/key-walks.js';
+import { memoryRecord } from '../records/record-codec.js';
 import { inTempDirectory } from '../../../test/temp-directory.js';
 import { Database } from '../database/database.js';
 import { openMemoryStore } from '../memory-store.js';
-import type { Operation } from '../records/operation.js';
+import type { Operation, StoreOperation } from '../records/operation.js';
 import { Overlay } from '../database/overlay.js';
 import type { MemoryStore } from '../store-contract.js';
 import { removedAtOnce } from './stored-deletions.js';
 
 const [large, neighbour] = ['large', 'large-too'] as [SpaceId, SpaceId];
 
-function stored(space: SpaceId, id: string, generation = 0): Operation {
+function stored(space: SpaceId, id: string, generation = 0): StoreOperation {
   const memory = { space, id: id as MemoryId, content: 'text', tags: [], confidence: 1, whenMs: 1, storedAtMs: 1 };
   return { kind: 'store', memory, generation };
 }
@@ -30,19 +32,33 @@ const deletion: Operation = { kind: 'delete-space', space: large, generation: 1,
 const keyed = (operation: Operation, key: string): Operation =>
   ({ ...operation, idempotency: { key, fingerprint: 'f', expiresAtMs: 2 ** 50 } }) as Operation;
 
-/** A store with `count` memories and keys in `large`, and one of each in its neighbour. It commits only when asked. */
-async function filled(directory: string, count = 5_000): Promise<{ store: MemoryStore; left: () => number[] }> {
+/**
+ * A store with `count` memories in `large`, of which the last `keys` have a key, and one with a key in its neighbour. It commits only
+ * when asked.
+ */
+async function filled(
+  directory: string,
+  count: number,
+  keys = 3,
+): Promise<{ store: MemoryStore; left: () => number[] }> {
   const database = await Database.open(directory);
   const store = await openMemoryStore({ directory, database, flushEveryMs: 60_000 });
-  const many = Array.from({ length: count }, (_, id) => keyed(stored(large, `m${id}`), `k${id}`));
-  store.merge([keyed(stored(neighbour, 'stays'), 'stays'), ...many]);
+  // Those without a key go straight into the file, because indexing them would take most of the time.
+  const [overlay, bytes] = [new Overlay(), memoryRecord.encode(stored(large, 'any').memory)];
+  for (let id = 0; id < count - keys; id++) overlay.put(large, `m${id}` as MemoryId, { kind: 'memory', bytes });
+  await database.commit(overlay);
+  const last = Array.from({ length: keys }, (_, at) => count - keys + at);
+  store.merge([
+    keyed(stored(neighbour, 'stays'), 'stays'),
+    ...last.map((id) => keyed(stored(large, `m${id}`), `k${id}`)),
+  ]);
   await store.flush();
   return { store, left: () => [[...database.allMemories()].length - 1, [...database.allIdempotency()].length - 1] };
 }
 
 test('a deleted space is gone at once, and each commit removes a bounded part of its records, but no key @slow', () =>
   inTempDirectory(async (directory) => {
-    const { store, left } = await filled(directory);
+    const { store, left } = await filled(directory, 5_000, 5_000);
     store.merge([deletion]);
     const commits = [];
     for (let commit = 0; commit < 4; commit++) {
@@ -61,11 +77,11 @@ test('a deleted space is gone at once, and each commit removes a bounded part of
     await store.close();
   }));
 
-test.each(someOf([0, 1, 2, 3]))(
-  'a deletion that is interrupted after %i commits is finished after the next start',
-  (commits) =>
+test.each(someOf([[0, 3], ...[0, 1, 2, 3].map((commits) => [commits, 5_000])]))(
+  'a deletion that is interrupted after %i commits is finished after the next start (%i keys)',
+  (commits, keyCount) =>
     inTempDirectory(async (directory) => {
-      const { store: first } = await filled(directory);
+      const { store: first } = await filled(directory, 5_000, keyCount);
       first.merge([deletion]);
       for (let commit = 0; commit < commits; commit++) await first.flush();
       await first.close();
@@ -80,7 +96,7 @@ test.each(someOf([0, 1, 2, 3]))(
       const database = await Database.open(directory);
       expect([...database.allMemories()].map(({ id }) => id)).toEqual(['m999', 'stays']);
       const keys = [...database.allIdempotency()].map(([, { key, generation }]) => [key, generation]);
-      expect([keys.length, keys.filter(([, generation]) => generation)]).toEqual([5_001, [['k4999', 1]]]);
+      expect([keys.length, keys.filter(([, generation]) => generation)]).toEqual([keyCount + 1, [['k4999', 1]]]);
       expect([...database.allDeletions()]).toEqual([[large, { generation: 1, atMs: 1, isFinished: true }]]);
       expect(database.hasRemains).toBe(false);
       await database.close();
@@ -92,6 +108,8 @@ test.each([0, 1])('a name that is used again %i commits after its deletion has o
     const { store, left } = await filled(directory, (commits + 1) * removedAtOnce + 10);
     store.merge([deletion]);
     if (commits > 0) await store.flush();
+    expect(left()).toEqual([removedAtOnce + 10, 3]);
+    expect([store.lookup(large, 'm999' as MemoryId).kind, store.list(large).memories]).toEqual(['absent', []]);
     store.merge([stored(large, 'm999', 1)]);
     await store.flush();
     expect([left()[0], store.list(large).memories.length]).toEqual([1, 1]);
@@ -134,5 +152,33 @@ test('a deletion that begins while the file is rewritten goes on in the new file
     expect([...database.allMemories()]).toHaveLength(5_000 - removedAtOnce);
     while (database.hasDeletedRecords) await database.commit(new Overlay());
     expect([[...database.allMemories()], database.hasRemains]).toEqual([[], true]);
+    await database.close();
+  }));
+
+test('the records that a deletion has not reached yet are hidden, until the next commit removes them', () =>
+  inTempDirectory(async (directory) => {
+    const database = await Database.open(directory);
+    const [overlay, bytes, last, gone] = [new Overlay(), Buffer.from('text'), 'm999' as MemoryId, 'z' as MemoryId];
+    for (let id = 0; id <= removedAtOnce; id++) overlay.put(large, `m${id}` as MemoryId, { kind: 'memory', bytes });
+    overlay.put(large, gone, { kind: 'forgotten', atMs: 7 });
+    await database.commit(overlay);
+    expect(await areInOrder(directory, [neighbour, large, 'before' as SpaceId], Infinity)).toBe(true);
+    const seen = () => [
+      database.memory(large, last)?.length,
+      database.tombstone(large, gone),
+      [...database.memoriesOf(large, 'm998' as MemoryId)].length,
+    ];
+    const left = () => [Array.from(database.allMemories(), ({ id }) => id), database.hasDeletedRecords];
+    expect(seen()).toEqual([4, 7, 1]);
+    await database.commit(deleting(large));
+    expect([seen(), left()]).toEqual([
+      [undefined, undefined, 0],
+      [[last], true],
+    ]);
+    await database.commit(new Overlay());
+    expect([seen(), left()]).toEqual([
+      [undefined, undefined, 0],
+      [[], false],
+    ]);
     await database.close();
   }));

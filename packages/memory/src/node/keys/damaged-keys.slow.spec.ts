@@ -1,7 +1,6 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
 import { filled, forgetting, id, memoryOf, space, storing } from '../../../test/damaged-key-fixtures.js';
-import { KeySums } from './key-sums.js';
 
 const damages = [
   ['the id of a memory', 'notes\0m150', 'notes\0m15/'],
@@ -106,17 +105,6 @@ test('commits of every kind, also during a check and a purge, keep the sums righ
   await story.store.removeSpace(space);
   await story.restart();
   expect(story.repairs).toEqual([]);
-});
-
-test('sums name the keys in which they differ', () => {
-  const [written, found] = [new KeySums(), new KeySums()];
-  for (let number = 0; number < 1_000; number++)
-    for (const sums of [written, found]) sums.add('memories', `notes\0${'m'.repeat(number % 120)}${number}`);
-  const keys = (table: 'spaces' | 'tombstones') => ['a', 'bb', 'ccccc', 'd'.repeat(193)].map((key) => ({ table, key }));
-  for (const { table, key } of keys('spaces')) written.add(table, key);
-  for (const { table, key } of keys('tombstones')) found.add(table, key);
-  const { missing, extra } = KeySums.unpack(written.pack()).differences(found)!;
-  expect([new Set(missing), new Set(extra)]).toEqual([new Set(keys('spaces')), new Set(keys('tombstones'))]);
 });
 
 test.each(['a0', 'a5', 'a9'])('a commit of new ids that also overwrites %s counts each key once', async (name) => {

@@ -78,3 +78,23 @@ test('what an earlier release has written counts as it is, and is protected from
   await story.restart(() => story.damage('notes\0other', 'notes\0otter'));
   expect([kinds(), story.repairs]).toEqual([['absent', 'memory'], [{ restored: 1, lost: 0 }]]);
 });
+
+test('a deletion repairs a key that has left its order, so that no record returns with the next start', async () => {
+  const story = await small();
+  story.damage('notes\0m150', 'nutes\0m150');
+  await story.apply({ kind: 'delete-space', space, generation: 1, atMs: 1 });
+  expect(story.repairs).toEqual([{ restored: 1, lost: 0 }]);
+  await story.restart();
+  expect(story.store.spaces().map((each) => each.space)).toEqual(['default']);
+});
+
+test('a start restores the keys of a tombstone, a space and a deletion together', async () => {
+  const story = await small();
+  const before = story.seen();
+  await story.restart(() => {
+    story.damage('notes\0t150', 'notes\0t151');
+    story.damage('notes', 'nodes');
+    story.damage('deleted/gone', 'deleted/gona');
+  });
+  expect([story.seen(), story.repairs]).toEqual([before, [{ restored: 3, lost: 0 }]]);
+});

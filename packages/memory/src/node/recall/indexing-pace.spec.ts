@@ -73,22 +73,27 @@ const stored = (memory) => ({ kind: 'store', memory });
 const forgotten = ({ space, id }) => ({ kind: 'forget', space, id, atMs: 1 });
 const scores = ({ hits }) => [...hits].map(({ id, score }) => [id, score]);
 
-test.each(someOf(['recall', 'recallConcurrently']))(
-  '%s sees all stores and forgets of a space that is behind',
-  async (way) => {
-    const store = await open();
-    const [gone, ...kept] = shapes.map((shape, at) => memoryWith(`long${at}`, longText(shape, 16_000)));
-    const last = memoryWith('last', 'w1z getbName');
-    store.merge([...[gone, ...kept].map(stored), forgotten(gone), stored(last)]);
-    expect(store.indexes.caughtUp(someSpace)).toBeDefined();
+test.each(
+  someOf([
+    ['recall', 1_500],
+    ['recall', 16_000],
+    ['recallConcurrently', 16_000],
+  ]),
+)('%s sees all stores and forgets of a space that is behind (%i characters)', async (way, characters) => {
+  const store = await open();
+  const [gone, ...kept] = shapes.map((shape, at) =>
+    memoryWith(`long${at}`, longText(shape, shape === 'options' ? 16_000 : characters)),
+  );
+  const last = memoryWith('last', 'w1z getbName');
+  store.merge([...[gone, ...kept].map(stored), forgotten(gone), stored(last)]);
+  expect(store.indexes.caughtUp(someSpace)).toBeDefined();
 
-    const cue = { text: `w1z ${kept.map(({ content }) => content.slice(0, 40)).join(' ')}` };
-    const found = store[way]([someSpace], cue, { limit: 10 }, () => true);
-    expect(store.indexes.caughtUp(someSpace) === undefined).toBe(way === 'recall');
-    expect(scores(await found)).toEqual(scores(indexOf(structuredClone([...kept, last])).recall(cue, { limit: 10 })));
-    expect(kept.every(knowsSearchableLength)).toBe(true);
-  },
-);
+  const cue = { text: `w1z ${kept.map(({ content }) => content.slice(0, 40)).join(' ')}` };
+  const found = store[way]([someSpace], cue, { limit: 10 }, () => true);
+  expect(store.indexes.caughtUp(someSpace) === undefined).toBe(way === 'recall');
+  expect(scores(await found)).toEqual(scores(indexOf(structuredClone([...kept, last])).recall(cue, { limit: 10 })));
+  expect(kept.every(knowsSearchableLength)).toBe(true);
+});
 
 test('small spaces count, forget and recall the memories that they have not packed yet', async () => {
   const store = await open();

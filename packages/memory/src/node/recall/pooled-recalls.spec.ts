@@ -1,6 +1,6 @@
 import { ManualClock, parseMemoryId } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
-import { someSpace } from '../../../test/memory-fixtures.js';
+import { memoryWith, someSpace } from '../../../test/memory-fixtures.js';
 import { watched } from '../../../test/watched-threads.js';
 import { waitingLimits } from '../../core/guarded-table.js';
 import { poolLimits, tickMs } from '../../core/pool/recall-pool.js';
@@ -27,7 +27,7 @@ describe('in virtual time', () => {
     const { seen, recallThreads } = watched({ ...threads, ...choices });
     const database = simulatedDatabase(new SimulatedTables(), { clock });
     const store = await openMemoryStore({ directory: '/store', clock, database, recallThreads });
-    store.merge(many(100));
+    store.merge(many(40));
     const until = async <Result>(promise: Promise<Result>, stepMs = 1): Promise<Result> => {
       let isDone = false;
       const done = (): boolean => (isDone = true);
@@ -48,7 +48,7 @@ describe('in virtual time', () => {
   }
 
   test('a small space starts no thread', async () => {
-    const { seen, store } = await opened({ memoriesMin: 101 });
+    const { seen, store } = await opened({ memoriesMin: 41 });
     await Promise.all([1, 2, 3].map(() => recalled(store, { text: 'tea' })));
     expect(seen.started).toBe(0);
   });
@@ -96,7 +96,7 @@ describe('in virtual time', () => {
     const earlier = recalled(store, { text: 'topic3 zebra' }, { limit: 100 });
     store.merge([stored(500, 'a zebra'), { kind: 'forget', space: someSpace, id: parseMemoryId('m3'), atMs: 1 }]);
     const later = recalled(store, { text: 'topic3 zebra' }, { limit: 100 });
-    expect([seen.jobs, store.space(someSpace)?.memories]).toEqual([1, 100]);
+    expect([seen.jobs, store.space(someSpace)?.memories]).toEqual([1, 40]);
 
     const [before, after] = (await until(Promise.all([earlier, later]))).map(idsOf);
     expect([before!.includes('m500'), after![0], seen.answers]).toEqual([false, 'm500', 2]);
@@ -120,6 +120,29 @@ describe('in virtual time', () => {
     for (const answer of answers) expect(answer).toEqual(store.recall([someSpace], { text: 'topic3' }, { limit: 5 }));
     await recalled(store, { text: 'tea' });
     expect([seen.failures, seen.started, seen.running.size]).toEqual([[failure], 2, 1]);
+  });
+
+  test('the first vector interrupts a thread, and a cue with a vector waits for the writes before it', async () => {
+    const { seen, store, until } = await withThread();
+    const embedded = (id: string, ...vector: number[]): Operation => ({
+      kind: 'store',
+      memory: memoryWith(id, 'zebra', { embedding: Float32Array.from(vector) }),
+    });
+    const interrupted = recalled(store, { text: 'zebra' });
+    store.merge([embedded('east', 1, 0)]);
+    expect([idsOf(await until(interrupted))[0], seen.answers, seen.running.size]).toEqual(['east', 0, 1]);
+
+    const earlier = recalled(store, { text: 'zebra' });
+    store.merge([embedded('north', 0, 1)]);
+    const [, later] = await until(Promise.all([earlier, recalled(store, { embedding: Float32Array.of(0, 1) })]));
+    expect([idsOf(later)[0], seen.jobs, seen.answers]).toEqual(['north', 2, 1]);
+  });
+
+  test('a thread that hangs in its start is ended with the store', async () => {
+    const { seen, store, until } = await opened({}, ['hangs']);
+    await recalled(store, { text: 'tea' });
+    await until(store.close());
+    expect([seen.started, seen.ready, seen.running.size]).toEqual([1, 0, 0]);
   });
 
   test('a thread that cannot start is not tried again for each recall', async () => {

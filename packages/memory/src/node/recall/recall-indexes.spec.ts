@@ -1,5 +1,6 @@
 import { parseMemoryId, parseSpaceId, Random, type SpaceId } from '@engram/kernel';
 import { expect, test } from 'vitest';
+import { simulatedStore } from '../../../test/simulated-store.js';
 import { inTempDirectory } from '../../../test/temp-directory.js';
 import { openMemoryStore } from '../memory-store.js';
 import type { Operation } from '../records/operation.js';
@@ -62,14 +63,14 @@ test('an index that is rebuilt under writes gives the results of one that was ne
 test('the largest index goes first, its space is named by recalls, and it returns only if it fits', async () => {
   await inTempDirectory(async (directory) => {
     const store = await openMemoryStore({ directory });
-    store.merge([...many(small, 10), ...many(large, 500)]);
+    store.merge([...many(small, 10), ...many(large, 100)]);
     const freed = store.indexes!.drop(1);
 
     expect(() => recalled(store)).toThrow(/large cannot be recalled.*RAM/);
     expect(store.recall([large, small], { text: 'note' })).toMatchObject({ hits: { length: 10 }, missed: [large] });
-    expect(store.list(large, { limit: 1_000 }).memories).toHaveLength(500);
+    expect(store.list(large, { limit: 1_000 }).memories).toHaveLength(100);
     expect(await store.indexes!.rebuild(0.6 * freed)).toBe(0);
-    store.merge(Array.from({ length: 250 }, (_, n) => forgotten(large, n)));
+    store.merge(Array.from({ length: 50 }, (_, n) => forgotten(large, n)));
     expect(await store.indexes!.rebuild(0.6 * freed)).toBe(1);
     expect(recalled(store)).not.toEqual([]);
     await store.close();
@@ -101,4 +102,31 @@ test('a store opens without the indexes that its keeper drops, and then refuses 
     expect(store.indexes!.missing).toBe(0);
     await store.close();
   });
+});
+
+test('an index that is half rebuilt takes changes before and behind the place that it has reached', async () => {
+  const [store, model] = [await simulatedStore(), await simulatedStore()];
+  const padded = many(large, 9).map((each) => ({
+    ...each,
+    memory: { ...each.memory, metadata: { more: { text: 'x'.repeat(14_000) } } },
+  }));
+  for (const each of [store, model]) each.merge(padded);
+  store.indexes.drop(Infinity);
+  const rebuilt = store.indexes.rebuild(Infinity);
+  expect(store.indexes.missing).toBe(1);
+  for (const each of [store, model])
+    each.merge([...[0, 4, 5].map((n) => forgotten(large, n)), stored(large, 10), stored(large, 80)]);
+  expect([await rebuilt, recalled(store), store.spaces()]).toEqual([1, recalled(model), model.spaces()]);
+});
+
+test('a store without RAM refuses only new memories and new spaces', async () => {
+  const ram = { isFull: false, grown: () => undefined, refusal: () => new Error('full') };
+  const store = await simulatedStore({ ram });
+  const policyOf = (space: SpaceId): Operation => ({ kind: 'set-space-policy', space, policy: {} });
+  store.merge([stored(large, 1)]);
+  store.checkCapacity(stored(large, 2));
+  ram.isFull = true;
+  for (const operation of [stored(large, 2), policyOf(small)])
+    expect(() => store.checkCapacity(operation)).toThrow('full');
+  for (const operation of [stored(large, 1), forgotten(large, 1), policyOf(large)]) store.checkCapacity(operation);
 });

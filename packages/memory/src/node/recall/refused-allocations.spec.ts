@@ -2,6 +2,7 @@
 import { parseSpaceId } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
+import { MemoryTerms } from '../../core/text/memory-terms.js';
 import { apply, forgotten, idOf, memoryOf, range, space, stored } from '../../../test/segment-fixtures.js';
 import { limitAllocations } from '../../core/growable.js';
 import { MemoryTable } from '../../core/memory-table.js';
@@ -144,4 +145,14 @@ test.each([0, 1])('with %i threads, a recall without RAM for its evidence is ref
 
   await expect(store.recallConcurrently([space], cue, { limit: 10 }, () => true)).rejects.toEqual(noRam);
   expect(store.recall([space], cue)).toEqual(before);
+});
+
+test('a text of a small space is read again with a new vocabulary after a refusal', () => {
+  const { terms } = analysed(memoryOf(1));
+  const read = vi.spyOn(MemoryTerms.prototype, 'read').mockImplementationOnce(refuse);
+
+  expect(analysed(memoryOf(1)).terms.toSorted()).toEqual(terms.toSorted());
+  expect([new Set(read.mock.calls.map(([, vocabulary]) => vocabulary)).size, new Set(read.mock.contexts).size]).toEqual(
+    [2, 2],
+  );
 });

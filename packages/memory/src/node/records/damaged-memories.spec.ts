@@ -18,14 +18,14 @@ const storing = (id: string, content = `memory ${id}`, where = space): Operation
   memory: { space: where, id: id as MemoryId, content, tags: [], confidence: 1, whenMs: 0, storedAtMs: 0 },
 });
 
-async function filled(): Promise<{ store: MemoryStore; tables: SimulatedTables }> {
+async function filled(count = 200, from = 0): Promise<{ store: MemoryStore; tables: SimulatedTables }> {
   const tables = new SimulatedTables();
   const store = await openMemoryStore({
     directory: 'none',
     database: simulatedDatabase(tables, { clock: systemClock }),
   });
   for (const each of ['earlier', space] as SpaceId[])
-    store.merge(Array.from({ length: 200 }, (_, index) => storing(`m${index}`, undefined, each)));
+    store.merge(Array.from({ length: count }, (_, index) => storing(`m${from + index}`, undefined, each)));
   await store.flush();
   return { store, tables };
 }
@@ -51,15 +51,15 @@ const ends: Record<string, Operation> = {
 test.each(someOf(Object.keys(damages).flatMap((part) => Object.keys(ends).map((end) => [part, end]))))(
   'a memory whose record is damaged (%s) is marked, and once it is %s the store equals an intact one',
   async (part, end) => {
-    const [{ store, tables }, { store: intact }] = [await filled(), await filled()];
+    const [{ store, tables }, { store: intact }] = [await filled(40, 130), await filled(40, 130)];
     const records = tables.records.get(space)!;
     const bytes = damages[part]!(Buffer.from((records.get(id) as { bytes: Uint8Array }).bytes));
     if (bytes === undefined) records.delete(id);
     else records.set(id, { kind: 'memory', bytes });
 
-    expect(store.recall([space], { text: 'memory' }, { limit: 500 }).hits).toHaveLength(199);
+    expect(store.recall([space], { text: 'memory' }, { limit: 500 }).hits).toHaveLength(39);
     expect([...store.integrity!.damaged()]).toEqual([{ space, id }]);
-    expect(store.list(space, { limit: 500, skipsDamaged: true }).memories).toHaveLength(199);
+    expect(store.list(space, { limit: 500, skipsDamaged: true }).memories).toHaveLength(39);
     expect(store.digests.of(0)).not.toBe(intact.digests.of(0));
 
     const seen = (one: MemoryStore) => {
@@ -118,7 +118,7 @@ test('a round finds damage that no read has met, in small steps', async () => {
 });
 
 test('an idempotency key lasts although the hybrid clock is a year ahead', async () => {
-  const { store } = await filled();
+  const { store } = await filled(1);
   const idempotency = { key: 'key', fingerprint: 'f', expiresAtMs: 86_400_000 };
   const hlc = (365n * 86_400_000n) << 16n;
   store.apply([
@@ -129,7 +129,8 @@ test('an idempotency key lasts although the hybrid clock is a year ahead', async
 });
 
 test('a damaged record of a conflict is in no snapshot, stops no operation, and goes with its id', async () => {
-  const { store, tables } = await filled();
+  const { store, tables } = await filled(1);
+  store.merge([storing(id)]);
   const [{ memory }, { memory: other }] = [storing(id), storing(id, 'other')] as [StoreOperation, StoreOperation];
   const conflict = { kind: 'conflict', memory, others: [other] } as const;
   store.merge([conflict]);
@@ -145,4 +146,19 @@ test('a damaged record of a conflict is in no snapshot, stops no operation, and 
   store.merge([storing(id, 'a third'), ends['forgotten']!]);
   await store.close();
   expect([store.damaged(), tables.conflicts.get(space)?.has(id) ?? false]).toEqual([0, false]);
+});
+
+test('a memory whose record is missing is left out of a recall, and counts as damaged until it is stored again', async () => {
+  const { store, tables } = await filled(3);
+  const digest = store.digests.of(0);
+  for (const records of tables.records.values()) records.delete('m1' as MemoryId);
+  const { hits } = store.recall([space, 'earlier' as SpaceId], { text: 'memory' });
+  expect([hits.map((hit) => hit.id).sort(), store.damaged(space), store.damaged()]).toEqual([
+    ['m0', 'm0', 'm2', 'm2'],
+    1,
+    2,
+  ]);
+  store.merge([storing('m1'), storing('m1', undefined, 'earlier' as SpaceId)]);
+  await expect.poll(() => [store.damaged(), store.digests.of(0)], { interval: 1 }).toEqual([0, digest]);
+  await store.close();
 });

@@ -1,4 +1,4 @@
-import { ok } from 'node:assert';
+import { deepStrictEqual, ok } from 'node:assert';
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -56,7 +56,7 @@ test('an encoded operation decodes to the same operation', () => {
 test('the same operation always encodes to the same bytes', () => {
   fc.assert(
     fc.property(operation, (given) => {
-      expect(encodeOperation(decodeOperation(encodeOperation(given)))).toEqual(encodeOperation(given));
+      deepStrictEqual(encodeOperation(decodeOperation(encodeOperation(given))), encodeOperation(given));
     }),
     { numRuns: cases(500) },
   );
@@ -69,12 +69,18 @@ test('random bytes are refused with an EngramError or decode to an operation', (
 test('an operation with bytes changed is refused with an EngramError or decodes to an operation', () => {
   const change = fc.record({ at: fc.nat(), to: fc.integer({ min: 0, max: 255 }) });
   fc.assert(
-    fc.property(operation, fc.array(change, { minLength: 1, maxLength: 4 }), (given, changes) => {
-      const bytes = Uint8Array.from(encodeOperation(given));
-      for (const { at, to } of changes) bytes[at % bytes.length] = to;
-      onlyEngramErrors(bytes);
-    }),
-    { numRuns: cases(5_000) },
+    fc.property(
+      operation,
+      fc.array(fc.array(change, { minLength: 1, maxLength: 4 }), { minLength: 5, maxLength: 5 }),
+      (given, damages) => {
+        for (const changes of damages) {
+          const bytes = Uint8Array.from(encodeOperation(given));
+          for (const { at, to } of changes) bytes[at % bytes.length] = to;
+          onlyEngramErrors(bytes);
+        }
+      },
+    ),
+    { numRuns: cases(1_000) },
   );
 });
 

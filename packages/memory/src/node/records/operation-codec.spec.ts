@@ -99,3 +99,11 @@ function failureOf(run: () => unknown): EngramError {
   }
   throw new Error('nothing was refused');
 }
+
+test.each([{}, { preferred: id }])('a conflict keeps its decision, with %j', (more) => {
+  const decided = {
+    ...conflict,
+    decision: { number: 2, strategy: 'undo', others: 1, made: [id], atMs: 5, ...more },
+  } as const;
+  expect(decodeOperation(encodeOperation(decided))).toStrictEqual(decided);
+});

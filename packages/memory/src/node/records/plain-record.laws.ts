@@ -132,3 +132,28 @@ test('the same holds with any idempotency mark, and a usual one does not prevent
     { numRuns: cases(1_000) },
   );
 });
+
+test.each([
+  ['no tags', true, {}],
+  ['15 tags', true, { tags: [...'abcdefghijklmno'] }],
+  ['an empty text', true, { content: '' }],
+  ['16 tags', false, { tags: [...'abcdefghijklmnop'] }],
+  ['a text of 64 KiB', false, { content: 'x'.repeat(65_536) }],
+  ['a negative time', false, { whenMs: -1 }],
+  ['63 dimensions', false, { embedding: embeddingOf(63) }],
+  ['no vector', false, { embedding: undefined }],
+])('the embedding of a record with %s is read alone (plain: %s)', (_, isPlain, fields) => {
+  const stored = memoryWith('m1', 'tea', { embedding: embeddingOf(64), ...fields });
+  expect(plainEmbedding(pack([1, ...toMemoryFields(stored)]), 0) !== undefined).toBe(isPlain);
+  expect(memoryRecord.uncheckedEmbedding(memoryRecord.encode(stored), stored)).toEqual(stored.embedding);
+});
+
+test('an idempotency key that may be damaged is left to the general decoder', () => {
+  const operation = {
+    kind: 'store',
+    memory: memoryWith('m1', 'tea'),
+    idempotency: { ...usualMark, key: '\ufffd' },
+  } as const;
+  expect(plainLoggedStore(encodeOperation(operation))).toBeUndefined();
+  expect(decodeOperation(encodeOperation(operation))).toEqual(operation);
+});

@@ -1,3 +1,4 @@
+import { deepStrictEqual } from 'node:assert';
 import { Random } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { kernelsOf } from '../../core/vectors/code-memory.js';
@@ -31,5 +32,5 @@ test('pages of codes are used in the memory into which they were read, and can g
 
   const pages = imageOf(loaded).arrays.filter(kernelsOf);
   expect(pages.map(({ buffer }) => image.arrays.some((read) => read.buffer === buffer))).toEqual([true, true]);
-  expect(pages).toEqual(imageOf(written).arrays.filter(kernelsOf));
+  deepStrictEqual(pages, imageOf(written).arrays.filter(kernelsOf));
 });

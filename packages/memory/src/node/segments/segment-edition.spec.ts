@@ -19,6 +19,15 @@ const readSource = (path: string): string => readFileSync(join(source, path), 'u
 const options = { loader: 'ts', format: 'esm', minifyWhitespace: true, legalComments: 'none' } as const;
 const importOf = /import\{([^}]*)\}from"(\.[^"]+)\.js";/g;
 
+const results = new Map<string, string>();
+
+/** Most texts come up several times. */
+function transformed(text: string, more: { readonly treeShaking?: true }): string {
+  const key = `${more.treeShaking} ${text}`;
+  if (!results.has(key)) results.set(key, transformSync(text, { ...options, ...more }).code);
+  return results.get(key)!;
+}
+
 /**
  * What a file does for the given exports, or for all. That leaves out types, comments, formatting, import paths, and the
  * declarations that only other exports need.
@@ -26,10 +35,10 @@ const importOf = /import\{([^}]*)\}from"(\.[^"]+)\.js";/g;
 function compile(text: string, used: ReadonlySet<string> | undefined) {
   const isUsed = (binding: string) => used?.has(binding.split(' as ').at(-1)!) ?? true;
   // The comments of WebAssembly are within strings.
-  const whole = transformSync(text.replaceAll(/^ *;;.*\n| +;;.*/gm, ''), options).code;
+  const whole = transformed(text.replaceAll(/^ *;;.*\n| +;;.*/gm, ''), {});
   const kept = whole.replace(/export\{([^}]*)\};\n$/, (_, all) => `export{${all.split(',').filter(isUsed)}};`);
   const imports: { path: string; names: string[] }[] = [];
-  const body = transformSync(kept, { ...options, treeShaking: true }).code.replaceAll(importOf, (_, names, path) => {
+  const body = transformed(kept, { treeShaking: true }).replaceAll(importOf, (_, names, path) => {
     imports.push({ path: `${path}.ts`, names: names.split(',') });
     return '';
   });

@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
+import { someOf } from '../../../../test-tier.js';
 import { LazyIndex } from './lazy-index.js';
 import { UnreadTexts } from './unread-texts.js';
 
 const hashOf = (at) => createHash('sha1').update(`${at}`).digest('hex');
 
-test.each([20, 1_000])('the beginning of a hash finds its memory among %i', (count) => {
+test.each(someOf([6, 20, 1_000]))('the beginning of a hash finds its memory among %i', (count) => {
   const index = new LazyIndex(new UnreadTexts());
   const hashes = Array.from({ length: count }, (_, at) => hashOf(at));
   for (const [at, hash] of hashes.entries()) {

@@ -1,7 +1,8 @@
+import { deepStrictEqual } from 'node:assert';
 import { Random } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases, someOf } from '../../../../../test-tier.js';
 import { fastKernels } from './code-kernels.js';
 import { columnEnd } from './code-page.js';
 import { codedCue, signPlan } from './coded-cue.js';
@@ -13,7 +14,8 @@ import { rotated } from './vector-rotation.js';
 import { VectorScan } from './vector-scan.js';
 import { normalised } from './vectors.js';
 
-const dimensions = fc.oneof(fc.integer({ min: 32, max: 400 }), fc.constantFrom(32, 384, 388, 1_000, 4_096));
+const anyDimension = fc.oneof(fc.integer({ min: 32, max: 400 }), fc.constantFrom(32, 384, 388, 1_000, 4_096));
+const dimensions = someOf([fc.integer({ min: 32, max: 70 }), anyDimension]).at(-1)!;
 
 /** Dense ones, and ones with a single component. */
 function vectorsOf(seed: string, dimension: number, count: number): Float32Array[] {
@@ -65,7 +67,7 @@ test('WebAssembly and JavaScript read the same, whatever the pages and the vecto
         else plain.add(ordinal, vector, 100 * ordinal);
       }
       const readings = readingsOf(fast, cue!, 20_000);
-      expect(readings).toEqual(readingsOf(plain, cue!, 20_000));
+      deepStrictEqual(readings, readingsOf(plain, cue!, 20_000));
       expect(readings.map(({ ordinal }) => ordinal)).toEqual([...vectors.keys()].filter((o) => o % 3 !== 1 && o < 200));
     }),
     { numRuns: cases(20) },
@@ -89,27 +91,30 @@ test('an estimate by levels is close to the cosine, and exact for the vector its
   );
 });
 
-test.each([0, 3])('signs miss a near vector as seldom as the margin says, with a common direction of %d', (common) => {
-  const random = Random.fromSeed('margin');
-  const noise = () => Float32Array.from({ length: 384 }, () => random.float() - 0.5);
-  const [shared, ...topics] = Array.from({ length: 101 }, noise);
-  const near = (topic: Float32Array) => normalised(noise().map((own, i) => own + topic[i]! + common * shared![i]!));
-  const vectors = Array.from({ length: 2_000 }, (_, at) => near(topics[at % 100]!));
-  const codes = new VectorCodes(384);
-  for (const [ordinal, vector] of vectors.entries()) codes.add(ordinal, vector, random.below(columnEnd));
-  const found = topics.flatMap((topic, at) => {
-    const cue = near(topic);
-    return [at, at + 100].filter((ordinal) => {
-      const scan = new VectorScan(codes, cue, admitsAll);
-      while (scan.widen(dot(vectors[ordinal]!, 0, cue), 1));
-      return scan.candidates.slots.subarray(0, scan.candidates.count).includes(ordinal);
+test.each([0, 3])(
+  'signs miss a near vector as seldom as the margin says, with a common direction of %d @slow',
+  (common) => {
+    const random = Random.fromSeed('margin');
+    const noise = () => Float32Array.from({ length: 384 }, () => random.float() - 0.5);
+    const [shared, ...topics] = Array.from({ length: 101 }, noise);
+    const near = (topic: Float32Array) => normalised(noise().map((own, i) => own + topic[i]! + common * shared![i]!));
+    const vectors = Array.from({ length: 2_000 }, (_, at) => near(topics[at % 100]!));
+    const codes = new VectorCodes(384);
+    for (const [ordinal, vector] of vectors.entries()) codes.add(ordinal, vector, random.below(columnEnd));
+    const found = topics.flatMap((topic, at) => {
+      const cue = near(topic);
+      return [at, at + 100].filter((ordinal) => {
+        const scan = new VectorScan(codes, cue, admitsAll);
+        while (scan.widen(dot(vectors[ordinal]!, 0, cue), 1));
+        return scan.candidates.slots.subarray(0, scan.candidates.count).includes(ordinal);
+      });
     });
-  });
-  // 84 % of a normal distribution are less than one deviation too low.
-  expect(found.length / 200).toBeGreaterThan(0.8);
-});
+    // 84 % of a normal distribution are less than one deviation too low.
+    expect(found.length / 200).toBeGreaterThan(0.8);
+  },
+);
 
-test('a cue whose rotated components are all equal finds its vector', () => {
+test('a cue whose rotated components are all equal finds its vector @slow', () => {
   const axes = Array.from({ length: 32 }, (_, axis) => Float32Array.from({ length: 32 }, (_, i) => +(i === axis)));
   const cue = normalised(Float32Array.from(axes, (axis) => rotated(axis).reduce((sum, value) => sum + value)));
   const codes = new VectorCodes(32);
@@ -120,7 +125,7 @@ test('a cue whose rotated components are all equal finds its vector', () => {
   expect(scan.candidates.slots.subarray(0, scan.candidates.count)).toContain(0);
 });
 
-test('a scan among the members of a filter finds what one finds that tests every vector', () => {
+test('a scan among the members of a filter finds what one finds that tests every vector @slow', () => {
   const random = Random.fromSeed('members');
   const [cue, ...vectors] = vectorsOf('members', 32, 40_001);
   const codes = new VectorCodes(32, { pageComponents: 2 ** 18 });

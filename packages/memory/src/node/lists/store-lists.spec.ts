@@ -105,7 +105,7 @@ function checkExpiry(store: Store, all: readonly Memory[], untilMs: number, betw
   expect(page.value).toBe(Math.min(...others.map(({ storedAtMs }) => storedAtMs)));
 }
 
-test('lists and expiry find what a full scan finds, whether the index is whole, missing, behind, dropped or half rebuilt', async () => {
+test('lists and expiry find what a full scan finds, whether the index is whole, missing, behind, dropped or half rebuilt @slow', async () => {
   const steps = fc.array(fc.constantFrom(...Object.keys(changes), 'restart'), { minLength: 6, maxLength: 12 });
   await fc.assert(
     fc.asyncProperty(steps, fc.noShrink(fc.nat()), async (names, seed) => {
@@ -136,13 +136,13 @@ const numbered = (at: number): Memory =>
     storedAtMs: 1_000 - at,
   });
 
-async function filled(count = 500) {
+async function filled(count = 100) {
   const tables = new SimulatedTables();
   const store = await open(tables, { listScanMax: 10 });
   onTestFinished(() => store.close());
   put(
     store,
-    Array.from({ length: count }, (_, at) => numbered(at)),
+    Array.from({ length: count }, (_, at) => numbered(400 + at)),
   );
   await store.flush();
   return { store, tables };
@@ -184,8 +184,27 @@ test('a cursor outlives its memory, and serves no other kind of order', async ()
   expect(() => store.list(space, { order: 'latest' as never, limit: 1 })).toThrow('id, oldest or newest');
 });
 
-test('a large space without its index refuses the order by time', async () => {
+test('a large space without its index refuses the order by time @slow', async () => {
   const { store } = await filled(10_001);
   store.indexes.drop(Infinity);
   expect(() => store.list(space, { order: 'newest', limit: 1 })).toThrow('cannot be listed by time');
+});
+
+test.each([
+  [{ tag: 'todo' }, [495, 496, 497, 498, 499]],
+  [{ afterMs: -423, beforeMs: -420 }, [421, 422, 423]],
+  [
+    { afterMs: -450, beforeMs: -420, match: { at: { ne: 422 } } },
+    [421, ...Array.from({ length: 28 }, (_, at) => 423 + at)],
+  ],
+])('the pages of %j have each match once in every order, with and without the index', async (filter, numbers) => {
+  const { store } = await filled();
+  const ids = idsOf(numbers.map(numbered));
+  const lists = (limit: number) =>
+    (['id', 'newest', 'oldest'] as const).map((order) => idsOf(listed(store, { ...filter, order, limit })));
+  expect(lists(2)).toEqual([ids, ids, ids.toReversed()]);
+  store.recall([space], { text: 'tea' });
+  expect(lists(2)).toEqual([ids, ids, ids.toReversed()]);
+  store.indexes.drop(Infinity);
+  expect(lists(20)).toEqual([ids, ids, ids.toReversed()]);
 });

@@ -1,0 +1,16 @@
+import { systemClock } from '@engram/kernel/node';
+import { onTestFinished } from 'vitest';
+import { openMemoryStore, type MemoryStoreHandle } from '../src/node/memory-store.js';
+import type { MemoryStoreOptions } from '../src/node/store-options.js';
+import { simulatedDatabase, SimulatedTables } from '../src/testing/index.js';
+
+/** A store for rules that do not depend on lmdb. It commits when asked, and is closed after the test. */
+export async function simulatedStore(
+  options: Partial<MemoryStoreOptions> = {},
+  tables = new SimulatedTables(),
+): Promise<MemoryStoreHandle> {
+  const database = simulatedDatabase(tables, { clock: systemClock, commitMs: () => 0 });
+  const store = await openMemoryStore({ directory: 'none', database, flushEveryMs: 60_000, ...options });
+  onTestFinished(() => store.close());
+  return store;
+}
