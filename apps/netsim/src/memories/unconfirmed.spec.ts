@@ -5,7 +5,7 @@ import type { MemoryOperations } from '@engram/engine/node';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { decodeMessage, ReplicationCore } from '@engram/replication/core';
 import { expect, onTestFinished, test } from 'vitest';
-import { MemoryCluster } from './cluster.js';
+import { formed } from './asking.js';
 import type { EngramProcess } from './engram-process.js';
 
 const space = 'notes' as SpaceId;
@@ -13,9 +13,8 @@ const linearizable = { 'x-engram-consistency': 'linearizable' };
 
 /** Three nodes and one partition, which has the memories `old` and `doomed`. */
 async function begin() {
-  const cluster = new MemoryCluster({ seed: 1, nodes: 3, partitions: 1 });
-  expect(await cluster.run(30_000, () => cluster.isReady)).toBe(true);
-  const primary = cluster.running.find(({ node }) => node!.replicated!.leads(0))!;
+  const { cluster, primary: leading } = await formed();
+  const primary = leading.process!;
   const followers = cluster.running.filter((each) => each !== primary) as [EngramProcess, EngramProcess];
   /** The answer, or the code of the error. */
   const ask = <Result>(through: EngramProcess, work: (operations: MemoryOperations) => Result, headers = {}) =>
@@ -53,6 +52,10 @@ async function begin() {
   for (const id of ['old', 'doomed']) expect(await story.store(primary, id, 'quorum')).toBe('stored');
   return story;
 }
+
+let shared: ReturnType<typeof begin> | undefined;
+/** One cluster for the tests that cause no fault and only read `notes`. */
+const undisturbed = () => (shared ??= begin());
 
 test('a primary that is cut off shows neither a store nor a forget that timed out, also after a crash', async () => {
   const { cluster, primary, ask, storing, get, found, cutOff, machineOf } = await begin();
@@ -109,7 +112,7 @@ test('a write at `local` is shown at once, but not to a linearizable read before
   expect([await get(primary, 'new'), await get(primary, 'new', linearizable)]).toEqual(['tea of new', 'unavailable']);
 });
 
-test('a follower answers for a primary that has just died, but not a linearizable read @slow', async () => {
+test('a follower answers for a primary that has just died, but not a linearizable read', async () => {
   const { cluster, primary, followers, ask, getting, machineOf } = await begin();
   await cluster.run(20);
   machineOf(primary).kill();
@@ -140,8 +143,9 @@ test('a linearizable read does not trust a lease that seems to last, as after a 
   expect(await cluster.settle(batch)).toMatchObject([{ outcome: 'refused', error: { code: 'unavailable' } }]);
 });
 
-test('linearizable reads at the same time share their rounds, and default reads need none @slow', async () => {
-  const { cluster, primary, getting } = await begin();
+test('linearizable reads at the same time share their rounds, and default reads need none', async () => {
+  const { cluster, primary, getting } = await undisturbed();
+  await cluster.run(100);
   let asked = 0;
   onTestFinished(
     patched(
@@ -168,7 +172,7 @@ test('linearizable reads at the same time share their rounds, and default reads 
 });
 
 test('linearizable reads are refused until the upgrade is finalized', async () => {
-  const { followers, get } = await begin();
+  const { followers, get } = await undisturbed();
   const inFormat1 = (map) =>
     function () {
       return { ...map.call(this), format: undefined };
@@ -178,12 +182,15 @@ test('linearizable reads are refused until the upgrade is finalized', async () =
 });
 
 test.each(['primary', 'follower'])('a %s waits for a finalized format that is not recorded yet', async (role) => {
-  const { cluster, primary, followers, ask, get } = await begin();
+  const { cluster, primary, followers, ask, get } = await undisturbed();
   const through = role === 'primary' ? primary : followers[0];
+  const own = role as SpaceId;
+  const drafts = ['tea', 'coffee'].map((content) => ({ space: own, content, tags: [] }));
+  await cluster.settle(ask(primary, (memory) => memory.storeBatch(drafts)));
   let isRecorded = false;
   onTestFinished(patched(ClusterDriver.prototype, 'mayWrite', () => (format) => format === 1 || isRecorded));
   expect(await get(through, 'old', linearizable)).toBe('tea of old');
-  const deleted = ask(through, (memory) => memory.erasure.deleteSpace(space));
+  const deleted = ask(through, (memory) => memory.erasure.deleteSpace(own));
   await cluster.run(50);
   isRecorded = true;
   expect(await cluster.settle(deleted)).toMatchObject({ memories: 2 });

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { markNumbered } from './api.js';
 import { Journal } from './journal.js';
-import { judge } from './judge.js';
+import { judge, violationsOf } from './judge.js';
+import { matches } from './space-model.js';
 
 /** Writes a journal by hand. Each call takes a second, and begins a second after the one before. */
 function story(failovers = []) {
@@ -49,6 +50,19 @@ function story(failovers = []) {
     readPolicy: (policy) => space.policyReads.push({ ...call('read'), policy }),
     purge: (...versions) =>
       journal.purges.push({ ...call('purge'), onDisks: new Map(versions.map(({ draft }) => [draft.content, 'wal'])) }),
+    put(terms = {}, key = 'city') {
+      const draft = { content: markNumbered(1_000 + space.keyWrites.length), tags: ['ada'], metadata: {} };
+      space.keyWrites.push(call('put', { key, draft, ...terms }));
+      return { id: `:key:${space.keyWrites.length}`, content: draft.content, draft };
+    },
+    forgetKey: (terms) => space.keyWrites.push(call('forget-key', { key: 'city', ...terms })),
+    read: (scope, versions, level = 'primary') => space.reads.push({ ...listOf(level, versions), scope }),
+    wait: (ms) => (nowMs += ms),
+    /** The texts of the violations. Each argument is what one replica has in the end. */
+    said(...replicas) {
+      const reads = replicas.map((versions, at) => ({ ...listOf('settled', versions), node: `n${at + 1}` }));
+      return violationsOf(judge(journal, circumstances, { reads: new Map([['notes', reads]]), inConflicts: [] }));
+    },
     broken: () => broken(judge(journal, circumstances)),
     brokenOnceSettled(versions, { inConflicts = [], hasLostDisk = false } = {}) {
       const settled = {
@@ -240,4 +254,155 @@ test.each([
   run.retry(run.store({ reached: 'provisional' }), { reached });
   run.pages({ order: 'oldest' });
   expect(run.broken()).toEqual(broken);
+});
+
+const containing = (texts) => texts.map((text) => expect.stringContaining(text));
+
+describe('a key', () => {
+  const city = { kind: 'key', key: 'city' };
+  const lacks = ['has no memory after the put'];
+  const stays = ['still has the put'];
+  const invented = ['which nobody put there'];
+
+  test.each([
+    ['nothing', () => undefined, [], lacks],
+    ['another put', (run) => run.put(), stays, lacks],
+    ['a put of another key', (run) => run.put({}, 'plan'), [], lacks],
+    ['a put that began as the first ended', (run) => run.put({ startMs: 2_000 }), [], lacks],
+    ['a put of unknown outcome', (run) => run.put(unknown), [], lacks],
+    ['such a put that a read has shown', (run) => run.read(city, [run.put(unknown)]), stays, lacks],
+    ['such a put that any replica has shown', (run) => run.read(city, [run.put(unknown)], 'any'), [], lacks],
+    ['a forget', (run) => run.forgetKey(), stays, []],
+    ['a forget of unknown outcome', (run) => run.forgetKey(unknown), [], []],
+    ['a refused forget', (run) => run.forgetKey(refused), [], lacks],
+    ['a forget and a put', (run) => (run.forgetKey(), run.put()), stays, lacks],
+    ['a filter for its tag', (run) => run.filter('ada'), stays, []],
+    ['a deletion', (run) => run.deletion(0), stays, []],
+    ['its time to live', (run) => run.policy({ ttlMs: 1_000 }), [], []],
+  ])('is read with and without its first memory after %s', (_title, happen, ifShown, ifMissing) => {
+    const said = [true, false].map((isShown) => {
+      const run = story();
+      const first = run.put();
+      happen(run);
+      run.read(city, isShown ? [first] : []);
+      return run.said();
+    });
+    expect(said).toEqual([containing(ifShown), containing(ifMissing)]);
+  });
+
+  test.each([
+    [{ kind: 'list' }, 'primary', lacks],
+    [{ kind: 'list' }, 'any', []],
+    [{ kind: 'list', lastId: 'a' }, 'primary', []],
+    [{ kind: 'pages', order: 'id' }, 'primary', lacks],
+    [{ kind: 'pages', order: 'oldest' }, 'primary', []],
+    [{ kind: 'pages', order: 'id', filter: { tag: 'bo' } }, 'primary', []],
+    [{ kind: 'key', key: 'plan' }, 'primary', []],
+  ])('is missing from %j at %s', (scope, level, said) => {
+    const run = story();
+    run.put();
+    run.read(scope, [], level);
+    expect(run.said()).toEqual(containing(said));
+  });
+
+  test.each([
+    [{ kind: 'list' }, 'any', ['has two memories']],
+    [{ kind: 'pages', order: 'id' }, 'primary', ['has two memories']],
+    [{ kind: 'pages', order: 'id' }, 'any', []],
+    [{ kind: 'pages', order: 'oldest' }, 'primary', []],
+  ])('comes twice in %j at %s', (scope, level, said) => {
+    const run = story();
+    run.read(scope, [run.put(), run.put(unknown)], level);
+    expect(run.said()).toEqual(containing(said));
+  });
+
+  const rivals = (run, expected, outcome) => [run.put({ expected }), run.put({ expected, startMs: 3_000, ...outcome })];
+  test.each([
+    ['shows a refused put', (run) => run.read(city, [run.put(refused)]), invented],
+    ['shows the put of another key', (run) => run.read(city, [run.put({}, 'plan')]), invented],
+    ['shows a later put', (run) => run.read(city, [run.put({ startMs: 4_001, endMs: 5_000 })]), invented],
+    ['shows a simultaneous put', (run) => run.read(city, [run.put({ startMs: 4_000, endMs: 5_000 })]), []],
+    ['is written without a quorum', (run) => run.put(provisional), ['was written as provisional']],
+    ['is created once', (run) => run.put({ expected: null }), []],
+    ['is created twice', (run) => (run.put(), run.put({ expected: null })), lacks],
+    ['takes a put that expects a replaced one', (run) => run.put({ expected: [run.put(), run.put()][0] }), stays],
+    ['takes one of two rivals', (run) => rivals(run, run.put(), refused), []],
+    ['takes both rivals', (run) => rivals(run, run.put(), {}), ['took two puts that expected']],
+    ['keeps its memory in a purge', (run) => (run.put(), run.purge(run.put())), []],
+    ['keeps a replaced memory in a purge', (run) => run.purge(run.put(), run.put()), ['in wal after a purge']],
+    ['is missing from a restore', (run) => (run.put(), run.restored(undefined)), lacks],
+    ['has expired in a restore', (run) => (run.put(), run.restored(30_000)), []],
+  ])('%s', (_title, happen, said) => {
+    const run = story();
+    happen(run);
+    expect(run.said()).toEqual(containing(said));
+  });
+});
+
+describe('a memory', () => {
+  const expiring = (ms) => ({ metadata: { 'engram.expires_at': new Date(ms).toISOString() } });
+  const vectors = (run, terms) => run.list(run.store({}, { embedding: [1] }), run.store(terms, { embedding: [1, 2] }));
+  const quoting = (run, id, remove) => {
+    const fact = run.store();
+    const exchange = run.store({}, { id, tags: [], metadata: { engram_stated: [fact.id] } });
+    remove(fact);
+    run.list(exchange);
+  };
+  const [lost, back, mixed] = [['does not exist'], ['is back'], ['vectors of 1 and 2 dimensions']];
+
+  test.each([
+    ['is on two disks at quorum', (run) => run.store({ disks: 2 }), []],
+    ['is on one disk at quorum', (run) => run.store({ disks: 1 }), ['is on 1 disks']],
+    ['is on one disk at local', (run) => run.store({ disks: 1, reached: 'local' }), []],
+    ['gets another id from a retry', (run) => run.retry(run.store(), { id: 'twin' }), ['was stored as twin too']],
+    ['is read under another id', (run) => run.list({ ...run.store(unknown), id: 'twin' }), ['it has another id']],
+    ['is missing from its page', (run) => run.read({ kind: 'list', lastId: run.store().id }, []), lost],
+    ['is missing from an earlier page', (run) => (run.store(), run.read({ kind: 'list', lastId: 'a' }, [])), []],
+    ['is not recalled by its word', (run) => run.read({ kind: 'recall', word: run.store().draft.content }, []), lost],
+    ['is not recalled by another word', (run) => (run.store(), run.read({ kind: 'recall', word: 'tea' }, [])), []],
+    ['is missing when it expires', (run) => (run.store({}, expiring(4_000)), run.list()), []],
+    ['is missing just before it expires', (run) => (run.store({}, expiring(4_001)), run.list()), lost],
+    ['has another dimension, written provisionally', (run) => vectors(run, provisional), mixed],
+    ['has another dimension after a deletion', (run) => (run.deletion(0), vectors(run, {})), mixed],
+    ['has the dimension from before a missed deletion', (run) => (run.deletion(0), vectors(run, provisional)), []],
+    ['of a chat outlasts the forget of its fact', (run) => quoting(run, 'turn.m1', run.forget), back],
+    ['of a chat outlasts a filter for its fact', (run) => quoting(run, 'turn.m1', () => run.filter('ada')), back],
+    ['of no chat outlasts a fact that it names', (run) => quoting(run, 'm1', run.forget), []],
+  ])('%s', (_title, happen, said) => {
+    const run = story();
+    happen(run);
+    expect(run.said()).toEqual(containing(said));
+  });
+
+  test('of unknown outcome must end up on all replicas or on none', () => {
+    const run = story();
+    const memory = run.store(unknown);
+    expect(run.said([memory], [])).toEqual(['6.000 s: n1 has notes/m0 "zqbbbbbbx", and n2 has not']);
+    expect(run.said([], [memory])).toEqual(['10.000 s: n2 has notes/m0 "zqbbbbbbx", and n1 has not']);
+    expect([run.said([], []), run.said([memory], [memory])]).toEqual([[], []]);
+  });
+
+  test.each([
+    [60_000, []],
+    [60_001, ['has not expired on n1']],
+  ])('is overdue by %i ms', (ms, said) => {
+    const run = story();
+    const memory = run.store({}, expiring(3_000));
+    run.wait(ms);
+    expect(run.said([memory])).toEqual(containing(said));
+  });
+});
+
+test.each([
+  [{ eq: '2' }, [2]],
+  [{ ne: '2' }, [undefined, 1, 3]],
+  [{ in: ['1', '3'] }, [1, 3]],
+  [{ nin: ['1', '3'] }, [undefined, 2]],
+  [{ gt: 2 }, [3]],
+  [{ gte: 2 }, [2, 3]],
+  [{ lt: 2 }, [1]],
+  [{ lte: 2 }, [1, 2]],
+])('the condition %j matches the ranks %j', (condition, ranks) => {
+  const meets = (rank) => matches({ draft: { metadata: { rank } } }, { match: { rank: condition } });
+  expect([undefined, 1, 2, 3].filter(meets)).toEqual(ranks);
 });

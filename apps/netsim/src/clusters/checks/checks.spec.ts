@@ -107,3 +107,13 @@ test('a write that ended because its node was killed says nothing about whether 
   expect(broken(history({ writes, events: [ready] }))).toHaveLength(1);
   expect(broken(history({ writes, faults, events: [ready] }))).toEqual([]);
 });
+
+test.each([
+  [[[1], [1]], []],
+  [[[1, 2], [1]], ['44.500 s: of 2 writes to partition 0, n1 has 2, n2 has 1']],
+  [[[1]], ['44.500 s: fewer than two replicas of partition 0 are running']],
+])('a partition needs two replicas with the same writes in the end: %j', (held, violations) => {
+  const replicas = [held.map((writes, at) => ({ node: `n${at + 1}`, writes: new Set(writes) }))];
+  const { check } = clusterChecks.find(({ name }) => name === 'replicas-equal')!;
+  expect(check(history({ replicas, equalAtMs: undefined }))).toEqual(violations);
+});
