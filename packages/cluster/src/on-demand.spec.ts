@@ -26,7 +26,11 @@ test.each(someOf([{ id: 'a' }, new Settings()]))(
   async (base) => {
     const directory = await mkdtemp(join(tmpdir(), 'engram-on-demand-'));
     onTestFinished(() => rm(directory, { recursive: true }));
-    const options = Object.assign(base, { dataDirectory: 'data', listen: '127.0.0.1:0', policies: { replicas: 1 } });
+    const options = Object.assign(base, {
+      dataDirectory: 'data',
+      listen: '127.0.0.1:0',
+      policies: { replicas: 1, partitions: 1 },
+    });
     const cwd = vi.spyOn(process, 'cwd').mockReturnValue(directory);
     const starting = onDemand.startClusterNode(options);
     cwd.mockRestore();

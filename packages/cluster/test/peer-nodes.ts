@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createServer, connect, type AddressInfo, type Server as NetServer, type Socket } from 'node:net';
-import { parseClusterId, parseNodeId, type NodeId } from '@engram/kernel';
+import { ManualClock, parseClusterId, parseNodeId, type NodeId } from '@engram/kernel';
 import { PeerLinks, type PeerLinksOptions } from '../src/node/index.js';
 
 export type PeerEvent =
@@ -147,5 +147,12 @@ export class TcpProxy {
   close(): void {
     for (const socket of this.#sockets) socket.destroy();
     this.#server.close();
+  }
+}
+
+/** Its time stands still until the test moves it, but work for the next turn runs, as real sockets need. */
+export class SocketClock extends ManualClock {
+  override soon(work: () => void): void {
+    setImmediate(work);
   }
 }

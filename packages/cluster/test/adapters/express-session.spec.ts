@@ -1,14 +1,19 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { sessionStore } from '../../src/adapters/express-session.js';
 import { visit } from './generated-site.js';
-import { nodesOfTest } from './real-nodes.js';
+import { nodesOfTest, realNodes } from './real-nodes.js';
 import { site } from './session-site.js';
 
+let shared;
+beforeAll(async () => void (shared = await realNodes(1, 1)), 60_000);
+afterAll(() => shared.close(), 60_000);
+
 test('a request that is still running undoes no logout', async () => {
-  const [node] = await nodesOfTest(1);
+  const [node] = shared.nodes;
+  const [plain, resaving, other] = [await site(node), await site(node, { resave: true }), await site(node)];
   for (const [query, resave, logout] of [
     ['longer=1', false, '/logout'],
     ['change=1', false, '/logout'],
@@ -16,7 +21,7 @@ test('a request that is still running undoes no logout', async () => {
     ['longer=1', true, '/logout'],
     ['longer=1', true, '/forget'],
   ]) {
-    const [one, other] = [await site(node, { resave }), await site(node)];
+    const one = resave ? resaving : plain;
     const cookie = await one.login();
     const slow = one.ask(`/slow?${query}`, cookie);
     await once(one.gate, 'waits');
@@ -29,8 +34,8 @@ test('a request that is still running undoes no logout', async () => {
 });
 
 test('a login that cannot be saved does not look like a success', async () => {
-  const { ask } = await site((await nodesOfTest(1))[0]);
-  await expect(ask('/login?padding=2000000')).rejects.toThrow('fetch failed');
+  const { ask } = await site(shared.nodes[0]);
+  await expect(ask('/login?padding=1050000')).rejects.toThrow('fetch failed');
 });
 
 test('a session lives as long as its cookie, and a request renews it only if that matters @slow', async () => {

@@ -8,7 +8,7 @@ import { onTestFinished } from 'vitest';
 import { openCluster, startClusterNode, type ClusterNodeHandle } from '../../src/index.js';
 
 /** Nodes with real sockets and files, in this process. */
-export async function realNodes(count: number) {
+export async function realNodes(count: number, partitions = 5) {
   const directory = await mkdtemp(join(tmpdir(), 'engram-adapters-'));
   const nodes: ClusterNodeHandle[] = [];
   for (let at = 0; at < count; at++)
@@ -18,7 +18,7 @@ export async function realNodes(count: number) {
         dataDirectory: join(directory, `n${at}`),
         join: nodes.map(({ address }) => address),
         expect: count,
-        policies: { partitions: 5 },
+        policies: { partitions },
         log: { info() {}, warn() {}, error() {}, debug() {} },
       }),
     );

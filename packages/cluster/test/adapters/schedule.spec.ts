@@ -8,7 +8,7 @@ import { simulatedNodes } from './simulated-nodes.js';
 const hour = 3_600_000;
 
 /** `late` is by the true time, which no skew touches. */
-async function scheduled(job = () => undefined, skews = [], nodes = 3) {
+async function scheduled(job = () => undefined, skews = [], nodes = 3, forMs = 5_000) {
   const cluster = await simulatedNodes(nodes);
   const zero = cluster.nodes[0].latest.env.wallClockMs() - cluster.nowMs;
   skews.forEach((ms, at) => cluster.nodes[at].skew(ms));
@@ -22,7 +22,7 @@ async function scheduled(job = () => undefined, skews = [], nodes = 3) {
       return schedule(node, 'job', '* * * * * *', run, { onError: (error) => errors.push(error) });
     });
   const schedules = await cluster.settle(Promise.all(cluster.nodes.map(follow)));
-  await cluster.run(5_000);
+  await cluster.run(forMs);
   function expectEachOnce() {
     expect(runs.map(({ tick }) => tick).sort()).toEqual(runs.map((_, at) => runs[0].tick + 1_000 * at));
     expect(zero + cluster.nowMs - runs.at(-1).tick).toBeLessThan(1_600);
@@ -84,13 +84,14 @@ test('a schedule without a majority gives up its lead at once, and blames no job
 });
 
 test('a second schedule of one name replaces the first, and costs no tick', async () => {
-  const { cluster, runs, follow, expectEachOnce } = await scheduled(undefined, [], 2);
+  const { cluster, runs, follow, expectEachOnce } = await scheduled(undefined, [], 2, 2_000);
+  expectEachOnce();
   const newer = await cluster.settle(Promise.all(cluster.nodes.map(follow)));
   await cluster.run(3_000);
   expectEachOnce();
   await cluster.settle(Promise.all(cluster.nodes.map((machine, at) => machine.within(() => newer[at].stop()))));
   runs.length = 0;
-  await cluster.run(3_000);
+  await cluster.run(2_000);
   expect(runs).toEqual([]);
 });
 

@@ -36,11 +36,18 @@ test('handles share a directory with a long path, and one takes over, under fake
   if (process.platform !== 'win32') expect((await stat(join(directory, 'local'))).mode & 0o077).toBe(0);
 });
 
-test('a client needs one of the keys of its node', { timeout: 60_000 }, async () => {
+test('a node on its thread calls the source of its application, and a client needs one of its keys', {
+  timeout: 60_000,
+}, async () => {
   const [peers, other] = [await freeAddress(), Buffer.alloc(32, 9).toString('base64')];
   const directory = await scratch();
   await writeFile(join(directory, 'notes.txt'), '');
-  await opened({ peers, key, directory, partitions: 1 }).ready();
+  const [lookUp, register] = [vi.fn(async () => ({ endpoints: [peers] })), vi.fn()];
+  const source = { name: 'own', refreshMs: 60_000, timeoutMs: 60_000, lookUp, register };
+  const holder = opened({ peers: source, listen: peers, expect: 1, key, directory, partitions: 1 });
+  await holder.ready();
+  await expect.poll(() => JSON.stringify(register.mock.calls), { timeout: 50_000 }).toContain(peers);
+  expect([holder.metrics().holdsNode, lookUp.mock.calls.length > 0]).toEqual([true, true]);
   const store = opened({ peers, key: `${other},${key}`, partitions: 1 }).store();
   await store.set('large', 'x'.repeat(1_000_000));
   expect(await store.get('large')).toHaveLength(1_000_000);
@@ -108,4 +115,13 @@ test('the thread of a node reaches the source and the log of its application @sl
     false,
   ]);
   expect(cluster.metrics().holdsNode).toBe(false);
+});
+
+test('a socket is made in a long path, but not where a file is in the way', async () => {
+  const parent = await scratch();
+  const directory = join(parent, 'long'.repeat(30));
+  onTestFinished(await listenLocal(directory, (socket) => socket.end('hello')));
+  expect(String(await (await connectLocal(directory))!.ref().toArray())).toBe('hello');
+  await writeFile(join(parent, 'local'), '');
+  await expect(listenLocal(parent, () => {})).rejects.toMatchObject({ code: 'invalid_config' });
 });

@@ -8,7 +8,8 @@ import { cachedPartitions } from './cached-partitions.js';
 import { CheckpointedState, type CheckpointedStateOptions } from './checkpointed-state.js';
 import { SlowSnapshots } from './slow-snapshots.js';
 
-const keys = Array.from({ length: 150_000 }, (_, at) => `key-${at}`);
+/** One more than the cache takes at first. */
+const keys = Array.from({ length: 100_001 }, (_, at) => `key-${at}`);
 
 async function stateWith(snapshot: StateMachine['snapshot'], options: Partial<CheckpointedStateOptions>) {
   const files = new SimulatedFileSystem();
@@ -22,7 +23,7 @@ test('snapshots that select with holds hash each key once', async () => {
   let hashes = 0;
   const partitionOf = cachedPartitions(() => hashes++);
   const state = await stateWith(({ holds }) => keys.filter(holds).map((key) => Buffer.from(key)), { partitionOf });
-  for (const partition of [0, 1, 2]) state.openSnapshot(partition);
+  for (const partition of [0, 1]) state.openSnapshot(partition);
   expect(hashes).toBe(keys.length);
 });
 

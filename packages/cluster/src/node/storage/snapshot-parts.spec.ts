@@ -2,14 +2,17 @@ import { messageBytesMax } from '@engram/replication/core';
 import { expect, test } from 'vitest';
 import { partOf, ReceivedChunks, snapshotOf } from './snapshot-parts.js';
 
-const large = (last: number): Buffer => Buffer.alloc(messageBytesMax + 1, 'abc').fill(last, messageBytesMax);
+/** Two views of one repeating buffer, which differ only in their last byte. */
+const pattern = Buffer.alloc(messageBytesMax + 4, 'abc').fill('z', messageBytesMax + 3);
+const [large, withAnotherEnd] = [pattern.subarray(0, -3), pattern.subarray(3)];
+const begun = snapshotOf([large]);
 
 test.each([
-  ['the same large part', 1],
-  ['a large part with another end', 2],
-])('a snapshot that is continued within %s delivers that part whole', (_, last) => {
-  const sent = [large(last), Buffer.alloc(0), Buffer.from('small')];
-  const [begun, continued, chunks] = [snapshotOf([large(1)]), snapshotOf(sent), new ReceivedChunks()];
+  ['the same large part', () => large],
+  ['a large part with another end', () => withAnotherEnd],
+])('a snapshot that is continued within %s delivers that part whole', (_, first) => {
+  const sent = [first(), Buffer.alloc(0), Buffer.from('small')];
+  const [continued, chunks] = [snapshotOf(sent), new ReceivedChunks()];
   const received: Uint8Array[] = [];
   for (let [read, cursor] = [0, '']; read === 0 || cursor !== ''; read++) {
     const { bytes, next } = (read < 3 ? begun : continued).read(cursor, 1_024);
@@ -20,8 +23,7 @@ test.each([
 });
 
 test('a piece without those before it is refused', () => {
-  const snapshot = snapshotOf([large(1)]);
-  const second = snapshot.read(snapshot.read('', 1).next, 1);
+  const second = begun.read(begun.read('', 1).next, 1);
   expect(() => new ReceivedChunks().partsIn(0, second.bytes)).toThrow('out of order');
 });
 

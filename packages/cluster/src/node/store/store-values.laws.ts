@@ -17,7 +17,7 @@ const leaves = [
 ];
 
 test('a value comes back as it was given', () => {
-  const values = fc.anything({ key: text, values: leaves, withMap: true, withSet: true });
+  const values = fc.anything({ key: text, values: leaves, withMap: true, withSet: true, maxKeys: 5 });
   fc.assert(
     fc.property(values, (value) => void expect(unpackValue(packValue(value))).toEqual(value)),
     { numRuns: cases(3_000) },

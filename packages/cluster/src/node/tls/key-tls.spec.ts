@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { generateKey, Keyring } from '@engram/swim';
 import { PeerKeys } from '@engram/peers';
 import { expect, onTestFinished, test } from 'vitest';
-import { PeerNode } from '../../../test/peer-nodes.js';
+import { PeerNode, SocketClock } from '../../../test/peer-nodes.js';
 import { machineHost } from '../host.js';
 import { connectTcp, listenTcp } from '../transport/tcp.js';
 import { encryptAsOf, peerKeysOf } from './key-tls.js';
@@ -14,10 +14,16 @@ const keysOf = (keyring = new Keyring(key), warnings: string[] = []): PeerKeys =
 const earlierKeys = (): PeerKeys => new PeerKeys(new Keyring(key).secrets());
 
 /** `a` calls `b` through a proxy that records the bytes, and may change them. */
-async function call(caller: PeerKeys, called: PeerKeys, change = (text: string, _by: string) => text) {
+async function call(
+  caller: PeerKeys,
+  called: PeerKeys,
+  change = (text: string, _by: string) => text,
+  clock?: SocketClock,
+) {
+  const options = { clock, timings: { handshakeMs: 60_000, ...(clock && { idleTimeoutMs: 60_000 }) } };
   let captured = '';
   const sockets: Socket[] = [];
-  const b = new PeerNode('b', () => undefined, { keys: called, timings: { handshakeMs: 60_000 } });
+  const b = new PeerNode('b', () => undefined, { keys: called, ...options });
   await b.listen();
   const copy = (from: Socket, to: Socket, by: string): void => {
     sockets.push(from);
@@ -32,7 +38,7 @@ async function call(caller: PeerKeys, called: PeerKeys, change = (text: string, 
     copy(near as Socket, far, 'a');
     copy(far, near as Socket, 'b');
   });
-  const a = new PeerNode('a', () => `127.0.0.1:${proxy.port}`, { keys: caller, timings: { handshakeMs: 60_000 } });
+  const a = new PeerNode('a', () => `127.0.0.1:${proxy.port}`, { keys: caller, ...options });
   onTestFinished(async () => void (await Promise.all([proxy.close(), a.close(), b.close()])));
   a.links.openStream(b.id);
   async function isReadable(): Promise<boolean> {
@@ -89,11 +95,13 @@ test.each(['a', 'b'])('an earlier release as %s is cut off and refused from form
 test('a stream ends when either node removes a key of its handshake', async () => {
   async function endsAfterRemoval(at: number, kept: string): Promise<void> {
     const ends = [keysOf(new Keyring(key, next)), keysOf(new Keyring(next, key))] as const;
-    const { a, b, isReadable } = await call(...ends);
+    const clock = new SocketClock();
+    const { a, b, isReadable } = await call(...ends, undefined, clock);
     await a.until('opened');
     ends[at]!.replace(new Keyring(generateKey(), key, next).secrets());
     expect(await isReadable()).toBe(false);
     ends[at]!.replace(new Keyring(kept).secrets());
+    clock.advance(5_000);
     for (const node of [a, b]) await node.until('closed');
   }
   // The key of TLS at each end, and the caller's key at the called node. Each stream lasts for five more seconds.

@@ -1,11 +1,13 @@
 import { EventEmitter } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { failure } from '../../../test/stand-ins.js';
 import { requestOf } from '../../node/store/store-caller.js';
 import { encodeRequest } from '../../node/store/store-codec.js';
 import { encodeFrames, FrameDecoder } from '../protocol/frames.js';
 import { clientBounds, ClientSession } from './client-session.js';
+
+const mebibyte = Buffer.alloc(2 ** 20);
 
 /** The stream is a mock of a client that never reads, because the buffers of a real socket differ by machine. */
 function session(respond = () => new Promise<Buffer>(() => undefined)) {
@@ -16,14 +18,15 @@ function session(respond = () => new Promise<Buffer>(() => undefined)) {
   });
   const service = {
     partitions: 4,
-    view: () => Buffer.alloc(2 ** 20),
+    view: () => mebibyte,
     storeAtOnce: () => undefined,
     store,
     call: store,
   };
   const served = new ClientSession(stream, { now: () => 0, soon: queueMicrotask }, service, () => undefined);
   async function send(frame, times = 1) {
-    stream.emit('data', encodeFrames(Array.from({ length: times }, () => frame)));
+    const bytes = encodeFrames([frame]);
+    for (let sent = 0; sent < times; sent++) stream.emit('data', bytes);
     await nextTurn();
     return written.splice(0).map(({ kind, body }) => (kind === 'error' ? JSON.parse(body).code : kind));
   }
@@ -35,6 +38,15 @@ function command(verb, fields = {}, partition = 0) {
   return { kind: 'store', id: 1, body: encodeRequest(partition, whole) };
 }
 
+/** A write of which 16 reach the bound of bytes, which is lowered until the end of the test. */
+function largeWrite() {
+  const { bytes } = clientBounds;
+  onTestFinished(() => void (clientBounds.bytes = bytes));
+  const write = command('set', { value: 'x'.repeat(1_000) });
+  clientBounds.bytes = 16 * write.body.length;
+  return write;
+}
+
 test('calls and watches are bounded apart', async () => {
   const { send, store } = session();
   expect(await send(command('await-change'), clientBounds.calls + 1)).toEqual(['overloaded']);
@@ -44,13 +56,14 @@ test('calls and watches are bounded apart', async () => {
 
 test('the bytes of open calls are bounded, and those of ended ones do not count', async () => {
   const { send } = session(async () => Buffer.alloc(1));
-  const large = command('set', { value: 'x'.repeat(2 ** 20) });
+  expect(clientBounds.bytes).toBe(16 * mebibyte.length);
+  const large = largeWrite();
   expect((await send(large, 17)).filter((kind) => kind !== 'result')).toEqual(['overloaded']);
   expect(await send(large)).toEqual(['result']);
 });
 
 test('a client that does not read gets no more large values, but the results of its writes, and is cut off at last', async () => {
-  const { send, destroy } = session(async () => Buffer.alloc(2 ** 20));
+  const { send, destroy } = session(async () => mebibyte);
   expect((await send(command('get'), 9)).slice(7)).toEqual(['result', 'overloaded']);
   expect(await send(command('increment'))).toEqual(['result']);
   expect(destroy).not.toHaveBeenCalled();
@@ -91,7 +104,7 @@ test('polls and posts count as watches, and other calls do not', async () => {
 
 test('calls that have failed do not count', async () => {
   const { send } = session(() => failure('disk_full'));
-  await send(command('set', { value: 'x'.repeat(2 ** 20) }), 16);
+  await send(largeWrite(), 16);
   expect(await send(command('get'))).toEqual(['disk_full']);
 });
 

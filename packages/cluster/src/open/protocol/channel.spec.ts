@@ -56,7 +56,8 @@ test('a socket delivers what it has buffered before later bytes, and then its en
 });
 
 test('large frames arrive unchanged, although more are written than a socket or the spare buffers take', async () => {
-  const bodies = Array.from({ length: 120 }, (_, at) => Buffer.alloc(1 + at * 2_300, at));
+  const pattern = Buffer.alloc(300_000, Uint8Array.from(Array(251).keys()));
+  const bodies = Array.from({ length: 120 }, (_, at) => pattern.subarray(at, at + 1 + at * 2_300));
   const [received, ignore] = [[], () => {}];
   const server = createServer().listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
@@ -71,7 +72,11 @@ test('large frames arrive unchanged, although more are written than a socket or 
   socket.end();
   await new Promise(
     (closed) =>
-      new Channel(accepted, undefined, { heard: ignore, received: ({ body }) => received.push(body), closed }),
+      new Channel(accepted, undefined, {
+        heard: ignore,
+        received: ({ body }) => received.push(body.equals(bodies[received.length])),
+        closed,
+      }),
   );
-  expect(received.map((body, at) => body.equals(bodies[at]))).toEqual(bodies.map(() => true));
+  expect(received).toEqual(bodies.map(() => true));
 });

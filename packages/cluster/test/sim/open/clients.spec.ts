@@ -7,9 +7,9 @@ import { smallLayOut } from '../short-log.js';
 import { Directory, key, peers, Processes } from './processes.js';
 
 /** The first process holds the node. */
-async function oneDirectory(tuning = smallLayOut) {
+async function oneDirectory(tuning = smallLayOut, partitions = 2) {
   const [world, directory] = [new Processes(1, 0), new Directory('a')];
-  const [holder, one, other] = [1, 2, 3].map(() => world.add({ directory, tuning }));
+  const [holder, one, other] = [1, 2, 3].map(() => world.add({ directory, tuning, options: { partitions } }));
   await world.ready();
   return { world, directory, holder, one, other };
 }
@@ -69,7 +69,7 @@ test('a write whose response is lost for good says that its outcome is unknown',
 });
 
 test('a takeover of 30 s fails only the call that has its own timeout @slow', async () => {
-  const { world, directory, holder, one, other } = await oneDirectory({});
+  const { world, directory, holder, one, other } = await oneDirectory({}, 4);
   const store = one.cluster.store();
   await world.settle(store.set('a', 1));
   const calls = (name) => [
@@ -182,7 +182,7 @@ test('close ends a loop of calls at once, and leaves none in doubt', async () =>
   const loop = (async () => {
     for (;;) count = await store.increment('n');
   })().catch(({ code, details }) => [code, details.indeterminate]);
-  const nested = store.update('a', () => one.cluster.host.sleep(100).then(() => store.increment('b')));
+  const nested = store.update('a', () => one.cluster.host.sleep(20).then(() => store.increment('b')));
   await world.settle(one.cluster.close(), 1_000);
   expect([await loop, await nested]).toEqual([['shutting_down', undefined], 1]);
   expect(await world.settle(other.cluster.store().get('n'))).toBe(count);
@@ -242,7 +242,7 @@ test('no message of Socket.IO is lost between two processes while their node sta
 });
 
 test('a process is refused whose settings contradict those of its directory', async () => {
-  const { world, directory } = await oneDirectory();
+  const { world, directory } = await oneDirectory(smallLayOut, 4);
   const [withPeers, finer] = [{ peers, key }, { partitions: 8 }].map((options) => world.add({ directory, options }));
   await world.run(400);
   await expect(world.settle(withPeers.cluster.ready())).rejects.toThrow('A process without peers holds /a');

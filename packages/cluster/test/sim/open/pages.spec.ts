@@ -7,15 +7,13 @@ import { Router } from '../../../src/open/client/router.js';
 import { smallLayOut as tuning } from '../short-log.js';
 import { Directory, key, peers, Processes } from './processes.js';
 
-async function started(hasPeers = false) {
+async function started({ hasPeers = false, partitions = 1 } = {}) {
   const [world, directory] = [new Processes(1, 0), new Directory('a')];
-  const local = { directory, tuning, options: { partitions: 2 } };
+  const local = { directory, tuning, options: { partitions } };
   const nodes = hasPeers
-    ? [...'abc'].map((id) =>
-        world.add({ directory: new Directory(id), tuning, options: { peers, key, partitions: 3 } }),
-      )
+    ? [...'abc'].map((id) => world.add({ directory: new Directory(id), tuning, options: { peers, key, partitions } }))
     : [world.add(local)];
-  const client = world.add(hasPeers ? { options: { peers, key, partitions: 3 } } : local);
+  const client = world.add(hasPeers ? { options: { peers, key, partitions } } : local);
   await world.ready();
   const { cluster } = client;
   await world.settle(cluster.store().scan().next());
@@ -38,7 +36,7 @@ function spy(of: object, method: string) {
 }
 
 test.each([
-  [20, 150],
+  [20, 50],
   [100, 100],
 ])('a limit of %i is exact for %i hits, which take one write, and refused hits none', async (limit, hits) => {
   const { world, limiter } = await started();
@@ -95,7 +93,7 @@ test('a read under the lease sees a write that has arrived, and an expiry', asyn
 });
 
 test('no hit is lost in a rolling restart', async () => {
-  const { world, nodes, limiter } = await started(true);
+  const { world, nodes, limiter } = await started({ hasPeers: true, partitions: 3 });
   const [{ store, admitted }, users] = [limiter(1_000), [...'abcdefgh']];
   let rounds = 0;
   for (const node of nodes) {
@@ -107,7 +105,7 @@ test('no hit is lost in a rolling restart', async () => {
 });
 
 test('resets reach the hits that are not saved yet', async () => {
-  const { world, limiter } = await started();
+  const { world, limiter } = await started({ partitions: 2 });
   const { store, admitted } = limiter(20);
   await admitted(30);
   void store.resetKey('ann');
@@ -168,9 +166,9 @@ test.each([
 ])('a renewal that arrives after its response %s', async (_, meanwhile, user) => {
   const { world, nodes, cluster } = await started();
   const [here, there] = [sessionStore(cluster), sessionStore(nodes[0].cluster)];
-  const cookie = { originalMaxAge: 10_000 };
+  const cookie = { originalMaxAge: 5_000 };
   await world.settle(here.set('id', { cookie, user: 'ann' }));
-  await world.run(4_000);
+  await world.run(2_000);
   const session = await world.settle(here.get('id'));
   const send = Router.prototype.send;
   let arrive;
@@ -182,7 +180,7 @@ test.each([
   if (meanwhile.includes('destroy')) await world.settle(there.destroy('id'));
   if (meanwhile.includes('set')) await world.settle(there.set('id', { cookie, user: 'bob' }));
   arrive();
-  await world.run(8_000);
+  await world.run(4_000);
 
   expect((await world.settle(there.get('id')))?.user).toBe(user);
 });

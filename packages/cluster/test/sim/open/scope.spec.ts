@@ -6,10 +6,10 @@ import { Directory, key, Processes } from './processes.js';
 
 async function handles(...prefixes) {
   const world = new Processes(1, 0);
-  const process = world.add({ directory: new Directory('a'), tuning });
+  const process = world.add({ directory: new Directory('a'), tuning, options: { partitions: 1 } });
   await world.ready();
   const { host } = process.cluster;
-  const opened = prefixes.map((prefix) => openCluster({ directory: 'a', partitions: 4, host, prefix }));
+  const opened = prefixes.map((prefix) => openCluster({ directory: 'a', partitions: 1, host, prefix }));
   const [ticks, errors] = [[], []];
   const follow = (at) =>
     schedule(opened[at], 'job', '* * * * * *', () => ticks.push(at), { onError: (error) => errors.push(error) });

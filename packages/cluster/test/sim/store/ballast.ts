@@ -14,6 +14,13 @@ export async function storeBallast(store: Store, keys: number): Promise<void> {
   for (let at = 0; at < keys; at++) await store.set(`${at}`, valueOf(at));
 }
 
+/** How many of them are intact. */
+export async function countBallast(store: Store): Promise<number> {
+  let intact = 0;
+  for await (const [key, value] of store.scan()) if (isDeepStrictEqual(value, valueOf(Number(key)))) intact++;
+  return intact;
+}
+
 /** Deletes them, and returns how many were intact. */
 export async function dropBallast(store: Store): Promise<number> {
   let intact = 0;

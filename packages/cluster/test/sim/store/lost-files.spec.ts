@@ -3,7 +3,7 @@ import { partitionOf } from '@engram/placement';
 import { expect, test } from 'vitest';
 import { someOf } from '../../../../../test-tier.js';
 import { Cluster } from '../../../src/testing/simulate-cluster.js';
-import { dropBallast, storeBallast } from './ballast.js';
+import { countBallast, dropBallast, storeBallast } from './ballast.js';
 import { damageLastBatch, loseEndOfLog } from './damaged-file.js';
 
 const formats = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0', 4: '0.4.0' };
@@ -43,10 +43,9 @@ test('whichever file or folder is deleted, cut or corrupted, a node has all its 
     primary.restart();
     await cluster.run(10_000, () => primary.isReady || refusals.length > 0);
     if (refusals.pop()) continue;
-    expect(await on(primary, async (store) => [await store.get('late'), await dropBallast(store)]), hit).toEqual([
-      1,
-      keys,
-    ]);
+    expect(await on(primary, async (store) => [await store.increment('late'), await countBallast(store)]), hit).toEqual(
+      [2, keys],
+    );
     harmless.add(hit);
   }
   expect(harmless).toContain('/data/wal/clean-shutdown');

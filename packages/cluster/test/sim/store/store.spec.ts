@@ -5,10 +5,11 @@ import type { ClusterNodeOptions, Store } from '../../../src/index.js';
 import type { NodeTuning } from '../../../src/node/node-tuning.js';
 import { Ledger } from '../../../src/testing/ledger.js';
 import { Cluster, type Machine } from '../../../src/testing/simulate-cluster.js';
+import { smallLayOut } from '../short-log.js';
 
 const year = 31_536_000_000;
 
-async function formed(nodes = 3, options: Partial<ClusterNodeOptions> = {}, tuning: NodeTuning = {}) {
+async function formed(nodes = 3, options: Partial<ClusterNodeOptions> = {}, tuning: NodeTuning = smallLayOut) {
   const node = { policies: { partitions: 1 }, ...options };
   const cluster = new Cluster({ seed: 1, nodes, node, stateMachine: () => new Ledger() }, tuning);
   const ready = async (some = cluster.nodes) =>
@@ -196,18 +197,21 @@ test('a node without a cluster says what its store waits for', async () => {
 });
 
 test('the store waits for the end of an upgrade', async () => {
-  const { on, primary } = await formed(1, {}, { formats: { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0' } });
+  const { on, primary } = await formed(1, {}, { ...smallLayOut, formats: { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0' } });
   await expect(on(primary, (store) => store.set('k', 1))).rejects.toThrow('no store until its upgrade is finalized');
 });
 
 test('a node without a state machine keeps the entries of one that has it', async () => {
   const machines = [new Ledger(), undefined, new Ledger()];
-  const cluster = new Cluster({
-    seed: 1,
-    nodes: 1,
-    node: { policies: { partitions: 1 } },
-    stateMachine: () => machines.shift()!,
-  });
+  const cluster = new Cluster(
+    {
+      seed: 1,
+      nodes: 1,
+      node: { policies: { partitions: 1 } },
+      stateMachine: () => machines.shift()!,
+    },
+    smallLayOut,
+  );
   const [first, second] = [cluster.nodes[0]!, (await cluster.run(1_000), cluster.addNode())];
   await cluster.run(10_000, () => second.isReady);
   await cluster.settle(first.append('k', utf8Encode('entry'), { ack: 'replica' }));
