@@ -62,3 +62,13 @@ test.each([
   await promisify(sessions.regenerate).call(sessions, request);
   expect([deleted, generate.mock.calls]).toEqual([expected, [[request]]]);
 });
+
+test.each([
+  ['a', undefined, 'bob'],
+  ['older', 'ENOENT', 'ann'],
+])('a session is replaced only in the generation that is stored: %s', async (generation, ...expected) => {
+  let stored = row;
+  const sessions = sessionsWith({ update: async (_id, change) => (stored = change(stored)) });
+  const error = await new Promise((done) => sessions.compareAndSet('a', generation, { cookie: {}, user: 'bob' }, done));
+  expect([error?.code, JSON.parse(stored.data).user]).toEqual(expected);
+});

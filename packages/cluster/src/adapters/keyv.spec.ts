@@ -34,3 +34,17 @@ test.each([
   }
   expect(warn).not.toHaveBeenCalled();
 });
+
+test('keys that the store would refuse stay apart, and are listed and cleared as they were given', async () => {
+  const rows = new Map();
+  const cache = keyvStore({ store: () => Object.assign(rows, { setEvictable: rows.set, scan: () => [...rows] }) });
+  const entries = [`${'/long'.repeat(300)}1`, `${'/long'.repeat(300)}2`, '\ud800', '\ud801', '\0', 'plain'].map(
+    (key, at) => [key, at],
+  );
+  for (const entry of entries) await cache.set(...entry);
+  const listed = [];
+  for await (const entry of cache.iterator()) listed.push(entry);
+  expect(listed).toEqual(entries);
+  await cache.clear();
+  expect(rows.size).toBe(0);
+});

@@ -18,3 +18,37 @@ test.each([
     Array(count).fill([expect.stringContaining('listenPeers'), { code: 'ENGRAM_UNAUTHENTICATED' }]),
   );
 });
+
+const resolved = (options) => resolveClusterNodeOptions({ id: 'a', dataDirectory: 'a', ...options });
+const tls = { caFile: 'ca', certFile: 'cert', keyFile: 'key' };
+
+test.each([
+  ['dataDirectory is required', { dataDirectory: '' }],
+  ['zone must be', { zone: '\ud800' }],
+  ['listen must be', { listen: '7946' }],
+  ['join must be an array', { join: 'b:1' }],
+  ['join must be an address', { join: ['b'] }],
+  ['discovery must be', { discovery: [{}] }],
+  ['keyring must be', { keyring: {} }],
+  ['tls.keyFile is required', { tls: { ...tls, keyFile: undefined } }],
+  ['tls.crlFile is required', { tls: { ...tls, crlFile: '' } }],
+  ['policies.ack must be', { policies: { ack: 'most' } }],
+  ['policies.replicas must be at most', { policies: { replicas: 1_000 } }],
+  ['log must have', { log: { info() {}, warn() {} } }],
+  ['expect must be', { expect: 0 }],
+  ...[-1, 0.5, 4e15 + 1].map((tokensAbove) => ['tokensAbove must be', { tokensAbove }]),
+  ['keys must have a key', { listen: '0.0.0.0:7946' }],
+])('"%s" refuses %j', (words, options) => {
+  expect(() => resolved(options)).toThrow(words);
+});
+
+test.each([{ tokensAbove: 0 }, { tokensAbove: 4e15 }, { tls }, { advertise: 'a' }])('%j is kept', (options) => {
+  expect(resolved(options)).toMatchObject(options);
+});
+
+test.each(['warn', 'error'])('without a log, %s goes to the console', (level) => {
+  const printed = vi.spyOn(console, level).mockReturnValue();
+  onTestFinished(() => printed.mockRestore());
+  resolved({}).log[level]({ peer: 'b' }, 'trouble');
+  expect(printed.mock.calls).toEqual([['engram: trouble', { peer: 'b' }]]);
+});

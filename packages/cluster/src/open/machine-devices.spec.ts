@@ -1,8 +1,9 @@
+import { hostname } from 'node:os';
 import { after, nowMs } from '@engram/kernel';
 import { expect, onTestFinished, test, vi } from 'vitest';
 
 // A copy of its own, because other test files in this process may have holds.
-const { machineDevices } = await import('./machine-devices.ts?alone');
+const { machine, machineDevices } = await import('./machine-devices.ts?alone');
 const { clock, keepAlive, log, lookUp } = machineDevices();
 const timers = () => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;
 
@@ -37,4 +38,8 @@ test.each([
 
 test('an IP address stands for itself', async () => {
   expect(await lookUp('127.0.0.1')).toEqual(['127.0.0.1']);
+});
+
+test('a machine knows its name and its addresses', () => {
+  expect(machine()).toEqual({ hostName: hostname(), ownIps: expect.arrayContaining(['127.0.0.1']) });
 });

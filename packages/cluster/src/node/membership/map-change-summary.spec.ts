@@ -43,3 +43,20 @@ test('changes of nodes come first', () => {
 test('no changes give an empty summary', () => {
   expect(summarizeMapChanges([])).toBe('');
 });
+
+test.each([
+  [{ kind: 'node-removed', node: { id: a } }, 'a left the roster'],
+  [{ kind: 'node-changed', before: { state: 'active' }, node: { id: a, state: 'active' } }, 'a has other addresses'],
+  [
+    { kind: 'policies-changed', policies: { followersWanted: 2, ack: 'all', partitionPolicy: 'majority' } },
+    'policies are factor 2, ack all, partition majority',
+  ],
+  [{ kind: 'moves-paused' }, 'moves are paused'],
+  [{ kind: 'moves-resumed' }, 'moves are resumed'],
+  [{ kind: 'format-raised', format: { number: 5 } }, 'the upgrade to format 5 is finalized'],
+  [{ kind: 'primary-changed', from: a, to: b, provisional: true }, 'b took over 1 partition from a, provisionally'],
+  [{ kind: 'move-ended', to: b, done: false }, 'b is no longer a learner for 1 partition'],
+  [{ kind: 'move-ended', to: b, done: true }, ''],
+])('%j reads "%s"', (change, summary) => {
+  expect(summarizeMapChanges([change])).toBe(summary);
+});

@@ -124,6 +124,11 @@ test.each([
   ['it has no time', { options: { timeoutMs: 0 } }, 'timeoutMs must'],
   ['a seed hangs', { node: { seedsContacted: new Promise(() => {}) } }, 'a seed does not answer. []'],
   ['a member refuses', { alive: 'ab', b: () => failure('precondition_failed') }, '0 s: precondition_failed []'],
+  [
+    'a member has failed',
+    { alive: 'ab', b: () => ({ failure: 'disk' }) },
+    '0 s: The cluster cannot be recovered from here: b must be restarted or stopped (disk). []',
+  ],
   ['a member has no metadata', { others: [{ name: 'z' }] }, 'unavailable. []'],
   ['two survivors are reserved', { alive: 'aed', member: { reserve: (id) => id === 'a' } }, 'd takes part'],
   ['another era comes first', { member: { enter: () => false } }, 'yet to follow.? [warned]'],

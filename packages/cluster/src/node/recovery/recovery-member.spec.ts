@@ -124,3 +124,11 @@ test('a node that has failed at its start says so, and is not awaited', async ()
   [node.failure, driver.core] = ['disk', undefined];
   expect(await member.survey('a')).toMatchObject({ failure: 'disk' });
 });
+
+test('a node that is starting admits peers only if it belongs to no cluster yet', async () => {
+  const { driver } = await opened();
+  driver.core = undefined;
+  expect(driver.admits('b')).toBe(true);
+  driver.recovery.member = { clusterId: 'blue' };
+  expect(driver.admits('b')).toBe(false);
+});

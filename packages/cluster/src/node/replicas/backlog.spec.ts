@@ -1,8 +1,9 @@
 import { instant, plusMs } from '@engram/kernel';
 import { expect, test } from 'vitest';
+import { mapOf, placed } from '../../../test/maps.js';
 import { simulateCluster } from '../../testing/simulate-cluster.js';
 import type { ClusterDriver } from '../cluster-driver.js';
-import { Backlog } from './backlog.js';
+import { Backlog, missingAt } from './backlog.js';
 
 /** The replicas that hold the node back, at reports that are 40 seconds apart. */
 function heldBy(...reports: (number | undefined)[][]) {
@@ -31,4 +32,10 @@ test('a node that returns with its disk reports what it has missed until it has 
   expect(await cluster.run(30_000, () => driver()?.filling?.isRestoring === true)).toBe(true);
   expect(await cluster.run(30_000, () => driver()!.filling === undefined)).toBe(true);
   expect(driver()!.missingEntries(0)).toBeLessThan(1_000);
+});
+
+test('a node misses entries only where it follows, and knows how many once it has heard the primary', () => {
+  const map = mapOf([...'ab'], [placed('b', ['a']), ...Array(3).fill(placed('a', ['b']))]);
+  const statuses = [{}, {}, ...[2, 9].map((seq) => ({ heardAt: 0, primarySeq: 7, position: { seq } }))];
+  expect(missingAt({ partition: (at) => statuses[at] }, map, 'b')).toEqual([undefined, 5, 0]);
 });

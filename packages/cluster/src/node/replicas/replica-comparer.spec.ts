@@ -58,7 +58,7 @@ function replicas(ofPrimary: string[], ofFollower: string[], ofMoved?: string[])
     return done.splice(0).sort();
   };
   const outcomeOf = async (...asked: Parameters<typeof ask>) => (await ask(...asked)).outcome;
-  return { state, round, outcomeOf };
+  return { state, round, outcomeOf, a: comparers.get(node('a'))!, b: comparers.get(node('b'))! };
 }
 
 test('a difference that is seen twice is repaired: what only the follower has, and what can change, goes through the log', async () => {
@@ -115,4 +115,41 @@ test('a record is read only by another replica, and from one that has caught up'
   ]).toEqual(['answered', 'failed']);
   state.followerSeq = 4;
   expect(await outcomeOf('a', 'b', 'ReadRecords', request)).toBe('failed');
+});
+
+test('a report says what a node leads, and what waits, differs or is equal', async () => {
+  const keys = [];
+  const { round, state, a, b } = replicas(['tea'], keys);
+  expect(a.report()).toEqual({
+    rounds: 0,
+    bytes: 0,
+    equal: 0,
+    repaired: 0,
+    different: [],
+    leading: 1,
+    waiting: 1,
+    failing: [],
+  });
+  await round();
+  expect(a.report()).toMatchObject({ repaired: 0, different: [{ partition: 0, node: 'b' }] });
+  await round();
+  expect(a.report()).toMatchObject({ repaired: 1, different: [], waiting: 1 });
+  keys.push('tea');
+  await round();
+  expect(Object.fromEntries(await b.reports(false))).toMatchObject({
+    a: { equal: 1, different: [], waiting: 0 },
+    b: { leading: 0 },
+    c: undefined,
+  });
+  state.leads = false;
+  expect(a.report().leading).toBe(0);
+});
+
+test('records that no log has are appended by the primary, whichever node has them', async () => {
+  const { round, state, a, b } = replicas([], []);
+  await a.append(0, Buffer.from('jam'));
+  await b.append(0, Buffer.from('tea'));
+  expect([a.canReach(0), b.canReach(0), b.canReach(1)]).toEqual([true, true, false]);
+  state.leads = false;
+  expect([a.canReach(0), await round()]).toEqual([false, ['a appends jam', 'a appends tea']]);
 });

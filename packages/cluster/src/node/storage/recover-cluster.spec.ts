@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseClusterId, Random } from '@engram/kernel';
@@ -100,5 +100,27 @@ test('an undo syncs the old state before it removes the copy', async () => {
     'directory',
     'directory',
     ...[...votes, 'cluster.json'].flatMap(() => ['file', 'directory']),
+  ]);
+});
+
+test('an undo takes the copy with the latest vote, and none while there is none or one is incomplete', async () => {
+  const [path, map] = [mkdtempSync(join(tmpdir(), 'engram-recover-')), mapOf(['a'], [placed('a', [])])];
+  onTestFinished(() => rmSync(path, { recursive: true }));
+  const undo = () => undoRecovery({ path, nodeId: node('a') });
+  await expect(undo()).rejects.toThrow('nothing to undo');
+  const vote = initialState(contentOf(map), map.voters);
+  for (const name of 'amz') {
+    const aside = join(path, `before-recovery-${name}`);
+    mkdirSync(aside);
+    await expect(undo()).rejects.toThrow(`${aside} is incomplete`);
+    writeFileSync(join(aside, 'cluster.json'), name);
+  }
+  const store = await openStateStore(join(path, 'before-recovery-m', promisesIn), Random.fromSeed(1));
+  await store.putVote(encodeAcceptorState(vote, clusterMapCodec));
+  await store.close();
+  await undo();
+  expect([readFileSync(join(path, 'cluster.json'), 'utf8'), existsSync(join(path, 'before-recovery-m'))]).toEqual([
+    'm',
+    false,
   ]);
 });

@@ -2,7 +2,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { failure } from '../../../test/stand-ins.js';
 import { startClusterNode } from '../start-cluster-node.js';
+import { waitForDirectory } from './wait-for-directory.js';
 
 let dataDirectory: string;
 beforeEach(async () => void (dataDirectory = await mkdtemp(join(tmpdir(), 'engram-wait-'))));
@@ -29,4 +31,18 @@ test('a node does not wait for a directory that belongs to another id @slow', as
 
 test.each([-1, NaN, Infinity, '5'])('a wait of %s is refused', async (waitMs) => {
   await expect(start(waitMs as number)).rejects.toThrow('waitForDirectoryMs');
+});
+
+const locked = 'data_directory_locked';
+
+test.each([
+  [120, [locked, locked], 'opened', [50, 50]],
+  [120, Array(4).fill(locked), locked, [50, 50, 20]],
+  [undefined, [locked], locked, []],
+  [120, ['invalid_config'], 'invalid_config', []],
+])('a wait of %s ms through the errors %j ends as %s, after the pauses %j', async (waitMs, codes, ...expected) => {
+  const pauses = [];
+  const open = async () => (pauses.length < codes.length ? failure(codes[pauses.length]) : 'opened');
+  const end = await waitForDirectory({ sleep: (ms) => pauses.push(ms) }, open, waitMs).catch(({ code }) => code);
+  expect([end, pauses]).toEqual(expected);
 });

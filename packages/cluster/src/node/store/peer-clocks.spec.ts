@@ -89,3 +89,10 @@ test('a reading is uncertain by the time between its request and its response', 
   await clock.pass();
   expect(clocks.timeOfDay()).toEqual({ earliest: 5_000, latest: 5_301 });
 });
+
+test('a node without a map asks nobody, and does not know the time', async () => {
+  const host = { clock: new ManualClock(), wallClockMs: () => 5 };
+  const clocks = new PeerClocks({ id: 'a', node: { driver: { answerCall() {}, map() {} } }, host });
+  await clocks.refresh();
+  expect(clocks.timeOfDay()).toBeUndefined();
+});

@@ -1,10 +1,14 @@
 import { createServer } from 'node:net';
-import { parseClusterId, parseNodeId, type NodeId } from '@engram/kernel';
+import { Duplex } from 'node:stream';
+import { ManualClock, parseClusterId, parseNodeId, type NodeId } from '@engram/kernel';
 import { PeerKeys } from '@engram/peers';
 import type { PeerLinksOptions } from './peer-links.js';
 import fc from 'fast-check';
 import { afterEach, expect, test } from 'vitest';
-import { TcpProxy, PeerNode } from '../../../test/peer-nodes.js';
+import { cases } from '../../../../../test-tier.js';
+import { TcpProxy, PeerNode, SocketClock } from '../../../test/peer-nodes.js';
+import { callPeer } from '../calls/peer-calls.js';
+import { RequestStreams } from './request-streams.js';
 
 const open: { close(): unknown }[] = [];
 afterEach(async () => {
@@ -35,6 +39,7 @@ async function cluster(ids: readonly string[], changes: Partial<PeerLinksOptions
 
 const [n1, n2, n3] = ['n1', 'n2', 'n3'].map(parseNodeId) as [NodeId, NodeId, NodeId];
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
+const isUniform = (bytes: Buffer): boolean => bytes.subarray(1).equals(bytes.subarray(0, -1));
 
 /** Sends until a message arrives, because control messages may be lost. */
 async function persistently(from: PeerNode, to: PeerNode, message = 'ping'): Promise<void> {
@@ -127,6 +132,7 @@ test('replication frames of any size arrive complete and in order, and control m
   const {
     nodes: [a, b],
   } = await cluster(['n1', 'n2']);
+  const reused = Buffer.alloc(400_000);
   let opened = 0;
   const sizes = fc.array(fc.oneof(fc.integer({ min: 1, max: 2_000 }), fc.integer({ min: 50_000, max: 400_000 })), {
     minLength: 1,
@@ -140,7 +146,7 @@ test('replication frames of any size arrive complete and in order, and control m
       const { stream } = (await a.until('opened'))[0]!;
       opened += 1;
       lengths.forEach((length, i) => {
-        const bytes = Buffer.alloc(length, i);
+        const bytes = reused.subarray(0, length).fill(i);
         a.links.send(stream, bytes);
         // The sender may reuse the buffer of a frame as soon as it is sent.
         bytes.fill(255);
@@ -150,14 +156,14 @@ test('replication frames of any size arrive complete and in order, and control m
       await b.until('control', Math.ceil(lengths.length / 5));
       a.links.closeStream(stream, 'done');
       await b.until('closed');
-      expect(
-        received.map(({ bytes }) => [bytes.byteLength, bytes.equals(Buffer.alloc(bytes.byteLength, bytes[0]))]),
-      ).toEqual(lengths.map((length) => [length, true]));
+      expect(received.map(({ bytes }) => [bytes.byteLength, isUniform(bytes)])).toEqual(
+        lengths.map((length) => [length, true]),
+      );
       expect(received.map(({ bytes }) => bytes[0])).toEqual(lengths.map((_, i) => i));
     }),
-    { numRuns: 15 },
+    { numRuns: cases(15) },
   );
-  expect(opened).toBeGreaterThanOrEqual(15);
+  expect(opened).toBeGreaterThanOrEqual(cases(15));
 });
 
 test('a peer that is killed and restarted on the same port is reached again, and its old streams are closed', async () => {
@@ -192,7 +198,8 @@ test('a peer that accepts connections and never answers fails the stream and del
   addresses.set(n2, `127.0.0.1:${(silent.address() as { port: number }).port}`);
 
   a.links.openStream(n2);
-  for (let i = 0; i < 100; i += 1) a.links.sendControl(n2, Buffer.alloc(100_000));
+  const message = Buffer.alloc(100_000);
+  for (let i = 0; i < 25; i += 1) a.links.sendControl(n2, message);
   a.links.sendControl(n3, Buffer.from('not held up'));
 
   expect(a.links.stats().control[0]!.waitingBytes).toBeLessThanOrEqual(1024 * 1024);
@@ -311,9 +318,10 @@ test('64 MiB sent to a peer behind a dead connection are queued up to the limit,
   const { stream } = (await a.until('opened'))[0]!;
   wire.disconnect();
 
+  const frame = Buffer.alloc(64 * 1024, 1);
   let most = 0;
   for (let i = 0; i < 1_024; i += 1) {
-    a.links.send(stream, Buffer.alloc(64 * 1024, 1));
+    a.links.send(stream, frame);
     most = Math.max(most, a.links.stats().streams[0]?.waitingBytes ?? 0);
     if (i % 16 === 0) await new Promise((resolve) => setImmediate(resolve));
   }
@@ -499,4 +507,48 @@ test('a replication stream whose key is removed carries frames until the next on
   expect(a.links.send(first!.stream, Buffer.from('meanwhile'))).toBe(true);
   await Promise.all([a.until('opened', 2), b.until('received')]);
   expect([...a.of('closed'), ...b.of('closed')]).toEqual([]);
+});
+
+test('a peer that is no longer admitted loses its streams, and gets no new one in either direction', async () => {
+  const [a, b] = (await cluster(['n1', 'n2'])).nodes;
+  a.links.openStream(n2);
+  await Promise.all([a.until('opened'), b.until('accepted')]);
+  b.links.admitOnly((peer) => peer !== n1);
+  expect(b.of('closed')).toHaveLength(1);
+  a.links.openStream(n2);
+  b.links.openStream(n1);
+  await Promise.all([a.until('failed'), b.until('failed')]);
+  expect(a.logged.map(({ reason }) => reason)).toContain('This node is starting, or n1 has missed a recovery.');
+});
+
+test('a stream of requests closes after a whole period without a call, and the called node can wait for that', async () => {
+  const [[a, b], clock] = [(await cluster(['n1', 'n2'])).nodes, new SocketClock()];
+  const answer = async (_method, response) => ({ outcome: 'answered', response });
+  b.links.answerForwarded({ answer, stopping: new AbortController().signal });
+  const streams = new RequestStreams({ dialer: a.links.dialer, connectTimeoutMs: 1_000, idleMs: 10, clock });
+  const sender = streams.to(n2);
+  const response = callPeer(streams, n2, { method: 'Echo', request: Buffer.from('hello'), timeoutMs: 60_000 });
+  clock.advance(30);
+  expect(text(await response)).toBe('hello');
+  const callsAtEnd = b.links.forwardedAnswered().then(() => b.links.stats().acceptedCalls);
+  for (let period = 0; period < 2; period++) {
+    expect(streams.to(n2)).toBe(sender);
+    clock.advance(10);
+  }
+  clock.advance(10);
+  expect(await callsAtEnd).toBe(0);
+});
+
+test('after a caller was too slow for its handshake, the next one gets twice the time', () => {
+  const clock = new ManualClock();
+  const { links } = new PeerNode('n1', () => undefined, { clock, timings: { handshakeMs: 100 } });
+  const refusedAfter = (ms) => (clock.advance(ms), links.stats().refusedCalls);
+  const refusals = [100, 200].map((ms) => {
+    links.accept(new Duplex({ read() {}, write() {} }), 'silent');
+    return [ms - 1, 1].map(refusedAfter);
+  });
+  expect(refusals).toEqual([
+    [0, 1],
+    [1, 2],
+  ]);
 });

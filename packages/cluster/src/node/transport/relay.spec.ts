@@ -2,7 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseClusterId, parseNodeId } from '@engram/kernel';
+import { Writable } from 'node:stream';
+import { ManualClock, parseClusterId, parseNodeId } from '@engram/kernel';
 import { callPeer } from '@engram/peers';
 import { Keyring } from '@engram/swim';
 import { expect, onTestFinished, test } from 'vitest';
@@ -12,7 +13,7 @@ import { machineHost, type Host } from '../host.js';
 import { peerKeysOf } from '../tls/key-tls.js';
 import { nodeUri } from '../tls/node-name.js';
 import { PeerTls } from '../tls/peer-tls.js';
-import { Tunnel } from './relay.js';
+import { serveRelay, Tunnel } from './relay.js';
 import { connectTcp, listenTcp } from './tcp.js';
 
 const authority = issue('authority', 1);
@@ -55,7 +56,7 @@ async function threeNodes(hostOf: (node: string) => Host, keyring?: Keyring) {
         host.connect(id === 'a' && peer === 'b' ? `127.0.0.1:${dropping.port}` : address, peer),
       keys: peerKeysOf({ keyring, tls: undefined }, host, console),
       relaying: id === 'b' ? undefined : relaying,
-      timings: { sweepMs: 10 },
+      timings: { sweepMs: 10, handshakeMs: 60_000, idleTimeoutMs: 60_000 },
     });
     const server = await host.listen('127.0.0.1:0', (...accepted) => node.links.accept(...accepted));
     addresses.set(id, `127.0.0.1:${server.port}`);
@@ -106,4 +107,44 @@ test.each([
   tunnel.write(Uint8Array.of(first));
   const error = await new Promise<Error>((resolve) => tunnel.on('error', resolve));
   expect(error.message).toContain(reason);
+});
+
+test.each([
+  ['certificates', encrypted, undefined],
+  ['a key', machineHost, new Keyring(randomBytes(32))],
+])('a node with %s finds a detour, whose relay cannot read the frames', async (_, hostOf, keyring) => {
+  const { a, b, addresses, relayed, detour } = await threeNodes(hostOf, keyring);
+  a.links.openStream(b.id);
+  await detour;
+  expect(a.links.dialer.routeTo(b.id)).toBe(`${addresses.get('b')} through c`);
+  expect(a.logged).toContainEqual({ level: 'warn', message: expect.stringContaining('a third one relays') });
+  a.links.openStream(b.id);
+  const [accepted] = await b.until('accepted');
+  b.links.send(accepted!.stream, Buffer.from('a secret'));
+  expect([accepted!.peer, String((await a.until('received'))[0]!.bytes)]).toEqual(['a', 'a secret']);
+  expect(Buffer.concat(relayed).includes('a secret')).toBe(false);
+});
+
+// Both connections are stand-ins, because the buffers of a real socket differ by machine.
+test('a relay passes bytes on in pieces, and pauses their sender while more than 256 KiB wait', () => {
+  const [clock, target, pieces] = [new ManualClock(), new Writable({ write() {} }), []];
+  let isPaused = false;
+  Object.assign(target, { pause: () => (isPaused = true), resume: () => (isPaused = false), isPaused: () => isPaused });
+  const frames = { writable: true, send: ({ length }, hasMore) => pieces.push([length, hasMore]) };
+  const relay = serveRelay(frames, clock, () => target);
+  for (const bytes of [Buffer.from('b'), Buffer.of(0x80)]) relay.received(bytes);
+  const pausesAfter = (length) => (target.emit('data', Buffer.alloc(length)), clock.advance(0), isPaused);
+  expect([pausesAfter(65_536), pieces]).toEqual([
+    false,
+    [
+      [32_768, true],
+      [32_768, false],
+    ],
+  ]);
+  frames.writable = false;
+  expect([256 * 1024, 1].map(pausesAfter)).toEqual([false, true]);
+  relay.writable();
+  expect(isPaused).toBe(false);
+  frames.over = true;
+  expect(pausesAfter(256 * 1024 + 1)).toBe(false);
 });

@@ -1,5 +1,6 @@
-import { ManualClock, nowMs, plusMs } from '@engram/kernel';
+import { beatMs, ManualClock, nowMs, plusMs } from '@engram/kernel';
 import { expect, test } from 'vitest';
+import { tracked } from '../../../test/stand-ins.js';
 import { settleMs, TurnCalls } from './turn-calls.js';
 import { TurnChannel } from './turn-channel.js';
 import type { Turn } from './turn.js';
@@ -111,4 +112,73 @@ test('the sleeps of a machine count against the whole lease of a turn, although 
     return channel.has('jobs', 7);
   });
   expect(held).toEqual([true, true, true, false]);
+});
+
+test('a leader that has lost its turn leads again with the next, and a close ends its call', async () => {
+  const { calls, work, give, take, turns, ends, finished } = node();
+  const lead = calls.lead('jobs', work);
+  for (const [token, end] of [
+    [7, take],
+    [8, () => calls.close()],
+  ]) {
+    give(token);
+    await settled();
+    end();
+    expect(() => turns.at(-1)!.signal.throwIfAborted()).toThrow(token === 7 ? 'has lost' : 'is closed');
+    ends.pop()!();
+    await settled();
+  }
+  expect([await lead, turns.map(({ token }) => token), finished]).toEqual([undefined, [7, 8], [7, 8]]);
+});
+
+test.each([
+  ['closes', ({ calls }) => void calls.close(), undefined, 'shutting_down'],
+  ['fails', ({ state, clock }) => ((state.failure = 'a bug'), clock.advance(beatMs)), 'not_ready', 'not_ready'],
+])('a node that %s ends the calls that wait, and refuses new ones', async (_, stop, ofLead, code) => {
+  const stopping = node();
+  const call = (method) => stopping.calls[method]('jobs', stopping.work).catch((error) => error.code);
+  const waiting = ['lead', 'lock'].map(call);
+  stop(stopping);
+  expect(await Promise.all([...waiting, call('lock'), call('tryLock')])).toEqual([ofLead, code, code, code]);
+});
+
+test('a timeout ends the wait for a turn, but not a function that runs', async () => {
+  const { calls, work, give, clock, turns } = node();
+  const locks = [1, 2].map(() => tracked(calls.lock('jobs', work, { timeoutMs: 100 })));
+  give(7);
+  await settled();
+  clock.advance(100);
+  await settled();
+  expect([...locks.map(({ state }) => state), turns[0]!.signal.aborted]).toEqual(['open', 'deadline_exceeded', false]);
+  expect(await calls.tryLock('jobs', work)).toEqual({ acquired: false });
+});
+
+test.each(['lead', 'lock'])(
+  '%s rejects with the reason of its signal, once its function has returned',
+  async (method) => {
+    const [{ calls, work, give, ends }, caller] = [node(), new AbortController()];
+    const call = calls[method]('jobs', work, { signal: caller.signal });
+    give(7);
+    await settled();
+    caller.abort('enough');
+    ends[0]!();
+    await expect(call).rejects.toBe('enough');
+  },
+);
+
+test.each([
+  { leaseMs: -1 },
+  { leaseMs: 0.5 },
+  { leaseMs: 600_001 },
+  { timeoutMs: 0 },
+  { timeoutMs: -1 },
+  { signal: {} },
+])('the option %j is refused', async (options) => {
+  await expect(node().calls.lock('jobs', () => {}, options)).rejects.toThrow(`${Object.keys(options)} must be`);
+});
+
+test.each([true, false, undefined])('a channel has a lease and is behind only if its core says so: %s', (answer) => {
+  const core = answer === undefined ? undefined : { holdsLease: () => answer, turns: { isBehind: () => answer } };
+  const channel = new TurnChannel({ clock: new ManualClock(), core: () => core });
+  expect([channel.holdsLease, channel.isBehind('jobs')]).toEqual([answer === true, answer === true]);
 });

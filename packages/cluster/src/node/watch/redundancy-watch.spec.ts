@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { mapOf, placed } from '../../../test/maps.js';
+import { recordedLog } from '../../../test/stand-ins.js';
 import { RedundancyWatch } from './redundancy-watch.js';
 
 const three = mapOf([...'abc'], [placed('a', [...'bc'])]);
@@ -28,4 +29,19 @@ test.each([
   const watch = new RedundancyWatch({ warn: (_details, text) => warnings.push(text) });
   for (const map of maps) watch.check(map, (id) => id !== down);
   expect(warnings).toEqual(expected);
+});
+
+test('a cluster that grows from one node says once that it depends on that node, and once when it no longer does', () => {
+  const roster = three.roster.map((node, at) => (at === 0 ? node : { ...node, probation: 'newcomer' }));
+  const [growing, log] = [{ ...three, roster, voters: one.voters }, recordedLog()];
+  const watch = new RedundancyWatch(log);
+  const said = (map, down) => (watch.check(map, (id) => id !== down), log.lines.splice(0));
+  expect([said(growing, 'c'), said(growing), said(growing), said(three, 'c'), said(three), said(three)]).toEqual([
+    [],
+    ['the cluster cannot lose a yet: b, c get their votes after they have run for a minute'],
+    [],
+    [],
+    ['the cluster can now lose any one node'],
+    [],
+  ]);
 });

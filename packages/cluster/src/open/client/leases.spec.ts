@@ -242,3 +242,17 @@ test.each([
   await clock.pass(5_000, 50);
   expect(events.at(-1)).toBe(`a ended ${endMs}`);
 });
+
+test('a process that stops waiting does not take the lock when that is free', async () => {
+  const { clock, events, start } = processes();
+  const a = start('a');
+  await clock.pass();
+  const b = start('b', 3_000, (go, { verb }) => {
+    if (verb !== 'get') return go();
+    b.leases.want('job', false);
+    a.finish();
+    return sleep(clock, 10).then(go);
+  });
+  await clock.pass(200, 10);
+  expect([events, b.leases.hasClaims]).toEqual([['a began 0'], false]);
+});

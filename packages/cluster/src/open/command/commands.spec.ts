@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { SteppedClock } from '../../../test/stand-ins.js';
 import { commands } from './commands.js';
 
 const alone = (status, call) => (use) => use([{ view: {}, status, call }]);
@@ -7,6 +8,7 @@ const report = { isNeeded: true, survivors: ['a'], lostNodes: ['b'], partitions:
 test.each([
   ['recover', {}, report, { dryRun: true }, /Given up: b.*1 may lack.*Nothing was changed/],
   ['recover', { yes: true }, report, { dryRun: false }, /takes writes.$/],
+  ['recover', {}, { ...report, isNeeded: false }, { dryRun: true }, /^The cluster has its majorities.*recovered.$/],
   ['finalize', {}, true, {}, /is finalized/],
   ['finalize', {}, false, {}, /no upgrade/],
 ])('%s with %j says what it has done (%#)', async (method, flags, answer, args, words) => {
@@ -48,4 +50,20 @@ test.each([true, false])('status waits only for a node that it has started itsel
     ready: async () => (metrics.hasQuorum = true),
   };
   expect(await commands.status.run({ client, print() {} })).toBe(holdsNode);
+});
+
+test('remove asks by id until the members are gone, and says once what it waits for', async () => {
+  const [clock, asked, lines, waits] = [new SteppedClock(), [], [], ['replicas', 'replicas', 'the voters']];
+  const ask = ({ members, force }) => (
+    asked.push(`${clock.ms} ${members} ${force}`), { ids: ['b'], waitsFor: waits.shift() }
+  );
+  const removed = commands.remove.run({
+    client: { clock, ask },
+    operands: ['host'],
+    flags: {},
+    print: (line) => lines.push(line),
+  });
+  await Promise.all([removed, clock.pass(1_500, 500)]);
+  expect(asked).toEqual(['0 host false', '500 b false', '1000 b false', '1500 b false']);
+  expect(lines).toEqual(['Waiting for replicas.', 'Waiting for the voters.', expect.stringContaining('Removed b.')]);
 });

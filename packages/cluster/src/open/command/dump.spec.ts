@@ -1,6 +1,7 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
+import { someOf } from '../../../../../test-tier.js';
 import { scratch } from '../../../test/open/support.js';
 import { failure } from '../../../test/stand-ins.js';
 import { anyVersion } from '../../core/store/commands.js';
@@ -144,11 +145,11 @@ test('a primary of 0.5.0 neither passes a full store for a present key, nor its 
 });
 
 test.each(
-  [
+  someOf([
     [2_048, '\x01'],
     [8, `\xc6\0\x0f\xff\xfb${'x'.repeat(2 ** 20 - 5)}`],
-  ].map(([count, value]) => ({ count, value: btoa(value) })),
-)('a restore writes $count keys at once, and stops when the store is full @slow', async ({ count, value }) => {
+  ]).map(([count, value]) => ({ count, value: btoa(value) })),
+)('a restore writes $count keys at once, and stops when the store is full', async ({ count, value }) => {
   let writes = 0;
   const path = await fileOf(dumpOf(...Array.from({ length: count + 1 }, () => ({ value }))));
   await expect(
@@ -159,4 +160,13 @@ test.each(
     ),
   ).rejects.toThrow('store is full');
   expect(writes).toBe(count);
+});
+
+test('the command says how many keys it has written to a file, or why it cannot', async () => {
+  const [directory, client] = [await scratch(), holding({ key: '\0k' })];
+  const dumpTo = (...names) =>
+    commands.dump.run({ client, operands: [join(directory, ...names)], print: (line) => line });
+  expect(await dumpTo('dump')).toBe(`Wrote 1 keys to ${join(directory, 'dump')}.`);
+  await expect(dumpTo('absent', 'dump')).rejects.toThrow('its directory does not exist');
+  await expect(restore(client, join(directory, 'absent'), false)).rejects.toThrow('it does not exist');
 });

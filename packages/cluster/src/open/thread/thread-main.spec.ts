@@ -72,7 +72,7 @@ test('a node that cannot make its socket ends, and frees its port @slow', async 
   expect((await started({ peers })).posted).toContainEqual({ kind: 'started' });
 });
 
-test('a node takes the first entry of its peers that is free @slow', async () => {
+test('a node takes the first entry of its peers that is free', async () => {
   const taken = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
   onTestFinished(() => void taken.close());
   await once(taken, 'listening');
