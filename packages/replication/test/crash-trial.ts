@@ -188,7 +188,7 @@ function due(at: Instant | undefined, now: Instant): boolean {
 }
 
 function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, index) => byte === b[index]);
+  return Buffer.compare(a, b) === 0;
 }
 
 function plantedHeader(crc: Checksum): Uint8Array {

@@ -20,6 +20,7 @@ import {
 export const checksum: Checksum = (bytes, seed) => crc32(bytes, seed);
 export const logId = 0x1122334455667788n;
 const origin = parseNodeId('node-a');
+const writer = new FrameWriter(checksum);
 
 /** Returns the entry with this number. All its fields follow from the number, so that a read entry can be verified. */
 export function entryOf(number: number, payloadBytes = 24): LogEntry {
@@ -47,7 +48,6 @@ export function segmentOf(options: {
 }): Uint8Array {
   const { first, preceding = first - 1, groups = [], hlcHighWater = 0n as Hlc } = options;
   const id = options.logId ?? logId;
-  const writer = new FrameWriter(checksum);
   writer.begin(frameSeed(id, lsn(first), checksum), 1 << 20);
   let next = first;
   for (const group of groups) {

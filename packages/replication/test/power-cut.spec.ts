@@ -1,5 +1,7 @@
+import { createHash } from 'node:crypto';
 import { Random } from '@engram/kernel';
 import { expect, test } from 'vitest';
+import { someOf } from '../../../test-tier.js';
 import { lsn, openWriteAheadLog, type WriteAheadLog } from '../src/index.js';
 import { entryOf } from './log-fixtures.js';
 import { SimulatedFileSystem, systemError, type BrokenPromise } from '../src/testing/index.js';
@@ -13,6 +15,9 @@ const options = {
   layOutBytes: 1_500,
   sealAfterMs: 3_600_000,
 };
+/** Rounds of appends between an open and a close. Five fill a segment, which the next checkpoint deletes. */
+const rounds = Math.max(...someOf([5, 10]));
+const scriptEntries = Array.from({ length: 100 }, (_, number) => entryOf(number, 20 + ((number * 53) % 400)));
 
 interface Promised {
   /** Sequence numbers by position, as acknowledged. */
@@ -28,14 +33,14 @@ async function script(fileSystem: SimulatedFileSystem, promised: Promised): Prom
   let sequence = 0;
   const append = async (log: WriteAheadLog, entries: number): Promise<void> => {
     const sequences = Array.from({ length: entries }, () => ++sequence);
-    const { first } = await log.append(sequences.map((number) => entryOf(number, 20 + ((number * 53) % 400))));
+    const { first } = await log.append(sequences.map((number) => scriptEntries[number]!));
     sequences.forEach((number, index) => promised.acknowledged.set(first + index, number));
   };
   for (let life = 0; life < 2; life++) {
     const log = await openWriteAheadLog({ ...options, fileSystem });
-    for (let round = 0; round < 10; round++) {
+    for (let round = 0; round < rounds; round++) {
       await Promise.all(Array.from({ length: 1 + (round % 4) }, (_, index) => append(log, 1 + (index % 3))));
-      if (round === 7) {
+      if (round === Math.floor(0.7 * rounds)) {
         promised.checkpoint = log.status().durableLsn - 5;
         await log.checkpoint(lsn(promised.checkpoint));
       }
@@ -66,7 +71,7 @@ async function brokenPromise(
   let position: number = firstLsn;
   for await (const { lsn: read, entry } of log.read(firstLsn)) {
     const expected = promised.acknowledged.get(read) ?? entry.seq;
-    const unaltered = Buffer.compare(entry.payload, entryOf(entry.seq, entry.payload.length).payload) === 0;
+    const unaltered = Buffer.compare(entry.payload, scriptEntries[entry.seq]!.payload) === 0;
     if (read !== position || entry.seq !== expected || !unaltered)
       return { violation: `entry ${read} is ${entry.seq}, expected ${expected} at ${position}`, tornTail };
     position++;
@@ -84,6 +89,7 @@ async function cutEverywhere(
   broken?: BrokenPromise,
 ): Promise<{ readonly violation?: string; readonly cuts: number; readonly tornTails: number }> {
   const random = Random.fromSeed('power cut');
+  const results = new Map<string, Awaited<ReturnType<typeof brokenPromise>>>();
   let tornTails = 0;
   for (let at = 1; ; at++) {
     const promised: Promised = { acknowledged: new Map(), checkpoint: 0 };
@@ -100,10 +106,20 @@ async function cutEverywhere(
           return openWriteAheadLog({ ...options, fileSystem: found }).catch(() => undefined);
         });
       }
-      const result = await brokenPromise(found.afterPowerCut(random), promised).catch((error: unknown) => ({
-        violation: String(error),
-        tornTail: false,
-      }));
+      const disk = found.afterPowerCut(random);
+      // Many cuts leave the same bytes after the same promises, and one check serves them all.
+      const files = Array.from(disk.contents(), ([path, bytes]) => [
+        path,
+        createHash('sha1').update(bytes).digest('hex'),
+      ]);
+      const key = [promised.acknowledged.size, promised.checkpoint, files].join();
+      const result =
+        results.get(key) ??
+        (await brokenPromise(disk, promised).catch((error: unknown) => ({
+          violation: String(error),
+          tornTail: false,
+        })));
+      results.set(key, result);
       if (result.violation !== undefined)
         return { violation: `power cut at operation ${at}: ${result.violation}`, cuts: at, tornTails };
       if (result.tornTail) tornTails++;
@@ -116,8 +132,8 @@ test('after a power cut at any disk operation, the log holds a prefix with every
   const { violation, cuts, tornTails } = await cutEverywhere();
   expect(violation).toBeUndefined();
   // Ensures that the script is long enough to be meaningful.
-  expect(cuts).toBeGreaterThan(120);
-  expect(tornTails).toBeGreaterThan(20);
+  expect(cuts).toBeGreaterThan(12 * rounds);
+  expect(tornTails).toBeGreaterThan(2 * rounds);
 });
 
 test('a power cut brings back no entry that a full disk has refused in the middle of its group', async () => {

@@ -24,11 +24,12 @@ function segment(): Uint8Array {
   return Buffer.concat([new Uint8Array(SEGMENT_HEADER_BYTES), writer.written(), new Uint8Array(100)]);
 }
 
+const intact = segment();
+
 /** No run of frames matches it, so that each frame is verified alone. */
 const frameByFrame = (bytes: Uint8Array, seed: number) => (bytes.length >= 2 ** 18 ? -1 : crc32(bytes, seed));
 
 test('a scan finds in runs of frames what it finds frame by frame, wherever they are damaged or cut @slow', () => {
-  const intact = segment();
   const place = fc.nat(intact.length - 1);
   fc.assert(
     fc.property(fc.option(place), fc.option(place), fc.nat(7), (flipped, cut, bit) => {
@@ -40,10 +41,19 @@ test('a scan finds in runs of frames what it finds frame by frame, wherever they
   );
 });
 
+test('a scan in runs finds the same as one frame by frame, with a wrong bit in the first run, the second or the rest', () => {
+  const bytes = intact.subarray(0, 600_000);
+  for (const at of [100_000, 400_000, 590_000]) {
+    const damaged = Buffer.from(bytes);
+    damaged[at]! ^= 1;
+    expect(scanSegment(damaged, header, crc32)).toEqual(scanSegment(damaged, header, frameByFrame));
+  }
+});
+
 test('most frames of an intact segment need no checksum of their own', () => {
   let calls = 0;
 
-  const { entries } = scanSegment(segment(), header, (bytes, seed) => (calls++, crc32(bytes, seed)));
+  const { entries } = scanSegment(intact, header, (bytes, seed) => (calls++, crc32(bytes, seed)));
 
   expect(entries).toBeGreaterThanOrEqual(1_000);
   expect(calls).toBeLessThan(600);

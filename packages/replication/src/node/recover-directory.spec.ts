@@ -1,8 +1,7 @@
-import { appendFile, cp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
+import { appendFile, cp, open, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hlcOf, hlcZero, ManualClock } from '@engram/kernel';
 import { expect, onTestFinished, test } from 'vitest';
-import { someOf } from '../../../../test-tier.js';
 import { faultyFileSystem, unlockedFileSystem } from '../../test/faulty-file-system.js';
 import { entryOf } from '../../test/log-fixtures.js';
 import { temporaryDirectory } from '../../test/temporary-directory.js';
@@ -21,14 +20,25 @@ async function opened(directory: string, options: Partial<WalOptions> = {}): Pro
 /** A closed log with the entries 1 to 40, ten in each segment. */
 async function filled(): Promise<{ directory: string; files: string[] }> {
   const directory = await temporaryDirectory();
-  const log = await opened(directory);
+  filledFiles ??= await fill();
+  for (const [name, bytes] of filledFiles) await writeFile(join(directory, name), bytes);
+  const names = [...filledFiles.keys()].filter((name) => name.endsWith('.wal')).sort();
+  return { directory, files: names.map((name) => join(directory, name)) };
+}
+
+let filledFiles: Map<string, Buffer> | undefined;
+
+async function fill(): Promise<Map<string, Buffer>> {
+  const directory = await temporaryDirectory();
+  const log = await opened(directory, { layOutBytes: 1_024 });
   for (let first = 1; first < 40; first += 10) {
     if (first > 1) await log.roll!();
     await log.append(Array.from({ length: 10 }, (_, at) => entryOf(first + at)));
   }
   await log.close();
-  const names = (await readdir(directory)).filter((name) => name.endsWith('.wal')).sort();
-  return { directory, files: names.map((name) => join(directory, name)) };
+  const files = new Map<string, Buffer>();
+  for (const name of await readdir(directory)) files.set(name, await readFile(join(directory, name)));
+  return files;
 }
 
 async function positionsIn(log: WriteAheadLog, from = 1): Promise<number[]> {
@@ -38,9 +48,11 @@ async function positionsIn(log: WriteAheadLog, from = 1): Promise<number[]> {
 }
 
 async function flip(file: string, at: number): Promise<void> {
-  const bytes = await readFile(file);
-  bytes[at]! ^= 1;
-  await writeFile(file, bytes);
+  const handle = await open(file, 'r+');
+  const { buffer, bytesRead } = await handle.read(Buffer.alloc(1), 0, 1, at);
+  buffer[0]! ^= 1;
+  await handle.write(buffer, 0, bytesRead, at);
+  await handle.close();
 }
 
 const skipping = { skipsApplied: { hlcHighWater: hlcZero }, knownDurableLsn: 29 };
@@ -61,7 +73,7 @@ test.each<[string, (files: string[]) => Promise<void>]>([
   ['a wrong bit', (files) => flip(files[1]!, 300)],
   ['a cut', (files) => truncate(files[0]!, 300)],
   ['a missing file', (files) => rm(files[1]!)],
-])('%s among the skipped segments is found when they are read @slow', async (_name, damage) => {
+])('%s among the skipped segments is found when they are read', async (_name, damage) => {
   const { directory, files } = await filled();
   await damage(files);
 
@@ -71,14 +83,12 @@ test.each<[string, (files: string[]) => Promise<void>]>([
   await expect(positionsIn(log)).rejects.toMatchObject({ code: 'log_damaged' });
 });
 
-test.each<[string, (files: string[]) => Promise<void>, number]>(
-  someOf([
-    ['the header of an applied segment', (files) => flip(files[0]!, 20), 40],
-    ['the header after an applied segment', (files) => flip(files[1]!, 33), 40],
-    ['a segment whose last entry is not applied', (files) => flip(files[2]!, 300), 29],
-    ['the newest segment', (files) => flip(files[3]!, 300), 40],
-  ]),
-)('damage in %s is refused at once', async (_name, damage, knownDurableLsn) => {
+test.each<[string, (files: string[]) => Promise<void>, number]>([
+  ['the header of an applied segment', (files) => flip(files[0]!, 20), 40],
+  ['the header after an applied segment', (files) => flip(files[1]!, 33), 40],
+  ['a segment whose last entry is not applied', (files) => flip(files[2]!, 300), 29],
+  ['the newest segment', (files) => flip(files[3]!, 300), 40],
+])('damage in %s is refused at once', async (_name, damage, knownDurableLsn) => {
   const { directory, files } = await filled();
   await damage(files);
 
@@ -125,7 +135,9 @@ test('damage in the newest segment is refused unless it is skipped, and then fou
   await flip(file, 5_000_000);
   await expect(opened(directory, { ...skipping, knownDurableLsn: 200 })).rejects.toMatchObject({ code: 'log_damaged' });
 
-  const log = await opened(directory, { ...skipping, knownDurableLsn: 380 });
+  const log = await opened(directory, { skipsApplied: { hlcHighWater: latest }, knownDurableLsn: 380 });
+  expect(log.recovery).toMatchObject({ firstLsn: 1, nextLsn: 401, entries: 400, hlcHighWater: latest });
+  expect(log.recovery.unverifiedLsn).toSatisfy((last) => last > 300 && last < 380 && last % 10 === 0);
 
   expect(await positionsIn(log, 381)).toHaveLength(20);
   await expect(positionsIn(log)).rejects.toMatchObject({ code: 'log_damaged' });

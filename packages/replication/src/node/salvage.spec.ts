@@ -7,6 +7,7 @@ import { temporaryDirectory } from '../../test/temporary-directory.js';
 import { nodeFileSystem } from './file-system.js';
 import { checksum } from './log-directory.js';
 import { encodeCleanMark, lsn, segmentFileName, UNKNOWN_LOSS_POSITIONS } from '../core/index.js';
+import { SimulatedFileSystem } from '../testing/index.js';
 import { salvageLog } from './salvage.js';
 import { openWriteAheadLog, type WriteAheadLog } from './write-ahead-log.js';
 
@@ -234,6 +235,33 @@ test('a salvage that is interrupted at any step continues on the next call, and 
   expect(interruptions).toBeGreaterThan(10);
 });
 
+test('a salvage that fails at any change of a name is completed by the next one', async () => {
+  const directory = join('/', 'log');
+  const files = { ...soundFiles(), [name(4)]: flipBit(segment(4, 'continued'), (H + FRAME_BYTES + 60) * 8) };
+  for (let stopAt = 1, hasFailed = true; hasFailed; stopAt++) {
+    const fileSystem = new SimulatedFileSystem();
+    for (const [file, bytes] of Object.entries(files)) fileSystem.overwrite(join(directory, file), bytes);
+    let changes = 0;
+    for (const method of ['create', 'rename', 'remove'] as const) {
+      const change = fileSystem[method].bind(fileSystem);
+      fileSystem[method] = (...paths) => (++changes === stopAt ? Promise.reject(systemError('EIO')) : change(...paths));
+    }
+    hasFailed = await salvageLog(directory, { fileSystem }).then(
+      () => false,
+      () => true,
+    );
+    expect(hasFailed).toBe(changes >= stopAt);
+    changes = Infinity;
+
+    await salvageLog(directory, { fileSystem });
+
+    const log = await openWriteAheadLog({ directory, fileSystem, layOutBytes: 0 });
+    onTestFinished(() => log.close());
+    expect(await positionsIn(log)).toEqual([1, 2, 3, 4, 6, 7, 8, 9]);
+    expect(await fileSystem.list(join(directory, 'damaged-1'))).toEqual([name(4)]);
+  }
+});
+
 describe('a resumed salvage', () => {
   const damaged = (first: number) => flipBit(segment(first, 'continued'), (H + FRAME_BYTES + 60) * 8);
   const files = { ...soundFiles(), [name(4)]: damaged(4) };
@@ -243,15 +271,20 @@ describe('a resumed salvage', () => {
     const directory = await logOf(files);
     const rename = (from: string, to: string) =>
       renames-- > 0 ? nodeFileSystem.rename(from, to) : Promise.reject(systemError('EIO'));
-    await expect(salvageLog(directory, { fileSystem: { ...nodeFileSystem, rename } })).rejects.toThrow();
+    await expect(salvageLog(directory, { fileSystem: { ...unlockedFileSystem, rename } })).rejects.toThrow();
     return directory;
   }
 
   test.each([1, 2, 3])('reports the same as one that is not interrupted after %i renames', async (renames) => {
     const directory = await interruptedAfter(renames);
+    await expect(opened(directory)).rejects.toMatchObject({
+      code: 'log_damaged',
+      message: `a salvage of ${directory} began and did not finish`,
+      details: { directory },
+    });
     await expect(salvageLog(directory, { dryRun: true })).rejects.toThrow('did not finish');
     expect(await salvageLog(directory)).toEqual({
-      ...(await salvageLog(await logOf(files))),
+      ...(await salvageLog(await logOf(files), unlocked)),
       resumed: true,
       damagedDirectory: join(directory, 'damaged-1'),
     });

@@ -3,7 +3,6 @@ import { after } from '@engram/kernel';
 import { runAsync } from '@engram/kernel/node';
 import { SimWorld } from '@engram/kernel/sim';
 import { expect, test } from 'vitest';
-import { someOf } from '../../../../test-tier.js';
 import { openLog } from '../../src/index.js';
 import { LogHandle } from '../../src/node/log/log-handle.js';
 import { ReplicaLinks } from '../../src/node/log/replica-links.js';
@@ -311,7 +310,7 @@ test('a primary that crashes while it fetches its lost entries goes on after its
   expect(await a.append('three')).toBeGreaterThan(2);
 });
 
-test.for(someOf([1, 600]))(
+test.for([1, 600])(
   'a replica with another entry at a position is named, and gets no more (%i behind)',
   async (count) => {
     const { a, b, c } = await founded();

@@ -211,3 +211,9 @@ test.each([Uint8Array, Buffer])('a decoded entry shares no memory with the $name
   bytes.fill(0);
   expect(outcome).toMatchObject({ message: { groups: [{ entries: [{ payload: of([9, 8]) }] }] } });
 });
+
+test('an offered entry with an item too many is malformed', () => {
+  const offer = hex(encodeMessage({ kind: 'offer', partition: 7, epoch: 3, id: 1, entries: [{ ...entry, seq: 1 }] }));
+  const longer = `${offer.replace('9197', '9198')}00`;
+  expect([offer, longer].map((text) => decodeMessage(unhex(text)).kind)).toEqual(['message', 'malformed']);
+});

@@ -54,3 +54,17 @@ test('a primary steps down if a replica has more entries of its epoch', () => {
   expect(cluster.takeEffects('a', 'fenced-by-epoch')).toMatchObject([{ promised: 2, hasLostEntries: true }]);
   expect(cluster.members.get('a').core.partition(7).role).not.toBe('primary');
 });
+
+test('a busy follower refuses a fence for the first epoch only when its entries are durable, and only once', () => {
+  const cluster = new CoreCluster(three);
+  cluster.lead(entryOf(1, 'a', three));
+  cluster.pause = (name, { kind }) => name === 'b' && kind === 'append-log';
+  cluster.append('a', 2, 'two', 'local');
+  for (let times = 0; times < 2; times++)
+    cluster.dispatch('b', { kind: 'fence-replicas', partition: 7, epoch: 1, nodes: [id('b')] });
+  expect(cluster.takeEffects('b', 'replica-fenced')).toEqual([]);
+  cluster.release();
+  expect(cluster.takeEffects('b', 'replica-fenced')).toMatchObject([
+    { granted: false, position: { epoch: 1, seq: 2 } },
+  ]);
+});

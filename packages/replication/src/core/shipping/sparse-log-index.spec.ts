@@ -67,3 +67,27 @@ test('a stalled snapshot holds only four times the bytes that it has sent', () =
   cluster.append('a', 521, 'w521', 'quorum');
   expect(core.neededAfterSnapshots(cluster.now)).toEqual({ from: 521, bytes: 4 * core.counters().snapshotBytesSent });
 });
+
+test('an entry is marked out of turn on request, and a cut forgets only what follows it', () => {
+  const index = new SparseLogIndex();
+  for (let seq = 1; seq <= 600; seq++) {
+    if (seq === 598) index.markNext();
+    index.add(seq, lsn(seq));
+  }
+  expect([597, 598, 599].map((seq) => index.floor(seq))).toEqual([597, 598, 598]);
+  index.trim(lsn(599));
+  index.cut(599);
+  expect(index.searchFrom(599)).toBe(599);
+  index.cut(598);
+  expect(index.searchFrom(599)).toBeUndefined();
+});
+
+test('a follower that lacks only the entries of a new segment needs no earlier one', () => {
+  const cluster = new CoreCluster(['a', 'b']);
+  cluster.lead(entryOf(1, 'a', ['a', 'b']));
+  for (let seq = 2; seq <= 257; seq++) cluster.append('a', seq, 'w', 'local');
+  cluster.onWire = () => undefined;
+  cluster.dispatch('a', { kind: 'log-rolled' });
+  cluster.append('a', 258, 'w', 'local');
+  expect(cluster.members.get('a')!.core.neededByFollowers()).toBe(258);
+});

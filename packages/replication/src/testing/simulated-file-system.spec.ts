@@ -1,0 +1,19 @@
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { SimulatedFileSystem } from './index.js';
+
+test('a simulated disk refuses a name twice, counts its space, and keeps a removed file until the directory is synced', async () => {
+  const [disk, directory] = [new SimulatedFileSystem(), join('/', 'log')];
+  const path = join(directory, 'a');
+  await (await disk.create(path)).write(Uint8Array.of(1, 2), 1);
+  await disk.syncDirectory(directory);
+  await expect(disk.create(path)).rejects.toMatchObject({ code: 'EEXIST' });
+  disk.sizeBytes = 10;
+  expect(await disk.diskSpace()).toEqual({ freeBytes: 7, sizeBytes: 10 });
+
+  await disk.remove(path);
+  await expect(disk.readWhole(path)).rejects.toMatchObject({ code: 'ENOENT' });
+  expect([...disk.contents()]).toEqual([[path, Uint8Array.of(0, 1, 2)]]);
+  await disk.syncDirectory(directory);
+  expect([...disk.contents()]).toEqual([]);
+});
