@@ -20,20 +20,27 @@ class Store {
 
   readonly list = (after: string, limit: number): RangeRecord[] => {
     if (this.#sorted.length < this.versions.size) this.#sorted = [...this.versions.keys()].sort();
-    const keys = this.#sorted.filter((key) => key > after).slice(0, limit);
+    let [first, end] = [0, this.#sorted.length];
+    while (first < end) {
+      const middle = (first + end) >> 1;
+      if (this.#sorted[middle]! > after) end = middle;
+      else first = middle + 1;
+    }
+    const keys = this.#sorted.slice(first, first + limit);
     return keys.map((key) => recordOf(key, this.versions.get(key)!));
   };
 }
 
-const records = new Map<string, RangeRecord>();
+const records = new Map<string, RangeRecord[]>();
 
 function recordOf(key: string, version: number): RangeRecord {
-  const name = `${key} ${version}`;
-  if (!records.has(name)) {
+  if (!records.has(key)) records.set(key, []);
+  const byVersion = records.get(key)!;
+  if (!byVersion[version]) {
     const fingerprint = Number(fingerprintOf(key, `${version}`) >> 12n);
-    records.set(name, { key, fingerprint, isTombstone: version === removed });
+    byVersion[version] = { key, fingerprint, isTombstone: version === removed };
   }
-  return records.get(name)!;
+  return byVersion[version];
 }
 
 function exchangeOf(here: Store, there: Store) {
@@ -85,13 +92,19 @@ test('a walk moves exactly the records that differ, and a walk back makes the st
       const { exchange, seen } = exchangeOf(here, there);
 
       expect(await reconcileRanges(exchange)).toEqual({ sent: seen.sent.length, taken: seen.taken.length });
-      expect(seen.sent).toEqual(different.filter(isSent).map(({ key }) => key));
+      deepStrictEqual(
+        seen.sent,
+        different.filter(isSent).map(({ key }) => key),
+      );
       // A part may reach into the next range, where a record that the peer has in an older version differs again.
-      expect([...new Set(seen.taken)]).toEqual(different.filter((pair) => !isSent(pair)).map(({ key }) => key));
+      deepStrictEqual(
+        [...new Set(seen.taken)],
+        different.filter((pair) => !isSent(pair)).map(({ key }) => key),
+      );
 
       await reconcileRanges(exchangeOf(there, here).exchange);
-      const merged = pairs.map(({ key, ours = 0, theirs = 0 }) => [key, Math.max(ours, theirs)]);
-      for (const store of [here, there]) deepStrictEqual([...store.versions].sort(), merged);
+      const merged = new Map(pairs.map(({ key, ours = 0, theirs = 0 }) => [key, Math.max(ours, theirs)]));
+      for (const store of [here, there]) deepStrictEqual(store.versions, merged);
     }),
     {
       numRuns: cases(50),
@@ -141,12 +154,14 @@ test('writes during a walk neither hide an older difference nor send an outdated
 });
 
 test('equal stores cost one request per 512 records, and a difference at most 16 more and 32 fingerprints', async () => {
+  const [here, there] = storesOf([[3_000, 1, 1]]);
   await fc.assert(
     fc.asyncProperty(fc.uniqueArray(fc.nat({ max: 2_999 }), { maxLength: 4 }), async (changed) => {
-      const [here, there] = storesOf([[3_000, 1, 1]]);
       for (const index of changed) there.merge(keyAt(index), 2);
       const { exchange, seen } = exchangeOf(here, there);
-      expect(await reconcileRanges(exchange)).toEqual({ sent: 0, taken: changed.length });
+      const moved = await reconcileRanges(exchange);
+      for (const store of [here, there]) for (const index of changed) store.versions.set(keyAt(index), 1);
+      expect(moved).toEqual({ sent: 0, taken: changed.length });
       expect(seen.requests.length).toBeLessThanOrEqual(6 + 16 * changed.length);
       expect(seen.listed).toBeLessThanOrEqual(32 * changed.length);
     }),

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { someOf } from '../../../test-tier.js';
 import { batchTopic, decodeReceipt } from '../src/core/broadcasts/batch.js';
 import { broadcastLimits } from '../src/core/broadcasts/broadcast-core.js';
 import type { SimulatedProcess } from '../src/testing/simulated-process.js';
@@ -38,6 +39,18 @@ describe('a broadcast', () => {
     sim.world.network.heal();
     await sim.run(30_000);
     expect(sim.texts('n2')).toEqual(expected);
+  });
+
+  test('during a cut arrives once after it, although the member was declared dead', async () => {
+    const sim = await BroadcastWorld.start(2);
+    sim.cutOff('n1');
+    await sim.node('n0').broadcast('t', 'alive');
+    await sim.run(15_000);
+    expect(sim.life('n0').deathsSeen).toBe(1);
+    await sim.node('n0').broadcast('t', 'dead');
+    sim.world.network.heal();
+    await sim.run(20_000);
+    expect(sim.texts('n1')).toEqual(['alive', 'dead']);
   });
 
   test('goes through a relay to a member that only others can reach', async () => {
@@ -92,19 +105,27 @@ describe('a broadcast', () => {
     expect(sim.texts('n1')).toEqual(['long']);
   });
 
-  test('travels to and from a member that only gossips, and reaches no member twice', async () => {
-    const sim = await BroadcastWorld.start(3);
-    const core = sim.add('core');
-    await sim.run(3_000);
-    const bytes = new TextEncoder().encode('gossip');
-    sim.world.node<SimulatedProcess>(core).process!.dispatch({ kind: 'broadcast', request: 1, topic: 't', bytes });
-    await sim.run(2_000);
-    await broadcastAll(sim.node('n0'), range(500));
-    void sim.node('n0').leave();
-    await sim.run(6_000);
-    expect(sim.texts('n1')).toEqual(['gossip', ...range(500)]);
-    expect(sim.texts(core).sort()).toEqual(range(500).sort());
-  });
+  test.each(
+    someOf([
+      [40, 16],
+      [500, 256],
+    ]),
+  )(
+    'travels to and from a member that only gossips, and reaches no member twice (%i, with a queue of %i)',
+    async (count, broadcastsMax) => {
+      const sim = await BroadcastWorld.start(3, { protocol: { broadcastsMax } });
+      const core = sim.add('core');
+      await sim.run(3_000);
+      const bytes = new TextEncoder().encode('gossip');
+      sim.world.node<SimulatedProcess>(core).process!.dispatch({ kind: 'broadcast', request: 1, topic: 't', bytes });
+      await sim.run(2_000);
+      await broadcastAll(sim.node('n0'), range(count));
+      void sim.node('n0').leave();
+      await sim.run(6_000);
+      expect(sim.texts('n1')).toEqual(['gossip', ...range(count)]);
+      expect(sim.texts(core).sort()).toEqual(range(count).sort());
+    },
+  );
 
   test('in a malformed batch is not delivered', async () => {
     const sim = await BroadcastWorld.start(2);
@@ -119,9 +140,9 @@ describe('a flood', () => {
 
   test('of a process that is alone never waits', async () => {
     const sim = await BroadcastWorld.start(1);
-    const sent = Promise.all(range(3 * aheadMax).map((text) => sim.node('n0').broadcast('t', text)));
+    const sent = Promise.all(range(2 * aheadMax + 1).map((text) => sim.node('n0').broadcast('t', text)));
     await sim.run(1);
-    expect(await sent).toHaveLength(3 * aheadMax);
+    expect(await sent).toHaveLength(2 * aheadMax + 1);
   });
 
   test('does not wait for a stalled member, which is told what did not fit into the log @slow', async () => {

@@ -1,5 +1,6 @@
 /** Clusters that were formed under one name, in the simulated world. They must never merge. */
 import { describe, expect, test } from 'vitest';
+import { someOf } from '../../../test-tier.js';
 import { simulateSwim, type SimulatedSwim } from '../src/testing/index.js';
 
 const idOf = (cluster: SimulatedSwim, name: string): string | undefined => cluster.node(name).core?.clusterId;
@@ -8,8 +9,10 @@ const rejected = (cluster: SimulatedSwim): number =>
 const wasToldOf = (cluster: SimulatedSwim, observer: string, id: string): boolean =>
   cluster.changes.some(({ node, effect }) => node === observer && effect.member.id === (id as never));
 
-describe.each([1, 2, 3])('seed %i', (seed) => {
-  test('two clusters with one name never merge, although they share their seeds @slow', () => {
+const apartMs = Math.max(...someOf([15_000, 120_000]));
+
+describe.each(someOf([1, 2, 3]))('seed %i', (seed) => {
+  test('two clusters with one name never merge, although they share their seeds', () => {
     const idsOf: Record<string, string> = { a1: 'one', a2: 'one', b1: 'two', b2: 'two' };
     const cluster = simulateSwim({
       nodes: ['a1', 'b1', 'a2', 'b2'],
@@ -17,7 +20,7 @@ describe.each([1, 2, 3])('seed %i', (seed) => {
       seeds: 4,
       clusterIdOf: (name) => idsOf[name],
     });
-    cluster.run({ forMs: 120_000 });
+    cluster.run({ forMs: apartMs });
     expect(cluster.views).toEqual({
       a1: { a2: 'alive' },
       a2: { a1: 'alive' },
@@ -27,7 +30,7 @@ describe.each([1, 2, 3])('seed %i', (seed) => {
     expect(rejected(cluster)).toBeGreaterThan(0);
   });
 
-  test('they do not merge either when a member of one starts at the address of a member of the other @slow', () => {
+  test('they do not merge either when a member of one starts at the address of a member of the other', () => {
     const cluster = simulateSwim({
       nodes: ['a1', 'a2', 'b1'],
       seed,
@@ -40,7 +43,7 @@ describe.each([1, 2, 3])('seed %i', (seed) => {
     cluster.run({ forMs: 10_000 });
     cluster.world.network.move(cluster.node('a2').address, 'b2');
     cluster.restart('b2');
-    cluster.run({ forMs: 120_000 });
+    cluster.run({ forMs: apartMs });
     expect(cluster.node('a1').view).toEqual({ a2: 'dead' });
     expect(wasToldOf(cluster, 'a1', 'b2') || wasToldOf(cluster, 'b2', 'a1')).toBe(false);
     expect(rejected(cluster)).toBeGreaterThan(0);

@@ -1,13 +1,15 @@
 /** Clusters in the simulated world: the core and its driver, with real bytes on a network with simulated faults. */
 import { describe, expect, test } from 'vitest';
-import { nightly } from '../../../test-tier.js';
+import { nightly, someOf } from '../../../test-tier.js';
 import type { Member } from '../src/core/index.js';
-import type { SimulatedNode } from '../src/testing/index.js';
+import type { SimulatedNode, SimulateSwimOptions } from '../src/testing/index.js';
 import { addressOf, claim, identity, packetBytes } from './swim-fixtures.js';
 import { Observed, names, convergeMs } from './cluster-fixtures.js';
 const falseDeaths = (cluster: Observed, killed: readonly string[], sinceMs = 0): string[] =>
   cluster.deaths(sinceMs).filter((id) => !killed.includes(id));
 const seeds = [1, ...nightly(2, 3, 4, 5)];
+/** How long a cluster is watched after an event. Both times outlast the longest suspicion and a full sync. */
+const watchedMs = Math.max(...someOf([16_000, 60_000]));
 
 describe.each(seeds)('eight nodes, seed %i', (seed) => {
   test('find each other through one seed', () => {
@@ -25,7 +27,7 @@ describe.each(seeds)('eight nodes, seed %i', (seed) => {
     expect([...cluster.changes('member-dead', 'n5', killedAt).keys()].sort()).toEqual(
       names(0, 8).filter((name) => name !== 'n5'),
     );
-    cluster.runTo(killedAt + 60_000);
+    cluster.runTo(killedAt + watchedMs);
     expect(falseDeaths(cluster, ['n5'])).toEqual([]);
   });
 
@@ -58,7 +60,7 @@ describe.each(seeds)('eight nodes, seed %i', (seed) => {
     cluster.runTo(6_000);
     expect(cluster.effects('leave-finished')).toMatchObject([{ node: 'n5', effect: { confirmed: 3 } }]);
     expect(cluster.changes('member-left', 'n5').size).toBe(8);
-    cluster.runTo(30_000);
+    cluster.runTo(watchedMs);
     expect(cluster.deaths()).toEqual([]);
   });
 
@@ -199,7 +201,7 @@ describe.each(seeds)('two nodes with one id, seed %i', (seed) => {
 
   test('the one that started later continues, the earlier one stops taking part, and all agree', () => {
     const cluster = twins(1_500);
-    cluster.runTo(60_000);
+    cluster.runTo(6_000 + watchedMs);
     expect(silent(cluster)).toEqual(['n3']);
     for (const i of [0, 1, 2, 4])
       expect(cluster.cluster.node(i).member('n3')).toMatchObject({
@@ -210,9 +212,9 @@ describe.each(seeds)('two nodes with one id, seed %i', (seed) => {
 
   test('of two that started in the same second exactly one continues', () => {
     const cluster = twins(10);
-    cluster.runTo(60_000);
+    cluster.runTo(watchedMs);
     expect(silent(cluster)).toHaveLength(1);
-    expect(cluster.effects('refuted', 30_000)).toEqual([]);
+    expect(cluster.effects('refuted', watchedMs / 2)).toEqual([]);
   });
 });
 
@@ -224,4 +226,71 @@ test('a run replays: the same seed gives the same trace of effects @slow', () =>
     return [cluster.cluster.world.hash(), cluster.seen];
   };
   expect(traceOf()).toEqual(traceOf());
+});
+
+describe('three nodes', () => {
+  function converged(options: Partial<SimulateSwimOptions> = {}) {
+    const observed = new Observed({ nodes: 3, seed: 1, ...options });
+    observed.cluster.runUntilConverged();
+    return { observed, cluster: observed.cluster };
+  }
+
+  test('see a dead node return without its disk', () => {
+    const { observed, cluster } = converged();
+    cluster.kill('n2');
+    cluster.run({ forMs: 3_000 });
+    expect(observed.deaths()).toEqual(['n2', 'n2']);
+    cluster.restart('n2', { storage: 'lost' });
+    expect(convergeMs(observed, 3_000)).toBeLessThan(3_000);
+  });
+
+  test.each([
+    ['remembered', 100_000, { n1: 'alive', n2: 'dead' }],
+    ['forgotten', 10_000, { n1: 'alive' }],
+  ])('take back an isolated node that is %s, and declare none dead afterwards', (_name, deadMs, view) => {
+    const { observed, cluster } = converged({ swim: { deadMs, leftMs: deadMs, syncMs: deadMs / 10 } });
+    cluster.partition(['n0', 'n1'], ['n2']);
+    cluster.run({ forMs: 20_000 });
+    expect(cluster.node('n0').view).toEqual(view);
+    const healedAt = cluster.world.nowMs;
+    cluster.heal();
+    cluster.runUntilConverged({ withinMs: 20_000 });
+    cluster.run({ forMs: 3_000 });
+    expect([cluster.converged(), observed.deaths(healedAt)]).toEqual([true, []]);
+  });
+
+  test('probe through the third where one cannot reach another', () => {
+    const { observed, cluster } = converged();
+    cluster.block(['n1'], ['n2']);
+    cluster.run({ forMs: 4_000 });
+    expect(observed.effects('member-suspect')).toEqual([]);
+    const probes = observed
+      .effects('probe-finished')
+      .filter(({ node, effect }) => node === 'n1' && effect.member === 'n2');
+    expect(probes.at(-1)!.effect.outcome).toBe('acked-by-relay');
+  });
+
+  test('lose no member when datagrams are dropped, doubled and reordered', () => {
+    const { observed, cluster } = converged({ link: { loss: 0.15, duplicate: 0.1, reorder: 0.1 } });
+    cluster.run({ forMs: 8_000 });
+    expect(observed.deaths()).toEqual([]);
+  });
+
+  test('take back a node that froze until it was dead, which accuses no other', () => {
+    const { observed, cluster } = converged();
+    cluster.pause('n2', 4_000);
+    cluster.run({ forMs: 7_000 });
+    expect([cluster.converged(), observed.deaths()]).toEqual([true, ['n2', 'n2']]);
+  });
+
+  test('all receive metadata that is larger than a datagram', () => {
+    const { cluster } = converged();
+    const bytes = new Uint8Array(1_500).fill(7);
+    cluster.node('n2').dispatch({ kind: 'set-metadata', request: 9, bytes });
+    cluster.run({ forMs: 2_000 });
+    for (const node of cluster.running) {
+      const { metadata } = node.member('n2')!;
+      expect([metadata.version, metadata.bytesLength, Buffer.compare(metadata.bytes!, bytes)]).toEqual([1, 1_500, 0]);
+    }
+  });
 });

@@ -1,25 +1,30 @@
 import { expect, test } from 'vitest';
+import { someOf } from '../../../test-tier.js';
 import type { SwimEvents } from '../src/index.js';
 import { BroadcastWorld, type WorldOptions } from './broadcast-world.js';
 
-test.each([1_000, 50, 5])('large metadata that changes every %i ms never vanishes, and keeps up', async (everyMs) => {
-  const sim = await BroadcastWorld.start(3);
-  const [gateway, worker] = [sim.node('n0'), sim.node('n1')];
-  const card = (): Uint8Array => new TextEncoder().encode(String(sim.world.nowMs).padEnd(200));
-  await worker.setMetadata(card());
-  await sim.run(1_000);
-  const agesMs: number[] = [];
-  const look = (): number =>
-    agesMs.push(sim.world.nowMs - Number.parseFloat(new TextDecoder().decode(gateway.members.get('n1')!.metadata)));
-  gateway.on('updated', look);
-  for (let ms = 0; ms < 5_000; ms += everyMs) sim.world.at(sim.world.nowMs + ms, () => void worker.setMetadata(card()));
+test.each([1_000, ...someOf([50, 5])])(
+  'large metadata that changes every %i ms never vanishes, and keeps up',
+  async (everyMs) => {
+    const sim = await BroadcastWorld.start(3);
+    const [gateway, worker] = [sim.node('n0'), sim.node('n1')];
+    const card = (): Uint8Array => new TextEncoder().encode(String(sim.world.nowMs).padEnd(200));
+    await worker.setMetadata(card());
+    await sim.run(1_000);
+    const agesMs: number[] = [];
+    const look = (): number =>
+      agesMs.push(sim.world.nowMs - Number.parseFloat(new TextDecoder().decode(gateway.members.get('n1')!.metadata)));
+    gateway.on('updated', look);
+    for (let ms = 0; ms < 5_000; ms += everyMs)
+      sim.world.at(sim.world.nowMs + ms, () => void worker.setMetadata(card()));
 
-  await sim.run(6_000);
+    await sim.run(6_000);
 
-  expect(agesMs.length).toBeGreaterThan(4);
-  expect(agesMs.filter((ms) => !(ms < 2_000))).toEqual([]);
-  expect(gateway.members.get('n1')).toMatchObject({ metadata: worker.self.metadata, metadataState: 'known' });
-});
+    expect(agesMs.length).toBeGreaterThan(4);
+    expect(agesMs.filter((ms) => !(ms < 2_000))).toEqual([]);
+    expect(gateway.members.get('n1')).toMatchObject({ metadata: worker.self.metadata, metadataState: 'known' });
+  },
+);
 
 async function refutationsAfter(fault: (sim: BroadcastWorld) => unknown, options: WorldOptions = {}) {
   const sim = await BroadcastWorld.start(5, options);

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { someOf } from '../../../test-tier.js';
 import { simulateSwim, type SimulatedSwim } from '../src/testing/index.js';
 
 /** Gives all nodes the worst local health. */
@@ -20,7 +21,7 @@ function slowCluster(seed: number): SimulatedSwim {
 const accused = ({ changes }: SimulatedSwim): string[] =>
   changes.flatMap(({ effect }) => (effect.kind === 'member-suspect' ? [effect.member.id] : []));
 
-describe.each([1, 2, 3, 4, 5])('nodes that have stalled, seed %i', (seed) => {
+describe.each(someOf([1, 2, 3, 4, 5]))('nodes that have stalled, seed %i', (seed) => {
   test('see a kill within two seconds, and that of the next process too', () => {
     const cluster = slowCluster(seed);
     for (let life = 1; life <= 2; life++) {

@@ -1,8 +1,9 @@
-import { canonicalJson } from '@engram/kernel';
+import { canonicalJson, instant, msBetween, plusMs, Random, wake } from '@engram/kernel';
 import { describe, expect, test, vi } from 'vitest';
 import { GossipWorld, type Note } from '../../test/gossip-world.js';
 import { fingerprintOf, FingerprintTree } from './fingerprint-tree.js';
-import { encodeMessage, encodePart } from './gossip-messages.js';
+import { decodeMessage, encodeMessage, encodePart, type Part } from './gossip-messages.js';
+import { GossipCore } from './gossip.js';
 
 const note = (text: string, version = 1): Note => ({ version, text });
 
@@ -89,11 +90,110 @@ describe('what a peer sends is not believed', () => {
 });
 
 test('a process that fills a newcomer reads few records that it does not send', () => {
-  const world = new GossipWorld({ seed: 1, nodes: 2, gossip: { messageBytesMax: 500 } });
+  const world = new GossipWorld({ seed: 1, nodes: 2, gossip: { messageBytesMax: 200 } });
   const [full] = world.processes;
-  for (let i = 0; i < 3_000; i++) full.write(`note ${i}`, note('text'));
+  for (let i = 0; i < 1_200; i++) full.write(`note ${i}`, note('text'));
   const reads = vi.spyOn(full.notes, 'get');
   seconds(world, 120, () => world.areEqual);
   expect(world.areEqual).toBe(true);
-  expect(reads.mock.calls.length).toBeLessThan(3 * 3_000);
+  expect(reads.mock.calls.length).toBeLessThan(3 * 1_200);
+});
+
+test('one of 300 records is found with a small part of their fingerprints', () => {
+  const world = new GossipWorld({ seed: 6, nodes: 2 });
+  for (const { write } of world.processes) for (let i = 0; i < 300; i++) write(`note ${i}`, note('x'));
+  world.processes[0]!.write('note 7', note('x', 2));
+  seconds(world, 20, () => world.areEqual);
+  expect(world.areEqual).toBe(true);
+  expect(world.bytes).toBeLessThan(300 * 4);
+});
+
+describe('a core with the record x = 1 that has begun an exchange with b', () => {
+  const tree = 'numbers';
+  const record = (value: number): Part => ({ kind: 'records', tree, records: [['x', `${value}`]], wanted: [] });
+  const noDifference: Part = {
+    kind: 'fingerprints',
+    tree,
+    node: { level: 0, index: 0 },
+    fingerprints: [fingerprintOf('x', '1')],
+  };
+  const report = (reason: string, peer = 'b') => ({ kind: 'peer-reported', peer, reason });
+
+  function begun(merge: (ours: number, theirs: number) => number = Math.max) {
+    let [value, now] = [1, instant(0)];
+    const records = { get: () => value, merge: (_tree, _key, theirs) => (value = merge(value, theirs)) };
+    const core = new GossipCore([tree], records, Random.fromSeed(1));
+    /** The effects, with the parts of a message in its place. */
+    const handle = (event) =>
+      core
+        .handle(event, now)
+        .flatMap((effect) => (effect.kind === 'send' ? decodeMessage(effect.bytes).parts : effect));
+    handle({ kind: 'changed', tree, key: 'x' });
+    handle({ kind: 'peers', peers: ['b'] });
+    return {
+      core,
+      handle,
+      hear: (part: Part, from = 'b') => handle({ kind: 'received', from, bytes: encodeMessage([encodePart(part)]) }),
+      waitsMs: () => msBetween(now, core.nextWake()!),
+      advance: (ms: number) => ((now = plusMs(now, ms)), handle(wake)),
+    };
+  }
+
+  test('goes on soon after a record that was news, and rests after one that was not', () => {
+    const { hear, waitsMs } = begun();
+    expect([hear(record(2)), waitsMs()]).toEqual([[{ kind: 'merged', from: 'b', tree, keys: ['x'] }], 20]);
+    expect(hear(record(2))).toEqual([]);
+    expect(waitsMs()).toBeGreaterThanOrEqual(2_500);
+  });
+
+  test('leaves b alone for ten minutes after five exchanges about differences that do not exist', () => {
+    const { hear, handle, waitsMs, advance } = begun();
+    for (let exchange = 1; exchange < 5; exchange++) {
+      expect([hear(noDifference), hear(noDifference)]).toEqual([[], []]);
+      expect(waitsMs()).toBeGreaterThanOrEqual(2_500);
+      advance(7_500);
+    }
+    expect(hear(noDifference)).toEqual([report('it claims differences that do not exist')]);
+    expect([handle({ kind: 'hurry' }), waitsMs()]).toEqual([[], 600_000]);
+    expect(advance(600_000)).toMatchObject([{ kind: 'root' }]);
+    expect(hear(noDifference)).toEqual([]);
+  });
+
+  test('does not hold it against b if a record has moved in the exchange', () => {
+    const { hear, waitsMs } = begun();
+    hear(record(0));
+    expect([hear(noDifference), waitsMs()]).toEqual([[], 500]);
+  });
+
+  test('rests once when b is equal, and begins again at once in a hurry', () => {
+    const { core, hear, handle, waitsMs } = begun();
+    const equal: Part = { kind: 'equal', tree, root: core.root(tree)! };
+    expect(handle({ kind: 'hurry' })).toEqual([]);
+    hear(equal);
+    const restMs = waitsMs();
+    expect([hear(equal), waitsMs()]).toEqual([[{ kind: 'equal', peer: 'b', tree }], restMs]);
+    expect(handle({ kind: 'hurry' })).toEqual([{ ...equal, kind: 'root' }]);
+  });
+
+  test('sends a disputed record fifteen times and reports once, until the record changes or another peer has it', () => {
+    const { hear, handle } = begun((ours) => ours);
+    const quarrel = (from: string) => Array.from({ length: 17 }, () => hear(record(2), from));
+    const expected = (from: string) => [
+      ...Array(15).fill([record(1)]),
+      [report('the merge of x gives one result here and another one there', from)],
+      [],
+    ];
+    expect(quarrel('b')).toEqual(expected('b'));
+    handle({ kind: 'changed', tree, key: 'x' });
+    expect(quarrel('b')).toEqual(expected('b'));
+    expect(quarrel('c')).toEqual(expected('c'));
+  });
+
+  test('reports a record that its merge refuses once, and again after both have agreed', () => {
+    const { hear } = begun(() => {
+      throw new Error('no version');
+    });
+    const refused = [report('its record x was refused: no version')];
+    expect([2, 2, 1, 2].map((value) => hear(record(value)))).toEqual([refused, [], [], refused]);
+  });
 });

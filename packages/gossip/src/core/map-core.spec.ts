@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { someOf } from '../../../../test-tier.js';
 import { MapWorld, peerLists } from '../../test/map-world.js';
 
 test.each(Object.entries(peerLists(100)))(
@@ -13,7 +14,7 @@ test.each(Object.entries(peerLists(100)))(
   },
 );
 
-test.each(['all know all', 'each knows only the first', 'each knows only the one before'] as const)(
+test.each(['all know all', 'each knows four', 'each knows only the first', 'each knows only the one before'] as const)(
   'a change reaches 8 processes with n log n pushes, if %s',
   (name) => {
     const peersOf = peerLists(8)[name];
@@ -22,6 +23,7 @@ test.each(['all know all', 'each knows only the first', 'each knows only the one
     expect(world.msUntilAllHave('key', 1)).toBeLessThan(200);
     world.world.runFor(500);
     expect(world.pushes).toBeLessThan(8 * Math.log2(8));
+    expect(world.processes.map(({ core }) => core.queued)).toEqual(Array(8).fill(0));
   },
 );
 
@@ -56,13 +58,18 @@ test('the writes of one turn share a push, with the last value of each key', () 
   expect(world.pushes).toBe(1);
 });
 
-test('a burst goes in small pushes, and leaves nothing in the queue @slow', () => {
+test.each(
+  someOf([
+    [1_025, 2],
+    [10_000, 10],
+  ]),
+)('a burst of %i goes in %i small pushes, and leaves nothing in the queue', (keys, pushes) => {
   const world = new MapWorld({ seed: 1, nodes: 2 });
-  for (let key = 1; key <= 10_000; key++) world.processes[0]!.set(`key ${key}`, 1);
-  expect(world.msUntilAllHave('key 10000', 1)).toBeLessThan(1_000);
+  for (let key = 1; key <= keys; key++) world.processes[0]!.set(`key ${key}`, 1);
+  expect(world.msUntilAllHave(`key ${keys}`, 1)).toBeLessThan(1_000);
   world.world.runFor(50);
-  expect(world.processes.map(({ records, core }) => [records.size, core.queued])).toEqual(Array(2).fill([10_000, 0]));
-  expect(world.pushes).toBe(10);
+  expect(world.processes.map(({ records, core }) => [records.size, core.queued])).toEqual(Array(2).fill([keys, 0]));
+  expect(world.pushes).toBe(pushes);
   expect(world.pushBytesMax).toBeLessThan(13_000);
 });
 

@@ -1,6 +1,7 @@
 import { canonicalJson } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cases } from '../../../../test-tier.js';
 import { codecOf } from '../node/value-codec.js';
 import { MapRecords } from './map-records.js';
 
@@ -52,7 +53,7 @@ function play(history: History): { replicas: readonly [Replica, Replica, Replica
   return { replicas, past };
 }
 
-test('the order and the number of merges make no difference @slow', () => {
+test('the order and the number of merges make no difference', () => {
   fc.assert(
     fc.property(histories, (history) => {
       const [a, b, c] = play(history).replicas;
@@ -64,6 +65,7 @@ test('the order and the number of merges make no difference @slow', () => {
           [...all.entries()].length,
         ]);
     }),
+    { numRuns: cases(100) },
   );
 });
 
@@ -79,7 +81,7 @@ test('a set always shows where it was made', () => {
   );
 });
 
-test('a set wins over the deletes that it has seen, and no earlier value comes back @slow', () => {
+test('a set wins over the deletes that it has seen, and no earlier value comes back', () => {
   fc.assert(
     fc.property(histories, (history) => {
       const { replicas, past } = play(history);
@@ -90,6 +92,7 @@ test('a set wins over the deletes that it has seen, and no earlier value comes b
       informed.set('key', [99]);
       expect(itemsOf(replicaOf(...past, deleted, informed, deleted, ...past))).toEqual([99]);
     }),
+    { numRuns: cases(100) },
   );
 });
 

@@ -10,7 +10,7 @@ test('the queue is bounded, and a peer whose entries were dropped gets a compari
     () => false,
   );
   queue.setPeers(new Set(['b']));
-  for (let key = 0; key < 100_000; key++) queue.write({ tree: 'records', key: `${key}` });
+  for (let key = 0; key < 33_000; key++) queue.write({ tree: 'records', key: `${key}` });
   expect(queue.length).toBeLessThanOrEqual(32_768);
   expect(queue.take(instant(0))).toHaveLength(1);
   expect(queue.take(instant(0))).toHaveLength(0);

@@ -64,6 +64,17 @@ test('the file does not grow with the number of writes @slow', async () => {
   expect((await start()).get('key')).toBe('29'.repeat(100_000));
 });
 
+test('a file that has outgrown its content is written anew', async () => {
+  const map = await start();
+  for (const value of ['1'.repeat(300_000), '2', '3']) {
+    map.set('key', value);
+    await map.saved();
+  }
+  await map.close();
+  expect((await stat(path)).size).toBeLessThan(1_000);
+  expect((await start()).get('key')).toBe('3');
+});
+
 test('a write that a crash has cut off is left out, and later writes are readable', async () => {
   await writeFile(path, (await written()).subarray(0, -4));
   await writeFile(`${path}.new`, 'half a rewrite');

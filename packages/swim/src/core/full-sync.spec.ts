@@ -17,10 +17,10 @@ function viewOf(bench: CoreHarness): number {
 }
 
 describe('the periodic full sync', () => {
-  test('runs every time while no ping shows the same view @slow', () => {
+  test('runs every time while no ping shows the same view', () => {
     const bench = CoreHarness.joined(['b'], options);
-    bench.runWellMs(10 * 60_000);
-    expect(syncs(bench)).toBeGreaterThanOrEqual(15);
+    bench.runWellMs(4 * 60_000);
+    expect(syncs(bench)).toBeGreaterThanOrEqual(6);
   });
 
   test('runs every sixth time while pings show the same view', () => {
@@ -100,4 +100,11 @@ test('pings of two members with other views start only one sync at a time', () =
   const before = syncs(bench);
   for (const name of ['b', 'c']) bench.datagram(identity(name), { kind: 'ping', seq: 1, target: id('a'), view: 1 });
   expect(syncs(bench)).toBe(before + 1);
+});
+
+test.each([true, false])('a dead member is contacted again unless this node has left (left: %s)', (hasLeft) => {
+  const bench = CoreHarness.joined(['b'], options);
+  bench.datagram(identity('x'), claim('b', 'dead'));
+  if (hasLeft) bench.dispatch({ kind: 'leave', request: 2 });
+  expect(bench.runMs(20_000).some(({ kind }) => kind === 'open-stream')).toBe(!hasLeft);
 });

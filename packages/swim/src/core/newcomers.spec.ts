@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { someOf } from '../../../../test-tier.js';
 import {
   addressOf,
   CoreHarness,
@@ -100,11 +101,14 @@ describe('a member that never answered and is dead', () => {
     expect(JSON.stringify(readable(answer))).not.toContain('ghost');
   });
 
-  test('is kept like any other when a full sync with a member that knew it lists it @slow', () => {
-    const bench = buried();
-    bench.frame(-1, identity('b'), claim('ghost', 'dead'), { kind: 'sync-wants', ids: [] });
-    expect(JSON.stringify(digestOf(bench))).toContain('ghost');
-    bench.runWellMs(60 * 60_000);
-    expect(bench.states().ghost).toBe('dead');
-  });
+  test.each(someOf([6, 60]))(
+    'is kept like any other when a full sync with a member that knew it lists it (%i minutes)',
+    (minutes) => {
+      const bench = buried();
+      bench.frame(-1, identity('b'), claim('ghost', 'dead'), { kind: 'sync-wants', ids: [] });
+      expect(JSON.stringify(digestOf(bench))).toContain('ghost');
+      bench.runWellMs(minutes * 60_000);
+      expect(bench.states().ghost).toBe('dead');
+    },
+  );
 });

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { someOf } from '../../../../test-tier.js';
 import { PiggybackQueue, retransmitLimit } from './piggyback-queue.js';
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (c) => c.charCodeAt(0));
@@ -70,9 +71,9 @@ describe('a message is dropped', () => {
   });
 });
 
-test('replacing one entry a million times keeps only a few entries in memory @slow', () => {
+test.each(someOf([2_000, 1_000_000]))('replacing one entry %i times keeps only a few entries in memory', (times) => {
   const queue = new PiggybackQueue<string>();
-  for (let i = 0; i < 1_000_000; i++) queue.put('a', bytes('a'));
+  for (let i = 0; i < times; i++) queue.put('a', bytes('a'));
   expect(queue.size).toBe(1);
   expect(texts(queue.take(100, 1))).toEqual(['a']);
 });

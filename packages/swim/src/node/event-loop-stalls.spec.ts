@@ -112,3 +112,13 @@ test('a wake that the reported stall cancels does not run', () => {
   clock.advance(1);
   expect(ran).toEqual([]);
 });
+
+test('after the stop, neither a drain that has begun nor a new stall is reported', () => {
+  const { told, stalls, poll, wakeLateBy, stallBeforeWake, turns } = world();
+  stallBeforeWake(330, 1_000);
+  stalls.stop();
+  poll(0);
+  stallBeforeWake(330, 1_000);
+  wakeLateBy(200);
+  expect([told, turns.length]).toEqual([['stalled 300', 'wake', 'wake', 'wake'], 0]);
+});

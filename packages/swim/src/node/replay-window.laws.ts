@@ -50,6 +50,7 @@ test('no counter is ever accepted twice', () => {
 
 test('counters in order are all accepted, up to the highest', () => {
   const window = new ReplayWindow();
-  for (let counter = 2 ** 32 - 5_000; counter < 2 ** 32; counter++) expect(window.accept(counter)).toBe(true);
+  const counters = Array.from({ length: 5_000 }, (_, at) => 2 ** 32 - 5_000 + at);
+  expect(counters.filter((counter) => !window.accept(counter))).toEqual([]);
   expect(window.accept(2 ** 32 - 1)).toBe(false);
 });

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import { someOf } from '../../../../test-tier.js';
 import { createSwim, generateKey, Keyring, type CreateSwimOptions, type EngramError } from '../index.js';
 
 type Node = Awaited<ReturnType<typeof createSwim<Uint8Array>>>;
@@ -38,20 +39,20 @@ describe.each([
   ['plain', () => ({})],
   ['with a keyring', () => ({ keyring: new Keyring(key) })],
 ])('%s', (_, optionsOf) => {
-  test('thousands of requests and messages at once share one connection @slow', async () => {
+  test.each(someOf([10, 2_000]))('%i requests and messages at once share one connection', async (length) => {
     const [a, b] = await pair(optionsOf);
     const heard: string[] = [];
     b.handle(async (bytes, { from }) => `${text(bytes)} from ${from}`);
-    b.onMessage(({ bytes }) => heard.push(text(bytes)));
+    b.onMessage(({ bytes, from, reliable }) => heard.push(`${text(bytes)} ${from} ${reliable}`));
     const before = a.metrics().streams.streamsOut;
-    const numbers = Array.from({ length: 2_000 }, (_, index) => String(index));
+    const numbers = Array.from({ length }, (_, index) => String(index));
 
     const answers = await Promise.all(numbers.map((number) => a.request({ name: 'b' }, number)));
     await Promise.all(numbers.map((number) => a.send('b', number)));
 
     expect(answers.map(text)).toEqual(numbers.map((number) => `${number} from a`));
     expect(answers[0]!.constructor).toBe(Uint8Array);
-    expect(heard).toEqual(numbers);
+    expect(heard).toEqual(numbers.map((number) => `${number} a true`));
     // A full sync may happen meanwhile.
     expect(a.metrics().streams.streamsOut - before).toBeLessThan(4);
     expect([a, b].flatMap((node) => Object.values(node.metrics().rejected)).filter(Boolean)).toEqual([]);
@@ -64,6 +65,23 @@ describe.each([
     const answers = await Promise.all(Array.from({ length: 40 }, (_, index) => a.request('b', request.fill(index))));
     expect(answers.map((bytes) => bytes.at(-1))).toEqual(answers.map((_, index) => index));
   });
+});
+
+test('requests and answers arrive as they were when they were passed, at every step of a rotation of keys', async () => {
+  const rings: Keyring[] = [];
+  const [a, b] = await pair(() => (rings.push(new Keyring(key)), { keyring: rings.at(-1)! }));
+  const [request, answer, next, old] = [new Uint8Array(1), new Uint8Array(1), generateKey(), rings[0]!.ids[0]!];
+  b.handle((bytes) => answer.fill(bytes[0]!));
+  for (const step of [
+    (ring: Keyring) => ring.install(next),
+    (ring: Keyring) => ring.use(ring.install(next)),
+    (ring: Keyring) => ring.remove(old),
+  ])
+    for (const ring of rings) {
+      step(ring);
+      const answers = await Promise.all([1, 2].map((byte) => a.request('b', request.fill(byte))));
+      expect(answers).toEqual([Uint8Array.of(1), Uint8Array.of(2)]);
+    }
 });
 
 test('the caller learns why there is no answer, and the connection stays usable', async () => {

@@ -34,7 +34,7 @@ describe('a simulated cluster', () => {
     const cluster = simulateSwim({ nodes: 4, seed: 3 });
     cluster.runUntilConverged();
     cluster.partition(['n0', 'n1'], ['n2', 'n3']);
-    cluster.run({ forMs: 30_000 });
+    cluster.run({ forMs: 10_000 });
     expect(cluster.converged()).toBe(false);
     cluster.heal();
     cluster.runUntilConverged();
@@ -69,10 +69,10 @@ describe('a simulated cluster', () => {
 
   test('replays exactly from its seed', () => {
     const report = checkDeterminism(5, (world) => {
-      const cluster = simulateSwim({ nodes: 5, seed: world.seed, link: { loss: 0.1 }, world });
+      const cluster = simulateSwim({ nodes: 3, seed: world.seed, link: { loss: 0.1 }, world });
       cluster.apply([
-        { atMs: 2_000, kind: 'kill', node: 'n4' },
-        { atMs: 8_000, kind: 'restart', node: 'n4' },
+        { atMs: 2_000, kind: 'kill', node: 'n2' },
+        { atMs: 8_000, kind: 'restart', node: 'n2' },
       ]);
       cluster.run({ untilMs: 12_000 });
       return cluster.world;

@@ -116,3 +116,67 @@ test.each([
   a.receive(-1, request(1));
   expect(told(a.receive(-1, request(number)))).toEqual(['bad-message', 'abort-handler', 'close-stream']);
 });
+
+test('a message is delivered and acknowledged without a handler, and one that is not acknowledged is unavailable', () => {
+  const a = new CallBench();
+  a.hello(-1, 'b');
+  const effects = a.receive(-1, { kind: 'message', id: 1, bytes: Uint8Array.of(7) });
+  expect(told(effects)).toEqual(['message-received', 'answer 1']);
+  expect(effects[0]).toMatchObject({ from: 'b', bytes: Buffer.of(7) });
+
+  a.handle({ kind: 'call', call: 1, to: id('b'), topic: undefined, bytes: nothing, timeoutMs: 100 });
+  expect(told(a.receive(first, welcome('b')))).toEqual(['message 1']);
+  expect([told(a.advance(99)), told(a.advance(1))]).toEqual([[], ['1 unavailable', 'cancel 1']]);
+});
+
+test('a reader grants credit when it has read a quarter of the window', () => {
+  const a = new CallBench();
+  a.hello(-1, 'b');
+  expect(told(a.receive(-1, request(1, large - 200)))).toEqual(['run-handler']);
+  const effects = a.receive(-1, request(2, 43));
+  expect(told(effects)).toEqual(['credit', 'run-handler']);
+  expect(decodeCallFrame(effects[0].bytes)!.credit).toBe(large);
+  expect(told(a.receive(-1, request(3)))).toEqual(['run-handler']);
+});
+
+test('a second cancel gives a silent member no more time', () => {
+  const a = new CallBench();
+  for (const call of [1, 2, 3]) a.call(call, 'b');
+  a.receive(first, welcome('b'));
+  a.handle({ kind: 'cancel', call: 1 });
+  expect(a.advance(9_999)).toEqual([]);
+  a.handle({ kind: 'cancel', call: 2 });
+  expect(told(a.advance(1))).toEqual(['3 unavailable', 'close-stream']);
+});
+
+test.each<[string, CallMessage[], number, string[]]>([
+  ['a refusal', [{ kind: 'failure', id: 0, failure: 'busy', text: '' }], 0, ['1 overloaded']],
+  ['no welcome', [{ kind: 'credit' }], 0, ['misplaced', '1 unavailable']],
+  ['the welcome of another member', [welcome('c')], 0, ['1 unavailable']],
+  ['the welcome of a later process', [{ ...welcome('b'), generation: generationOfTests + 1 }], 0, ['1 unavailable']],
+  ['a request', [welcome('b'), request(1)], 0, ['misplaced', '1 unavailable']],
+  ['credit for more than was sent', [welcome('b'), { kind: 'credit' }], 1_000, ['bad-message', '1 unavailable']],
+])('a caller that gets %s closes the connection, and ignores what follows', (_name, messages, credit, expected) => {
+  const a = new CallBench();
+  a.call(1, 'b');
+  for (const message of messages.slice(0, -1)) a.receive(first, message);
+  const effects = a.receive(first, messages.at(-1)!, credit);
+  expect(told(effects)).toEqual([...expected, 'close-stream']);
+  expect(effects.at(-2)).toMatchObject({ mayHaveRun: messages.length > 1 });
+  expect([a.receive(first, welcome('b')), a.handle({ kind: 'stream-closed', stream: first, reason: '' })]).toEqual([
+    [],
+    [],
+  ]);
+});
+
+test('a responder that gets an answer closes the connection, and ignores what follows', () => {
+  const a = new CallBench();
+  a.hello(-1, 'b');
+  a.receive(-1, request(1));
+  expect(told(a.receive(-1, { kind: 'answer', id: 2, bytes: nothing }))).toEqual([
+    'misplaced',
+    'abort-handler',
+    'close-stream',
+  ]);
+  expect([a.receive(-1, request(3)), a.handle({ kind: 'handler-returned', run: 1, bytes: nothing })]).toEqual([[], []]);
+});

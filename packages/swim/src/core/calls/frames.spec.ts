@@ -1,0 +1,31 @@
+import { Packr } from '@engram/kernel/internal/packr';
+import { expect, test } from 'vitest';
+import { decodeCallFrame, failureTextMax, timeoutMsMax } from './frames.js';
+
+const packr = new Packr({ useRecords: false });
+const decoded = (items: unknown[]) => decodeCallFrame(packr.pack(items));
+const [bytes, text] = [Buffer.of(7), 'x'.repeat(failureTextMax)];
+
+test.each([
+  ['welcome', [0, 'b', 3, 'one'], { name: 'b', generation: 3, clusterId: 'one' }],
+  ['request', [1, 5, timeoutMsMax, 't', bytes], { id: 5, timeoutMs: timeoutMsMax, topic: 't', bytes }],
+  ['message', [2, 5, bytes], { id: 5, bytes }],
+  ['cancel', [3, 5], { id: 5 }],
+  ['answer', [4, 5, bytes], { id: 5, bytes }],
+  ['failure', [5, 5, 4, text], { id: 5, failure: 'busy', text }],
+  ['credit', [6], {}],
+])('a frame of the kind %s is read, but not with an item more, less or wrong', (kind, fields, message) => {
+  const items = [8, 9, ...fields];
+  expect(decoded(items)).toEqual({ tag: 8, credit: 9, message: { kind, ...message } });
+  const wrong = [[...items, 0], items.slice(0, -1), ...items.map((_, at) => items.with(at, -1))];
+  expect(wrong.filter(decoded)).toEqual([]);
+});
+
+test('a timeout or a text beyond its limit is not read', () => {
+  expect(
+    [
+      [0, 0, 1, 5, timeoutMsMax + 1, 't', bytes],
+      [0, 0, 5, 5, 4, `${text}x`],
+    ].filter(decoded),
+  ).toEqual([]);
+});
