@@ -3,16 +3,8 @@
  * each 200 ms, and it names the cluster of the sender. That is enough to test which cluster a node belongs to. Every
  * packet carries a checksum, as those of UDP do.
  */
-import {
-  Driver,
-  hash64,
-  isClusterId,
-  parseNodeId,
-  plusMs,
-  utf8Encode,
-  type ClusterId,
-  type NodeId,
-} from '@engram/kernel';
+import { crc32 } from 'node:zlib';
+import { Driver, isClusterId, parseNodeId, plusMs, utf8Encode, type ClusterId, type NodeId } from '@engram/kernel';
 import { applyFaults, randomFaultSchedule, SimWorld, type SimEnv, type SimWorldOptions } from '@engram/kernel/sim';
 import {
   decodeFormationMessage,
@@ -34,7 +26,7 @@ export interface FormationTrial {
   readonly loss?: number;
   /** Why the first node takes no part, although its greetings still say that it does. */
   readonly outsider?: 'has data' | 'expects nothing';
-  /** Ends the run once the faults are over and every node belongs to a cluster. */
+  /** While every node belongs to a cluster, nobody greets, and the run ends once the faults are over. */
   readonly endsEarly?: boolean;
   /** A bug to plant. */
   readonly forgets?: 'promises';
@@ -50,10 +42,13 @@ export class FormationProcess {
   constructor(
     private readonly env: SimEnv,
     private readonly others: readonly NodeId[],
-    trial: FormationTrial,
+    private readonly trial: FormationTrial,
+    /** The nodes that belong to a cluster. */
+    private readonly joined: Set<string>,
   ) {
     const stored = readRecord(env.storage.get('cluster'));
     this.#clusterId = stored.clusterId;
+    if (stored.clusterId === undefined) joined.delete(env.id);
     const outsider = env.id === 'n0' ? trial.outsider : undefined;
     this.core = new FormationCore(env.random.fork('formation'), {
       self: parseNodeId(env.id),
@@ -88,6 +83,7 @@ export class FormationProcess {
         return this.#send(effect.to, encodeFormationMessage(effect.message));
       case 'joined':
         this.#clusterId = effect.clusterId;
+        this.joined.add(this.env.id);
         return this.env.trace('joined', effect.clusterId, effect.how);
       default:
         this.answers.push(effect);
@@ -95,18 +91,19 @@ export class FormationProcess {
   }
 
   #send(to: NodeId, bytes: Uint8Array): void {
-    const packet = new Uint8Array(8 + bytes.length);
-    new DataView(packet.buffer).setBigUint64(0, hash64(bytes));
-    packet.set(bytes, 8);
+    const packet = Buffer.allocUnsafe(4 + bytes.length);
+    packet.writeUInt32BE(crc32(bytes));
+    packet.set(bytes, 4);
     this.env.datagrams.send(`${to}:7946`, packet);
   }
 
   #received(from: NodeId, packet: Uint8Array): void {
-    const bytes = packet.slice(8);
-    if (packet.length < 8 || new DataView(packet.slice().buffer).getBigUint64(0) !== hash64(bytes)) return;
-    const message = decodeFormationMessage(bytes);
+    const whole = Buffer.from(packet);
+    const bytes = whole.subarray(4);
+    if (whole.length < 4 || whole.readUInt32BE() !== crc32(bytes)) return;
+    const [hello, clusterId] = bytes.toString('latin1').split(' ');
+    const message = hello === 'hello' ? undefined : decodeFormationMessage(bytes);
     if (message) return this.driver.dispatch({ kind: 'message-received', from, message });
-    const [hello, clusterId] = String.fromCharCode(...bytes).split(' ');
     if (hello !== 'hello') return;
     const foreign = isClusterId(clusterId) && this.#clusterId !== undefined && clusterId !== this.#clusterId;
     if (foreign) return;
@@ -119,7 +116,8 @@ export class FormationProcess {
 
   #greet(expect: number | undefined): void {
     const greeting = utf8Encode(`hello ${this.#clusterId ?? ''}`);
-    for (const id of this.others) this.#send(id, greeting);
+    const isIdle = this.trial.endsEarly && this.joined.size === this.trial.nodes;
+    if (!isIdle) for (const id of this.others) this.#send(id, greeting);
     const now = this.env.clock.now();
     const peers = [...this.#heard].filter(([, { atUs }]) => now - atUs < goneAfterMs * 1_000);
     this.driver.dispatch({
@@ -141,6 +139,7 @@ function readRecord(bytes: Uint8Array | undefined): FormationRecord {
 function formationWorld(trial: FormationTrial): SimWorld {
   const world = new SimWorld({ ...trial.options, seed: trial.seed });
   const ids = Array.from({ length: trial.nodes }, (_, i) => parseNodeId(`n${i}`));
+  const joined = new Set<string>();
   for (const id of ids)
     world.addNode(
       id,
@@ -149,6 +148,7 @@ function formationWorld(trial: FormationTrial): SimWorld {
           env,
           ids.filter((other) => other !== id),
           trial,
+          joined,
         ),
       { startAtMs: 1 + world.random('starts').below(3_000) },
     );

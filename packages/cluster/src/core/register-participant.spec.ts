@@ -60,3 +60,36 @@ test.each(['persisted', 'persistFailed'])('a first vote is awaited until its wri
   participant[end](instant(0));
   expect(participant.staleVote).toBeUndefined();
 });
+
+test('an inconsistent map is not proposed', () => {
+  const [{ participant }, outcomes] = [voter(), []];
+  participant.change(
+    1,
+    contentOf(mapOf(['a'], [placed('x', [])])),
+    undefined,
+    ({ kind }) => outcomes.push(kind),
+    instant(0),
+  );
+  expect([outcomes, participant.pending]).toEqual([['invalid'], 0]);
+});
+
+test('the vote of a recovery counts after its own write, not after one of the replaced register', () => {
+  const { participant, propose } = voter();
+  propose();
+  const { ballot, state } = participant.vote;
+  participant.replace({ ballot, state: { ...state, version: 900 } }, instant(0));
+  expect([1, 2].map(() => (participant.persisted(instant(0)), participant.acceptedVersion))).toEqual([1, 900]);
+});
+
+test('a new register begins with the given version, also after a failed write', () => {
+  const participant = new RegisterParticipant('a', 'a-disk', undefined, Random.fromSeed(1), {
+    persist() {},
+    accepted() {},
+  });
+  const versions = [];
+  for (const end of ['persistFailed', 'persisted']) {
+    participant.found(contentOf(mapOf(['a'], [placed('a', [])])), () => versions.push(participant.acceptedVersion), 41);
+    participant[end](instant(0));
+  }
+  expect(versions).toEqual([41]);
+});

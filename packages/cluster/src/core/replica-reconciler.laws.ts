@@ -1,6 +1,7 @@
+import assert from 'node:assert/strict';
 import type { Instant } from '@engram/kernel';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { test } from 'vitest';
 import { mapOf, node, placed } from '../../test/maps.js';
 import { ReplicaReconciler } from './replica-reconciler.js';
 
@@ -57,7 +58,7 @@ test('where no partition is looked at, none would have needed a step', () => {
         if (isDisturbed) keeper.learnerReady(0, -1, node('b'), 'b-disk');
         return { next: keeper.reconcile(map, 0 as Instant), asked };
       };
-      expect(outcome(false)).toEqual(outcome(true));
+      assert.deepEqual(outcome(false), outcome(true));
     }),
     { numRuns: 1_000 },
   );

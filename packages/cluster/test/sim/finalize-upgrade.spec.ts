@@ -3,6 +3,7 @@ import type { ReadableFormats } from '../../src/core/index.js';
 import type { ClusterDriver } from '../../src/node/index.js';
 import { Cluster, type Machine } from '../../src/testing/simulate-cluster.js';
 import { pageView, PageViews } from '../page-views.js';
+import { smallLayOut } from './short-log.js';
 
 const before = { 1: '0.1.0' };
 const after = { 1: '0.1.0', 2: '0.2.0' };
@@ -13,7 +14,7 @@ class UpgradedCluster {
   readonly sim: Cluster<PageViews>;
 
   constructor(seed: number, formats: ReadableFormats, policies = {}) {
-    this.#installed = { formats };
+    this.#installed = { ...smallLayOut, formats };
     this.sim = new Cluster(
       { seed, stateMachine: () => new PageViews(), node: { preset: 'fast', policies } },
       this.#installed,

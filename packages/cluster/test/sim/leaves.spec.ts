@@ -4,10 +4,11 @@ import { someOf } from '../../../../test-tier.js';
 import { stillVacating } from '../../src/core/leaving/leave-marks.js';
 import type { LeaveOptions } from '../../src/index.js';
 import { swimAddressOf } from '../../src/testing/simulated-machine.js';
+import { smallLayOut } from './short-log.js';
 import { TestCluster, type Node } from './test-cluster.js';
 
 async function formed(nodes: number, replicas = 3, partitions = 2) {
-  const cluster = await TestCluster.formed({ seed: 1, nodes, replicas, partitions });
+  const cluster = await TestCluster.formed({ seed: 1, nodes, replicas, partitions, tuning: smallLayOut });
   await write(cluster, 'early');
   return cluster;
 }

@@ -5,6 +5,7 @@ import { someOf } from '../../../../test-tier.js';
 import { ClusterCore } from '../../src/core/index.js';
 import { RegisterParticipant } from '../../src/core/register-participant.js';
 import { patched } from '../../src/testing/patched.js';
+import { smallLayOut } from './short-log.js';
 import { TestCluster } from './test-cluster.js';
 
 /** The versions that nodes have written as their vote. The node `deaf` gets no proposal of another node. */
@@ -70,14 +71,17 @@ test.each(someOf([0, 500]))(
   'a voter stores a change that it missed, with a promise %i rounds ahead',
   async (promisesAhead) => {
     const votes = watchVotes();
-    const cluster = await TestCluster.formed({ seed: 1, nodes: 3, partitions: 1 });
-    await cluster.run(8_000);
+    const cluster = await TestCluster.formed({ seed: 1, nodes: 3, partitions: 1, tuning: smallLayOut });
+    const haveAllVoted = () => cluster.nodes.every(({ id }) => votes.versions.get(id) === cluster.agreed.version);
+    await cluster.run(500);
+    expect(await cluster.until(haveAllVoted, 8_000)).toBe(true);
     const [first, , last] = cluster.nodes;
     Object.assign(votes, { deaf: last.id, promisesAhead });
     await cluster.sim.settle(first.within((node) => node.value('rate').change(() => 1)));
     const { version } = cluster.agreed;
     expect(votes.versions.get(last.id)).toBeLessThan(version);
-    await cluster.run(8_000);
+    await cluster.until(haveAllVoted, 7_500);
+    await cluster.run(500);
     expect([votes.versions.get(last.id), cluster.agreed.version]).toEqual([version, version]);
   },
 );

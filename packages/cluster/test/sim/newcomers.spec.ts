@@ -1,12 +1,20 @@
 import { expect, test } from 'vitest';
 import { someOf } from '../../../../test-tier.js';
 import { holdersIn } from '../../src/core/leaving/leave-marks.js';
+import { smallLayOut } from './short-log.js';
 import { TestCluster, type Node } from './test-cluster.js';
 
 const probationMs = 8_000;
 
 async function service(nodes: number, ageMs = 0) {
-  const cluster = await TestCluster.formed({ seed: 1, nodes, partitions: 2, probationMs, stabilizationMs: 500 });
+  const cluster = await TestCluster.formed({
+    seed: 1,
+    nodes,
+    partitions: 2,
+    probationMs,
+    stabilizationMs: 500,
+    tuning: smallLayOut,
+  });
   const [first] = cluster.nodes;
   const warnings: string[] = [];
   first.onWarning = (text) => text.includes(' lose ') && warnings.push(text);

@@ -178,22 +178,21 @@ test('an append fails if a replica was removed meanwhile, so that it has not rea
   });
 });
 
-test.each([{ granted: false }, { storage: 'another disk' }])(
-  'a failover does not count a fence with %o',
-  async (answer) => {
-    const { sim, primary, followers, until } = await formed(3);
+test('a failover counts neither a fence that is not granted, nor one of another disk', async () => {
+  const { sim, primary, followers, until } = await formed(3);
+  primary.kill();
+  for (const answer of [{ granted: false }, { storage: 'another disk' }]) {
     let answers = 0;
     const restore = tamper((effect) =>
       effect.kind === 'replica-fenced' ? (answers++, { ...effect, ...answer }) : effect,
     );
-    primary.kill();
     await until(() => answers >= 2);
     await sim.run(500);
     expect(placementAt(followers[0]).primary).toBe(primary.id);
     restore();
-    await until(() => placementAt(followers[0]).primary !== primary.id);
-  },
-);
+  }
+  await until(() => placementAt(followers[0]).primary !== primary.id);
+});
 
 test('a replica is not removed after a confirmation that has failed @slow', async () => {
   const {
@@ -263,4 +262,20 @@ test('a restarted node keeps its whole log until replication has read it', async
   );
   onTestFinished(() => driver.close());
   expect(await driver.retainFrom()).toBe(1);
+});
+
+test('a follower that is asked for its promotion has the primary hand over', async () => {
+  const {
+    primary,
+    followers: [next],
+    call,
+    until,
+    append,
+  } = await formed(2);
+  await call(next, ({ driver }) => driver.execute({ kind: 'promote', partition: 0, to: next.id }));
+  await until(() => next.node.driver.leads(0));
+  expect([primary.node.driver.leads(0), await append(primary, 'two', { ack: 'all' })]).toMatchObject([
+    false,
+    { copies: 2 },
+  ]);
 });

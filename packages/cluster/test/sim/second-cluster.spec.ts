@@ -3,11 +3,15 @@ import { someOf } from '../../../../test-tier.js';
 import { foundsUnasked } from '../../src/node/membership/lone-founder.js';
 import { Ledger } from '../../src/testing/ledger.js';
 import { Cluster } from '../../src/testing/simulate-cluster.js';
+import { smallLayOut } from './short-log.js';
 
 /** The first node has no `join`, and the others list only that one. */
 async function grown(seed: number, added: number, joins: Record<string, string[]> = { n1: [] }) {
   const node = { preset: 'fast', policies: { partitions: 1 } };
-  const cluster = new Cluster({ seed, nodes: 1, node, transcriptLines: 20_000, stateMachine: () => new Ledger() });
+  const cluster = new Cluster(
+    { seed, nodes: 1, node, transcriptLines: 20_000, stateMachine: () => new Ledger() },
+    smallLayOut,
+  );
   cluster.program.optionsOf = ({ id }) => (id in joins ? { join: joins[id] } : {});
   for (let count = 0; count < added; count++) cluster.addNode();
   expect(await cluster.run(30_000, () => cluster.nodes.every(({ isReady }) => isReady))).toBe(true);

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { someOf } from '../../../../test-tier.js';
+import { smallLayOut } from './short-log.js';
 import { TestCluster } from './test-cluster.js';
 
 test.each(
@@ -14,7 +15,7 @@ test.each(
     ],
   ]),
 )('a node that has missed %j does not report its reversal as done', async (missed, reversal) => {
-  const cluster = await TestCluster.formed({ seed: 1, nodes: 3, partitions: 1 });
+  const cluster = await TestCluster.formed({ seed: 1, nodes: 3, partitions: 1, tuning: smallLayOut });
   const { network } = cluster.world;
   const stale = cluster.node('n3');
   network.partition([['n1', 'n2'], ['n3']]);

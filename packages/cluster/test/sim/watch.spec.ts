@@ -3,18 +3,23 @@ import { tracingChannel } from 'node:diagnostics_channel';
 import { expect, onTestFinished, test } from 'vitest';
 import { seeds } from '../../../../test-tier.js';
 import { Cluster } from '../../src/testing/simulate-cluster.js';
+import { smallLayOut } from './short-log.js';
 
 const payload = Uint8Array.of(1);
 const back = 'the voters and all partitions have a majority again';
 
 async function formed(nodes: number, replicas = 3, partitions = 6) {
   const stateMachine = () => ({ apply() {}, snapshot: () => [], merge() {} });
-  const cluster = new Cluster({
-    seed: seeds(1)[0]!,
-    nodes,
-    stateMachine,
-    node: { policies: { partitions, replicas } },
-  });
+  const cluster = new Cluster(
+    {
+      seed: seeds(1)[0]!,
+      nodes,
+      stateMachine,
+      node: { policies: { partitions, replicas } },
+      transcriptLines: 0,
+    },
+    smallLayOut,
+  );
   const warnings = cluster.nodes.map((machine) => {
     const lines: string[] = [];
     machine.onWarning = (line) => void (/gone for good|majority again/.test(line) && lines.push(line));

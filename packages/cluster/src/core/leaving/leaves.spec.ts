@@ -28,9 +28,10 @@ function story({ nodes = 'abc', marks = {}, down = '', silent = '', events = {},
     isInCharge: () => true,
     ...more.ports,
   });
-  let [map, now, ms] = [undefined, 0, 0];
+  let [map, now, ms, changedAtMs] = [undefined, 0, 0, 0];
   const learn = (content) => {
     const before = map;
+    changedAtMs = ms;
     map = { ...map, ...content };
     const others = map.roster.filter(({ id }) => id !== 'a');
     const seen = others.map(({ id }) => ({
@@ -58,6 +59,9 @@ function story({ nodes = 'abc', marks = {}, down = '', silent = '', events = {},
   for (; ms <= 40_000 && !leaves.outcome; now = plusMs(0, (ms += 100))) {
     if (plan && ms === (more.planAtMs ?? 0)) leaves.plan({ forgets: true, timeoutMs: 300_000, ...plan }, now);
     if (ms > 0 && ms < more.stallsUntilMs) continue;
+    // Long waits last whole seconds, so only ticks around those matter once nothing changes.
+    const isIdle = ms > Math.max(3_000, changedAtMs + 300) && ms !== more.askAtMs && !events[ms] && !more.crashes?.[ms];
+    if (isIdle && ms % 1_000 > 100 && !more.hasEveryTick) continue;
     if (more.crashes?.[ms]) {
       down += more.crashes[ms];
       learn({});
@@ -305,7 +309,12 @@ describe('when and why a leave ends', () => {
       { nodes: 'abcxy', down: 'xy', map: { table: [placed('a', ['x', 'y'])] } },
       'open',
     ],
-    ['an obstacle counts from its start', permanent, { crashes: { 5000: 'bc' } }, '24.9 gave-up: most voters'],
+    [
+      'an obstacle counts from its start',
+      permanent,
+      { hasEveryTick: true, crashes: { 5000: 'bc' } },
+      '24.9 gave-up: most voters',
+    ],
     ['an earlier release takes nothing over', permanent, earlier, '0.1 unaided: a node runs an earlier release'],
     ['it may if enough stay', plain, { ...earlier, nodes: 'abcde', silent: 'b' }, 'open'],
     ['a stalled node is awaited', plain, { down: 'bc', ports: { hasTimedOut: yes } }, '20 gave-up: most voters'],

@@ -1,9 +1,10 @@
+import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { cases } from '../../../../../test-tier.js';
 import { anyVersion, execute } from './commands.js';
 import { evictableMark, isEvictable } from './name-usage.js';
-import { firstComeRoom, sharedRoom } from './room.js';
+import { firstComeRoom, grantedBytesOf, sharedRoom } from './room.js';
 import { never, rowOverheadBytes, Rows } from './rows.js';
 
 const shareBytes = 32_000;
@@ -68,10 +69,18 @@ test('a replica from a snapshot evicts the same entries, within the bound, and n
         if (outcome === 'done' && !isEvictable(request.value)) lasting.set(request.key, now + ttlMs);
       }
       const lost = [...lasting].filter(([each, expiresAt]) => expiresAt > now && !rows.get(each, now));
-      expect([copy.keys.join(), lost, rows.bytes <= shareBytes]).toEqual([rows.keys.join(), [], true]);
+      assert.equal(copy.keys.join(), rows.keys.join());
+      assert.equal(lost.join(), '');
+      assert(rows.bytes <= shareBytes);
     });
     for (const key of rows.keys.slice()) rows.delete(key);
     expect([rows.bytes, rows.usage.evictableBytes, rows.usage.lasting.size]).toEqual([0, 0, 0]);
   });
   fc.assert(property, { numRuns: cases(100) });
+});
+
+test('locks and schedules each account for at most 16 KiB beyond the share', () => {
+  const execution = { rows: new Rows(), now: 0, version: 0, makeRoom: () => true };
+  const grantedAfter = (text) => (execute(requestOf(text), execution), grantedBytesOf(execution.rows));
+  expect(['a/1=500', 'engram:locks/1=200', 'engram:schedules/1=20000'].map(grantedAfter)).toEqual([0, 200, 16_584]);
 });

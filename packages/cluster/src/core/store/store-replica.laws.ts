@@ -1,3 +1,4 @@
+import { Random } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { cases } from '../../../../../test-tier.js';
@@ -47,8 +48,9 @@ test('batches in any order and with repetitions run the committed branch alone',
 });
 
 test('rows keep exactly the keys that have not expired', () => {
-  const steps = fc.array(fc.tuple(fc.nat(1_500), fc.nat(1_500)), { minLength: 2_000, maxLength: 2_000 });
-  const property = fc.property(fc.noBias(steps), (all) => {
+  const property = fc.property(fc.nat(), (seed) => {
+    const random = Random.fromSeed(seed);
+    const all = Array.from({ length: 2_000 }, () => [random.below(1_501), random.below(1_501)]);
     const [rows, model] = [new Rows(), new Map<string, number>()];
     all.forEach(([key, ttlMs], now) => {
       model.set(`${key}`, ttlMs % 9 === 0 ? 0 : now + ttlMs);

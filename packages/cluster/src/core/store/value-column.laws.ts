@@ -1,11 +1,13 @@
+import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { cases } from '../../../../../test-tier.js';
 import { ValueColumn } from './value-column.js';
 
+const pattern = String.fromCharCode(...Array.from({ length: 255 + 520 }, (_, at) => (7 * at) % 256));
 const value = fc
   .tuple(fc.oneof(fc.nat(40), fc.integer({ min: 500, max: 520 })), fc.nat(255))
-  .map(([length, first]) => String.fromCharCode(...Array.from({ length }, (_, at) => (first + 7 * at) % 256)));
+  .map(([length, first]) => pattern.slice(first, first + length));
 
 test('a column has the values that were set, while it grows, is overwritten and shrinks', () => {
   const steps = fc.array(fc.tuple(fc.nat(), fc.option(value, { freq: 4 })), { minLength: 300, maxLength: 300 });
@@ -16,7 +18,7 @@ test('a column has the values that were set, while it grows, is overwritten and 
       model[index] = model.at(-1)!;
       model.pop();
     };
-    const check = (): void => expect(model.map((_, index) => column.get(index))).toEqual(model);
+    const check = (): void => model.forEach((each, index) => assert.equal(column.get(index), each));
     for (const [choice, next] of all) {
       const index = Math.min(choice % (2 * model.length + 1), model.length);
       if (next !== null) column.set(index, (model[index] = next));

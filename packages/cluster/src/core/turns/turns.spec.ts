@@ -268,6 +268,16 @@ describe('a turn with a lease of its own', () => {
     expect([endMs - 1, endMs].map((each) => turns.has('job', 8, at(each)))).toEqual([true, false]);
   });
 
+  test.each([
+    [1_000, 3_000],
+    [9_000, 7_000],
+  ])('beside another with %i ms, wakes its node at %i ms', (leaseMs, ms) => {
+    const { turns, proposed, hasTurn } = begun();
+    turns.want('other', true, 1, at(0), leaseMs);
+    proposed(0);
+    expect([hasTurn(0), turns.nextWake]).toEqual([true, at(ms)]);
+  });
+
   test('is not extended while it is challenged', () => {
     const { amend, hasTurn, effects } = begun();
     amend({ challenged: 9 }, 1_000);
