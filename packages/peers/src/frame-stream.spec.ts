@@ -2,6 +2,7 @@ import { EventEmitter } from 'node:events';
 import { EngramError, ManualClock } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import { afterEach, expect, test } from 'vitest';
+import { someOf } from '../../../test-tier.js';
 import {
   deferred,
   digest,
@@ -101,36 +102,40 @@ test('64 MiB for a peer that does not read fill the queue up to its limit, then 
   await accepted.events.closed_.promise;
 });
 
-test('64 MiB for a slow reader all arrive if the sender waits for room, and few bytes wait at any time @slow', async () => {
-  const { stream, events, accepted } = await connected();
-  const chunk = Buffer.alloc(64 * 1024, 7);
-  let most = 0;
-  let sent = 0;
-  const sendWhileWritable = (): void => {
-    while (sent < 1_024) {
-      sent += 1;
-      const outcome = stream.send(chunk);
-      most = Math.max(most, stream.stats().waitingBytes);
-      if (outcome === 'full') return;
-    }
-  };
-  events.writable = sendWhileWritable;
-  let read = 0;
-  const allRead = deferred<void>();
-  const received = accepted.events.received.bind(accepted.events);
-  accepted.events.received = (payload) => {
-    received(payload);
-    read += payload.byteLength;
-    if (read === 64 * mebibyte) allRead.resolve();
-    accepted.stream.pause();
-    setImmediate(() => accepted.stream.resume());
-  };
+test.each(someOf([2, 64]))(
+  '%i MiB for a slow reader all arrive if the sender waits for room, and few bytes wait at any time',
+  async (size) => {
+    const { stream, events, accepted } = await connected();
+    const chunk = Buffer.alloc(64 * 1024, 7);
+    let most = 0;
+    let sent = 0;
+    const sendWhileWritable = (): void => {
+      while (sent < 16 * size) {
+        sent += 1;
+        const outcome = stream.send(chunk);
+        most = Math.max(most, stream.stats().waitingBytes);
+        if (outcome === 'full') return;
+      }
+    };
+    events.writable = sendWhileWritable;
+    let read = 0;
+    const allRead = deferred<void>();
+    const received = accepted.events.received.bind(accepted.events);
+    accepted.events.received = (payload) => {
+      received(payload);
+      read += payload.byteLength;
+      if (read === size * mebibyte) allRead.resolve();
+      accepted.stream.pause();
+      setImmediate(() => accepted.stream.resume());
+    };
 
-  sendWhileWritable();
-  await allRead.promise;
+    sendWhileWritable();
+    await allRead.promise;
 
-  expect(most).toBeLessThanOrEqual(512 * 1024);
-});
+    expect(most).toBeLessThanOrEqual(512 * 1024);
+    expect(stream.over).toBe(false);
+  },
+);
 
 test('a lossy stream drops the oldest waiting frames and keeps the newest', async () => {
   const { stream, accepted } = await connected({ calling: { outboxBytesMax: 10_000, overflow: 'drop-oldest' } });

@@ -1,5 +1,6 @@
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { expect, test } from 'vitest';
+import { someOf } from '../../../test-tier.js';
 import { jsonDepthMax, Struct, type JsonObject } from './json-struct.js';
 
 const roundTrip = (object: JsonObject): JsonObject => Struct.decode(Struct.encode(object).finish());
@@ -12,9 +13,12 @@ test('a key named __proto__ stays a key and sets no prototype', () => {
   expect((decoded as { admin?: boolean }).admin).toBeUndefined();
 });
 
-test('bytes nested a hundred thousand deep are refused without exhausting the stack @slow', () => {
-  expect(() => Struct.decode(nestedStruct(100_000))).toThrow(`at most ${jsonDepthMax} deep`);
-});
+test.each(someOf([jsonDepthMax + 1, 100_000]))(
+  'bytes nested %i deep are refused without exhausting the stack',
+  (depth) => {
+    expect(() => Struct.decode(nestedStruct(depth))).toThrow(`at most ${jsonDepthMax} deep`);
+  },
+);
 
 test('an object that contains itself is refused', () => {
   const endless: Record<string, unknown> = {};

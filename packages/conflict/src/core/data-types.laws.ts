@@ -1,6 +1,7 @@
+import { strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases, someOf } from '../../../../test-tier.js';
 import { Counter, ObservedMap, ObservedSet, Register, type Replicated } from '../index.js';
 import { histories, mergeLaws } from '../testing/index.js';
 
@@ -118,7 +119,7 @@ describe.each<[string, Type, fc.Arbitrary<Operation>]>([
     );
   });
 
-  test('shows what a log of all operations means, also when old states arrive as JSON @slow', () => {
+  test('shows what a log of all operations means, also when old states arrive as JSON', () => {
     const step = fc.record({ replica: fc.nat(2), operation: fc.option(operations, { freq: 2 }), back: fc.nat(5) });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 30, size: 'max' }), (steps) => {
@@ -136,13 +137,14 @@ describe.each<[string, Type, fc.Arbitrary<Operation>]>([
                 state: state.merge(classes[type].from(JSON.parse(text(other.state)))),
                 events: [...new Set([...events, ...other.events])],
               };
-          expect(text(next.state.value)).toBe(text(meaning(type, next.events)));
-          expect(text(classes[type].from(next.state.toJSON()))).toBe(text(next.state));
+          strictEqual(text(next.state.value), text(meaning(type, next.events)));
+          strictEqual(text(classes[type].from(next.state.toJSON())), text(next.state));
+          strictEqual(text(next.state.merge(other.state)), text(other.state.merge(next.state)));
           replicas[replica] = next;
           sent.push(next);
         }
       }),
-      { numRuns: runs },
+      { numRuns: Math.max(...someOf([6, runs])) },
     );
   });
 });

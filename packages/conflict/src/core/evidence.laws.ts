@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases, someOf } from '../../../../test-tier.js';
 import { histories, mergeLaws } from '../testing/index.js';
 import { Evidence } from './evidence.js';
 import { VersionVector, type Dot } from './version-vector.js';
@@ -33,7 +33,8 @@ const runs = Number(process.env['LAW_RUNS'] ?? cases(10_000));
 const laws = (): void => mergeLaws(merge, pasts, { equals, contains, runs, seed: 5 });
 
 describe('evidence', () => {
-  test('merges commute, associate, are idempotent and drop nothing @slow', laws);
+  test('merges commute, associate, are idempotent and drop nothing', () =>
+    mergeLaws(merge, pasts, { equals, contains, runs: Math.max(...someOf([15, runs])), seed: 5 }));
 
   test('survives JSON', () => {
     fc.assert(
@@ -45,7 +46,7 @@ describe('evidence', () => {
     );
   });
 
-  test('pruned replicas show the same as those that were not, before and after further exchanges @slow', () => {
+  test('pruned replicas show the same as those that were not, before and after further exchanges', () => {
     fc.assert(
       fc.property(pasts.triples, operations, ([a, b, c], operation) => {
         const stable = a.known.common(b.known).common(c.known);
@@ -58,7 +59,7 @@ describe('evidence', () => {
           shown(apply(a, operation, 'replica-0').merge(b)),
         );
       }),
-      { numRuns: cases(5_000) },
+      { numRuns: Math.max(...someOf([40, cases(5_000)])) },
     );
   });
 
@@ -85,10 +86,14 @@ describe('evidence', () => {
 
 describe('the laws notice', () => {
   const planted = (plant: () => void): void => {
+    const before = fc.readConfigureGlobal();
     try {
+      // Shrinking takes most of the time, and decides nothing here.
+      fc.configureGlobal({ ...before, endOnFailure: true });
       plant();
       expect(laws).toThrow(/merge (is not|drops)/);
     } finally {
+      fc.configureGlobal(before);
       vi.restoreAllMocks();
     }
   };

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { someOf } from '../../../../test-tier.js';
 import { agreement, Evidence, higherConfidence, keepBoth, lastWrite, manual, merged, type Dot } from '../index.js';
 
 interface Guess {
@@ -59,7 +60,7 @@ test('equal values agree in any order of their keys', () => {
   expect(agreement(first.merge(same).current())).toBe(1);
 });
 
-test('agreement takes 200 000 different values', () => {
-  const entries = Array.from({ length: 200_000 }, (_, value) => ({ value }));
-  expect(agreement(entries as never, String)).toBe(1 / 200_000);
+test.each(someOf([200, 200_000]))('agreement takes %i different values', (length) => {
+  const entries = Array.from({ length }, (_, value) => ({ value }));
+  expect(agreement(entries as never, String)).toBe(1 / length);
 });

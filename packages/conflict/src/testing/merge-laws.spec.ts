@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases, someOf } from '../../../../test-tier.js';
 import { histories, mergeLaws } from './index.js';
 
 type Cart = Readonly<Record<string, number>>;
@@ -10,9 +10,13 @@ const combined = (combine: (a: number, b: number) => number) => (a: Cart, b: Car
     [...new Set([...Object.keys(a), ...Object.keys(b)])].map((item) => [item, combine(a[item] ?? 0, b[item] ?? 0)]),
   );
 const largest = combined(Math.max);
+const runs = Math.max(...someOf([10, 1_000]));
 
-test('a correct merge passes @slow', () => {
-  mergeLaws(largest, carts, { contains: (all, part) => Object.entries(part).every(([item, n]) => all[item]! >= n) });
+test('a correct merge passes', () => {
+  mergeLaws(largest, carts, {
+    runs,
+    contains: (all, part) => Object.entries(part).every(([item, n]) => all[item]! >= n),
+  });
 });
 
 describe('a merge is refused with the smallest example and its consequence:', () => {
@@ -37,9 +41,9 @@ describe('a merge is refused with the smallest example and its consequence:', ()
       },
       /merge has thrown for .*: no milk/,
     ],
-  ])('%s @slow', (_name, merge, message) => {
-    expect(() => mergeLaws(merge, carts, { seed: 7 })).toThrow(message);
-    expect(() => mergeLaws(merge, carts, { seed: 7 })).toThrow('Repeat with { seed: 7 }.');
+  ])('%s', (_name, merge, message) => {
+    expect(() => mergeLaws(merge, carts, { seed: 7, runs })).toThrow(message);
+    expect(() => mergeLaws(merge, carts, { seed: 7, runs })).toThrow('Repeat with { seed: 7 }.');
   });
 
   test('something is dropped in the same way everywhere @slow', () => {
@@ -154,4 +158,10 @@ describe('a history', () => {
   test.each(['apply', 'merge', 'operations', 'succeeded', 'stepsMax'])('with a wrong %s is refused', (name) => {
     expect(() => histories({ ...set, [name]: ['add'] })).toThrow(`option ${name} must be`);
   });
+});
+
+test('a merge that is no function, and states that are no arbitrary, are refused', () => {
+  expect(() => mergeLaws(1 as never, carts)).toThrow('The merge must be a function');
+  for (const states of [1, null, {}])
+    expect(() => mergeLaws(largest, states as never)).toThrow('The states must be an arbitrary');
 });

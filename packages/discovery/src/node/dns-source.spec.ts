@@ -13,6 +13,52 @@ function ask(options: DnsSourceOptions, signal = new AbortController().signal) {
   return dnsSource({ timeoutMs: 5_000, ...options }).lookUp({ signal });
 }
 
+describe('SRV records of a scripted server', () => {
+  /** The targets have the ports 1, 2 and so on. Only `a.test` and `b.test` have an address. */
+  async function askFor(name: string, targets: readonly string[]) {
+    const addresses = { a: [addressRecord(60, [10, 0, 0, 1])], b: [addressRecord(7, [10, 0, 0, 2])] };
+    const services = targets.map((target, at) => {
+      const labels = Buffer.from(`\x01${target}\x04test\0`);
+      return Buffer.from([0xc0, 12, 0, 33, 0, 1, 0, 0, 0, 60, 0, 6 + labels.length, 0, 0, 0, 0, 0, at + 1, ...labels]);
+    });
+    const server = await started(
+      startBogusDnsServer((question) => {
+        const byType = { 1: addresses[question.toString('latin1', 13, 14).toLowerCase()], 33: services };
+        return answerTo(question, byType[typeOf(question)] ?? []);
+      }),
+    );
+    const answer = await ask({ name, resolver: server.address, timeoutMs: 60_000 });
+    return { ...answer, endpoints: answer.endpoints.toSorted() };
+  }
+
+  test.each([
+    ['_s.test', ['a', 'b'], { endpoints: ['10.0.0.1:1', '10.0.0.2:2'], ttlMs: 7_000, notes: [] }],
+    [
+      '_s.test',
+      ['a', 'x'],
+      {
+        endpoints: ['10.0.0.1:1'],
+        ttlMs: 60_000,
+        notes: ['1 of 2 targets cannot be resolved completely; x.test: no address'],
+      },
+    ],
+    ['_s.test', [], { endpoints: [], notes: ['_s.test has no SRV record'] }],
+    ['a.test', ['b'], { endpoints: ['10.0.0.2:1'], ttlMs: 7_000, notes: [] }],
+    ['a.test', [], { endpoints: ['10.0.0.1:7946'], ttlMs: 60_000, notes: [] }],
+  ])(
+    'give the ports, and come before the addresses of the name: %s with the targets %j',
+    async (name, targets, expected) => {
+      expect(await askFor(name, targets)).toEqual(expected);
+    },
+  );
+
+  test('fail the look-up if no target has an address', async () => {
+    await expect(askFor('_s.test', ['x'])).rejects.toThrow(
+      'targets of _s.test: 1 of 1 cannot be resolved; x.test: no address',
+    );
+  });
+});
+
 describe('servers that misbehave', () => {
   test('a server that never answers is given up before the timeout, and its sockets are released', async () => {
     const silent = await started(startBogusDnsServer(() => undefined));

@@ -113,6 +113,13 @@ describe('a look-up', () => {
     expect(server.asked).toHaveLength(4);
   });
 
+  test('asks for no further page after ten thousand pods', async () => {
+    const pods = Array.from({ length: 10_000 }, (_, at) => ({ metadata: { uid: `${at}` } }));
+    await using server = await listing(podList(pods, '100', 'more'));
+    const { notes } = await sourceAt(server.url).lookUp(forever);
+    expect([notes![0], server.asked.length]).toEqual(['more than 10000 pods, of which the first 10000 were read', 1]);
+  });
+
   test('reads at most ten thousand pods and 1,024 endpoints, and reports this in notes @slow', async () => {
     await using server = await ScriptedServer.start(({ query }, response) => {
       const page = Number(query.get('continue') ?? 0);

@@ -1,7 +1,7 @@
 import { deepStrictEqual, strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases, someOf } from '../../../../test-tier.js';
 import { initialTable, planPlacement, previewMoves, type BalanceOptions, type TargetPlacement } from './balancer.js';
 import { rosterNode, type RosterNode } from './cluster-map.js';
 
@@ -33,8 +33,8 @@ test('every partition has all wanted replicas, or one on each node if there are 
       strategies,
       (roster, partitions, factor, strategy) => {
         for (const target of initialTable(roster, partitions, { followersWanted: factor }, { strategy })) {
-          expect(copies(target)).toHaveLength(Math.min(factor + 1, roster.length));
-          expect(new Set(copies(target)).size).toBe(copies(target).length);
+          strictEqual(copies(target).length, Math.min(factor + 1, roster.length));
+          strictEqual(new Set(copies(target)).size, copies(target).length);
         }
       },
     ),
@@ -132,16 +132,17 @@ test('repeated planning converges and never increases the imbalance', () => {
   );
 });
 
-test.each([1, 2, 3, 5, 8, 20])(
-  'a node that joins %i others receives about its share, and no other replica moves @slow',
+test.each([2, ...someOf([5, 1, 3, 8, 20])])(
+  'a node that joins %i others receives about its share, and no other replica moves',
   (count) => {
+    const partitions = Math.max(...someOf([256, 1_024]));
     const roster = nodes(count);
-    const table = initialTable(roster, 1_024, { followersWanted: 2 });
+    const table = initialTable(roster, partitions, { followersWanted: 2 });
     const joined = [...roster, node('ew')];
     const plan = planPlacement({ roster: joined, policies: { followersWanted: 2 }, table });
     const moves = previewMoves(table, plan.table).replicas;
     expect(moves.every(({ to }) => to === 'new')).toBe(true);
-    const share = (1_024 * Math.min(3, count + 1)) / (count + 1);
+    const share = (partitions * Math.min(3, count + 1)) / (count + 1);
     expect(moves.length).toBeGreaterThan(0.9 * share);
     expect(moves.length).toBeLessThanOrEqual(Math.ceil(share));
     expect(plan.imbalance).toBeLessThan(0.1);
@@ -149,12 +150,12 @@ test.each([1, 2, 3, 5, 8, 20])(
   },
 );
 
-test('removing any node moves only what it held @slow', () => {
+test('removing any node moves only what it held', () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 2, max: 10 }),
       fc.nat(9),
-      fc.constantFrom(16, 64, 256),
+      fc.constantFrom(...someOf([16, 64, 256])),
       fc.boolean(),
       (count, place, partitions, gone) => {
         const roster = nodes(count);

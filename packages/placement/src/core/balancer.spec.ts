@@ -54,3 +54,22 @@ test.each([NaN, Infinity])('a load of %d counts as a missing one', (load) => {
   const others = Array.from({ length: 15 }, (_, at) => at + 1);
   expect(planPlacement(grown, [...others, load])).toEqual(planPlacement(grown, others));
 });
+
+test.each([
+  ['shares a zone, unless it is the primary', ['e1', 'w1', 'e2'], {}, ['e1', 'w1']],
+  ['is on the fuller node', ['e1', 'w1', 'w2'], { w2: { capacity: 4 } }, ['e1', 'w2']],
+  ['is on a node that drains', ['e1', 'w1', 'w2'], { w2: { state: 'draining' } }, ['e1', 'w1']],
+])('of too many replicas, the one goes that %s', (_name, [primary, ...followers], changes, kept) => {
+  const nodes = roster.map((node) => ({ ...node, ...changes[node.id] }));
+  const [target] = planPlacement({ roster: nodes, policies, table: [{ primary, followers }] }).table;
+  expect([target!.primary, ...target!.followers].sort()).toEqual(kept);
+});
+
+test('with a hard spread, nodes that join their zones get half of the replicas, and then nothing moves', () => {
+  const next = (from) => planPlacement({ roster, policies, table: from }, [], { spread: 'hard' }).table;
+  const planned = next(initialTable([roster[0]!, roster[2]!], 8, policies));
+  const holders = planned.map(({ primary, followers }) => [primary, ...followers].sort());
+  expect(holders.map(([east, west]) => east![0]! + west![0])).toEqual(Array(8).fill('ew'));
+  expect(roster.map(({ id }) => holders.flat().filter((each) => each === id).length)).toEqual([4, 4, 4, 4]);
+  expect(next(planned)).toEqual(planned);
+});

@@ -1,3 +1,4 @@
+import { ok, strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseNodeId } from '@engram/kernel';
@@ -23,8 +24,7 @@ test('two quorums of one voter configuration share a voter, settled or joint', (
     fc.property(some, fc.option(some, { nil: undefined }), some, some, (voters, previousVoters, x, y) => {
       const electorate: VoterConfig = { voters, previousVoters };
       const [one, other] = [keysOf(x), keysOf(y)];
-      if (isQuorum(electorate, one) && isQuorum(electorate, other))
-        expect([...one].some((key) => other.has(key))).toBe(true);
+      if (isQuorum(electorate, one) && isQuorum(electorate, other)) ok([...one].some((key) => other.has(key)));
     }),
     { numRuns: 3_000 },
   );
@@ -39,7 +39,7 @@ test('a quorum of a joint configuration shares a voter with every quorum before 
         !isQuorum({ voters: after ? voters : previousVoters, previousVoters: undefined }, settled)
       )
         return;
-      expect([...joint].some((key) => settled.has(key))).toBe(true);
+      ok([...joint].some((key) => settled.has(key)));
     }),
     { numRuns: 3_000 },
   );
@@ -53,8 +53,8 @@ test('voters change by one added or one removed, from one to three, or by one of
       ).length;
       const isFirstThree = from.length === 1 && to.length === 3 && differing === 2;
       const isReplacement = from.length === 3 && to.length === 3 && differing === 2;
-      expect(voterChangeProblem(from, to) === undefined).toBe(differing <= 1 || isFirstThree || isReplacement);
-      expect(sameVoters(from, to)).toBe(differing === 0);
+      strictEqual(voterChangeProblem(from, to) === undefined, differing <= 1 || isFirstThree || isReplacement);
+      strictEqual(sameVoters(from, to), differing === 0);
     }),
     { numRuns: 2_000 },
   );

@@ -1,7 +1,7 @@
 import { instant, plusMs, Random, wake, type Instant } from '@engram/kernel';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases, someOf } from '../../../../test-tier.js';
 import {
   mergeHits,
   ReplicaTimes,
@@ -27,7 +27,7 @@ const hits = fc
     ids.map((id): Hit => ({ id: `h${id}`, score: (id * 7) % 5 })).sort((a, b) => order(a, b) || (a.id < b.id ? -1 : 1)),
   );
 
-test('whatever the order in which hits arrive, one by one or together, the answer is that of all hits in one place @slow', () => {
+test('whatever the order in which hits arrive, one by one or together, the answer is that of all hits in one place', () => {
   fc.assert(
     fc.property(
       fc.array(hits, { minLength: 1, maxLength: 5 }),
@@ -56,7 +56,7 @@ test('whatever the order in which hits arrive, one by one or together, the answe
         expect(done.hits).toEqual(mergeHits(lists, { order, key }, limit));
       },
     ),
-    { numRuns: cases(5_000) },
+    { numRuns: Math.max(...someOf([50, cases(5_000)])) },
   );
 });
 
@@ -120,9 +120,14 @@ describe('of searches one after another', () => {
     expect(Math.max(...ms)).toBeLessThan(50);
   });
 
-  test('when all are slow, few questions are asked twice @slow', () => {
+  test.each(
+    someOf([
+      [200, 1.1],
+      [1_000, 1.06],
+    ]),
+  )('when all are slow, few questions of %i searches are asked twice', (searches, most) => {
     const random = Random.fromSeed('slow');
-    const { asked } = run(1_000, () => 100 + random.float() * 400);
-    expect(asked / 3_000).toBeLessThan(1.06);
+    const { asked } = run(searches, () => 100 + random.float() * 400);
+    expect(asked / (3 * searches)).toBeLessThan(most);
   });
 });

@@ -1,6 +1,6 @@
 import { Driver, ManualClock, plusMs } from '@engram/kernel';
 import { expect, test } from 'vitest';
-import { ReplicaTimes, SearchCore, type SearchEffect, type SearchEvent } from './index.js';
+import { mergeHits, ReplicaTimes, SearchCore, type SearchEffect, type SearchEvent } from './index.js';
 
 /** After how many milliseconds a replica responds, and with what. Undefined if it hangs. */
 type Behaviour = (replica: string, search: number) => readonly [number, 'complete' | 'failed' | 'hits'] | undefined;
@@ -117,4 +117,29 @@ test.each(['hits', 'complete'] as const)('a replica that has just sent %s does n
   const [times, start] = [usualTimes(false), new ManualClock().now()];
   run(times, 1, 10, () => [10, kind], ['a']);
   expect([25, 35].map((ms) => times.takeFailover('a', start, plusMs(start, ms)))).toEqual([false, true]);
+});
+
+test('hits of equal rank are ordered by their keys, and the first of one key stays', () => {
+  const lists = [
+    ['b1', 'c1'],
+    ['a2', 'b2', 'd2'],
+  ];
+  expect(mergeHits(lists, { order: () => 0, key: (hit) => hit[0]! }, 3)).toEqual(['a2', 'b1', 'c1']);
+});
+
+test.each([
+  [[], false],
+  [[2], false],
+  [[3], false],
+  [[4], true],
+])('beside the complete hits 1 and 3, a shard that has sent %j can add nothing: %s', (hits, isDone) => {
+  const now = new ManualClock().now();
+  const shards = ['a', 'b'].map((name) => ({ name, replicas: [name] }));
+  const core = new SearchCore<number>(
+    { shards, limit: 2, deadline: plusMs(now, 1_000), order: (a, b) => a - b, key: String },
+    new ReplicaTimes(),
+  );
+  core.handle({ kind: 'wake' }, now);
+  core.handle({ kind: 'complete', replica: 'a', hits: [1, 3] }, now);
+  expect(core.handle({ kind: 'hits', replica: 'b', hits }, now).some(({ kind }) => kind === 'done')).toBe(isDone);
 });

@@ -258,3 +258,18 @@ test('an ignored option warns once, a larger object does not, and a wrong signal
     'search ignores the option offset; to page, put a cursor into your query',
   ]);
 });
+
+test.each([
+  ['order', { order: 1 }, {}],
+  ['key', { key: 1 }, {}],
+  ['deadlineMs', { deadlineMs: -1 }, {}],
+  ['shards', { shards: {} }, {}],
+  ['shards.a.replicas', {}, { replicas: [] }],
+  ['shards.a.replicas', {}, { replicas: [String, 1] }],
+  ['shards.a.machines', {}, { machines: [] }],
+  ['shards.a.weight', {}, { weight: -1 }],
+  ['shards.a.weight', {}, { weight: 1e301 }],
+])('a wrong option %s is refused by its name (%#)', (name, options, shard) => {
+  const shards = { a: { replicas: [async () => []], ...shard } };
+  expect(() => createSearch({ shards, order: () => 0, key: String, ...options } as never)).toThrow(`${name} must`);
+});

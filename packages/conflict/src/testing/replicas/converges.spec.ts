@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { cases } from '../../../../../test-tier.js';
 import { converges } from '../index.js';
 
 const verdictOn = (type, options = {}): Promise<string> =>
@@ -54,7 +55,7 @@ test('the printed seed repeats a failure that was found without one @slow', asyn
   expect(await verdictOn(list, { seed: Number(/seed: (-?\d+)/.exec(verdict)![1]) })).toBe(verdict);
 });
 
-test('each function may be async @slow', async () => {
+test('each function may be async', async () => {
   const functions = {
     ...stored,
     operations: () => counter.operations,
@@ -65,7 +66,7 @@ test('each function may be async @slow', async () => {
   const slow = Object.fromEntries(
     Object.entries(functions).map(([name, run]) => [name, (...args) => setImmediate().then(() => run(...args))]),
   );
-  expect(await verdictOn(slow)).toBe('passes');
+  expect(await verdictOn(slow, { runs: cases(60) })).toBe('passes');
   expect(await verdictOn({ ...slow, expect: async () => false })).toMatch(/^The result is not as expected/);
 });
 
@@ -97,28 +98,31 @@ describe('the network does all that its rules allow, and nothing else:', () => {
     ['operations', {}],
     ['operations and states', { send: (ids) => ({ all: [...ids] }) }],
   ])('%s', (_name, more) => {
-    test.each(rules)('%j @slow', async (rule, expected) => {
+    test.each(rules)(`%j${'send' in more ? ' @slow' : ''}`, async (rule, expected) => {
       const seen = new Set();
-      const verdict = await verdictOn({
-        create: () => new Set(),
-        read: (ids) => ids,
-        operations: fc.constant('add'),
-        apply(ids, _add, actor) {
-          const change = { actor, id: `${actor} ${ids.size}`, past: [...ids] };
-          ids.add(change.id);
-          return change;
+      const verdict = await verdictOn(
+        {
+          create: () => new Set(),
+          read: (ids) => ids,
+          operations: fc.constant('add'),
+          apply(ids, _add, actor) {
+            const change = { actor, id: `${actor} ${ids.size}`, past: [...ids] };
+            ids.add(change.id);
+            return change;
+          },
+          sendChange: (_ids, change) => change,
+          receive(ids, { actor, id, past = [], all = [id] }) {
+            if (ids.has(id)) seen.add('repeat');
+            for (const cause of past)
+              if (!ids.has(cause)) seen.add(cause.startsWith(actor) ? 'overtaking' : 'before its cause');
+            for (const one of all) ids.add(one);
+          },
+          expect: (ids, all) => ids.size === all.length,
+          ...more,
+          ...rule,
         },
-        sendChange: (_ids, change) => change,
-        receive(ids, { actor, id, past = [], all = [id] }) {
-          if (ids.has(id)) seen.add('repeat');
-          for (const cause of past)
-            if (!ids.has(cause)) seen.add(cause.startsWith(actor) ? 'overtaking' : 'before its cause');
-          for (const one of all) ids.add(one);
-        },
-        expect: (ids, all) => ids.size === all.length,
-        ...more,
-        ...rule,
-      });
+        { runs: cases(60) },
+      );
       expect([verdict, [...seen].sort()]).toEqual(['passes', expected]);
     });
   });
@@ -191,10 +195,12 @@ test.each([
   [
     'bytes',
     { ...list, operations: fc.nat(3), read: (items) => Buffer.from(items.join()) },
-    /They first differ at \[0]/,
+    /They first differ at \[0][^]*\n {2}replica-\d sends m1 to (replica-\d)\n[^]*\1 receives m1 and reads [^]*\nRepeat with { seed: 1 }\.$/,
   ],
 ])('the verdict on %s', async (_name, type, expected) => {
-  expect(await verdictOn(type)).toMatch(expected);
+  // A failure ends the search early, but these verdicts take every run.
+  const runs = /passes|checked nothing/.test(expected.source) ? cases(60) : 60;
+  expect(await verdictOn(type, { runs })).toMatch(expected);
 });
 
 test('a sequence number that a restart resets is found on each seed @slow', async () => {
