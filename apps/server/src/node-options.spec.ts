@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { resolveConfig } from '@engram/cli/config';
 import { membershipSettings } from './node-options.js';
+import { EngramError } from '@engram/kernel';
 
 const three = { ENGRAM_CLUSTER_BOOTSTRAP_EXPECT: '3' };
 const dns = { ENGRAM_CLUSTER_DISCOVERY_SOURCES: 'dns', ENGRAM_CLUSTER_DISCOVERY_DNS_NAME: 'engram.example' };
@@ -33,4 +34,21 @@ test.for([
   const check = (value: number) => () => resolveConfig({ env: { ...env, [name]: String(value) }, flags: {} });
   expect(check(most)).not.toThrow();
   expect(check(most + 1)).toThrow(expect.objectContaining({ code: 'invalid_config' }));
+});
+
+test('a wrong option of the membership is blamed on the configuration, and no other failure is', () => {
+  const { config } = resolveConfig({
+    env: { ENGRAM_CLUSTER_ENABLED: 'true', ENGRAM_CLUSTER_ADVERTISE: '127.0.0.1:7000' },
+    flags: {},
+  });
+  const { reword, advertise } = membershipSettings(config, { host: {} });
+  const failure = (code) => new EngramError(code, 'wrong', { hint: 'Rename it.' });
+  expect(advertise).toBe('127.0.0.1:7000');
+  expect(reword(failure('invalid_options'))).toMatchObject({
+    code: 'invalid_config',
+    message: 'wrong',
+    hint: expect.stringContaining('cluster.swim'),
+  });
+  expect(reword(failure('id_conflict'))).toMatchObject({ code: 'invalid_config', hint: 'Rename it.' });
+  for (const other of [failure('disk_full'), new Error('bug')]) expect(reword(other)).toBe(other);
 });

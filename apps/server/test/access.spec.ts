@@ -1,5 +1,5 @@
 /** Who may do what, on real servers: every route and every call of gRPC, with every kind of key. */
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EngramClient } from '@engram/client';
@@ -17,6 +17,7 @@ import { permissionOf } from '@engram/api/http';
 import { hashOfSecret, newSecretKey } from '@engram/api/access/secret-key';
 import { running, localAccess, type Answer, ask, create } from './access-fixtures.js';
 import { someOf } from '../../../test-tier.js';
+import { quickFetch } from '@engram/api/test/quick-tier';
 
 vi.setConfig({ expect: { poll: { timeout: 60_000, interval: 100 } } });
 
@@ -36,10 +37,14 @@ async function start(name: string, env: Record<string, string> = {}): Promise<Ru
   return server;
 }
 
-test('of concurrent calls of a client, only the one outside the spaces of its key is refused @slow', async () => {
-  const server = await start('batches');
-  const { key } = await create(server, 'writer', ['team']);
-  const memory = new EngramClient({ url: `http://${server.httpAddress}`, key });
+let sharedNode: Promise<RunningServer> | undefined;
+/** For tests that bring their own keys and spaces. */
+const shared = (): Promise<RunningServer> => (sharedNode ??= start('shared'));
+
+test('of concurrent calls of a client, only the one outside the spaces of its key is refused', async () => {
+  const server = await shared();
+  const { key } = await create(server, 'writer', ['crew']);
+  const memory = new EngramClient({ url: `http://${server.httpAddress}`, key, fetch: quickFetch });
   const store = (space: string): Promise<string> =>
     memory.remember('a note', { space }).then(
       () => 'stored',
@@ -47,11 +52,11 @@ test('of concurrent calls of a client, only the one outside the spaces of its ke
     );
   const alone = await store('other');
   expect(alone).toMatch(/^forbidden: /);
-  expect(await Promise.all(['team', 'other', 'team'].map(store))).toEqual(['stored', alone, 'stored']);
+  expect(await Promise.all(['crew', 'other', 'crew'].map(store))).toEqual(['stored', alone, 'stored']);
 });
 
 test('an agent uses only the spaces of its key', async () => {
-  const server = await start('agents');
+  const server = await shared();
   const agentWith = async (key: string): Promise<Client> => {
     const client = new Client({ name: 'agent', version: '1' });
     const requestInit = { headers: { authorization: `Bearer ${key}` } };
@@ -96,8 +101,7 @@ describe('a node that runs alone', () => {
       expiresAtMs: 1_000,
       secrets: [{ sha256: hashOfSecret(expired.secret) }],
     });
-    alone = await start('alone');
-    await alone.close('the keys are exchanged');
+    mkdirSync(data);
     writeFileSync(join(data, 'keys.json'), JSON.stringify({ [expired.id]: stored }));
     alone = await start('alone');
     for (const role of roleNames) {
@@ -108,6 +112,12 @@ describe('a node that runs alone', () => {
     expect((await ask(alone, localAccess(alone).key, 'DELETE', `/api/v1/keys/${revoked.id}`)).status).toBe(200);
     Object.assign(invalid, { expired: expired.text, revoked: revoked.key, foreign: newSecretKey().text });
   });
+
+  /** In the quick tier, the kinds of invalid keys take turns. */
+  function invalidFor(turn: number) {
+    const kinds = Object.entries(invalid);
+    return someOf(kinds.map((_, next) => kinds[(turn + next) % kinds.length]!));
+  }
 
   interface Route {
     readonly method: string;
@@ -129,15 +139,15 @@ describe('a node that runs alone', () => {
 
   test('every route refuses requests without a valid key, except those that say nothing', async () => {
     const open: string[] = [];
-    const kinds = Object.entries(invalid);
-    // In the quick tier, the kinds of keys take turns.
     for (const [at, { method, path, operationId }] of (await routes()).entries())
-      for (const [kind, key] of someOf(kinds.map((_, next) => kinds[(at + next) % kinds.length]!))) {
+      for (const [kind, key] of invalidFor(at)) {
         if (permissionOf(operationId) === 'nothing') {
           open.push(path);
           expect((await ask(alone, key, method, path)).status, `${method} ${path} with ${kind}`).toBe(200);
           continue;
         }
+        // authorize.spec.ts asks the aliases too.
+        if (process.env['TEST_TIER'] === 'quick' && operationId.endsWith('Alias')) continue;
         const { status, body, headers } = await ask(alone, key, method, path);
         expect([status, body.error?.code], `${method} ${path} with ${kind}`).toEqual([401, 'unauthenticated']);
         expect(headers.get('www-authenticate')).toBe('Bearer realm="engram"');
@@ -202,8 +212,8 @@ describe('a node that runs alone', () => {
       { name: 'storeStream', permission: 'write', call: stream },
     ];
     expect(all.map(({ name }) => name).sort()).toEqual(Object.keys(MemoryDefinition.methods).sort());
-    for (const { name, permission, call } of all) {
-      for (const [kind, key] of Object.entries(invalid))
+    for (const [at, { name, permission, call }] of all.entries()) {
+      for (const [kind, key] of invalidFor(at))
         expect(await codeOf(key, call), `${name} with ${kind}`).toBe('unauthenticated');
       for (const role of roleNames) {
         const isAllowed = (roles[role] as readonly string[]).includes(permission);
@@ -286,13 +296,14 @@ describe('a node that runs alone', () => {
     for (const key of keys.values()) expect(stored).not.toContain(key.split('_')[2]);
   });
 
-  test('a node whose keys cannot be read does not start', async () => {
-    const broken = await start('broken');
-    await broken.close('its keys are damaged');
+  test('a node whose keys cannot be read does not start; without them it starts, and stops when it is asked to', async () => {
+    mkdirSync(join(directory, 'broken'));
     writeFileSync(join(directory, 'broken', 'keys.json'), '{"abc": 1}');
     await expect(start('broken')).rejects.toMatchObject({ code: 'store_damaged' });
     rmSync(join(directory, 'broken', 'keys.json'));
-    await start('broken');
+    const mended = await start('broken');
+    expect((await ask(mended, localAccess(mended).key, 'POST', '/api/v1/shutdown')).status).toBe(202);
+    await mended.closed;
   });
 });
 
@@ -303,6 +314,9 @@ test('where keys are optional, requests without one are answered, but cannot cre
   const request = { name: 'me', roles: ['operator'] };
   expect((await ask(open, undefined, 'POST', '/api/v1/keys', request)).status).toBe(403);
   expect((await ask(open, localAccess(open).key, 'POST', '/api/v1/keys', request)).status).toBe(201);
+  expect((await ask(open, undefined, 'GET', '/health')).body.warnings).toContainEqual(
+    expect.stringContaining('without a key are accepted'),
+  );
 });
 
 test('what is administered, and who is refused, is recorded before it happens', async () => {
@@ -329,7 +343,7 @@ test('what is administered, and who is refused, is recorded before it happens', 
 });
 
 test('a key erases only in its spaces, and the audit log has what was erased but no filter', async () => {
-  const node = await start('erasing');
+  const node = await shared();
   const local = localAccess(node).key;
   const { key } = await create(node, 'admin', ['team-*']);
   const forget = { tag: 'secret', confirm: true };
@@ -351,6 +365,31 @@ test('a key erases only in its spaces, and the audit log has what was erased but
   expect(text).not.toContain('secret');
 });
 
+test('an operator lists keys, accepts the audit log, and reads the configuration and the metrics', async () => {
+  const node = await shared();
+  const { id, key } = await create(node, 'operator');
+  const beforeMs = performance.now();
+  expect((await ask(node, key, 'GET', '/api/v1/keys')).body.keys).toContainEqual({
+    id,
+    name: 'operator',
+    roles: ['operator'],
+    spaces: [],
+    created_at: expect.any(String),
+    state: 'valid',
+  });
+  expect(node.idleMs()).toBeLessThanOrEqual(performance.now() - beforeMs);
+  const accept = async (headers = {}) =>
+    (await ask(node, key, 'POST', '/api/v1/audit/accept', undefined, headers)).status;
+  expect([await accept(), await accept({ origin: 'https://other.example' })]).toEqual([204, 400]);
+  expect((await ask(node, key, 'GET', '/api/v1/cluster/config')).text).toContain('ENGRAM_SERVER_AUTH_MODE');
+  // A disk that answers late is left out.
+  let text = '';
+  await expect
+    .poll(async () => (text = (await ask(node, key, 'GET', '/metrics')).text))
+    .toMatch(/^engram_disk_\w+ [1-9]/m);
+  for (const line of [/^engram_ram_limit_bytes\S+ [1-9]/m, /^engram_warning\S+ 0$/m]) expect(text).toMatch(line);
+});
+
 test('a node that cannot record changes nothing, and still serves', async () => {
   const node = await start('unrecorded');
   rmSync(join(node.dataDirectory, 'audit'), { recursive: true });
@@ -359,13 +398,6 @@ test('a node that cannot record changes nothing, and still serves', async () => 
   const refused = await ask(node, key, 'POST', '/api/v1/keys', { name: 'x', roles: ['monitor'] });
   expect([refused.status, refused.body.error?.code]).toEqual([507, 'disk_full']);
   expect((await ask(node, key, 'POST', '/api/v1/memory', { content: 'tea' })).status).toBe(201);
-});
-
-test('a node without keys says how to turn them on', async () => {
-  const open = await start('none', { ENGRAM_SERVER_AUTH_MODE: 'none' });
-  const { status, text } = await ask(open, undefined, 'GET', '/api/v1/keys');
-  expect(status).toBe(409);
-  expect(text).toContain('server.auth_mode');
 });
 
 test('a stored key with a role of a newer version allows only what this version knows', () => {

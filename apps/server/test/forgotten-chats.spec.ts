@@ -95,10 +95,12 @@ test.each(someOf(['id', 'filter', 'tool', 'import']))(
 
 test.each([
   [`Remember that ${fact.toLowerCase()}.`, false],
-  [`Remember: ${fact}, so can we afford the oven?`, true],
-  [`Plan the budget. Remember: ${fact}`, true],
-  [fact, true],
-])('without the results of tools, "%s" outlasts the fact: %s @slow', async (said, isKept) => {
+  ...someOf([
+    [`Remember: ${fact}, so can we afford the oven?`, true],
+    [`Plan the budget. Remember: ${fact}`, true],
+    [fact, true],
+  ]),
+])('without the results of tools, "%s" outlasts the fact: %s', async (said, isKept) => {
   const { engram, texts, capture, tools } = await newChat();
   const { id } = await tools.remember(fact);
   await capture([user(said), agent('Yes.')]);
@@ -151,17 +153,19 @@ test('a link of release 0.5.0 removes nothing, and --restore brings back what th
 
 test.each([
   ['Better forget that', false],
-  ['Forget the oven for now', true],
-  ['Forget that oven', true],
-  ["Don't forget that", true],
-])('without the results of tools, a dictation followed by "%s" is kept: %s @slow', async (said, isKept) => {
+  ...someOf([
+    ['Forget the oven for now', true],
+    ['Forget that oven', true],
+    ["Don't forget that", true],
+  ]),
+])('without the results of tools, a dictation followed by "%s" is kept: %s', async (said, isKept) => {
   const { capture, tools } = await newChat();
   await tools.call('forget', { id: (await tools.remember(fact)).id });
   expect((await capture([user(`Remember: ${fact}`), agent('Yes.'), user(said)])).join().includes(fact)).toBe(isKept);
 });
 
-test.each(Object.keys(transcripts))(
-  'an exchange in which a fact is %s outlasts its move, and goes with it @slow',
+test.each(someOf(Object.keys(transcripts)))(
+  'an exchange in which a fact is %s outlasts its move, and goes with it',
   async (kind) => {
     const { space, engram, texts, capture, tools } = await newChat();
     const { id } = await tools.remember(fact, { tags: ['rent'] });

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { resolveConfig } from '@engram/cli/config';
 import { startServer, type RunningServer } from '../src/server.js';
 import { run } from '@engram/cli/test/fake-cli';
+import { quickFetch } from '@engram/api/test/quick-tier';
 
 vi.setConfig({ expect: { poll: { timeout: 60_000 } } });
 
@@ -88,7 +89,7 @@ test('a broken file of keys leaves the previous ones in use, and the health repo
   const before = readFileSync(keysFile, 'utf8');
   const one = await start('one', keysFile);
   const warnings = async (): Promise<string[]> =>
-    ((await (await fetch(`http://${one.httpAddress}/health`)).json()) as { warnings: string[] }).warnings;
+    ((await (await quickFetch(`http://${one.httpAddress}/health`)).json()) as { warnings: string[] }).warnings;
 
   writeFileSync(keysFile, `${before.slice(0, 20)}\n`);
 

@@ -8,6 +8,7 @@ import { createMemoryClient } from '@engram/rpc';
 import { pino } from 'pino';
 import { afterAll, expect, test, vi } from 'vitest';
 import { startServer, type RunningServer } from '../src/server.js';
+import { quickFetch } from '@engram/api/test/quick-tier';
 
 vi.setConfig({ expect: { poll: { timeout: 30_000, interval: 100 } } });
 
@@ -33,13 +34,13 @@ async function createKey({ dataDirectory }: RunningServer): Promise<number> {
   const { url, key } = JSON.parse(readFileSync(join(dataDirectory, 'local-access.json'), 'utf8')) as LocalAccess;
   const headers = { authorization: `Bearer ${key}`, 'content-type': 'application/json' };
   const body = JSON.stringify({ name: 'shop', roles: ['monitor'] });
-  return (await fetch(`${url}/api/v1/keys`, { method: 'POST', headers, body })).status;
+  return (await quickFetch(`${url}/api/v1/keys`, { method: 'POST', headers, body })).status;
 }
 
 const get = ({ httpAddress }: RunningServer, path = '/api/v1/memory'): Promise<Response> =>
-  fetch(`http://${httpAddress}${path}`);
+  quickFetch(`http://${httpAddress}${path}`);
 
-test('a node whose data has keys starts without them only if the configuration says so', async () => {
+test('a node whose data has keys starts without them only if the configuration says so, and then says how to turn them on', async () => {
   const before = await start('alone', withKeys);
   expect(await createKey(before)).toBe(201);
   await before.close('a restart');
@@ -47,7 +48,11 @@ test('a node whose data has keys starts without them only if the configuration s
     code: 'invalid_config',
     hint: expect.stringContaining('"none"'),
   });
-  expect((await get(await start('alone', { ENGRAM_SERVER_AUTH_MODE: 'none' }))).status).toBe(200);
+  const open = await start('alone', { ENGRAM_SERVER_AUTH_MODE: 'none' });
+  expect((await get(open)).status).toBe(200);
+  const refused = await get(open, '/api/v1/keys');
+  expect(refused.status).toBe(409);
+  expect(await refused.text()).toContain('server.auth_mode');
 });
 
 test('the data of agents, which has only the key of its machine, is served as before @slow', async () => {

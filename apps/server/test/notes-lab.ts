@@ -85,8 +85,10 @@ export async function startNotesLab(settings: Record<string, string> = {}) {
         texts: async (query: string, more = {}) => (await recall(query, more)).map(({ content }) => content),
       };
     },
-    async list(space: string): Promise<Listed[]> {
-      const response = await quickFetch(`${url}/api/v1/memory?space=${space}&limit=1000`);
+    async list(space: string, after?: string): Promise<Listed[]> {
+      const response = await quickFetch(
+        `${url}/api/v1/memory?space=${space}&limit=1000${after ? `&cursor=${after}` : ''}`,
+      );
       return response.ok ? ((await response.json()) as Listed[]) : [];
     },
     async close() {

@@ -12,8 +12,8 @@ let spaces = 0;
 beforeAll(async () => void (lab = await startNotesLab()));
 afterAll(() => lab.close());
 
-/** The checkout `mill`, with a fact and a note. */
-async function newMill(hasRemote = true) {
+/** The checkout `mill`, with a fact and usually a note. */
+async function newMill(hasRemote = true, { hasNote = true } = {}) {
   const space = `projects-${spaces++}`;
   const at = (path: string) => join(lab.home, space, path);
   const envOf = (path: string) => ({ HOME: lab.home, CLAUDE_PROJECT_DIR: at(path) });
@@ -34,7 +34,7 @@ async function newMill(hasRemote = true) {
   };
   remote('mill', hasRemote ? 'mill' : undefined);
   const { id } = await remember('mill', 'Grind at dawn');
-  await sync('mill', 'rye');
+  if (hasNote) await sync('mill', 'rye');
   const [projectId] = (await projectOfAgent(envOf('mill'), async () => []))!.ids;
   return { space, at, engram, remote, remember, facts, sync, id, projectId };
 }
@@ -84,7 +84,7 @@ test('the user hears of facts that a clone has left behind, until a merge or a s
   await engram('review', 'projects', 'merge', 'mill');
   cpSync(at('review'), at('kiln'), { recursive: true });
   expect([await notice(), await facts('review'), await facts('kiln')]).toEqual([false, ['Grind at dawn'], []]);
-  await engram('review', 'projects', 'split', 'mill');
+  await engram('review', 'projects', 'split', projectId);
   expect([await notice(), await facts('review')]).toEqual([false, []]);
   expect((await engram('mill', 'projects', 'split', 'mill')).code).toBe(2);
 });
@@ -110,7 +110,7 @@ test('what release 0.4.0 has mixed comes apart, and a split moves its correction
 });
 
 test('a merge of release 0.4.0 still holds', async () => {
-  const { at, engram, remote, facts } = await newMill();
+  const { at, engram, remote, facts } = await newMill(true, { hasNote: false });
   remote('works', 'works');
   await engram('works', 'projects', 'merge', 'mill');
   rmSync(at('works/.git/engram-clones'));

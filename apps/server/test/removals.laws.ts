@@ -7,6 +7,7 @@ import { Random } from '@engram/kernel';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { nightly, seeds, someOf } from '../../../test-tier.js';
 import { startNotesLab, type NotesLab } from './notes-lab.js';
+import { quickFetch } from '@engram/api/test/quick-tier';
 
 let lab: NotesLab;
 beforeAll(async () => void (lab = await startNotesLab()));
@@ -33,6 +34,8 @@ async function newWorld(seed: number) {
   const client = lab.client(space);
   const [tools, neighbour] = [await lab.agent(space, `${space}/shop`), await lab.agent(space, `${space}/mill`)];
   let count = 0;
+  /** The texts that have bystanders. */
+  const surrounded = new Set<string>();
 
   async function engram(...argv: string[]) {
     const where = argv[0] === 'spaces' ? [] : ['--space', space];
@@ -57,15 +60,23 @@ async function newWorld(seed: number) {
     return at(`${name}.jsonl`);
   }
   async function captured(...given: Parameters<typeof chat>): Promise<string[]> {
-    const file = chat(...given);
-    await engram('import', file);
-    return find(({ metadata }) => metadata?.['source'] === file);
+    const source = chat(...given);
+    await engram('import', source);
+    const exchanges = await lab.list(space, 'turn.');
+    return exchanges.filter(({ metadata }) => metadata?.['source'] === source).map(({ id }) => id);
   }
 
-  /** Stores a memory, maybe a copy and an exchange that stored it, and bystanders. */
-  async function newTarget(kind = random.pick(['fact', 'key', 'record'])) {
+  /**
+   * Stores a memory, maybe a copy and an exchange that stored it, and bystanders. In the quick tier, targets share one text and its
+   * bystanders, except those of paths that go by the text.
+   */
+  async function newTarget(
+    kind = random.pick(['fact', 'key', 'record']),
+    { hasOwnText = process.env['TEST_TIER'] !== 'quick' } = {},
+  ) {
     const name = `n${++count}`;
-    const content = `${random.pick(rules)} for ${name}`;
+    const rule = random.pick(rules);
+    const content = hasOwnText ? `${rule} for ${name}` : `${rules[2]} for all`;
     const details = { tags: [name], ...(kind === 'record' && { metadata: { user: 'ada' } }) };
     const store = (more = {}) => (kind === 'fact' ? tools : client).remember(content, { ...details, ...more });
     const { id } = await (kind === 'key' ? client.put(name, content, details) : store());
@@ -73,12 +84,20 @@ async function newWorld(seed: number) {
       kind !== 'key' && random.chance(0.5) ? [(await store(kind === 'fact' ? { source: 'wiki' } : {})).id] : [];
     await Promise.all([
       client.put(`${name}/bo`, content),
-      client.remember(content, { metadata: { user: 'bo' } }),
       client.remember(content, { id: `turn.${name}`, metadata: { user: 'cy', engram_facts: [id] } }),
-      neighbour.remember(content),
-      tools.remember(`${content}, except on Fridays`),
+      ...(surrounded.has(content)
+        ? []
+        : [
+            client.remember(content, { metadata: { user: 'bo' } }),
+            neighbour.remember(content),
+            tools.remember(`${content}, except on Fridays`),
+          ]),
     ]);
-    await captured(`${name}-aside`, `${random.pick(['No longer true:', 'The font was missing.'])} ${content}`);
+    surrounded.add(content);
+    await engram(
+      'import',
+      chat(`${name}-aside`, `${random.pick(['No longer true:', 'The font was missing.'])} ${content}`),
+    );
     const exchanges = random.chance(0.7) ? await captured(name, 'Noted.', { id, content }) : [];
     return { id, name, content, copies, exchanges };
   }
@@ -105,11 +124,11 @@ async function newWorld(seed: number) {
         memories.set(id, (await tools.call('list_memories', { id })).memories[0].superseded !== true);
     return memories;
   }
-  return { random, space, at, client, tools, engram, find, chat, captured, newTarget, importing, state };
+  return { random, space, at, client, tools, engram, find, chat, captured, newTarget, importing, state, surrounded };
 }
 
 async function byRoute({ space }: World, path: string): Promise<number> {
-  const { ok, headers } = await fetch(`${lab.url}/api/v1/${path}space=${space}`, { method: 'DELETE' });
+  const { ok, headers } = await quickFetch(`${lab.url}/api/v1/${path}space=${space}`, { method: 'DELETE' });
   return sum(ok, headers.get('x-engram-exchanges'));
 }
 
@@ -132,7 +151,7 @@ const paths: Record<string, (world: World) => Promise<Removal>> = {
     };
   },
   async "an agent's forget"({ newTarget, tools }) {
-    const { id, copies, exchanges } = await newTarget();
+    const { id, copies, exchanges } = await newTarget(undefined, { hasOwnText: true });
     const run = () => tools.call('forget', { id }).then((said) => sum(said.forgotten, said.copies, said.exchanges));
     return { meant: [id, ...copies, ...exchanges], run };
   },
@@ -142,7 +161,7 @@ const paths: Record<string, (world: World) => Promise<Removal>> = {
     return { meant: [], run: async () => sum((await tools.call('forget', { id })).forgotten) };
   },
   async "an agent's correction"({ newTarget, tools }) {
-    const { id, name, copies } = await newTarget();
+    const { id, name, copies } = await newTarget(undefined, { hasOwnText: true });
     const run = async () => sum(1, (await tools.remember(`Ask about ${name}`, { supersedes: id })).copies_replaced);
     return { meant: [id, ...copies], run };
   },
@@ -150,14 +169,14 @@ const paths: Record<string, (world: World) => Promise<Removal>> = {
     const { id, name } = await newTarget('key');
     return { meant: [id], run: () => client.put(name, rules[0], { ifVersion: id }).then(() => 1) };
   },
-  async sync({ random, space, at, engram, find, tools, importing }) {
+  async sync({ random, space, at, engram, tools, importing }) {
     const write = (file: string, ...lines: string[]) => lab.write(`${space}/${file}.md`, `- ${lines.join('\n- ')}`);
     const lines = [rules[0], 'The cache has 4 shards', 'Backups of staging go to the cellar'];
     for (const file of ['mill/a', 'shop/a', 'shop/b']) write(file, ...lines);
     for (const project of ['mill', 'shop']) await engram('import', at(project), '--sync');
-    const ids: string[] = [];
+    const [ids, all] = [[] as string[], await lab.list(space)];
     for (const line of lines) {
-      const [id] = await find(
+      const [{ id }] = all.filter(
         ({ content, metadata }) => content.endsWith(line) && metadata?.['source'] === 'shop/a.md',
       );
       ids.push(line === rules[0] ? id : (await tools.remember(`Not so: ${line}`, { supersedes: id })).id);
@@ -188,7 +207,7 @@ const paths: Record<string, (world: World) => Promise<Removal>> = {
     return importing([(await client.getByKey('imported'))!.id], await exported(name, name, 'imported'));
   },
   async 'merge and split of projects'({ newTarget, engram, find }) {
-    const { id, name, exchanges } = await newTarget('fact');
+    const { id, name, exchanges } = await newTarget('fact', { hasOwnText: true });
     const run = async () => {
       await engram('projects', 'merge', 'shop');
       const { moved } = await engram('projects', 'split', 'shop', '--take', id);
@@ -201,8 +220,9 @@ const paths: Record<string, (world: World) => Promise<Removal>> = {
     for (const day of [1, 2, 3]) await client.remember(rules[2], { whenMs: day * 86_400_000 });
     return { meant: [], run: () => engram('patterns').then(() => 0) };
   },
-  async 'deletion of the space'({ newTarget, space, engram, find }) {
+  async 'deletion of the space'({ newTarget, space, engram, find, surrounded }) {
     await newTarget();
+    surrounded.clear();
     const counted = (flag: string) => async () => (await engram('spaces', 'delete', space, flag)).memories;
     return { meant: await find(() => true), dryRun: counted('--dry-run'), run: counted('--yes') };
   },

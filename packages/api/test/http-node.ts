@@ -41,17 +41,9 @@ export async function httpNode(
   /** Other services of the server, which need the engine. */
   more: (engine: Engine) => Partial<HttpServerOptions> = () => ({}),
 ): Promise<HttpNode> {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'engram-http-'));
   const metrics = new ServerMetrics('0.0.0-test');
   const pair = await forwarding.start?.();
-  const engine =
-    pair?.primary ??
-    (await openEngine({
-      ...quickDisk(dataDirectory, parseNodeId('node-1'), { onFsync: metrics.walFsync }),
-      version: '0.0.0-test',
-      random: Random.fromSeed('http'),
-      wallClockMs: Date.now,
-    }));
+  const { engine, close } = pair ? { engine: pair.primary, close: () => pair.close() } : await bareNode(metrics);
   let shutdowns = 0;
   const server = createHttpServer({
     engine,
@@ -71,8 +63,21 @@ export async function httpNode(
     shutdownsRequested: () => shutdowns,
     close: async () => {
       await server.close();
-      await (pair ?? engine).close();
-      rmSync(dataDirectory, { recursive: true, force: true });
+      await close();
     },
   };
+}
+
+export type BareNode = Pick<HttpNode, 'engine' | 'close'>;
+
+/** A real engine with its own directory, for tests that need no server. */
+export async function bareNode(metrics?: ServerMetrics): Promise<BareNode> {
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'engram-http-'));
+  const engine = await openEngine({
+    ...quickDisk(dataDirectory, parseNodeId('node-1'), metrics && { onFsync: metrics.walFsync }),
+    version: '0.0.0-test',
+    random: Random.fromSeed('http'),
+    wallClockMs: Date.now,
+  });
+  return { engine, close: () => engine.close().then(() => rmSync(dataDirectory, { recursive: true, force: true })) };
 }

@@ -1,5 +1,5 @@
 /** What saves CPU time in the quick tier, for tests that are about neither locks nor `fetch`. Other runs use the real ones. */
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { request, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import type { EngineOptions } from '@engram/engine/node';
@@ -7,9 +7,9 @@ import type { NodeId } from '@engram/kernel';
 import { nodeFileSystem } from '@engram/replication';
 
 const isQuick = process.env['TEST_TIER'] === 'quick';
-const { lock: _, ...unlockedFiles } = nodeFileSystem;
+const { lock: _lock, diskSpace: _diskSpace, ...unlockedFiles } = nodeFileSystem;
 
-/** Options for an engine on real files, without locks (each starts a process on Linux) and with little preallocation. */
+/** Options for an engine on real files, without locks (each starts a process on Linux) or a disk reserve, and with little preallocation. */
 export function quickDisk(
   path: string,
   nodeId: NodeId,
@@ -50,4 +50,9 @@ export async function quickFetch(url: string, init: RequestInit = {}): Promise<R
     text: async () => text,
     json: async () => JSON.parse(text) as unknown,
   } as Response;
+}
+
+/** The paths of docs/openapi.json, which openapi.spec.ts holds to the server. To generate them costs more than a node. */
+export function documentedPaths(): Record<string, Record<string, { readonly operationId: string }>> {
+  return JSON.parse(readFileSync(new URL('../../../docs/openapi.json', import.meta.url), 'utf8')).paths;
 }

@@ -1,7 +1,18 @@
 /** A command line environment for tests, which records the output. */
 import { EventEmitter } from 'node:events';
 import { Interrupted, type Cli } from '../src/commands/cli.js';
+import { projectsCommand } from '../src/commands/agents/projects.js';
+import { remindCommand } from '../src/commands/agents/remind.js';
+import { backupCommand } from '../src/commands/backups/backup.js';
+import { importCommand } from '../src/commands/import/import.js';
+import { conflictsCommand } from '../src/commands/memories/conflicts.js';
+import { exportCommand } from '../src/commands/memories/export.js';
+import { forgetCommand } from '../src/commands/memories/forget.js';
+import { spacesCommand } from '../src/commands/memories/spaces.js';
 import { runCli } from '../src/commands/program.js';
+import { emptyProgram, runProgram } from '../src/commands/run-program.js';
+import { keyringCommand } from '../src/commands/security/keyring.js';
+import { capacityCommand } from '../src/commands/server/capacity.js';
 import type { Host } from '../src/commands/server/start.js';
 
 export interface FakeCli extends Cli {
@@ -73,10 +84,33 @@ export interface Ran {
   readonly err: string;
 }
 
+/** To declare all commands costs as much as to run one, so the quick tier declares these frequent ones alone. */
+const frequent = new Map(
+  Object.entries({
+    backup: backupCommand,
+    capacity: capacityCommand,
+    conflicts: conflictsCommand,
+    export: exportCommand,
+    forget: forgetCommand,
+    import: importCommand,
+    keyring: keyringCommand,
+    projects: projectsCommand,
+    remind: remindCommand,
+    spaces: spacesCommand,
+  }),
+);
+
 export async function run(argv: readonly string[], options: FakeCliOptions = {}): Promise<Ran> {
   const cli = fakeCli(options);
   options.onStart?.(cli);
-  const code = await runCli(argv, cli, new FakeHost() as unknown as Host);
+  const declare = process.env['TEST_TIER'] === 'quick' && !argv.includes('--help') && frequent.get(argv[0] ?? '');
+  const code = declare
+    ? await runProgram(argv, cli, (expanded, exit) => {
+        const program = emptyProgram(expanded);
+        declare(program, expanded, exit);
+        return program;
+      })
+    : await runCli(argv, cli, new FakeHost() as unknown as Host);
   return { code, ...cli.printed };
 }
 

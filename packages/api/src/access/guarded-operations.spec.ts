@@ -1,7 +1,7 @@
 import { erasureOf, operationsAlone, type MemoryOperations } from '@engram/engine/node';
 import { parseMemoryId, parseSpaceId, type SpaceId } from '@engram/kernel';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { httpNode, type HttpNode } from '../../test/http-node.js';
+import { bareNode, type BareNode } from '../../test/http-node.js';
 import type { AuditLog } from './audit-log.js';
 import { Client } from './client.js';
 import { GuardedOperations, type Audit } from './guarded-operations.js';
@@ -10,11 +10,11 @@ import { namesSpace } from './space-pattern.js';
 
 const [mine, theirs] = [parseSpaceId('mine'), parseSpaceId('theirs')];
 const id = parseMemoryId('tea');
-let node: HttpNode;
+let node: BareNode;
 let operations: MemoryOperations;
 
 beforeAll(async () => {
-  node = await httpNode();
+  node = await bareNode();
   operations = operationsAlone(node.engine)({
     header: () => undefined,
     remainingMs: () => Infinity,

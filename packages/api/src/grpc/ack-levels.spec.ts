@@ -73,7 +73,7 @@ describe.each(['primary', 'other node'] as const)('asked through the %s', (asked
     }
   });
 
-  test('each batch of a stream can have its own level @slow', async () => {
+  test('each batch of a stream can have its own level', async () => {
     const results = await stream(
       cluster.clients[asked],
       [{ drafts: [draft], ack: local }, { drafts: [draft], ack: all }, { drafts: [draft] }, [draft]],

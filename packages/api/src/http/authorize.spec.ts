@@ -17,6 +17,7 @@ import { clusterService } from '../grpc/cluster-service.js';
 import { startGrpcServer } from '../grpc/grpc-server.js';
 import { faultOfMcpOrigin, rejectCrossOrigin } from './cross-origin.js';
 import { permissionOf, resources } from './resources.js';
+import { documentedPaths } from '../../test/quick-tier.js';
 
 const headersOf = {} as Record<Role, { authorization: string }>;
 const [membership, placement] = [new FakeMembership(), new FakePlacement()];
@@ -103,8 +104,7 @@ test('only these routes are open, and only these need less than the role operato
 });
 
 test('every route that needs a permission refuses a request without a key, and one whose role lacks it', async () => {
-  const { paths } = (await node.server.inject('/api/v1/openapi.json')).json();
-  for (const [path, methods] of Object.entries<Record<string, { operationId: string }>>(paths))
+  for (const [path, methods] of Object.entries(documentedPaths()))
     for (const [method, { operationId }] of Object.entries(methods)) {
       const permission = permissionOf(operationId)!;
       if (permission === 'nothing') continue;

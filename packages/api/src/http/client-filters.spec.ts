@@ -2,13 +2,14 @@
 import { EngramClient } from '@engram/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { httpNode, type HttpNode } from '../../test/http-node.js';
+import { quickFetch } from '../../test/quick-tier.js';
 
 let node: HttpNode;
 let client: EngramClient;
 
 beforeAll(async () => {
   node = await httpNode();
-  client = new EngramClient(await node.server.listen({ host: '127.0.0.1', port: 0 }));
+  client = new EngramClient({ url: await node.server.listen({ host: '127.0.0.1', port: 0 }), fetch: quickFetch });
   for (const user of ['ada', 'bo']) await client.remember(`${user} likes tea`, { tags: ['tea'], metadata: { user } });
 });
 afterAll(() => node.close());

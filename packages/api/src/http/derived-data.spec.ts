@@ -4,6 +4,7 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { httpNode, type HttpNode } from '../../test/http-node.js';
+import { someOf } from '../../../../test-tier.js';
 
 let node: HttpNode;
 beforeAll(async () => {
@@ -54,16 +55,19 @@ const recalls = [
   ['streamed patterns', '/recall/stream?expand=patterns', { text: 'clinic appointment' }],
 ] as const;
 
+const recall = (path: string, cue: object) => call('POST', path, { spaces: ['shared'], cue });
+
+test.each(recalls)('without a filter, %s show the memories of everybody', async (_name, path, cue) => {
+  expect((await recall(path, cue)).body).toMatch(ofAda);
+});
+
 describe.each([
   ['tag=bo', { tags: ['bo'] }],
   ['metadata=user=bo', { metadata: { user: 'bo' } }],
   ['match=user!=ada', { match: { user: { ne: 'ada' } } }],
   ['after=2026-02-01T00:00:00Z', { after: '2026-02-01T00:00:00Z' }],
 ])('under the filter %s', (query, filter) => {
-  const recall = (path: string, cue: object) => call('POST', path, { spaces: ['shared'], cue });
-
   test.each(recalls)('%s show nothing of other memories', async (_name, path, cue) => {
-    expect((await recall(path, cue)).body).toMatch(ofAda);
     expect(await recall(path, { ...cue, ...filter })).toMatchObject({
       statusCode: 200,
       body: expect.not.stringMatching(ofAda),
@@ -86,14 +90,16 @@ describe.each([
   });
 });
 
-test.each<[string, (space: string) => Promise<unknown>]>([
-  [
-    'ids',
-    (space) => Promise.all([0, 1, 2, 3, 4, 5, 6].map((at) => call('DELETE', `/memory/ada-${at}?space=${space}`))),
-  ],
-  ['filter', (space) => call('POST', `/spaces/${space}/forget`, { tag: 'ada', confirm: true })],
-  ['space', (space) => call('DELETE', `/spaces/${space}`)],
-])('after a forget by %s, no response has its words @slow', async (space, forget) => {
+test.each<[string, (space: string) => Promise<unknown>]>(
+  someOf([
+    [
+      'ids',
+      (space) => Promise.all([0, 1, 2, 3, 4, 5, 6].map((at) => call('DELETE', `/memory/ada-${at}?space=${space}`))),
+    ],
+    ['filter', (space) => call('POST', `/spaces/${space}/forget`, { tag: 'ada', confirm: true })],
+    ['space', (space) => call('DELETE', `/spaces/${space}`)],
+  ]),
+)('after a forget by %s, no response has its words', async (space, forget) => {
   const reads = [
     ...recalls.map(([name, path, cue]) => [name, () => call('POST', path, { spaces: [space], cue })] as const),
     ...['/memory', '/memory/ada-1', '/memory/correction/history', '/consolidations'].map(

@@ -111,9 +111,11 @@ test('a hundred thousand levels of nesting are parsed, walked and located withou
 });
 
 test('an error is found in text that is scanned in several turns', async () => {
-  const long = `"${'\\u0041'.repeat(50_000)}`;
+  const long = `"${'\\u0041'.repeat(12_000)}`;
   expect(await refusal(long)).toContain(`at position ${long.length} (line 1`);
-  expect(await refusal(`[${'1,\n'.repeat(100_000)}x]`)).toContain('at position 300001 (line 100001, column 1)');
+  expect(await refusal(`[${`${'1'.repeat(98)},\n`.repeat(3_000)}x]`)).toContain(
+    'at position 300001 (line 3001, column 1)',
+  );
 });
 
 test.each(['9007199254740993', '{"id":9007199254740993}'])(
@@ -122,3 +124,23 @@ test.each(['9007199254740993', '{"id":9007199254740993}'])(
     await expect(parseJson(Buffer.from(`{"list":[${'0.5,'.repeat(40)}${last}]}`))).rejects.toThrow('9007199254740993');
   },
 );
+
+test.each([
+  ['[[], {}, {"a": [1, "\\u00e9\\n"]}] ', undefined],
+  ['[1,]', 3],
+  ['[1}', 2],
+  ['{"a":1]', 6],
+  ['{"a\n":1}', 3],
+  ['"\\u00g9"', 1],
+  ['"\\', 1],
+  ['[[]', 3],
+  ['[]]', 2],
+])('the first fault of %j is at %s', async (text, offset) => {
+  expect((await findJsonFault(text))?.offset).toBe(offset);
+});
+
+test('the search for prototype keys goes on behind a null', async () => {
+  expect(await refusal('[{"__proto__": 1}, null]')).toContain('prototype');
+  expect(await refusal('"__proto__"')).toBe('accepted');
+  expect(await refusal('{"constructor": null}')).toBe('accepted');
+});

@@ -1,10 +1,10 @@
 import { connect, type AddressInfo } from 'node:net';
 import { pino } from 'pino';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type {} from '@fastify/swagger';
 import { httpNode, type HttpNode } from '../../test/http-node.js';
 import { ServerMetrics } from '../metrics/index.js';
 import { KnownHosts } from './known-hosts.js';
+import { documentedPaths } from '../../test/quick-tier.js';
 
 let node: HttpNode;
 beforeAll(async () => {
@@ -16,8 +16,8 @@ afterAll(() => node.close());
 const foreign = { host: 'evil.example:7432', origin: 'http://evil.example:7432' };
 
 test('every request with an unknown host name is refused', async () => {
-  const documented = Object.entries(node.server.swagger().paths ?? {}).flatMap(([path, methods]) =>
-    Object.keys(methods ?? {}).map((method) => [method.toUpperCase(), path.replace(/\{\w+\}/g, 'x')] as const),
+  const documented = Object.entries(documentedPaths()).flatMap(([path, methods]) =>
+    Object.keys(methods).map((method) => [method.toUpperCase(), path.replace(/\{\w+\}/g, 'x')] as const),
   );
   expect(documented.length).toBeGreaterThan(40);
   const others = [

@@ -7,10 +7,12 @@ import { ManualClock } from '@engram/kernel';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { httpNode } from '../../test/http-node.js';
 import { acceptFirst } from './accept-first.js';
+import { quickFetch } from '../../test/quick-tier.js';
+import { likelySpace } from './short-path/refusal.js';
 
 const headers = { 'content-type': 'application/json', 'x-request-id': 'a"b' };
 
-test('an overloaded node refuses alike on both paths, answers probes and other spaces, and drops what nobody waits for @slow', async () => {
+test('an overloaded node refuses alike on both paths, answers probes and other spaces, and drops what nobody waits for', async () => {
   const clock = new ManualClock();
   const queues = new RequestQueues(clock, { requestsLeast: 3, runMs: 10, waitMs: 100, stalledMs: 10 });
   const resume = queues.yield();
@@ -18,8 +20,10 @@ test('an overloaded node refuses alike on both paths, answers probes and other s
   const { server, engine, close } = await httpNode({}, {}, () => ({ queues }));
   onTestFinished(close);
   const url = await server.listen({ host: '127.0.0.1', port: 0 });
-  const post = (path, body) => fetch(`${url}/api/v1/${path}`, { method: 'POST', headers, body: JSON.stringify(body) });
-  const whenWaiting = (count) => expect.poll(() => queues.status()[0].waiting, { timeout: 60_000 }).toBe(count);
+  const post = (path, body) =>
+    quickFetch(`${url}/api/v1/${path}`, { method: 'POST', headers, body: JSON.stringify(body) });
+  const whenWaiting = (count) =>
+    expect.poll(() => queues.status()[0].waiting, { timeout: 60_000, interval: 5 }).toBe(count);
 
   const connected = once(server.server, 'connection');
   const leaving = request(`${url}/api/v1/memory`, { method: 'POST', headers }).on('error', () => undefined);
@@ -40,10 +44,10 @@ test('an overloaded node refuses alike on both paths, answers probes and other s
   });
   expect([short.status, short.headers.get('retry-after'), await short.text()]).toEqual([429, '1', ordinary.body]);
   expect(ordinary.json().error).toMatchObject({ code: 'overloaded', retry_after_ms: 500, request_id: 'a"b' });
-  expect((await fetch(`${url}/livez`)).status).toBe(200);
+  expect((await quickFetch(`${url}/livez`)).status).toBe(200);
   patient.push(post('memory', { content: 'quiet', memory_space: 'other' }));
   await whenWaiting(4);
-  const metrics = await (await fetch(`${url}/metrics`)).text();
+  const metrics = await (await quickFetch(`${url}/metrics`)).text();
   expect(metrics).toContain('engram_queue_delay_seconds{lane="write"} 0.15');
   expect(metrics).toContain('{operation="store_batch",error_type="overloaded"} 2');
 
@@ -81,4 +85,14 @@ test('requests yield only while every turn of the event loop accepts a connectio
   expect(await turns('c.cc.c.')).toEqual([0, 0]);
   expect(await turns('ccccc')).toEqual([1, 0]);
   expect(await turns('.')).toEqual([1, 1]);
+});
+
+test.each([
+  ['header', { 'x-memory-space': 'header' }, '/?space=query', '{"memory_space":"body"}'],
+  ['query', {}, '/?ack=all&space=query&a=b', '{"memory_space":"body"}'],
+  ['body', {}, '/?myspace=other', '{"memory_space": "body"}'],
+  ['first', {}, '/', '{"spaces": ["first", "second"]}'],
+  ['default', {}, '/', '{"content":"tea"}'],
+])('a request that is not parsed yet is judged by the space %s', (space, given, url, body) => {
+  expect(likelySpace({ headers: given, url }, Buffer.from(body))).toBe(space);
 });

@@ -57,3 +57,8 @@ test('closing frees the port at once, and waits for the requests of all sockets'
   expect(await openAtClose).toBe(0);
   expect(await texts).toEqual(Array(8).fill('tea'));
 });
+
+test('a port that another server has is refused', async () => {
+  const { port } = (await start(0)).address();
+  await expect(start(port)).rejects.toMatchObject({ code: 'EADDRINUSE' });
+});

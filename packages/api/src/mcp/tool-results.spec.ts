@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { fields } from './tool-results.js';
+import { fields, fitting } from './tool-results.js';
 
 test('a pinned memory is shown without an expiry, because it is kept', () => {
   const memory = { id: 'a', content: 'tea', whenMs: 0, metadata: { 'engram.expires_at': '2030-01-01T00:00:00Z' } };
@@ -11,4 +11,12 @@ test('a secret in a tag is masked, and ordinary tags stay', () => {
   const tags = ['secret:rotation', 'token:auth', 'password', 'DB_PASSWORD=x7Kq92mZp4'];
   const shown = fields({ id: 'a', content: 'tea', whenMs: 0, tags }, { seesSecrets: false });
   expect(shown.tags).toEqual([...tags.slice(0, 3), 'DB_PASSWORD=[secret]']);
+});
+
+test.each([
+  [[20_000, 20_000, 2], 2],
+  [[20_000, 20_001, 2], 1],
+  [[40_001, 2], 1],
+])('of items with %j bytes, a result has the first %i', (sizes, count) => {
+  expect(fitting(sizes.map((bytes) => 'x'.repeat(bytes - 2))).length).toBe(count);
 });

@@ -217,3 +217,29 @@ test('docs/metrics.md matches the definitions (UPDATE=1 rewrites it)', () => {
   }
   expect(readFileSync(path, 'utf8')).toBe(renderMetricsReference());
 });
+
+test('recalls over several nodes, RAM and warnings are exported', async () => {
+  const metrics = new ServerMetrics('1.2.3');
+  metrics.gathered(3, 0.25);
+  metrics.answeredPartially();
+  metrics.observe({
+    ram: () => ({ level: 'full', readings: [{ kind: 'heap', limitBytes: 9, usedBytes: 8 }] }),
+    warnings: () =>
+      new Map([
+        ['loud', 'look'],
+        ['quiet', undefined],
+      ]),
+  });
+  const text = await metrics.render();
+  for (const line of [
+    'query_fanout_sum 3',
+    'query_gather_seconds_sum 0.25',
+    'query_partial_total 1',
+    'ram_limit_bytes{limit="heap"} 9',
+    'ram_used_bytes{limit="heap"} 8',
+    'ram_full 1',
+    'warning{name="loud"} 1',
+    'warning{name="quiet"} 0',
+  ])
+    expect(text).toContain(`\nengram_${line}\n`);
+});

@@ -1,9 +1,9 @@
 import { slotOfKey } from '@engram/memory/internal/node';
 import { afterAll, expect, test } from 'vitest';
-import { httpNode } from '../../test/http-node.js';
+import { bareNode } from '../../test/http-node.js';
 import { withVectors } from './embedded-operations.js';
 
-const node = await httpNode();
+const node = await bareNode();
 afterAll(() => node.close());
 const { engine } = node;
 

@@ -1,7 +1,6 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Validator } from '@seriousme/openapi-schema-validator';
 import type {} from '@fastify/swagger';
 import { pino } from 'pino';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -45,6 +44,7 @@ const operations = (): [string, Operation][] =>
   );
 
 test('the document is valid OpenAPI 3.1 @slow', async () => {
+  const { Validator } = await import('@seriousme/openapi-schema-validator');
   const result = await new Validator().validate(structuredClone(document) as unknown as Record<string, unknown>);
   expect(result.errors ?? []).toEqual([]);
   expect(result.valid).toBe(true);
@@ -99,15 +99,13 @@ test('every operation has its own id, a summary, a description of each answer an
       route,
     ).toBe(true);
     for (const [status, { description, content }] of Object.entries(responses)) {
-      expect(description, `${route} ${status}`).not.toBe('Default Response');
+      if (description === 'Default Response') expect.fail(`${route} ${status} has no description`);
       if (status < '400' || content?.['application/json'] === undefined) continue;
       const { schema: given } = content['application/json'];
       // `/mcp` may also answer with a JSON-RPC error.
       const schema = route === 'POST /mcp' ? ((given as { anyOf?: object[] }).anyOf?.[0] ?? given) : given;
-      expect(
-        ['#/components/schemas/Error', '#/components/schemas/Health', '#/components/schemas/Readiness'],
-        `${route} ${status}`,
-      ).toContain((schema as { $ref: string }).$ref);
+      if (!/^#\/components\/schemas\/(Error|Health|Readiness)$/.test((schema as { $ref: string }).$ref))
+        expect.fail(`${route} ${status} has another error format`);
     }
   }
 });

@@ -24,3 +24,8 @@ test.each([
   ['Deploys are blue', 'Deploys are blue?'],
   ['a:\n  b: 1', 'a:\nb: 1'],
 ])('%j and %j are two texts', (a, b) => expect(textKey(a)).not.toBe(textKey(b)));
+
+test('a text of more than 8 000 characters is only trimmed', () => {
+  const starts = [8_000, 8_001].map((length) => textKey(' Tea  is '.padEnd(length, 'x')).slice(0, 7));
+  expect(starts).toEqual(['tea is ', 'Tea  is']);
+});

@@ -4,7 +4,7 @@ import { httpNode } from '@engram/api/test/http-node';
 import { EngramClient } from '@engram/client';
 import { expect, onTestFinished, test } from 'vitest';
 import { servePage } from './local-page.js';
-import { quickFetch } from '@engram/api/test/quick-tier';
+import { documentedPaths, quickFetch } from '@engram/api/test/quick-tier';
 
 const folder = new URL('../../../api/page/', import.meta.url);
 // The playground has a server of its own, and `node.ts` defines the calls.
@@ -47,7 +47,7 @@ test('the token allows the routes that the page calls, and no other', async () =
   const client = new EngramClient({
     url: nodeUrl,
     space: 'name',
-    fetch: (url, init) => (needed.add(`${init.method} ${new URL(url).pathname}`), fetch(url, init)),
+    fetch: (url, init) => (needed.add(`${init.method} ${new URL(url).pathname}`), quickFetch(url, init)),
   });
   for (const call of Object.values(clientCalls)) await call(client);
 
@@ -59,10 +59,7 @@ test('the token allows the routes that the page calls, and no other', async () =
   onTestFinished(page.close);
   const { origin, hash } = new URL(page.url);
   const headers = { authorization: `Bearer ${hash.slice('#key='.length)}` };
-  const { paths } = JSON.parse(readFileSync(new URL('../../../../docs/openapi.json', import.meta.url), 'utf8')) as {
-    readonly paths: Record<string, object>;
-  };
-  for (const [path, methods] of Object.entries(paths).filter(([each]) => each !== '/'))
+  for (const [path, methods] of Object.entries(documentedPaths()).filter(([each]) => each !== '/'))
     for (const method of Object.keys(methods))
       await (
         await quickFetch(origin + path.replace(/\{.*?\}/g, 'name'), { method: method.toUpperCase(), headers })

@@ -171,3 +171,11 @@ test('a seed on the command line causes the same warning as one in the file', ()
     'cluster.advertise is not set, and cluster.swim.bind (127.0.0.1:7946) is an address that only this machine can call, but the seed 10.0.0.5:7946 is another machine. Bind SWIM to an address of the network, or advertise one.  (default)',
   ]);
 });
+
+test.each([
+  ['', false],
+  ['seeds = ["127.0.0.1:7000"]', true],
+  ['discovery = { sources = ["dns"], dns = { name = "engram.example" } }', true],
+])('a single founder with %j is warned of a second cluster: %s', (more, isWarned) => {
+  expect(oddities(`${on}bootstrap_expect = 1\n${more}`).join().includes('forms a second cluster')).toBe(isWarned);
+});

@@ -126,3 +126,17 @@ test('the position of an error counts the lines and code units of the items befo
   expect(message).toContain(`at position ${text.indexOf('x')}`);
   expect(message).toBe(await messageOf(() => parseJson(Buffer.from(text))));
 });
+
+test.each(['[x]', '[,1]', '[1,]', '["北",\n{"a" 1}]', '[1', '[1}', '[1] x', '[]]', `[1]${'北'.repeat(40)}`])(
+  'the error in %j is described as for the whole array',
+  async (text) => {
+    await expect(items(text)).rejects.toMatchObject({ message: await messageOf(() => parseJson(Buffer.from(text))) });
+  },
+);
+
+test.each([' [ ] ', '\r\n[ 1 ,\t"a,]\\"" , {"b":[null,{}]} ]\n'])(
+  '%j has the items that JSON.parse finds',
+  async (text) => {
+    expect(await items(text)).toEqual(JSON.parse(text));
+  },
+);

@@ -316,3 +316,8 @@ test('the node keeps serving after a client disconnects in the middle of a strea
   expect((await node.server.inject('/readyz')).statusCode).toBe(200);
   expect(node.engine.get('default' as never, 'gone-1' as never).content).toBe('one');
 });
+
+test('a batch without a body is refused', async () => {
+  const answer = await node.server.inject({ method: 'POST', url: '/api/v1/memory/batch' });
+  expect([answer.statusCode, answer.json().error.code]).toEqual([400, 'invalid_argument']);
+});

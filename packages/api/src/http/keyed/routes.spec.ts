@@ -52,12 +52,12 @@ describe.each(['n1', 'n2'])('through %s', (name) => {
 
   test('a late retry undoes no later put', async () => {
     const sent = [];
-    const { memory } = begin({ fetch: (...request) => (sent.push(request), fetch(...request)) });
+    const { memory } = begin({ fetch: (...request) => (sent.push(request), quickFetch(...request)) });
     await memory.put(key, 'first');
     await memory.forgetByKey(key);
     const { id } = await memory.put(key, 'second', { ifVersion: null });
     await memory.put(key, 'third', { ifVersion: id });
-    const again = await Promise.all(sent.map((request) => fetch(...request)));
+    const again = await Promise.all(sent.map((request) => quickFetch(...request)));
     expect(again.map(({ status }) => status)).toEqual([200, 204, 409, 200]);
     expect((await again[2].json()).error.indeterminate).toBe(true);
     expect(await textsOf(memory)).toEqual(['third']);
@@ -118,7 +118,7 @@ describe.each(['n1', 'n2'])('through %s', (name) => {
     const { memory, space, url } = begin();
     const body = JSON.stringify(['a', 'b', 'c'].flatMap((content) => ['x', 'y'].map((key) => ({ key, content }))));
     const headers = { 'content-type': 'application/json' };
-    await (await fetch(`${url}/api/v1/memory/batch?space=${space}`, { method: 'POST', headers, body })).text();
+    await (await quickFetch(`${url}/api/v1/memory/batch?space=${space}`, { method: 'POST', headers, body })).text();
     expect(await textsOf(memory)).toEqual(['c', 'c']);
     const { next } = await memory.list({ limit: 1 });
     for (const each of ['x', 'y']) await memory.put(each, 'd');

@@ -36,7 +36,7 @@ const remember = async (more: object = {}) => (await call('remember', { content,
 const store = async (more: object = {}) => (await node.engine.store({ space, content, tags: [], ...more })).memory.id;
 const ids = async () => new Set((await node.engine.list(space, { limit: 9 })).memories.map(({ id }) => id));
 
-test('forget takes the copies of a text, but not those with other tags or of another project @slow', async () => {
+test('forget takes the copies of a text, but not those with other tags or of another project', async () => {
   const [id] = [await store(), await store()];
   const kept = [await store({ tags: ['mill'] }), await store({ metadata: { [originKeys.project]: 'mill' } })];
   await call('forget', { id });

@@ -14,10 +14,11 @@ const idsOf = ({ memories }: { readonly memories: readonly Memory[] }): readonly
 
 // One of the two forwards the requests of a space.
 describe.each(['n1', 'n2'])('through %s', (name) => {
+  const slowIfForwarded = name === 'n1' ? '' : ' @slow';
   const clientOf = (space: string): EngramClient =>
     new EngramClient({ url: nodes.get(name).url, space, discover: true, fetch: quickFetch });
 
-  test('lists and recalls are filtered by author, metadata and time, on every page @slow', async () => {
+  test(`lists and recalls are filtered by author, metadata and time, on every page${slowIfForwarded}`, async () => {
     const memory = clientOf('filters');
     for (const [id, written_by, floor, whenMs] of [
       ['a', 'ada', 3, 1_000],
@@ -34,14 +35,14 @@ describe.each(['n1', 'n2'])('through %s', (name) => {
     expect(idsOf(await memory.list(filter))).toEqual(['a', 'c']);
     expect(idsOf(await memory.list({ ...filter, afterMs: 2_000 }))).toEqual(['c']);
     await expect(memory.list({ author: 'bo' } as never)).rejects.toThrow(/author/);
-    const first = await fetch(
+    const first = await quickFetch(
       `${nodes.get(name).url}/api/v1/memory?space=filters&limit=1&metadata=floor=3&metadata=written_by=ada`,
     );
-    const next = await fetch(`${nodes.get(name).url}${/<(.*)>/.exec(first.headers.get('link')!)![1]}`);
+    const next = await quickFetch(`${nodes.get(name).url}${/<(.*)>/.exec(first.headers.get('link')!)![1]}`);
     expect(await next.json()).toMatchObject([{ id: 'c' }]);
   });
 
-  test('a memory that another supersedes is not recalled, stays in the history, and returns when that one is forgotten @slow', async () => {
+  test(`a memory that another supersedes is not recalled, stays in the history, and returns when that one is forgotten${slowIfForwarded}`, async () => {
     const memory = clientOf('versions');
     const [porto, lisbon, faro, braga] = ['porto', 'lisbon', 'faro', 'braga'].map((town) => `${name}-${town}`) as [
       string,
@@ -101,7 +102,7 @@ describe.each(['n1', 'n2'])('through %s', (name) => {
     const memory = clientOf('gone');
     await memory.forget((await memory.remember('The ferry leaves', { id: name })).id);
     const errorOf = async (id: string) =>
-      (await (await fetch(`${nodes.get(name).url}/api/v1/memory/${id}?space=gone`)).json()).error;
+      (await (await quickFetch(`${nodes.get(name).url}/api/v1/memory/${id}?space=gone`)).json()).error;
     expect(await errorOf(name)).toMatchObject({ code: 'memory_not_found', forgotten: true });
     expect(await errorOf('unknown')).not.toHaveProperty('forgotten');
   });

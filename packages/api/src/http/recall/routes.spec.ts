@@ -182,3 +182,8 @@ test('a long answer, which is serialized in turns, has the same content as a sho
   expect(Object.keys(body)).toEqual(Object.keys(short.body));
   expect(Object.keys(body.memories[0]!)).toEqual(Object.keys(short.body.memories[0]!));
 });
+
+test('a stream that fails before its first event is an ordinary error', async () => {
+  const answer = await node.server.inject('/api/v1/recall/stream?q=tea&space=nowhere');
+  expect([answer.statusCode, answer.json().error.code]).toEqual([404, 'space_not_found']);
+});

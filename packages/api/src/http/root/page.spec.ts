@@ -7,7 +7,7 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-test('browsers get a page at /, and programs text or JSON @slow', async () => {
+test('browsers get a page at /, and programs text or JSON', async () => {
   const typeFor = async (accept?: string) => {
     const { headers } = await node.server.inject({ url: '/', headers: { ...(accept !== undefined && { accept }) } });
     expect(headers['vary']).toBe('accept');

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { operationsAlone, type OperationsFor } from '@engram/engine/node';
 import { EngramError, parseNodeId } from '@engram/kernel';
 import { pino } from 'pino';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { httpNode } from '../../../test/http-node.js';
 import { openAccess } from '../../access/index.js';
 import { KeyAdmin } from '../../access/key-admin.js';
@@ -66,6 +66,7 @@ async function start(path: 'short' | 'ordinary', limits: HttpLimits = {}) {
       },
     };
   });
+  for (const name of ['succeeded', 'failed', 'hostRefused'] as const) vi.spyOn(node.metrics, name);
   node.server.server.on('request', () => (state.ordinary += 1));
   await node.server.listen({ host: '127.0.0.1', port: 0 });
   const { port } = node.server.server.address() as AddressInfo;
@@ -151,16 +152,29 @@ async function countsOf({ metrics }: Node): Promise<string[]> {
   return (await metrics.render()).split('\n').filter((line) => /^engram_(?:operation|batch|.*host).*_total/.test(line));
 }
 
+/** What the metrics were told, without durations. It costs much less than their text. */
+function reportsOf({ metrics }: Node): string {
+  const { succeeded, failed, hostRefused } = vi.mocked(metrics);
+  return JSON.stringify([
+    succeeded.mock.calls.map((call) => call.toSpliced(1, 1)),
+    failed.mock.calls,
+    hostRefused.mock.calls,
+  ]);
+}
+
 /** Runs the same on both nodes, and returns what the one with the short path did. */
-async function onBoth<Result>(run: (node: Node) => Promise<Result>): Promise<{ result: Result; ordinary: number }> {
+async function onBoth<Result>(
+  run: (node: Node) => Promise<Result>,
+  counted: (node: Node) => unknown = countsOf,
+): Promise<{ result: Result; ordinary: number }> {
   const before = short.state.ordinary;
   const seen = [];
   for (const node of [ordinary, short]) {
     [keysRefused, node.state.calls, node.state.arrived] = [0, 0, 0];
     const result = await run(node);
-    await expect.poll(() => node.admission.stores, { interval: 1 }).toBe(0);
+    if (node.admission.stores !== 0) await expect.poll(() => node.admission.stores, { interval: 1 }).toBe(0);
     const { calls, arrived } = node.state;
-    seen.push({ result, keysRefused, calls, hasArrived: arrived > 0, counts: await countsOf(node) });
+    seen.push({ result, keysRefused, calls, hasArrived: arrived > 0, counts: await counted(node) });
   }
   expect(seen[1]).toEqual(seen[0]);
   return { result: seen[1]!.result, ordinary: short.state.ordinary - before };
@@ -235,7 +249,7 @@ test.each<[what: string, path: 'short' | 'ordinary', status: number, bytes: Buff
     return status < 400
       ? response
       : { ...response, head: response.head.filter((line) => !/^connection|^keep/i.test(line)) };
-  });
+  }, reportsOf);
   expect(result.status).toBe(status);
   if (path === 'short') expect(taken).toBe(0);
   // What the parser refuses is no request.

@@ -1,4 +1,4 @@
-import { EngramError, parseNodeId, type SpaceId } from '@engram/kernel';
+import { parseNodeId, type SpaceId } from '@engram/kernel';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { FakeMembership } from '../../../test/fake-membership.js';
 import { FakePlacement } from '../../../test/fake-placement.js';
@@ -35,7 +35,7 @@ const post = async (payload?: unknown, url = '/api/v1/cluster/force-minority-mod
 };
 
 test.each(['/api/v1/cluster', '/cluster'])(
-  '%s/partition/status lists the first partitions that differ @slow',
+  '%s/partition/status lists the first partitions that differ',
   async (base) => {
     const space = 'travel' as SpaceId;
     await node.engine.store({ space, content: 'A red ferry', tags: [] });
@@ -96,19 +96,4 @@ test.each([
   expect(answer.status).toBe(400);
   expect(JSON.stringify(answer.body)).toMatch(reason);
   expect(set).toEqual([]);
-});
-
-test('a node that runs alone is never cut off, and has no minority mode @slow', async () => {
-  await expect(noClusterAdmin.setMinorityMode(true)).rejects.toBeInstanceOf(EngramError);
-  const alone = await httpNode();
-  try {
-    expect((await alone.server.inject('/cluster/partition/status')).json()).toMatchObject({
-      partitioned: false,
-      mode: 'read_write',
-    });
-    const refused = await alone.server.inject({ method: 'POST', url: '/cluster/force-minority-mode' });
-    expect([refused.statusCode, refused.json<{ error: object }>().error]).toMatchObject([409, { code: 'runs_alone' }]);
-  } finally {
-    await alone.close();
-  }
 });

@@ -6,6 +6,7 @@ import type { Search } from '@engram/api/repeats';
 import { promptText, sessionText } from './hook-text.js';
 import { notesAbout } from './project-notes.js';
 import { notesFor } from './prompt-notes.js';
+import { someOf } from '../../../../../test-tier.js';
 
 const dayMs = 86_400_000;
 
@@ -154,9 +155,8 @@ const factIn = (project: string, id: string, content: string) => ({
 test.each([
   [20, 'flour ', 21],
   [70, 'flour ', 71],
-  [400, 'flour ', 80],
   [70, '小麦粉', 32],
-  [1_100, 'flour ', 80],
+  ...someOf([1_100, 400]).map((count) => [count, 'flour ', 80]),
 ])(
   'of %i long facts with "%s" and an old personal one, %i are listed, and the others counted',
   async (count, word, lines) => {
@@ -194,4 +194,9 @@ test.each([
   const chat = { id: `turn.${'0'.repeat(16)}.1`, content: `User: ${prompt}\n\nAssistant: I wiped its cache.` };
   const search = searchOf([{ ...chat, ...(id && { metadata: { [originKeys.project]: id } }) }]);
   expect(await notesFor(search, prompt, project)).toHaveLength(times);
+});
+
+test('a session outside any project begins with the personal facts only', async () => {
+  const search = searchOf([factIn('personal', 'mine', 'Answer tersely'), factIn('id-mill', 'other', 'Sift twice')]);
+  expect((await notesAbout(search, undefined)).facts).toMatchObject([{ id: 'mine' }]);
 });

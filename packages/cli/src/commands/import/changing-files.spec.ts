@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { httpNode, type HttpNode } from '@engram/api/test/http-node';
@@ -43,17 +43,17 @@ function withFile(name: string) {
   };
 }
 
-test.each(
-  someOf([
-    ['- Owner: Noor', '- Owner: Kim', true],
+test.each([
+  ['- Owner: Noor', '- Owner: Kim', true],
+  ...someOf([
+    ['- Owner: Noor', '- Deputy: Kim', false],
     ['# Team\n- Owner: Noor\n- Room: 4', '# Team\n- Room: 5\n- Owner: Kim Lee', true],
     ['# Phones\n- Noor 5433\n- Ask Bo', '# Phones\n- Noor 8000\n- Ask Bo', true],
-    ['- Owner: Noor', '- Deputy: Kim', false],
     ['# Team\n- Noor\n- Bo', '# Team\n- Kim\n- Bo', false],
     ['# Team\n- Noor\n- Bo', '# Team\n- Bob', false],
     ['- Todo: ask Noor about the keys', '- Todo: water all plants on Friday', false],
   ]),
-)('when %j becomes %j, its correction yields: %s', async (before, after, yields) => {
+])('when %j becomes %j, its correction yields: %s', async (before, after, yields) => {
   const { sync, correct } = withFile('a.md');
   await sync(before);
   await correct('Noor', 'It is Sam');
@@ -91,4 +91,96 @@ test('a transcript may end in the middle of a line or a character, but a broken 
   for (const cut of [20, 4, 0]) expect(await codeOf(whole.subarray(0, whole.length - cut))).toBe(0);
   expect(await list()).toMatchObject([{ content: expect.stringContaining('René') }]);
   expect(await codeOf(`${whole}\n{"type":\n`)).toBe(1);
+});
+
+test('only a real sync removes notes, and only those that its own readable files have lost', async () => {
+  const root = mkdtempSync(join(tmpdir(), 'engram-sync-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const engram = (...argv: string[]) => run([...argv, '--url', url, '--space', 'drinks'], { env: { HOME: root } });
+  const files = { tea: 'notes/a.md', rum: 'notes/b.md', gin: 'notes/c.md', ale: 'notes-old/b.md' };
+  const afterImport = async (folder: string, ...flags: string[]): Promise<string> => {
+    await engram('import', join(root, folder), ...flags);
+    const { out } = await engram('list', '--json');
+    return Object.keys(files)
+      .filter((drink) => out.includes(`Ada drinks ${drink}`))
+      .join();
+  };
+  for (const folder of ['notes', 'notes-old']) mkdirSync(join(root, folder));
+  for (const [drink, file] of Object.entries(files))
+    writeFileSync(join(root, file), `Ada drinks ${drink} every day.\n`);
+  await afterImport('notes-old');
+  await afterImport('notes');
+
+  rmSync(join(root, files.rum));
+  writeFileSync(join(root, files.gin), Uint8Array.of(0x41, 0xc3, 0x28, 0, 0, 0, 0xff));
+  expect(await afterImport('notes')).toBe('tea,rum,gin,ale');
+  expect(await afterImport('notes', '--sync', '--dry-run')).toBe('tea,rum,gin,ale');
+  expect(await afterImport('notes', '--sync')).toBe('tea,gin,ale');
+});
+
+test('a sync gives all notes of a file the date under its title', async () => {
+  const root = mkdtempSync(join(tmpdir(), 'engram-sync-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const sync = async (head: string): Promise<string> => {
+    writeFileSync(join(root, 'queues.md'), `# Queues\n\n${head}\n\nWe use queues.\n`);
+    return (
+      await run(['import', join(root, 'queues.md'), '--sync', '--url', url, '--space', 'queues'], {
+        env: { HOME: root },
+      })
+    ).out;
+  };
+  await sync('');
+  await sync('Date: 2021-03-04');
+  const when = '2021-03-04T00:00:00.000Z';
+  expect((await node.server.inject('/api/v1/memory?space=queues')).json()).toMatchObject([{ when }, { when }]);
+  expect(await sync('Date: 2021-03-04')).toContain('0 stored, 2 stored before, 0 removed');
+});
+
+test('the table of a recall shows a fact before the imports that bury it, within the filters', async () => {
+  const root = mkdtempSync(join(tmpdir(), 'engram-facts-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const engram = async (...argv: string[]) =>
+    (await run([...argv, '--url', url, '--space', 'deploys'], { env: { HOME: root } })).out;
+  const file = join(root, 'log.md');
+  writeFileSync(file, Array.from({ length: 30 }, (_, step) => `- Deploy staging ${step}`).join('\n'));
+  await engram('import', file);
+  await engram('store', 'A deploy to staging needs the VPN of the office in Porto', '--when', '2020-01-01');
+  const recall = (...flags: string[]) => engram('recall', 'deploy staging', '--limit', '1', ...flags);
+  expect(await recall()).toContain('VPN');
+  expect(await recall('--json')).not.toContain('VPN');
+  expect(await recall('--where', `source=${file}`)).not.toContain('VPN');
+});
+
+test('a transcript goes to the default space, with what a person typed during a turn', async () => {
+  const queued = (prompt: string, kind: string) => ({
+    type: 'attachment',
+    attachment: { type: 'queued_command', prompt, origin: { kind } },
+  });
+  const said = (type: string, content: string) => ({ type, message: { content } });
+  const records = [
+    said('user', 'Migrate'),
+    queued('Hurry', 'human'),
+    queued('Wait', 'peer'),
+    said('system', 'Hook ran'),
+    said('assistant', 'Done.'),
+  ];
+  const stdin = records.map((record, at) => `${JSON.stringify({ uuid: `u${at}`, ...record })}\n`).join('');
+  await run(['import', '-', '--from', 'transcript', '--url', url], { stdin });
+  expect((await node.server.inject('/api/v1/memory')).json()).toMatchObject([
+    { content: 'User: Migrate\n\nUser: Hurry\n\nAssistant: Done.' },
+  ]);
+});
+
+test('a transcript that grows leaves only its last reading', async () => {
+  const { importing, list } = withFile('chat.jsonl');
+  let text = '';
+  for (const [type, content] of [
+    ['user', 'Remember: the oven is hot'],
+    ['assistant', 'Hm.'],
+    ['assistant', 'Noted.'],
+  ]) {
+    text += `${JSON.stringify({ type, uuid: content, message: { content } })}\n`;
+    expect((await importing(text, '--from', 'transcript')).code).toBe(0);
+  }
+  expect(await list()).toMatchObject([{ content: 'User: Remember: the oven is hot\n\nAssistant: Noted.' }]);
 });

@@ -54,6 +54,9 @@ test('a primary whose answer is filled by other spaces is named', async () => {
   expect((await resolve()).err).toMatch(/^partial: .*n2/);
   expect((await conflicts('show', 'menu', '--space', 'zoo')).err).toMatch(/partial: .*n2/);
   give('n2', [conflict('zoo', 'menu')]);
+  expect((await conflicts('show', 'menu', '--space', 'zoo')).out).toMatch(
+    /0 .*tea.*\n.*1 .*milk[^]*\nchoice 0 has the id\n$/,
+  );
   expect(await resolve()).toMatchObject({ out: expect.stringContaining('zoo/menu'), err: '' });
 });
 

@@ -1,5 +1,5 @@
 /** Tests the output for people and scripts when a part of the cluster is unreachable. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { RoutedNodes } from '@engram/api/test/routed-nodes';
 import { run, type Ran } from '../../../test/fake-cli.js';
 
@@ -23,9 +23,9 @@ afterAll(() => nodes.end());
 const through = (node: string, ...argv: string[]): Promise<Ran> =>
   run(argv, { env: { ENGRAM_URL: nodes.get(node).url } });
 
-test('a recall over all spaces reports in a few lines what is missing when a node is unreachable, and exits 3 @slow', async () => {
+test('a recall over all spaces reports in a few lines what is missing when a node is unreachable, and exits 3', async () => {
   nodes.markDown('n3');
-  const { code, out, err } = await through('n2', 'recall', 'tea', '--space', '*');
+  const { code, out, err } = await through('n1', 'recall', 'tea', '--space', '*');
 
   expect(code).toBe(3);
   expect(out).toContain('Ada likes tea');
@@ -36,7 +36,9 @@ test('a recall over all spaces reports in a few lines what is missing when a nod
       '',
     ].join('\n'),
   );
-  const forScripts = await through('n2', 'recall', 'tea', '--space', '*', '--json');
+  const named = await through('n1', 'recall', 'tea', '--space', 'tea-0', '--space', 'tea-1');
+  expect(named.err).toMatch(/left out: 1 partition of n3.*\n  spaces concerned: tea-1\n$/);
+  const forScripts = await through('n1', 'recall', 'tea', '--space', '*', '--json');
   expect([forScripts.code, forScripts.err, (JSON.parse(forScripts.out) as { missing: [] }).missing.length]).toEqual([
     3,
     '',
@@ -72,4 +74,15 @@ test('while a node is unreachable, the lists of spaces, memories and patterns re
     nodes.markUp('n3');
   }
   expect(await through('n1', 'spaces')).toMatchObject({ code: 0, err: '' });
+});
+
+test('the default space is stored to and recalled whole while its own node is reachable', async () => {
+  nodes.markDown('n3');
+  onTestFinished(() => nodes.markUp('n3'));
+  expect((await through('n1', 'store', 'Bo rows')).code).toBe(0);
+  expect(await through('n1', 'recall', 'rows')).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/Bo rows.*default/),
+    err: '',
+  });
 });

@@ -8,6 +8,7 @@ import { fakeCli } from '../../../test/fake-cli.js';
 import type { ImportForm, ReadOptions } from './import.js';
 import type { Draft } from './entries.js';
 import { openInput } from './input.js';
+import { someOf } from '../../../../../test-tier.js';
 
 const directory = realpathSync(mkdtempSync(join(tmpdir(), 'engram-forms-')));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -47,7 +48,7 @@ const read = (content: string | Buffer, name = 'notes', from?: ImportForm) => re
 const lines = (...values: unknown[]) => values.map((value) => `${JSON.stringify(value)}\n`).join('');
 const entity = (name: string) => ({ type: 'entity', name, entityType: 'person', observations: ['rows'] });
 
-describe('text', () => {
+describe('text @slow', () => {
   const utf16 = (text: string) => Buffer.from(text, 'utf16le');
   const savings: Record<string, (text: string) => Buffer | string> = {
     'a byte order mark': (text) => `\uFEFF${text}`,
@@ -295,7 +296,7 @@ describe('mem0', () => {
   });
 });
 
-describe('Markdown', () => {
+describe('Markdown @slow', () => {
   const notes = async (...text: string[]) => (await read(text.join('\n'), 'notes.md')).texts;
 
   test('has a memory for each item, paragraph and row, below its headings', async () => {
@@ -453,7 +454,7 @@ describe('Markdown', () => {
 });
 
 describe('CSV', () => {
-  test.each([',', ';', '\t', '|'])(
+  test.each(someOf([';', ',', '\t', '|']))(
     'with %j is read below titles, with empty rows and quoted line breaks',
     async (separator) => {
       const rows = [

@@ -1,10 +1,11 @@
 import type { AddressInfo } from 'node:net';
 import { EngramClient } from '@engram/client';
-import { parseNodeId } from '@engram/kernel';
+import { EngramError, parseNodeId } from '@engram/kernel';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { FakeMembership } from '../../../test/fake-membership.js';
 import { FakePlacement } from '../../../test/fake-placement.js';
 import { httpNode, type HttpNode } from '../../../test/http-node.js';
+import { noClusterAdmin } from '../../health/cluster-admin.js';
 
 // The tests use real sockets on a machine that may be busy, so the timeouts are generous.
 vi.setConfig({ expect: { poll: { timeout: 60_000 } } });
@@ -37,9 +38,10 @@ describe('a node of a cluster', () => {
     node = await httpNode({}, { membership, placement });
   });
   afterAll(() => node.close());
-  beforeEach(
-    () => void (membership.peers = { 'node-2': 'alive', 'node-3': 'suspect', 'node-4': 'dead', 'node-5': 'left' }),
-  );
+  beforeEach(() => {
+    membership.peers = { 'node-2': 'alive', 'node-3': 'suspect', 'node-4': 'dead', 'node-5': 'left' };
+    membership.formed = new FakeMembership().formed;
+  });
 
   // The map has only the local node yet.
   const all = [
@@ -441,6 +443,78 @@ describe('a node that runs alone', () => {
     });
   });
 
+  test('has no cluster to change, and reports no imbalance', async () => {
+    for (const path of ['nodes/node-1/drain', 'rebalance', 'replication/repair']) {
+      const answer = await node.server.inject({ method: 'POST', url: `/cluster/${path}` });
+      expect(answer).toMatchObject({ statusCode: 409 });
+      expect(answer.json()).toMatchObject({
+        error: { code: 'runs_alone', message: expect.stringContaining('runs alone') as string },
+      });
+    }
+    expect((await node.server.inject('/cluster/rebalance/status')).json()).toMatchObject({ state: 'complete' });
+  });
+
+  test('is never cut off, and has no minority mode', async () => {
+    await expect(noClusterAdmin.setMinorityMode(true)).rejects.toBeInstanceOf(EngramError);
+    expect((await node.server.inject('/cluster/partition/status')).json()).toMatchObject({
+      partitioned: false,
+      mode: 'read_write',
+    });
+    const refused = await node.server.inject({ method: 'POST', url: '/cluster/force-minority-mode' });
+    expect([refused.statusCode, refused.json<{ error: object }>().error]).toMatchObject([409, { code: 'runs_alone' }]);
+  });
+
+  test.each([
+    ['spaces', { spaces: [{ space_id: 'default', memories: 0, epoch: 1, primary_node: 'node-1', replica_nodes: [] }] }],
+    ['partitions', []],
+    [
+      'balance',
+      {
+        max_imbalance: 0,
+        imbalance: 0,
+        primary_imbalance: 0,
+        under_replicated: 0,
+        nodes: [{ node: 'node-1', copies: 0, primaries: 0 }],
+      },
+    ],
+    ['replication/lag', []],
+    [
+      'replication/status',
+      {
+        state: 'alone',
+        epoch: 0,
+        voters: [],
+        factor: 0,
+        copies: 1,
+        partitions: 0,
+        leading: 0,
+        following: 0,
+        under_replicated: [],
+        unshipped_entries: 0,
+        entries_set_aside: 0,
+        replicas: [],
+      },
+    ],
+    [
+      'convergence',
+      { converged: true, without_primary: 0, divergence_count: 0, waiting: 0, nodes: [], missing_nodes: [] },
+    ],
+    ['discovery/health', { endpoints: 0, sources: [] }],
+  ])('reports only itself at /cluster/%s', async (path, body) => {
+    expect(await get(node, `/cluster/${path}`)).toMatchObject({ status: 200, body });
+  });
+
+  test.each(['purge', 'backup/snapshot'])('refuses a %s if it lacks the service', async (path) => {
+    const answer = await node.server.inject({ method: 'POST', url: `/api/v1/cluster/${path}`, payload: {} });
+    expect([answer.statusCode, answer.json().error.code]).toEqual([409, 'precondition_failed']);
+  });
+
+  test('finalizes an upgrade by itself, at most once', async () => {
+    const finalize = () => node.server.inject({ method: 'POST', url: '/cluster/finalize-upgrade' });
+    expect((await finalize()).statusCode).toBe(200);
+    expect((await finalize()).json().status).toBe('nothing_to_finalize');
+  });
+
   test('reports that it has no events', async () => {
     expect(await get(node, '/api/v1/cluster/events')).toMatchObject({
       status: 409,
@@ -500,7 +574,7 @@ class Follower {
   }
 }
 
-describe('the events of a cluster', () => {
+describe('the events of a cluster @slow', () => {
   let membership: FakeMembership;
   let node: HttpNode;
   let url: string;

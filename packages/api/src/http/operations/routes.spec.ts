@@ -7,6 +7,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test
 import { FakeMembership } from '../../../test/fake-membership.js';
 import { FakePlacement, mapOf } from '../../../test/fake-placement.js';
 import { httpNode, type HttpNode } from '../../../test/http-node.js';
+import { someOf } from '../../../../../test-tier.js';
 
 /** Records the commands and changes nothing. The core has its own tests. */
 class FakeOperator implements ClusterAdmin {
@@ -62,6 +63,10 @@ function grown(more: Partial<ClusterMap> = {}): ClusterMap {
   };
 }
 
+/** The same with few partitions, for which moves are planned quickly. */
+const small = (more: Partial<ClusterMap> = {}): ClusterMap =>
+  grown({ partitions: 24, table: grown().table.slice(0, 24), ...more });
+
 let membership: FakeMembership;
 let placement: FakePlacement;
 let operator: FakeOperator;
@@ -75,7 +80,7 @@ beforeAll(async () => {
 afterAll(() => node.close());
 beforeEach(() => {
   membership.peers = { 'node-2': 'alive', 'node-3': 'alive', 'node-4': 'alive' };
-  Object.assign(placement, { known: grown(), quorum: true, coordinator: { name: 'builtin', problem: undefined } });
+  Object.assign(placement, { known: small(), quorum: true, coordinator: { name: 'builtin', problem: undefined } });
   Object.assign(operator, {
     asked: [],
     refusal: undefined,
@@ -164,7 +169,7 @@ describe('a node is', () => {
   ] as const)('blocked in %s by an etcd that fails, which is named (quorum: %s)', async (state, quorum, problem) => {
     const coordinator = { name: 'etcd', problem };
     const roster = grown().roster.map((each) => (each.id === one ? { ...each, state } : each));
-    Object.assign(placement, { known: grown({ roster }), quorum, coordinator });
+    Object.assign(placement, { known: small({ roster }), quorum, coordinator });
     expect((await ask('GET', '/cluster/nodes/node-1/drain/status')).body).toMatchObject({
       blocked_by: [expect.stringContaining(`${problem}; repair etcd`)],
     });
@@ -213,22 +218,31 @@ describe('a node is', () => {
 });
 
 describe('rebalancing', () => {
-  test('can be previewed: a new node receives its share and nothing else moves', async () => {
-    const { status, body } = await ask('POST', '/api/v1/cluster/rebalance?dry_run=true');
-    expect([status, body['status'], operator.asked]).toEqual([200, 'dry_run', []]);
-    const copies = body['copies'] as { from: string; to: string }[];
-    expect(new Set(copies.map(({ to }) => to))).toEqual(new Set(['node-4']));
-    expect(body['copies_total']).toBeGreaterThan(600);
-    expect(copies.length).toBe(Math.min(1_000, body['copies_total'] as number));
-    expect(body['imbalance_planned']).toBeLessThan(0.2);
-  });
+  test.each(
+    someOf([
+      [24, small, 12, 0.5],
+      [1_024, grown, 600, 0.2],
+    ]),
+  )(
+    'of %i partitions can be previewed: a new node receives its share and nothing else moves',
+    async (_, map, copiesMin, imbalanceMax) => {
+      placement.known = map();
+      const { status, body } = await ask('POST', '/api/v1/cluster/rebalance?dry_run=true');
+      expect([status, body['status'], operator.asked]).toEqual([200, 'dry_run', []]);
+      const copies = body['copies'] as { from: string; to: string }[];
+      expect(new Set(copies.map(({ to }) => to))).toEqual(new Set(['node-4']));
+      expect(body['copies_total']).toBeGreaterThan(copiesMin);
+      expect(copies.length).toBe(Math.min(1_000, body['copies_total'] as number));
+      expect(body['imbalance_planned']).toBeLessThan(imbalanceMax);
+    },
+  );
 
   test('is started, and a second request changes nothing', async () => {
     expect(await ask('POST', '/api/v1/cluster/rebalance')).toMatchObject({
       status: 202,
       body: { status: 'rebalancing', already_running: false, moves: expect.any(Number) as number },
     });
-    const moving = grown();
+    const moving = small();
     placement.known = {
       ...moving,
       table: moving.table.map((each, at) => (at === 0 ? { ...each, moving: { from: undefined, to: four } } : each)),
@@ -248,7 +262,7 @@ describe('rebalancing', () => {
       state: 'stuck',
       blocked_by: ['node node-4 is not alive, and is the source or target of a move'],
     });
-    placement.known = { ...grown(), movesPaused: true };
+    placement.known = small({ movesPaused: true });
     expect((await ask('GET', '/api/v1/cluster/rebalance/status')).body).toMatchObject({
       state: 'paused',
       blocked_by: expect.arrayContaining([expect.stringContaining('rebalance/resume') as string]) as string[],
@@ -286,7 +300,7 @@ describe('rebalancing', () => {
     });
   });
 
-  test('plans nothing for an unreachable node: neither replicas after five minutes, nor a primary that it lost', async () => {
+  test('plans nothing for an unreachable node: neither replicas after five minutes, nor a primary that it lost @slow', async () => {
     membership.peers = { 'node-2': 'alive', 'node-3': 'alive', 'node-4': 'dead' };
     expect((await ask('GET', '/api/v1/cluster/rebalance/status')).body).toMatchObject({
       state: 'complete',
@@ -329,7 +343,7 @@ describe('rebalancing', () => {
       body: { state: 'in_progress' },
     });
     expect(operator.asked.map(({ kind }) => kind)).toEqual(['pause-moves', 'resume-moves', 'plan-moves']);
-    placement.known = { ...grown(), movesPaused: true };
+    placement.known = small({ movesPaused: true });
     expect(await ask('POST', '/cluster/rebalance')).toMatchObject({
       status: 409,
       body: { error: { code: 'precondition_failed', hint: expect.stringContaining('resume') as string } },
@@ -398,6 +412,7 @@ describe('replication', () => {
   });
 
   test('makes another replica primary of a space, with either field name or without one', async () => {
+    placement.known = grown();
     const partition = placement.partitionOf('space-1' as never);
     expect(
       await ask('POST', '/api/v1/memory', { memory_space: 'space-1', content: 'The ferry leaves at nine' }),
@@ -467,6 +482,7 @@ describe('whether copies are equal', () => {
   };
 
   test('is true only when every node says so', async () => {
+    placement.known = grown();
     operator.reports = new Map([one, two].map((id) => [id, equal]));
     expect((await ask('GET', '/api/v1/cluster/convergence')).body).toMatchObject({
       converged: true,
@@ -509,22 +525,6 @@ describe('whether copies are equal', () => {
     });
     expect(operator.comparedAgain).toBe(1);
   });
-});
-
-test('a node that runs alone has no cluster to change, and reports no imbalance', async () => {
-  const alone = await httpNode();
-  try {
-    for (const path of ['nodes/node-1/drain', 'rebalance', 'replication/repair']) {
-      const answer = await alone.server.inject({ method: 'POST', url: `/cluster/${path}` });
-      expect(answer).toMatchObject({ statusCode: 409 });
-      expect(answer.json()).toMatchObject({
-        error: { code: 'runs_alone', message: expect.stringContaining('runs alone') as string },
-      });
-    }
-    expect((await alone.server.inject('/cluster/rebalance/status')).json()).toMatchObject({ state: 'complete' });
-  } finally {
-    await alone.close();
-  }
 });
 
 test('an upgrade is finalized once, and the answer says when there is nothing to finalize', async () => {

@@ -1,0 +1,101 @@
+/** What the client sends, and makes of responses. A function stands in for the node, on which this package does not depend. */
+import { expect, test } from 'vitest';
+import { EngramClient } from './engram-client.js';
+
+const time = '2024-05-01T09:00:00.000Z';
+const memory = (id: string) => ({ id, memory_space: 'default', content: id, tags: [], when: time, stored_at: time });
+
+function clientOf(respond: (url: URL, body: never) => Response, options = {}) {
+  const sent: RequestInit[] = [];
+  const fetch = async (url: string, init: RequestInit) => {
+    sent.push(init);
+    return respond(new URL(url), init.body && JSON.parse(init.body as string));
+  };
+  return { sent, client: new EngramClient({ url: 'http://node.example', fetch, ...options }) };
+}
+
+test.each([{ urls: [] }, { url: [] }, { discover: 'yes' }, { consistency: 'strong' }])(
+  'the options %j are refused',
+  (options) => {
+    expect(() => clientOf(() => expect.fail(), options)).toThrow(expect.objectContaining({ code: 'invalid_options' }));
+  },
+);
+
+test.each([
+  [undefined, ['a', 'b'], 'first a b'],
+  ['newest', ['b', 'a'], 'first b a'],
+  [undefined, ['b', 'a'], 'first b refused'],
+  [undefined, ['a', 'a'], 'first a refused'],
+  ['newest', ['a', 'a'], 'first a refused'],
+])('a list in the order %s with the cursors %j yields: %s', async (order, cursors, expected) => {
+  const { client, sent } = clientOf(({ searchParams }) => {
+    const next = cursors[sent.length - 1];
+    const headers = next ? { link: `</?cursor=${next}>; rel="next"` } : {};
+    return Response.json([memory(searchParams.get('cursor') ?? 'first')], { headers });
+  });
+  const seen: string[] = [];
+  try {
+    for await (const { id } of client.all({ order })) seen.push(id);
+  } catch (error) {
+    seen.push(/page after \w again/.test(String(error)) ? 'refused' : String(error));
+  }
+  expect(seen.join(' ')).toBe(expected);
+});
+
+test.each([
+  [65, 1, [64, 1]],
+  [3, 100_000, [2, 1]],
+  [2, 260_000, [1, 1]],
+])('%i calls with %i characters go in requests of %j', async (length, characters, sizes) => {
+  const { client, sent } = clientOf((_, body) =>
+    Response.json(Array.isArray(body) ? body.map(() => ({ outcome: 'stored', stored_at: time })) : memory(body.id)),
+  );
+  const ids = Array.from({ length }, (_, at) => `m${at}`);
+  const stored = await Promise.all(ids.map((id) => client.remember('x'.repeat(characters), { id })));
+  expect(stored.map(({ id }) => id)).toEqual(ids);
+  expect(sent.map(({ body }) => [JSON.parse(body as string)].flat().length)).toEqual(sizes);
+});
+
+test('an item of a batch fails alone, and is sent again only where that tells more', async () => {
+  const refused = (code: string) => ({
+    outcome: 'refused',
+    error: { code, message: code, hint: '', retryable: false },
+  });
+  const results = [refused('forbidden'), refused('payload_too_large'), { outcome: 'already_stored' }];
+  const { client, sent } = clientOf((_, body) => Response.json(Array.isArray(body) ? results : memory(body.id)), {
+    key: 'k1',
+  });
+  const ended = await Promise.allSettled(['a', 'b', 'c'].map((id) => client.remember('tea', { id })));
+  expect(ended).toMatchObject([
+    { reason: { code: 'forbidden' } },
+    { value: { content: 'b' } },
+    { value: { content: 'c' } },
+  ]);
+  expect(ended[0].reason.details).not.toHaveProperty('indeterminate');
+  expect(sent.map(({ headers }) => headers.authorization)).toEqual(Array(3).fill('Bearer k1'));
+});
+
+test('a certificate that is refused ends a call at its first attempt', async () => {
+  const { client, sent } = clientOf(() => {
+    throw new TypeError('fetch failed', { cause: { code: 'CERT_HAS_EXPIRED', message: 'expired' } });
+  });
+  await expect(client.get('a')).rejects.toMatchObject({
+    code: 'unavailable',
+    retryable: false,
+    details: { tls: 'CERT_HAS_EXPIRED' },
+  });
+  expect(sent).toHaveLength(1);
+});
+
+test('events are read across chunks, without the signs of life, and their reader ends the connection', async () => {
+  const chunks = [': alive\n\nid: 1\nevent: dead\nda', 'ta: {"a":1}\n', '\ndata: 2\n\n'];
+  const body = new ReadableStream({ start: (stream) => chunks.forEach((chunk) => stream.enqueue(Buffer.from(chunk))) });
+  const { client, sent } = clientOf(() => new Response(body));
+  const events = [];
+  for await (const event of client.events()) if (events.push(event) === 2) break;
+  expect(events).toEqual([
+    { type: 'dead', data: { a: 1 } },
+    { type: 'message', data: 2 },
+  ]);
+  expect(sent.map(({ signal }) => signal!.aborted)).toEqual([true]);
+});
