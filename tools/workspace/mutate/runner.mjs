@@ -77,7 +77,7 @@ async function survey(request) {
 /** Runs the tests with the given ids, up to the first failure. */
 async function run(request) {
   const { ids, active, timeoutMs } = request;
-  let hasFailed = false;
+  let testId;
   for (const mutant of active) isActive[mutant] = 1;
   [deadline, unhandled] = [now() + timeoutMs, undefined];
   const [file] = await startTests([resolve(request.file)], {
@@ -87,13 +87,19 @@ async function run(request) {
         if (!getTests(each).some(({ id }) => ids.includes(id)) && each !== task) each.mode = 'skip';
     },
     onBeforeRunTask: (test) => {
-      if (hasFailed) test.mode = 'skip';
+      if (testId !== undefined) test.mode = 'skip';
       worker.current = test;
     },
-    onAfterRunTask: (test) => void (hasFailed ||= test.result.state === 'fail'),
+    onAfterRunTask: (test) => {
+      if (test.result.state === 'fail') testId ??= test.id;
+    },
   });
   isActive.fill(0);
-  return { failure: failuresIn(file)[0] ?? unhandled, reached: active.filter((mutant) => isReached[mutant] === 1) };
+  return {
+    failure: failuresIn(file)[0] ?? unhandled,
+    testId,
+    reached: active.filter((mutant) => isReached[mutant] === 1),
+  };
 }
 
 /** Includes a file that does not load, and a hook that fails. */

@@ -5,12 +5,20 @@
 export interface Run {
   /** The test that failed, and why. */
   readonly failure?: string;
+  readonly testId?: string;
   /** The active mutants whose code ran. */
   readonly reached: readonly number[];
 }
 
 /** The tests fail without any mutant, so their failures say nothing. */
-export class BrokenTests extends Error {}
+export class BrokenTests extends Error {
+  readonly testId: string | undefined;
+
+  constructor({ failure, testId }: Run) {
+    super(failure);
+    this.testId = testId;
+  }
+}
 
 /** Yields each noticed mutant with its failure. `chance` estimates whether a mutant will be noticed, and only saves runs. */
 export async function* search(
@@ -43,7 +51,7 @@ export async function* search(
       else groups.push(hidden, ...halves(reached));
     } else {
       const control = await run([]);
-      if (control.failure !== undefined) throw new BrokenTests(control.failure);
+      if (control.failure !== undefined) throw new BrokenTests(control);
       const { failure } = await run(group);
       if (failure !== undefined) yield [group[0]!, failure];
     }

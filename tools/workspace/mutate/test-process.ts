@@ -48,7 +48,7 @@ export class TestProcess {
 
   async run({ file, ids, ms }: Batch, active: readonly number[]): Promise<Run> {
     // A run without mutants may be the one that warms a new process up.
-    const timeoutMs = (active.length === 0 ? 10_000 : 1_000) + stretched(3 * ms);
+    const timeoutMs = (active.length === 0 ? 10_000 : 400) + stretched(50 + 3 * ms);
     return (await this.#ask<Run>({ file, ids, active }, timeoutMs)) ?? { failure: STOPPED, reached: active };
   }
 

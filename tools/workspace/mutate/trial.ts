@@ -1,13 +1,13 @@
 /** Runs the quick tests of a sandbox against its mutants, the shortest first. */
 import { availableParallelism } from 'node:os';
-import { BrokenTests, search } from './search.js';
+import { BrokenTests, search, type Run } from './search.js';
 import { TestProcess, type Batch, type Survey } from './test-process.js';
 
 export class Trial {
   /** The failure that each noticed mutant has caused. */
   readonly noticed = new Map<number, string>();
   readonly reached = new Set<number>();
-  /** The tests that fail here without a mutant, such as those with snapshots. */
+  /** The tests that fail here without a mutant, such as those that have snapshots or need an earlier test. */
   readonly leftOut = new Set<string>();
   readonly #processes: readonly TestProcess[];
   readonly #surveys = new Map<string, Survey>();
@@ -46,26 +46,27 @@ export class Trial {
     for (const runner of this.#processes) runner.stop();
   }
 
-  /** Tests fail without a mutant if an earlier mutant has left its effects in the process, or if they need the tests before them. */
   async #tryBatch(batch: Batch, chosen: readonly number[], runner: TestProcess): Promise<void> {
     const chance = (mutant: number): number => 0.5 / (1 + (this.#passes.get(mutant) ?? 0)) ** 1.5;
-    const survey = this.#surveys.get(batch.file)!;
-    const upToBatch = survey.tests.slice(0, survey.tests.findIndex(({ id }) => id === batch.ids.at(-1)) + 1);
-    const run = async (active: readonly number[]): ReturnType<TestProcess['run']> => {
+    const run = async (active: readonly number[]): Promise<Run> => {
       const outcome = await runner.run(batch, active);
       if (active.length > 0 || outcome.failure === undefined) return outcome;
+      // An earlier mutant may have left its effects in the process. Some tests pass only once in each, so the second run counts.
       runner.stop();
+      await runner.run(batch, []);
       return runner.run(batch, []);
     };
     try {
-      const alive = chosen.filter((mutant) => !this.noticed.has(mutant));
+      const alive = chosen.filter((mutant) => !this.noticed.has(mutant) && batch.reached.includes(mutant));
       for await (const [mutant, failure] of search(alive, run, chance))
         this.noticed.set(mutant, `${batch.file} > ${failure}`);
     } catch (error) {
       if (!(error instanceof BrokenTests)) throw error;
-      if (upToBatch.length > batch.ids.length)
-        return this.#tryBatch(batchOf(batch.file, survey, upToBatch), chosen, runner);
       this.leftOut.add(`${batch.file} > ${error.message}`);
+      const survey = this.#surveys.get(batch.file)!;
+      const others = survey.tests.filter(({ id }) => batch.ids.includes(id) && id !== error.testId);
+      if (others.length > 0 && others.length < batch.ids.length)
+        await this.#tryBatch(batchOf(batch.file, survey, others), chosen, runner);
     }
   }
 
