@@ -37,7 +37,7 @@ test('a recall over all spaces reports in a few lines what is missing when a nod
     ].join('\n'),
   );
   const named = await through('n1', 'recall', 'tea', '--space', 'tea-0', '--space', 'tea-1');
-  expect(named.err).toMatch(/left out: 1 partition of n3.*\n  spaces concerned: tea-1\n$/);
+  expect(named.err).toMatch(/lowered by 0\.25\n  left out: 1 partition of n3.*\n  spaces concerned: tea-1\n$/);
   const forScripts = await through('n1', 'recall', 'tea', '--space', '*', '--json');
   expect([forScripts.code, forScripts.err, (JSON.parse(forScripts.out) as { missing: [] }).missing.length]).toEqual([
     3,

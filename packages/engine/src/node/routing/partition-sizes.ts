@@ -38,7 +38,9 @@ export class PartitionSizes {
 
   #sizeOf(partition: number, named: NamedSpaces | undefined): number | undefined {
     const spaces = named?.get(partition);
-    if (!spaces?.every((space) => this.#ofSpaces.has(space))) return this.#memories.get(partition);
+    if (spaces === undefined) return this.#memories.get(partition);
+    // That a partition was empty says nothing about a space that has been created since.
+    if (!spaces.every((space) => this.#ofSpaces.has(space))) return this.#memories.get(partition) || undefined;
     return spaces.reduce((sum, space) => sum + this.#ofSpaces.get(space)!, 0);
   }
 }
