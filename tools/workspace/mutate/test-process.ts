@@ -25,6 +25,7 @@ export interface Batch extends Cost {
 }
 
 const MAX_RSS = 1.5 * 2 ** 30;
+const LOADING_MS = 15_000;
 const SURVEY_MS = 120_000;
 const STOPPED = 'the process hangs or has crashed';
 
@@ -68,7 +69,7 @@ export class TestProcess {
         if (rss > MAX_RSS) this.stop();
         resolve(result);
       };
-      let watchdog = setTimeout(end, SURVEY_MS);
+      let watchdog = setTimeout(end, stretched(LOADING_MS));
       // If sending fails, the process has exited.
       const send = (): boolean => child.send({ ...request, timeoutMs }, () => {});
       child.on('exit', () => end());
