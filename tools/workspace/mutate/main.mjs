@@ -34,6 +34,7 @@ const options = {
   root,
   files: [...new Set((positionals.length > 0 ? positionals : Object.keys(subjects)).flatMap(filesOf))].sort(),
   sample: { share: values.sample / 100, seed: values.seed },
+  matches,
   specs: values.specs,
   testsMs: Number(values['tests-ms'] ?? (other === undefined ? 500 : Infinity)),
 };
@@ -79,8 +80,8 @@ function filesOf(word) {
   return files;
 }
 
-function matches(patterns) {
-  return fs.globSync(patterns, { cwd: root }).map((file) => file.replaceAll(sep, '/'));
+function matches(patterns, cwd = root) {
+  return fs.globSync(patterns, { cwd }).map((file) => file.replaceAll(sep, '/'));
 }
 
 function exit(message, code) {

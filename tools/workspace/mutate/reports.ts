@@ -1,7 +1,7 @@
 /** The two questions that `mutate` answers: which mutants survive, and whether another checkout notices more of them. */
-import { globSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, sep } from 'node:path';
+import { join } from 'node:path';
 import type { Mutant, Sample } from './plant.js';
 import { fillSandbox } from './sandbox.js';
 import { Trial } from './trial.js';
@@ -12,6 +12,8 @@ export interface Options {
   readonly sample: Sample;
   readonly specs: readonly string[] | undefined;
   readonly testsMs: number;
+  /** The files in a directory that match any of the globs. */
+  matches(patterns: readonly string[], directory: string): string[];
 }
 
 interface Side {
@@ -93,8 +95,8 @@ function tryOn(
   folder: string,
   options: Options,
 ): Promise<void> {
-  const specs = globSync([...(options.specs ?? [`${folder}/**/*.{spec,laws}.ts`])], { cwd: sandbox })
-    .map((file) => file.replaceAll(sep, '/'))
+  const specs = options
+    .matches(options.specs ?? [`${folder}/**/*.{spec,laws}.ts`], sandbox)
     .filter((file) => /\.(spec|laws)\.ts$/.test(file) && !/node_modules|\.slow\.|\/any-input\.laws/.test(file));
   return trial.try(
     mutants.map(({ key }) => switches.get(key)!),
