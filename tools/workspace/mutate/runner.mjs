@@ -3,12 +3,19 @@
  * hundred times as long as a short test. This keeps the modules, sets the mutants' switches, and calls Vitest's task runner.
  */
 import { writeFileSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { quickTitles } from '../skipped-reporter.ts';
 
 // `expect` and `vi` look for the state of a Vitest worker.
-const worker = { config: { expect: { poll: { timeout: 5_000 } }, fakeTimers: {} }, providedContext: {} };
+const worker = {
+  config: { expect: { poll: { timeout: 5_000 } }, fakeTimers: {} },
+  providedContext: {},
+  metaEnv: process.env,
+  ctx: {},
+  environment: {},
+  onCleanup() {},
+};
 globalThis.__vitest_worker__ = worker;
 // These must be the instances that the sandbox's tests import.
 const entry = resolve(`runner-${process.pid}.mjs`);
@@ -16,12 +23,18 @@ writeFileSync(
   entry,
   `export { collectTests, startTests } from '@vitest/runner';
    export { getTasks, getTests } from '@vitest/runner/utils';
-   export { vi } from 'vitest';
-   export { default as fc } from 'fast-check';
+   export { TestRunner, vi } from 'vitest';
+   export { VitestSnapshotEnvironment } from 'vitest/runtime';
    import './test-tier.ts';`,
 );
-const { collectTests, startTests, getTasks, getTests, vi, fc } = await import(pathToFileURL(entry));
-fc.configureGlobal({ ...fc.readConfigureGlobal(), endOnFailure: true });
+const { collectTests, startTests, getTasks, getTests, vi, TestRunner, VitestSnapshotEnvironment } = await import(
+  pathToFileURL(entry)
+);
+const { snapshotClient } = new TestRunner({ experimental: {} });
+class SnapshotFiles extends VitestSnapshotEnvironment {
+  resolvePath = async (file) => resolve(file, '../__snapshots__', `${basename(file)}.snap`);
+}
+const snapshotOptions = { updateSnapshot: 'none', snapshotEnvironment: new SnapshotFiles() };
 process.setSourceMapsEnabled(false);
 
 // Tests replace both.
@@ -121,6 +134,10 @@ function taskRunner({ timeoutMs }) {
       passWithNoTests: true,
       tags: [],
       testNamePattern: quickTitles,
+    },
+    onBeforeRunFiles: ([{ filepath }]) => {
+      snapshotClient.clear();
+      return snapshotClient.setup(filepath, snapshotOptions);
     },
     importFile: (path) => import(`${pathToFileURL(path)}?${imports++}`),
   };

@@ -7,7 +7,7 @@ export class Trial {
   /** The failure that each noticed mutant has caused. */
   readonly noticed = new Map<number, string>();
   readonly reached = new Set<number>();
-  /** The tests that fail here without a mutant, such as those that have snapshots or need an earlier test. */
+  /** The tests that fail here without a mutant, such as those that read source files or need an earlier test. */
   readonly leftOut = new Set<string>();
   readonly #processes: readonly TestProcess[];
   readonly #surveys = new Map<string, Survey>();
