@@ -39,15 +39,13 @@ async function newMill(hasRemote = true, { hasNote = true } = {}) {
   return { space, at, engram, remote, remember, facts, sync, id, projectId };
 }
 
-test.each(
-  someOf([
-    ['a copy', 'kiln', true],
-    ['a copy', 'other/mill', true],
-    ['a copy', 'kiln', false],
-    ['a clone', 'kiln', true],
-    ['a clone', 'other/mill', true],
-  ]),
-)('%s at %s becomes a project of its own (with remotes: %s)', async (kind, path, hasRemote) => {
+test.each([
+  ['a copy', 'kiln', true],
+  ['a copy', 'other/mill', true],
+  ['a copy', 'kiln', false],
+  ['a clone', 'kiln', true],
+  ['a clone', 'other/mill', true],
+])('%s at %s becomes a project of its own (with remotes: %s) @slow', async (kind, path, hasRemote) => {
   const { at, remote, remember, facts, sync, id } = await newMill(hasRemote);
   if (kind === 'a copy') cpSync(at('mill'), at(path), { recursive: true });
   else remote(path, 'mill');
@@ -173,7 +171,7 @@ test("a submodule and a subfolder get their parent's facts, and another reposito
   ]);
 });
 
-test.each([true, false])(
+test.each(someOf([false, true]))(
   'a project that opts out is neither captured nor seen elsewhere (in Git: %s)',
   async (isGit) => {
     const { space, at, engram, remote, remember } = await newMill();

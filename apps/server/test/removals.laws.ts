@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { Random } from '@engram/kernel';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { nightly, seeds, someOf } from '../../../test-tier.js';
+import { nightly, seeds } from '../../../test-tier.js';
 import { startNotesLab, type NotesLab } from './notes-lab.js';
 import { quickFetch } from '@engram/api/test/quick-tier';
 
@@ -228,8 +228,8 @@ const paths: Record<string, (world: World) => Promise<Removal>> = {
   },
 };
 
-test.each(seeds(...someOf([1, 2]), ...nightly(3, 4, 5, 6)))(
-  'what disappears is what was meant and reported (seed %i)',
+test.each(seeds(1, 2, ...nightly(3, 4, 5, 6)))(
+  'what disappears is what was meant and reported (seed %i) @slow',
   async (seed) => {
     const world = await newWorld(seed);
     for (const path of world.random.shuffle(Object.keys(paths))) {

@@ -35,7 +35,7 @@ async function refutationsAfter(fault: (sim: BroadcastWorld) => unknown, options
   return { refutations, deaths: sim.life('n0').deathsSeen };
 }
 
-test('a node that was suspected during its stall says how long it was, and names a setting that prevents the death', async () => {
+test('a node that was suspected during its stall says how long it was, and names a setting that prevents the death @slow', async () => {
   const stall = (sim: BroadcastWorld): void => sim.world.node('n4').pause(10_000);
   const { refutations, deaths } = await refutationsAfter(stall);
   const { ms, message } = refutations[0]!.stall!;

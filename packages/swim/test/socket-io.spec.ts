@@ -79,7 +79,7 @@ test('nothing is lost or doubled when requests and answers are lost, and batches
   expect([b.heard, a.errors, b.errors]).toEqual([texts, [], []]);
 });
 
-test('no call waits for a process that has crashed, before the call or during it', async () => {
+test('no call waits for a process that has crashed, before the call or during it @slow', async () => {
   const [a, b, c, d] = await servers(4);
   await drain(a);
   await d.swim.close();
@@ -143,7 +143,7 @@ test.each(['leave', 'close'])('after the node’s %s, calls resolve and the loss
   expect(a.errors.map(({ message }) => message)).toEqual([expect.stringContaining('the node has stopped')]);
 });
 
-test('a silent member fails the calls of an open server, but neither those of a closing one nor its close', async () => {
+test('a silent member fails the calls of an open server, but neither those of a closing one nor its close @slow', async () => {
   const request = (swim, to, ...rest) => (to === 'n2' ? new Promise(() => {}) : swim.request(to, ...rest));
   const [a, b] = await servers(3, { request });
   await expect(a.io.timeout(1).fetchSockets()).rejects.toThrow(/^timeout reached while waiting for fetchSockets.*n2/);

@@ -112,7 +112,7 @@ test('a write at `local` is shown at once, but not to a linearizable read before
   expect([await get(primary, 'new'), await get(primary, 'new', linearizable)]).toEqual(['tea of new', 'unavailable']);
 });
 
-test('a follower answers for a primary that has just died, but not a linearizable read', async () => {
+test('a follower answers for a primary that has just died, but not a linearizable read @slow', async () => {
   const { cluster, primary, followers, ask, getting, machineOf } = await begin();
   await cluster.run(20);
   machineOf(primary).kill();
@@ -143,7 +143,7 @@ test('a linearizable read does not trust a lease that seems to last, as after a 
   expect(await cluster.settle(batch)).toMatchObject([{ outcome: 'refused', error: { code: 'unavailable' } }]);
 });
 
-test('linearizable reads at the same time share their rounds, and default reads need none', async () => {
+test('linearizable reads at the same time share their rounds, and default reads need none @slow', async () => {
   const { cluster, primary, getting } = await undisturbed();
   await cluster.run(100);
   let asked = 0;

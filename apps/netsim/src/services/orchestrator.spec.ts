@@ -27,7 +27,7 @@ async function eventsOf(nodes: number, orchestrator: OrchestratorOptions, closeM
 }
 const kindsOf = (events: readonly string[]): string => events.map((event) => event.split(' ')[0]).join(' ');
 
-test('a Deployment of eight stops two pods, starts four, and waits for none that terminates', async () => {
+test('a Deployment of eight stops two pods, starts four, and waits for none that terminates @slow', async () => {
   const events = await eventsOf(8, { changes: [{ kind: 'rollout' }], graceMs: 90_000 }, 60_000);
   expect(kindsOf(events)).toMatch(/^(term ){2}(start ){4}ready .*( exit){8}$/);
 });

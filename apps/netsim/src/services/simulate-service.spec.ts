@@ -56,12 +56,6 @@ test.each([
   ['the event loop', () => nextTurn()],
   ['the event loop', () => turnForShortWork()],
   ['process.exit', () => process.exit(0)],
-  [
-    'a busy wait for the clock',
-    () => {
-      for (const end = Date.now() + 1; Date.now() < end; );
-    },
-  ],
   ['a socket', () => createServer().listen(0, '127.0.0.1')],
   ['a socket', () => connect(join(reportDirectory, 'socket'))],
   ['a socket', () => get({ socketPath: join(reportDirectory, 'socket'), timeout: 1 }).on('error', () => undefined)],
@@ -71,11 +65,18 @@ test.each([
   ['the thread pool', () => crypto.subtle.digest('SHA-256', new Uint8Array(1))],
   ['fetch', () => fetch('data:,')],
   ['a file', () => stat(reportDirectory)],
-])('%s of the real machine is an error that names the line, even if the service catches it', async (what, use) => {
+])('%s of the real machine is an error that names the line, even if the service catches it', expectRefusal);
+
+test('a busy wait for the clock is an error that names the line, even if the service catches it @slow', () =>
+  expectRefusal('a busy wait for the clock', () => {
+    for (const end = Date.now() + 1; Date.now() < end; );
+  }));
+
+async function expectRefusal(what, use) {
   await expect(simulate({ start: () => (async () => use())().catch(() => undefined) })).rejects.toThrow(
     new RegExp(`${what} of the machine was used in virtual time, at .*simulate-service\\.spec\\.ts:\\d+`),
   );
-});
+}
 
 const never = () => new Promise(() => undefined);
 const refuse = () => Promise.reject(new EngramError('unavailable', 'nobody there'));

@@ -8,7 +8,7 @@ import type { FormationMessage } from './formation-messages.js';
 const run = (trial: FormationTrial) => formAmongFaults({ ...trial, endsEarly: true });
 
 describe('forming a cluster under faults', () => {
-  it('ends with every node in one cluster if all nodes are expected', () => {
+  it('ends with every node in one cluster if all nodes are expected @slow', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 1_000_000 }), fc.constantFrom(2, 3, 5), (seed, nodes) => {
         const { ids, undecided } = run({ seed, nodes, expect: nodes });

@@ -18,7 +18,7 @@ async function flood(write) {
   return ends.filter(({ reason }) => reason?.code === 'capacity_exhausted').length;
 }
 
-test('beside a full cache and a crawler, a known user, a rate limit, a schedule and the cache keep working', async () => {
+test('beside a full cache and a crawler, a known user, a rate limit, a schedule and the cache keep working @slow', async () => {
   const { cluster, on, warnings } = await smallStore();
   let ticks = 0;
   await on(async (node) => {

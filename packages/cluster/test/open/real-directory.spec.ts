@@ -36,7 +36,7 @@ test('handles share a directory with a long path, and one takes over, under fake
   if (process.platform !== 'win32') expect((await stat(join(directory, 'local'))).mode & 0o077).toBe(0);
 });
 
-test('a node on its thread calls the source of its application, and a client needs one of its keys', {
+test('a node on its thread calls the source of its application, and a client needs one of its keys @slow', {
   timeout: 60_000,
 }, async () => {
   const [peers, other] = [await freeAddress(), Buffer.alloc(32, 9).toString('base64')];

@@ -1,6 +1,5 @@
 import { replicasOf } from '@engram/placement/core';
 import { expect, test } from 'vitest';
-import { someOf } from '../../../../test-tier.js';
 import { stillVacating } from '../../src/core/leaving/leave-marks.js';
 import type { LeaveOptions } from '../../src/index.js';
 import { swimAddressOf } from '../../src/testing/simulated-machine.js';
@@ -43,8 +42,8 @@ test.each([undefined, true])('four of five leave at once, and two return (perman
   expect(hasEarly(cluster)).toBe(true);
 });
 
-test.each(someOf([undefined, false, true]))(
-  'all nodes stop at once without a wait (permanent: %s)',
+test.each([undefined, false, true])(
+  'all nodes stop at once without a wait (permanent: %s) @slow',
   async (permanent) => {
     const cluster = await formed(3);
     expect(await leave(cluster, cluster.nodes, 2_500, { permanent })).toEqual([]);
@@ -102,7 +101,7 @@ test('the only replica of a partition moves before its node leaves', async () =>
   expect(hasEarly(cluster)).toBe(true);
 });
 
-test('a node without a majority stays ready, and its permanent leave rejects', async () => {
+test('a node without a majority stays ready, and its permanent leave rejects @slow', async () => {
   const cluster = await formed(3, 3, 1);
   const [first, ...others] = cluster.nodes;
   await cluster.until(() => first.isReady, 5_000);
@@ -134,7 +133,7 @@ test('wrong options of a leave are refused before it begins', async () => {
   expect(await leave(cluster, cluster.nodes, 500, 'SIGTERM')).toEqual([]);
 });
 
-test('as many newcomers as form a cluster join the existing one, although it answers late', async () => {
+test('as many newcomers as form a cluster join the existing one, although it answers late @slow', async () => {
   const cluster = await formed(1, 3, 1);
   const { clusterId } = cluster.agreed;
   cluster.nodes[0].pause(7_000);

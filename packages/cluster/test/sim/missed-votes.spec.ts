@@ -1,7 +1,6 @@
 /** A recovery has only the map on the disks of the survivors. */
 import { clusterMapCodec, decodeAcceptorState } from '@engram/placement/core';
 import { expect, onTestFinished, test } from 'vitest';
-import { someOf } from '../../../../test-tier.js';
 import { ClusterCore } from '../../src/core/index.js';
 import { RegisterParticipant } from '../../src/core/register-participant.js';
 import { patched } from '../../src/testing/patched.js';
@@ -67,8 +66,8 @@ test.each([1, 2, 3])(
   },
 );
 
-test.each(someOf([0, 500]))(
-  'a voter stores a change that it missed, with a promise %i rounds ahead',
+test.each([0, 500])(
+  'a voter stores a change that it missed, with a promise %i rounds ahead @slow',
   async (promisesAhead) => {
     const votes = watchVotes();
     const cluster = await TestCluster.formed({ seed: 1, nodes: 3, partitions: 1, tuning: smallLayOut });

@@ -81,7 +81,7 @@ test('scripts do not take the majority in place of a node that returns @slow', a
   expect(await count(first)).toBe(2);
 });
 
-test('one node that leaves to return gives a script no primary role', async () => {
+test('one node that leaves to return gives a script no primary role @slow', async () => {
   const { cluster, first, count, add } = await service(1);
   const [script] = await add(1);
   await cluster.sim.settle(first.within((node) => node.leave({ permanent: false })));

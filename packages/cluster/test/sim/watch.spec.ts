@@ -78,7 +78,7 @@ test('a node reports lost voters once, stays ready, and says when recover() has 
   expect(warnings[0]).toEqual([expect.stringMatching(/no majority of the voters.*call recover\(\)/), back]);
 });
 
-test('two of three nodes that return with empty disks are a lost majority', async () => {
+test('two of three nodes that return with empty disks are a lost majority @slow', async () => {
   const { cluster, machines, node } = await formed(3, 3, 1);
   machines[1].restart('empty');
   machines[2].restart('empty');
@@ -86,7 +86,7 @@ test('two of three nodes that return with empty disks are a lost majority', asyn
   expect(node.lostMajority).toMatchObject({ voters: true, absent: [machines[1].id, machines[2].id] });
 });
 
-test('partitions without a majority are reported while the voters have one, until their node is back', async () => {
+test('partitions without a majority are reported while the voters have one, until their node is back @slow', async () => {
   const { cluster, warnings, machines, node } = await formed(3, 1, 3);
   const { primary } = machines[2].node!.metrics().partitions;
   machines[2].kill();

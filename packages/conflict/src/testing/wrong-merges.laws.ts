@@ -156,7 +156,7 @@ const wrong: [string, RegExp, Check][] = [
     plainSet(fc.record({ op: fc.constantFrom('add', 'remove'), item: fc.string({ minLength: 1 }) })),
   ],
   [
-    'last write wins, with a tie in a wide range of times',
+    'last write wins, with a tie in a wide range of times @slow',
     diverges,
     ofStates((a, b) => (a.at >= b.at ? a : b), writes),
   ],

@@ -60,7 +60,7 @@ describe('a stream of lines', () => {
     );
   });
 
-  test('may be longer than the limit of an answer if each line is shorter', async () => {
+  test('may be longer than the limit of an answer if each line is shorter @slow', async () => {
     const line = 'x'.repeat(1_024 * 1_024);
     expect(await linesFrom((_, response) => void response.end(`${line}\n`.repeat(10)))).toHaveLength(10);
   });

@@ -117,7 +117,7 @@ test('maps share a directory, but not a file', async () => {
   await expect(start()).rejects.toMatchObject({ code: 'data_directory_locked' });
 });
 
-test('a write that fails is reported, and made up for when the disk works again', async () => {
+test('a write that fails is reported, and made up for when the disk works again @slow', async () => {
   const map = await start();
   const errors: Error[] = [];
   map.on('not-saved', ({ error }) => errors.push(error));

@@ -50,7 +50,7 @@ test('until is called after all code that awaited the event has run', async () =
   expect(await runAsync(world, { untilMs: 1_000, until: () => done })).toMatchObject({ reason: 'until' });
 });
 
-test('a long run lets the timers of the test fire', async () => {
+test('a long run lets the timers of the test fire @slow', async () => {
   let ticks = 0;
   const timer = setInterval(() => ticks++, 1);
   const world = worldOf(async (clock) => {

@@ -127,7 +127,7 @@ const schedule: fc.Arbitrary<FaultAction[]> = fc.array(
 );
 
 describe('replay', () => {
-  test('one seed gives one hash under any faults, also with a schedule that was stored as JSON', () => {
+  test('one seed gives one hash under any faults, also with a schedule that was stored as JSON @slow', () => {
     fc.assert(
       fc.property(fc.integer(), link, schedule, (seed, defaults, faults) => {
         const hashOf = (actions: readonly FaultAction[]): string => {

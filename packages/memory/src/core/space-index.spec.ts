@@ -40,7 +40,7 @@ test('the constructor refuses a tuning out of range', () => {
   expect(() => new SpaceIndex({ b: 2 })).toThrow(/b /);
 });
 
-test('a memory of the maximum size is accepted, and its first words are searchable', () => {
+test('a memory of the maximum size is accepted, and its first words are searchable @slow', () => {
   const content = Array.from({ length: 150_000 }, (_, i) => `${i}`)
     .join(' ')
     .padEnd(1_048_576);

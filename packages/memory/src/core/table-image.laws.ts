@@ -64,7 +64,7 @@ test('a table that was made from an image goes on like one that had only the mem
   );
 });
 
-test('a shared table stays in shared memory as it grows', () => {
+test('a shared table stays in shared memory as it grows @slow', () => {
   const table = new MemoryTable().shared();
   for (let at = 0; at < 3_000; at++)
     table.add(memoryWith(`m${at}`, `tea word${at}s`, { metadata: { 'engram.supersedes': `old${at}` } }));

@@ -39,7 +39,7 @@ test('the thread finds the digests that the store would find, and they are hande
   ]);
 });
 
-test('the store refuses a file that the thread has found damaged', async () => {
+test('the store refuses a file that the thread has found damaged @slow', async () => {
   const directory = await filled();
   truncateSync(join(directory, 'data.mdb'), 16_384);
 

@@ -22,7 +22,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 const trials = fc.tuple(fc.array(step, { minLength: 5, maxLength: 150, size: 'max' }), fc.nat());
 
-test('after any disk error and power cut, recovery returns every acknowledged entry and no refused one', () => {
+test('after any disk error and power cut, recovery returns every acknowledged entry and no refused one @slow', () => {
   const seen = new Set<string>();
   fc.assert(
     fc.property(trials, ([steps, seed]) => {

@@ -62,7 +62,7 @@ test.each([
   expect(decodeLine(encodeLine(sent))).toEqual(received);
 });
 
-test('a line beyond the bound is dropped, and the next one arrives', async () => {
+test('a line beyond the bound is dropped, and the next one arrives @slow', async () => {
   const [lengths, bytes] = [[], Buffer.alloc(queueBytesMax / 64)];
   const inbox = new Inbox({ clock: new ManualClock() }, ({ length }) => lengths.push(length));
   for (const [number, piece] of [...Array(65).fill(bytes), Buffer.from('\nab\n')].entries())

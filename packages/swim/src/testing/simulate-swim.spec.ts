@@ -54,7 +54,7 @@ describe('a simulated cluster', () => {
     expect(cluster.views).toEqual({ a: { b: 'alive' }, b: { a: 'alive' }, stranger: {} });
   });
 
-  test('plants a bug into the chosen process', () => {
+  test('plants a bug into the chosen process @slow', () => {
     const cluster = simulateSwim({
       nodes: 4,
       seed: 3,

@@ -33,7 +33,7 @@ test('pairs behind a balanced address merge', async () => {
   expect(await pods.run(30_000, () => pods.isOneCluster())).toBe(true);
 });
 
-test('a named member with a new address is reachable within a second of its join', async () => {
+test('a named member with a new address is reachable within a second of its join @slow', async () => {
   const pods = started({ pods: 8, seeds: 'service name', advertisesName: true, isStateful: true });
   await pods.run(10_000);
   await expect(checkMove(pods, pods.all[2]!)).resolves.toBeUndefined();
@@ -46,7 +46,7 @@ test('each member of a small cluster knows a newcomer without waiting for gossip
   expect(await pods.run(50, () => pods.isOneCluster())).toBe(true);
 });
 
-test('named members stay one cluster through an outage of DNS', async () => {
+test('named members stay one cluster through an outage of DNS @slow', async () => {
   const pods = started({ pods: 4, seeds: 'service name', advertisesName: true });
   await pods.run(3_000);
   pods.dns.fault = 'silent';

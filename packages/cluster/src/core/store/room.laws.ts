@@ -52,7 +52,7 @@ test('format 4 keeps nothing free and evicts nothing', () => {
   expect(writes.filter((text) => execute(requestOf(text), execution).outcome === 'full')).toEqual(['A/2=200']);
 });
 
-test('a replica from a snapshot evicts the same entries, within the bound, and nothing else', () => {
+test('a replica from a snapshot evicts the same entries, within the bound, and nothing else @slow', () => {
   const write = fc.tuple(fc.constantFrom('A', 'A', 'B', 'a'), fc.nat(25), fc.nat(1_500), fc.constantFrom(never, 40));
   const property = fc.property(fc.noBias(fc.array(write, { minLength: 200, maxLength: 200 })), (writes) => {
     const [rows, lasting] = [new Rows(), new Map()];

@@ -34,7 +34,7 @@ test('prefixes keep stores, locks and schedules apart', async () => {
   expect(await runners()).toEqual([0, 0, 1, 1, 2, 2]);
 });
 
-test('of the open handles of a process, the one with the newest schedule runs it', async () => {
+test('of the open handles of a process, the one with the newest schedule runs it @slow', async () => {
   const { world, opened, follow, runners } = await handles('', '', '');
   for (const at of [0, 1, 2]) {
     follow(at);

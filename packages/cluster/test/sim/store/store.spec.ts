@@ -48,7 +48,7 @@ test('conditions hold, and a version does not return with its key', async () => 
   });
 });
 
-test('increments and updates count once through a failover, and a watch follows them', async () => {
+test('increments and updates count once through a failover, and a watch follows them @slow', async () => {
   const { cluster, on, primary, follower, third } = await formed();
   const seen: number[] = [];
   await on(third, async (store) => store.watch('k', (value = 0) => seen.push(Number(value))));
@@ -106,7 +106,7 @@ test('a full store refuses what grows, and takes it after a delete', async () =>
   });
 });
 
-test('a burst of keys reaches a new node in a snapshot, beside the entries of a state machine', async () => {
+test('a burst of keys reaches a new node in a snapshot, beside the entries of a state machine @slow', async () => {
   const log = { segmentBytesMax: 180_000, groupBytesMax: 160_000, entryBytesMax: 150_000, retainBytes: 0 };
   const { cluster, on, primary, ready } = await formed(1, {}, { log, checkpointEveryMs: 200 });
   const keys = Array.from({ length: 1_100 }, (_, at) => `ü${at}`).sort();
@@ -177,7 +177,7 @@ test.each(['recovery', 'restore'])(
   },
 );
 
-test('an error says whether the call may have taken effect', async () => {
+test('an error says whether the call may have taken effect @slow', async () => {
   const { cluster, on, primary, follower, third } = await formed();
   const failure = () =>
     on(primary, (store) => store.increment('k', 1, { timeoutMs: 2_000 }).catch(({ details }) => details.indeterminate));

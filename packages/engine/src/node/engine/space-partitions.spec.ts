@@ -12,7 +12,7 @@ test('a space has the partition that placement assigns, with and without the cac
   expect(partitions.size).toBe(2);
 });
 
-test('the cache is bounded for any number of names', () => {
+test('the cache is bounded for any number of names @slow', () => {
   const partitions = new SpacePartitions();
   const first = parseSpaceId('space-0');
   for (let index = 0; index <= rememberedSpacesMax; index += 1) partitions.of(parseSpaceId(`space-${index}`));

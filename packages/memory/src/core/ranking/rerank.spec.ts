@@ -40,7 +40,7 @@ test('a model that reads fewer hits still gets what came before them', () => {
   expect(textsToRerank([hit('At nine.', 0.5, 3), hit('When?', 0.4, 1)], 1)).toEqual(['When? At nine.']);
 });
 
-test('whatever the model says, scores fall within [0,1], are the sum of their parts, and unread hits stay last', () => {
+test('whatever the model says, scores fall within [0,1], are the sum of their parts, and unread hits stay last @slow', () => {
   const pairs = fc.array(fc.tuple(fc.double({ min: 0, max: 1, noNaN: true }), fc.double()), {
     maxLength: 40,
     size: 'max',

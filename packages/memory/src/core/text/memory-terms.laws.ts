@@ -78,7 +78,7 @@ function termsOf(terms: MemoryTerms, text: Text, vocabulary: Vocabulary): Return
   return { counts, stopWords, words, tellsWhen, asks };
 }
 
-test('a memory has the same terms, whether its words and tags are new, or known from this or another space', () => {
+test('a memory has the same terms, whether its words and tags are new, or known from this or another space @slow', () => {
   const step = fc.record({ content, tags, fields: fc.constant([]), space: fc.nat(1), releases: fc.boolean() });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 6 }), (steps) => {

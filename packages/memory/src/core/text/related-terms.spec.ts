@@ -33,7 +33,7 @@ test('an unknown word has no related words', () => {
   expect(relatedTo('zeppelinology')).toEqual([]);
 });
 
-test('the table is small, and relates no word to itself and no pair twice', () => {
+test('the table is small, and relates no word to itself and no pair twice @slow', () => {
   const terms = relatedTable.split(/\s/).map((entry) => entry.split(':')[0]!);
   const broken = terms.filter((term) => {
     const related = relatedTo(term).map(([other]) => other);

@@ -13,7 +13,7 @@ const stored = (space: SpaceId, id: string, content: string): Operation => ({
   memory: completeDraft({ space, content, tags: [] }, parseMemoryId(id), 1),
 });
 
-test('a purge drops the words of forgotten memories from the RAM in turns, and small spaces are recalled all along', async () => {
+test('a purge drops the words of forgotten memories from the RAM in turns, and small spaces are recalled all along @slow', async () => {
   const database = simulatedDatabase(new SimulatedTables(), { clock: systemClock });
   const store = await openMemoryStore({ directory: 'none', database });
   const spaces = Array.from({ length: 1_500 }, (_, at) => parseSpaceId(`space${at}`));

@@ -19,7 +19,7 @@ const step = fc.oneof(
   fc.constantFrom(...(['beginCommit', 'endCommit', 'restart', 'switch'] as const)),
 );
 
-test('the table equals a Map after any keys, commits and restarts, with and without blocks', () => {
+test('the table equals a Map after any keys, commits and restarts, with and without blocks @slow', () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 50 }), fc.array(step, { maxLength: 300, size: 'max' }), (keysMax, steps) => {
       const [keys, model] = [new KeyTable(keysMax), new Map<string, IdempotencyRecord>()];

@@ -1,7 +1,6 @@
 import { ManualClock, parseSpaceId } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import { expect, onTestFinished, test } from 'vitest';
-import { someOf } from '../../../../../test-tier.js';
 import { longText, shapes } from '../../../test/long-texts.js';
 import { indexOf, memoryWith, someSpace } from '../../../test/memory-fixtures.js';
 import { knowsSearchableLength } from '../../core/text/searchable-lengths.js';
@@ -73,13 +72,11 @@ const stored = (memory) => ({ kind: 'store', memory });
 const forgotten = ({ space, id }) => ({ kind: 'forget', space, id, atMs: 1 });
 const scores = ({ hits }) => [...hits].map(({ id, score }) => [id, score]);
 
-test.each(
-  someOf([
-    ['recall', 1_500],
-    ['recall', 16_000],
-    ['recallConcurrently', 16_000],
-  ]),
-)('%s sees all stores and forgets of a space that is behind (%i characters)', async (way, characters) => {
+test.each([
+  ['recall', 1_500],
+  ['recall', 16_000],
+  ['recallConcurrently', 16_000],
+])('%s sees all stores and forgets of a space that is behind (%i characters) @slow', async (way, characters) => {
   const store = await open();
   const [gone, ...kept] = shapes.map((shape, at) =>
     memoryWith(`long${at}`, longText(shape, shape === 'options' ? 16_000 : characters)),

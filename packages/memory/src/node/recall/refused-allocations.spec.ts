@@ -85,7 +85,7 @@ test('small spaces are analysed alike when their shared vocabulary cannot grow @
   expect(refusals).toBe(1);
 });
 
-test('with too many spaces waiting, a refusal drops the index whose texts were read', async () => {
+test('with too many spaces waiting, a refusal drops the index whose texts were read @slow', async () => {
   const store = await open();
   const embedding = Float32Array.of(1, 0);
   const others = range(0, 1_024).map((at) => stored(1, 'ferry', { space: parseSpaceId(`other${at}`), embedding }));

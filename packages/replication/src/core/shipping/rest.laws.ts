@@ -56,7 +56,7 @@ function effectsOf(steps: readonly { step: Step; restMs: number }[], isDisturbed
   return [...cluster.members.values()].map(({ effects }) => effects);
 }
 
-test('a node at rest, which visits no replica, does the same as one that visits all of them', () => {
+test('a node at rest, which visits no replica, does the same as one that visits all of them @slow', () => {
   fc.assert(
     fc.property(history, (steps) => {
       deepStrictEqual(effectsOf(steps, false), effectsOf(steps, true));
