@@ -93,3 +93,21 @@ test('a new register begins with the given version, also after a failed write', 
   }
   expect(versions).toEqual([41]);
 });
+
+test.each([
+  ['read', 'change'],
+  ['change', 'read'],
+])('an unanswered %s sets the next wake, which a later %s does not put off', (first, second) => {
+  const { participant } = voter({});
+  const content = contentOf(mapOf(['a', 'b', 'c'], [placed('a', ['b', 'c'])]));
+  const begin = {
+    read: (now) => participant.read(() => {}, now),
+    change: (now) => participant.change(1, content, undefined, () => {}, now),
+  };
+  expect(participant.nextWake).toBeUndefined();
+  begin[first](instant(0));
+  const due = participant.nextWake;
+  expect(due).toBeGreaterThan(0);
+  begin[second](due);
+  expect(participant.nextWake).toBe(due);
+});

@@ -52,3 +52,17 @@ test('a number as an actor is the same actor after a round trip through JSON', (
   expect(read.retract(actor, read.current()[0]!.dot).current()).toEqual([]);
   expect(read.known.without([actor]).toJSON()).toEqual({});
 });
+
+test('pruning drops a withdrawn or replaced value only once everybody knows what ended it', () => {
+  const written = Evidence.from(json);
+  const [withdrawn, replaced] = [written.retract('b', entry.dot), written.write('b', 'coffee', 2)];
+  for (const ended of [withdrawn, replaced]) expect(ended.prune(written.known).toJSON()).toEqual(ended.toJSON());
+  expect(withdrawn.prune(withdrawn.known).merge(written).toJSON()).toMatchObject({ entries: [], retractions: [] });
+  expect(replaced.prune(replaced.known).toJSON().entries).toMatchObject([{ value: 'coffee' }]);
+});
+
+test.each(['bc', 'cb'])('the JSON lists values and retractions by actor after a merge of %s', (actors) => {
+  const [one, other] = [...actors].map((actor) => Evidence.from(json).retract(actor, entry.dot).write(actor, 'tea', 2));
+  const { entries, retractions } = one.merge(other).toJSON();
+  expect([entries, retractions].map((list) => list.map(({ dot }) => dot.actor).join(''))).toEqual(['abc', 'bc']);
+});

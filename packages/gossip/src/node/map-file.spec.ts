@@ -192,3 +192,16 @@ test('deltas are all saved, whether they share a write with their value, with ea
   maps.push(await openSharedMap(Growing, { directory }));
   expect(maps[0]!.get('key')).toMatchObject({ text: `${long}abcd` });
 });
+
+test('a change whose rewrite has failed is reported, and saved by the close', async () => {
+  const map = await start();
+  const reported = new Promise((resolve) => map.on('not-saved', resolve));
+  await mkdir(`${path}.new`);
+  // The first deadline needs a rewrite.
+  map.set('key', 1, { ttlMs: 3_600_000 });
+  await expect(map.saved()).rejects.toThrow(`Cannot write ${path}`);
+  expect(await reported).toMatchObject({ error: { code: 'unavailable' } });
+  await rm(`${path}.new`, { recursive: true });
+  await map.close();
+  expect((await start()).get('key')).toBe(1);
+});

@@ -70,3 +70,33 @@ test.each<[PlantedLogBug, RegExp]>([
   expect(outcome.counterexample).not.toBeNull();
   expect(String(outcome.errorInstance)).toContain('Property failed by returning false');
 });
+
+test.each(['no-space', 'other'] as const)(
+  'recovery returns what was acknowledged, whichever disk operation fails with %s',
+  (outcome) => {
+    const round: Step[] = [
+      { kind: 'append', entries: 4, payloadBytes: 400 },
+      done,
+      done,
+      done,
+      done,
+      { kind: 'checkpoint' },
+    ];
+    const steps = [...round, ...round, ...round, ...round];
+    const after: Step[] = [
+      { kind: 'disk', outcome },
+      done,
+      done,
+      { kind: 'time', ms: 150 },
+      ...round,
+      { kind: 'crash' },
+    ];
+    const results = steps.flatMap((each, at) =>
+      each === done ? runCrashTrial([...steps.slice(0, at), ...after], at) : [],
+    );
+    expect(results.flatMap(({ violation }) => violation ?? [])).toEqual([]);
+    expect(results.flatMap(({ seen }) => [...seen])).toEqual(
+      expect.arrayContaining(['acknowledge', 'failed write', 'failed sync', 'failed open-segment']),
+    );
+  },
+);

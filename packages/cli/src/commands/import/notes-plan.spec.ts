@@ -1,5 +1,7 @@
+import { originKeys } from '@engram/api/origins';
 import { expect, test } from 'vitest';
 import type { FileNote } from './entries.js';
+import { noteDetailsOf } from './ids.js';
 import { NotesPlan } from './notes-plan.js';
 import type { NotesTree } from './notes-tree.js';
 import type { StoredNote } from './stored-notes.js';
@@ -45,3 +47,35 @@ test.each([
 ])('a request after %s may be of another repository', (_name, before, file, ms) => {
   expect(verdicts(before, request(file, 2, ms))).toEqual(['doubtful', 'doubtful']);
 });
+
+test.each([
+  [{}, '2026-01-01', []],
+  [{}, undefined, []],
+  [{}, '2026-01-02', [3]],
+  [{ isUndated: true }, undefined, [3]],
+  [{ isOwn: false }, undefined, [3]],
+  [{ details: 'other' }, undefined, [3]],
+  [{ isInPlace: false }, undefined, [0]],
+])(
+  'only a sync stores a note with %j again, for the date %s in the generations %j',
+  (differences, when, generations) => {
+    const tree = { files: [{ name: 'a.md' }], places: [{ top: '' }], unread: [] };
+    const note = { key: 'tea', fields: { content: 'tea', when } };
+    const added = (stored, isSync) =>
+      new NotesPlan(tree, { files: new Map([['a.md', stored]]), earlierIds: new Set() }, isSync).add('a.md', [note]);
+    const [{ fields }] = added([], true);
+    const stored = {
+      name: 'a.md',
+      key: 'tea',
+      when: '2026-01-01',
+      generation: 2,
+      isInPlace: true,
+      isOwn: true,
+      details: noteDetailsOf(fields),
+      position: fields.metadata[originKeys.position],
+      ...differences,
+    };
+    expect(added([stored], true).map(({ generation }) => generation)).toEqual(generations);
+    expect(added([stored], false)).toEqual([]);
+  },
+);

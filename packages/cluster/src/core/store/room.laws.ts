@@ -84,3 +84,13 @@ test('locks and schedules each account for at most 16 KiB beyond the share', () 
   const grantedAfter = (text) => (execute(requestOf(text), execution), grantedBytesOf(execution.rows));
   expect(['a/1=500', 'engram:locks/1=200', 'engram:schedules/1=20000'].map(grantedAfter)).toEqual([0, 200, 16_584]);
 });
+
+test('a replica that got its rows in the order of their keys still evicts the oldest write', () => {
+  const [rows, copy] = [new Rows(), new Rows()];
+  const write = (rows, text, now) =>
+    execute(requestOf(text), { rows, now, version: now, makeRoom: sharedRoom(rows, shareBytes) });
+  ['A/2=10000', 'A/3=10000', 'A/1=10000'].forEach((text, now) => write(rows, text, now));
+  for (const key of rows.keys.toSorted()) copy.set(key, rows.get(key, 0));
+  write(copy, 'A/4=10000', 3);
+  expect(copy.keys.map((key) => key.slice(1)).sort()).toEqual(['A/1', 'A/3', 'A/4']);
+});

@@ -196,3 +196,19 @@ test('short texts never make their space wait, even in a turn that has no time l
 
   expect(store.indexes.caughtUp(space)).toBeUndefined();
 });
+
+test.each(['recall', 'recallConcurrently'])(
+  '%s sees a store and a forget that wait behind a long text',
+  async (way) => {
+    const store = await open();
+    const [gone, last] = ['gone', 'last'].map((id) => memoryWith(id, 'harbor'));
+    store.merge([stored(gone), stored(memoryWith('long', longText('options', 16_000))), forgotten(gone), stored(last)]);
+    expect(store.indexes.caughtUp(someSpace)).toBeDefined();
+    const found = await store[way]([someSpace], { text: 'harbor' }, { limit: 10 }, () => true);
+    expect(
+      scores(found)
+        .map(([id]) => id)
+        .filter((id) => id !== 'long'),
+    ).toEqual(['last']);
+  },
+);

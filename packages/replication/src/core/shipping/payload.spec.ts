@@ -31,3 +31,11 @@ test.each([[[0xc1]], [[0xc1, 2, 0]], [[0xc1, 1, 7]], [[0xc1, 1, 0, 0]], [[0xc1, 
     expect(() => readPayload(Uint8Array.from(bytes))).toThrow(EngramError);
   },
 );
+
+test('a reappended entry may have an empty operation, but needs its whole header and a known kind', () => {
+  const [original, operation] = [{ epoch: 2, seq: 3 }, new Uint8Array()];
+  const payload = reappendedPayload(original, operation);
+  expect(readPayload(payload)).toEqual({ kind: 'reappended', original, operation });
+  for (const bytes of [payload.subarray(0, -1), payload.with(2, 7)])
+    expect(() => readPayload(bytes)).toThrow(EngramError);
+});
