@@ -20,3 +20,16 @@ test.each([
 
   expect([2_000, 12_000].map((ms) => directory.mayReturn('b', 10_000, at(ms)))).toEqual([mayReturn, false]);
 });
+
+test('whether a node runs is unknown until membership has heard of it', () => {
+  const directory = new NodeDirectory({ id: node('a'), storageId: 'a-disk' }, () => false, at(0));
+  directory.updateMembers(
+    [
+      { id: 'b', alive: true },
+      { id: 'c', alive: true, suspect: true },
+      { id: 'd', alive: false },
+    ],
+    at(0),
+  );
+  expect(['b', 'c', 'd', 'e'].map((id) => directory.isRunning(id))).toEqual([true, false, false, undefined]);
+});

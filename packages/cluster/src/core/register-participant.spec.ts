@@ -1,8 +1,9 @@
-import { instant, parseNodeId, Random } from '@engram/kernel';
+import { instant, parseNodeId, plusMs, Random } from '@engram/kernel';
 import { contentOf, initialState, type MapContent, type RegisterRequest } from '@engram/placement/core';
 import { expect, test } from 'vitest';
 import { mapOf, placed } from '../../test/maps.js';
 import { RegisterParticipant } from './register-participant.js';
+import { queryRound } from './vote-check.js';
 
 test('a read does not wait behind a change, and the next change begins above the round that the read has found', () => {
   const map = mapOf(['a', 'b', 'c'], [placed('a', ['b', 'c'])]);
@@ -110,4 +111,27 @@ test.each([
   expect(due).toBeGreaterThan(0);
   begin[second](due);
   expect(participant.nextWake).toBe(due);
+});
+
+test.each([
+  ['read', queryRound, true],
+  ['prepare', 1, false],
+])('a restarted voter waits longer for an unknown one if another is starting too: after a %s', (kind, round, waits) => {
+  const map = mapOf(['a', 'b', 'c'], [placed('a', ['b', 'c'])]);
+  const { id, storageId } = map.voters[2];
+  const ports = { send() {}, persist() {}, accepted() {}, knows: () => true, isRunning() {}, isDiskFull: () => false };
+  const participant = new RegisterParticipant(
+    id,
+    storageId,
+    initialState(contentOf(map), map.voters),
+    Random.fromSeed(1),
+    ports,
+  );
+  participant.received(
+    'a',
+    { to: 'acceptor', request: { kind, storageId, ballot: { round, proposer: 'a.1' } } },
+    instant(0),
+  );
+  participant.wake({ kind: 'wake' }, plusMs(instant(0), 500));
+  expect(participant.check.isHolding).toBe(waits);
 });
