@@ -46,6 +46,20 @@ test('a different memory under a known id is refused before it is logged; the sa
     expect(codeOf(() => opened.checkCapacity(store('m1')))).toBeUndefined();
   }));
 
+test('a memory that is replaced and withdrawn within one commit does not return at the next start', () =>
+  inTempDirectory(async (directory) => {
+    const opened = await openMemoryStore({ directory });
+    opened.apply(logged([store('m1')]));
+    await opened.flush();
+    opened.apply(logged([store('m1', { content: 'Breakfast is served until ten' })], 2));
+    opened.withdraw(travel, id('m1'));
+    await opened.close();
+    const reopened = await openMemoryStore({ directory });
+    const records = reopened.fingerprints([travel], '', 10);
+    await reopened.close();
+    expect(records).toEqual([]);
+  }));
+
 test('a removed space leaves nothing, not even uncommitted operations, and other spaces stay @slow', () =>
   inTempDirectory(async (directory) => {
     const other = parseSpaceId('home');
