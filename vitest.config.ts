@@ -14,7 +14,9 @@ const folders = current === undefined ? allFolders : [current];
 
 const tier = process.env['TEST_TIER'];
 /** The quick files that the slow tier repeats in full. */
-const shortened = process.env['TEST_NIGHTLY'] ? /@slow\b|\b(cases|someOf|nightly)\(/ : /@slow\b|\bsomeOf\b.*test-tier/;
+const shortened = process.env['TEST_NIGHTLY']
+  ? /@slow\b|TEST_TIER|quickFetch|\b(cases|someOf|nightly)\(/
+  : /@slow\b|TEST_TIER|quickFetch|\bsomeOf\b.*test-tier/;
 const generated = ['node_modules', 'dist', 'out-tsc'];
 
 /** The test files of the tier, or all without one. */
