@@ -1,5 +1,6 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
-import { someOf } from '../../../../test-tier.js';
 import { PiggybackQueue, retransmitLimit } from './piggyback-queue.js';
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (c) => c.charCodeAt(0));
@@ -71,11 +72,22 @@ describe('a message is dropped', () => {
   });
 });
 
-test.each(someOf([2_000, 1_000_000]))('replacing one entry %i times keeps only a few entries in memory', (times) => {
+test('an entry that is replaced many times is sent once', () => {
   const queue = new PiggybackQueue<string>();
-  for (let i = 0; i < times; i++) queue.put('a', bytes('a'));
+  for (let i = 0; i < 2_000; i++) queue.put('a', bytes('a'));
   expect(queue.size).toBe(1);
   expect(texts(queue.take(100, 1))).toEqual(['a']);
+});
+
+test('replaced entries do not stay in memory @slow', async () => {
+  const queue = new PiggybackQueue<string>();
+  const references = Array.from({ length: 2_000 }, () => new WeakRef(bytes('a')));
+  for (const reference of references) queue.put('a', reference.deref());
+  await new Promise((resolve) => setImmediate(resolve));
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc')();
+  expect(references.filter((reference) => reference.deref()).length).toBeLessThan(100);
+  expect(queue.size).toBe(1);
 });
 
 test('messages are transmitted more often in larger clusters', () => {
