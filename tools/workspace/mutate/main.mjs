@@ -18,18 +18,20 @@ const USAGE = `Usage: npm run mutate -- [SUBJECT | PATH]… [--sample PERCENT] [
   --against   compares with the tests of another checkout; by default with the quick tests of all packages, however long`;
 
 const { values, positionals } = parseArguments();
-// Stryker needs Node.js 22.
-if (Number.parseInt(process.versions.node) < 22)
+if (Number.parseInt(process.versions.node) < 22) {
+  console.error('Stryker needs a later Node.js, so this uses Node.js 24. The first run installs both.');
   process.exit(
     spawnSync(join(await installNode('24'), 'node'), process.argv.slice(1), { stdio: 'inherit' }).status ?? 1,
   );
+}
 
 const other = values.against === undefined ? undefined : resolve(root, values.against);
 if (other !== undefined && !['test-tier.ts', 'node_modules/vitest'].every((path) => fs.existsSync(join(other, path))))
   exit(`${other} is not a checkout with installed dependencies. Clone the repository there, and run npm ci.`, 2);
 for (const pattern of values.specs ?? [])
-  if (!matches(pattern).some((file) => /(?<!\.slow)\.(spec|laws)\.ts$/.test(file)))
-    exit(`No quick spec file matches ${pattern}.`, 2);
+  for (const checkout of [root, other ?? root])
+    if (!matches(pattern, checkout).some((file) => /(?<!\.slow)\.(spec|laws)\.ts$/.test(file)))
+      exit(`No quick spec file in ${checkout} matches ${pattern}.`, 2);
 const options = {
   root,
   files: [...new Set((positionals.length > 0 ? positionals : Object.keys(subjects)).flatMap(filesOf))].sort(),

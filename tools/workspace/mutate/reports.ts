@@ -81,6 +81,7 @@ export async function printComparison(other: string, options: Options): Promise<
 async function prepare(name: string, checkout: string, { files, sample }: Options): Promise<Side> {
   // The names are short, because tests put Unix sockets below them.
   const folder = realpathSync(mkdtempSync(join(tmpdir(), 'm')));
+  console.error(`${name}: planting mutants in a copy below ${folder}`);
   process.on('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
   const sandbox = join(folder, 's');
   const mutants = await fillSandbox(sandbox, realpathSync(checkout), files, sample);
