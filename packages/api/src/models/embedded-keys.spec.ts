@@ -57,3 +57,21 @@ test('the last put of a batch stays where the vectors of the model do not fit', 
     expect(textsOf(space)).toEqual([last.content]);
   }
 });
+
+test('a named request gets its id from its key and text, not from its vector, and keeps an id of its own', async () => {
+  // Stands in for the engine: every operation returns the draft that it is given.
+  const echo = new Proxy({}, { get: () => async (draft) => ({ memory: draft }) });
+  const idOf = async (more, idempotencyKey, names = true) => {
+    const memory = withVectors(
+      () => echo,
+      { embed },
+      console,
+      () => names,
+    )({ remainingMs: () => 60_000 });
+    return (await memory.store({ space: 'named', content: 'Porto', tags: [], ...more }, { idempotencyKey })).memory.id;
+  };
+  const id = await idOf({}, 'a');
+  expect([await idOf({}, 'a'), await idOf({ id: 'own' }, 'a')]).toEqual([id, 'own']);
+  expect([await idOf({}, 'b'), await idOf({ content: 'Graz' }, 'a')]).not.toContain(id);
+  expect([await idOf({}, undefined), await idOf({}, 'a', false)]).toEqual([undefined, undefined]);
+});

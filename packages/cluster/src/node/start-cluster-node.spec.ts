@@ -8,6 +8,7 @@ test('a node alone takes a lock, says what a refused call needs, and refuses all
   const [machine] = cluster.nodes;
   const on = (work) => cluster.settle(machine.within(work));
   expect([machine.node.address, machine.node.driver.defaultLevel]).toEqual([machine.swimAddress, 'quorum']);
+  expect(machine.node.driver.hasKnownDisk).toBe(true);
   expect(await on((node) => node.tryLock('job', () => 1))).toEqual({ acquired: true, result: 1 });
   await expect(on((node) => node.append('k', Buffer.of(1), { ack: 'quorum', timeoutMs: 20 }))).rejects.toMatchObject({
     message: 'ack=quorum needs 2 copies, and this partition has 1 so far.',
@@ -28,6 +29,7 @@ test('a node that finds no cluster leads nothing, takes no command, and warns of
     await cluster.run(60_000, () => warnings.join().includes('is not ready yet; it waits for: a cluster to join')),
   ).toBe(true);
   const { driver } = added.node;
+  expect(driver.hasKnownDisk).toBe(false);
   expect([driver.leads(0), driver.defaultLevel, driver.stalledTargets(), driver.comparisons()]).toEqual([
     false,
     'quorum',

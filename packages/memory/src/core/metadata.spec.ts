@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { expiryOf } from './metadata.js';
+import { allSupersededBy, checkKey, expiryOf } from './metadata.js';
 
 // Stored memories depend on each of these rows.
 test.each([
@@ -19,4 +19,26 @@ test.each([
 ])('a memory with the time of expiry %j expires at %s', (time, expected) => {
   const ms = expiryOf({ metadata: { 'engram.expires_at': time } });
   expect(ms === undefined ? undefined : new Date(ms).toISOString()).toBe(expected);
+});
+
+test('a key is a text of valid Unicode, 1 to 1024 bytes long', () => {
+  const longest = 'ü'.repeat(512);
+  for (const key of ['k', longest]) expect(() => checkKey(key)).not.toThrow();
+  for (const key of ['', `${longest}k`, '\ud800', 7, undefined])
+    expect(() => checkKey(key)).toThrow(
+      expect.objectContaining({ code: 'invalid_argument', details: { field: 'key' } }),
+    );
+});
+
+test('a correction also replaces up to 50 earlier versions, if they are ids of other memories', () => {
+  const replaced = (older, earlier) =>
+    allSupersededBy({ id: 'c', metadata: { 'engram.supersedes': older, engram_earlier_versions: earlier } });
+  expect(replaced('b', ['a', 7, '', 'c'])).toEqual(['b', 'a']);
+  expect([replaced('b', 'a'), replaced(undefined, ['a'])]).toEqual([['b'], []]);
+  expect(
+    replaced(
+      'b',
+      Array.from({ length: 60 }, (_, at) => `v${at}`),
+    ),
+  ).toHaveLength(51);
 });

@@ -179,6 +179,17 @@ describe('a proposer', () => {
     expect(outcomes).toMatchObject([{ kind: 'completed', state: { version: 2 } }]);
   });
 
+  test.each([
+    [true, true, 'prepare'],
+    [true, false, 'completed'],
+    [false, true, 'completed'],
+  ])('whose read settles (%s) and finds a change of voters (%s) goes on to: %s', (settles, isChanging, next) => {
+    const { reply, request, outcomes } = proposer({ ...read, settles });
+    const changing = { voters: [a, b], previousVoters: [a, b, c], votersVersion: 2 };
+    reply('readout', [a, b], later(2, 2, isChanging ? changing : {}));
+    expect(outcomes[0]?.kind ?? request().kind).toBe(next);
+  });
+
   test('completes a state that only a minority has before it reads it', () => {
     const { reply, request, outcomes } = proposer(read);
     reply('readout', [a], later(2, 2));

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { parseClusterId } from '@engram/kernel';
 import { generateKey, Keyring } from '@engram/kernel/internal/node';
 import { afterEach, expect, test, vi } from 'vitest';
@@ -234,4 +235,11 @@ test.each([false, true])('a connection that breaks gives its place back once (ke
   await logs('frame -2: second');
   dial(second.transport, 2, transport.port, 'third');
   await logs('rejected: streams-full');
+});
+
+const hasIpv6 = Object.values(networkInterfaces()).some((each) => each?.some(({ address }) => address === '::1'));
+
+test('a transport that is bound to all addresses, also as ::, is reached over IPv4', async () => {
+  const { transport } = await transportOf({ host: hasIpv6 ? '::' : '0.0.0.0' });
+  expect((await rawClient(transport.port)).socket.remoteFamily).toBe('IPv4');
 });

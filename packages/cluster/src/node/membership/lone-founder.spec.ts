@@ -20,3 +20,12 @@ test.each([
   expect(stop.mock.calls).toEqual(yields ? [[expect.stringContaining('a node at b:1')]] : []);
   expect(await checkIsNoSecondCluster(parts).catch(({ code }) => code)).toBe(yields ? 'invalid_config' : undefined);
 });
+
+test('a founder warns once, when it first meets another node', () => {
+  const [observers, warn] = [[], vi.fn()];
+  guardLoneFounder({ swim: new EventEmitter(), observe: (each) => observers.push(each) }, { log: { warn } });
+  observers[0].onMembers([]);
+  expect(warn).not.toHaveBeenCalled();
+  for (const name of ['b', 'c']) observers[0].onMembers([{ name }]);
+  expect(warn.mock.calls).toEqual([[{}, expect.stringContaining('would found a second cluster')]]);
+});

@@ -13,7 +13,8 @@ test.each([
     recovery: { clusterId: () => clusterId },
     majority: { check: (facts) => checks.push(facts) },
   };
-  const peers = { observe: (each) => observers.push(each), swim: { members: { all: [{ name: 'b' }], reachable: [] } } };
+  const members = { all: [{ name: 'b' }, { name: 'c' }], reachable: [{ name: 'c' }] };
+  const peers = { observe: (each) => observers.push(each), swim: { members } };
   const node = { id: 'a', driver, peers, membership: { formation: () => ({ state: 'forming' }) } };
   void new NodeWatch(node, {}, new SteppedClock());
   observers[0].onCheck();

@@ -9,7 +9,7 @@ import { never } from '../../core/store/rows.js';
 import { encodePage } from '../../node/store/store-codec.js';
 import { lockPrefix } from '../protocol/messages.js';
 import { commands } from './commands.js';
-import { dumpToFile, restore } from './dump.js';
+import { dumpToFile, restore, rowsOf } from './dump.js';
 
 const clientOf = (call) => ({
   timeOfDay: () => 1e9,
@@ -169,4 +169,10 @@ test('the command says how many keys it has written to a file, or why it cannot'
   expect(await dumpTo('dump')).toBe(`Wrote 1 keys to ${join(directory, 'dump')}.`);
   await expect(dumpTo('absent', 'dump')).rejects.toThrow('its directory does not exist');
   await expect(restore(client, join(directory, 'absent'), false)).rejects.toThrow('it does not exist');
+});
+
+test('a key that never expires is dumped without an expiry', async () => {
+  const rows = [];
+  for await (const page of rowsOf(holding({ key: '\x01sk' }))) rows.push(...page);
+  expect(rows).toEqual([{ store: 's', key: 'k', value: '\x01' }]);
 });

@@ -221,3 +221,24 @@ test.each([
   clock.advance(laterMs);
   expect(backup.mayReadBack).toBe(expected);
 });
+
+test.each([
+  ['backup', 1, false],
+  ['archive', 4, true],
+])(
+  'a further %s beside %i is refused, unless it replaces one of its node or they have expired',
+  (kind, most, isArchive) => {
+    const clock = new ManualClock();
+    const log = { status: () => ({ firstLsn: 1, nextLsn: 2, bytes: 0 }) };
+    const backup = new BackupSource({ clock, gate: { release: () => true }, log } as never);
+    backup.begin('other-kind', { by: 'other', isArchive: !isArchive });
+    for (let at = 0; at < most; at++) backup.begin(`b${at}`, { by: `n${at}`, isArchive });
+    const further = () => backup.begin('further', { by: 'late', isArchive });
+    expect(further).toThrow(
+      expect.objectContaining({ code: 'precondition_failed', message: `Another ${kind} is being made: b0.` }),
+    );
+    for (const name of ['b0', 'successor']) expect(backup.begin(name, { by: 'n0', isArchive })).toBe(2);
+    clock.advance(120_001);
+    expect(further()).toBe(2);
+  },
+);

@@ -43,3 +43,9 @@ test('the table is small, and relates no word to itself and no pair twice @slow'
   expect(relatedTable.length).toBeLessThan(650_000);
   expect(broken).toEqual([]);
 });
+
+test.each(['dog', 'ferry', 'child'])('each word that is related to %s has the same relation to it', (word) => {
+  const term = termOf(word);
+  const related = relatedTo(term);
+  expect(related.map(([other]) => [other, new Map(relatedTo(other)).get(term)])).toEqual([...new Map(related)]);
+});
