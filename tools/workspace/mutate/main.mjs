@@ -1,9 +1,10 @@
 /** `npm run mutate`: plants Stryker's bugs in the files that decide safety, and prints those that no short test notices. */
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import fs from 'node:fs';
 import { join, relative, resolve, sep } from 'node:path';
 import { parseArgs } from 'node:util';
-import { root } from '../ensure-installed.mjs';
+import { ensureInstalled, root } from '../ensure-installed.mjs';
 import { installNode } from '../node-versions.mjs';
 import { subjects } from './subjects.mjs';
 
@@ -17,12 +18,16 @@ const USAGE = `Usage: npm run mutate -- [SUBJECT | PATH]… [--sample PERCENT] [
   --specs     the spec files to run, instead of all quick ones of the file's package
   --against   compares with the tests of another checkout; by default with the quick tests of all packages, however long`;
 
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
+
 const { values, positionals } = parseArguments();
+ensureInstalled();
 if (Number.parseInt(process.versions.node) < 22) {
   console.error('Stryker needs a later Node.js, so this uses Node.js 24. The first run installs both.');
-  process.exit(
-    spawnSync(join(await installNode('24'), 'node'), process.argv.slice(1), { stdio: 'inherit' }).status ?? 1,
-  );
+  const child = spawn(join(await installNode('24'), 'node'), process.argv.slice(1), { stdio: 'inherit' });
+  for (const signal of SIGNALS) process.on(signal, () => child.kill(signal));
+  const [code] = await once(child, 'exit');
+  process.exit(code ?? 1);
 }
 
 const other = values.against === undefined ? undefined : resolve(root, values.against);
@@ -42,7 +47,7 @@ const options = {
 };
 
 // The listeners of `exit` remove the sandboxes.
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(1));
+for (const signal of SIGNALS) process.on(signal, () => process.exit(1));
 await import('../typescript.mjs');
 const { printComparison, printSurvivors } = await import('./reports.ts');
 await (other === undefined ? printSurvivors(options) : printComparison(other, options));
