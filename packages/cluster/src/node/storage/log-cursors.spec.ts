@@ -108,6 +108,25 @@ test('the number of idle cursors is limited, and those with removed segments are
   expect(walks.kept).toBe(0);
 });
 
+test.each([
+  ['within a removed segment', 9, 0],
+  ['at the end of a removed segment', 10, 0],
+  ['in the oldest remaining segment', 11, 1],
+])('a cursor that stops %s, after %i entries, leaves %i files open', async (_, entriesMax, kept) => {
+  await fill(1, 10);
+  const first = await log.roll!();
+  await fill(11, 20);
+  const read = () => walks.read({ from: lsn(1), partitions: [0, 1, 2], entriesMax, bytesMax: 100_000 });
+  await read();
+  await walks.trimmed(first);
+  expect(walks.kept).toBe(kept);
+  await walks.close();
+
+  walks = new LogCursors(log);
+  await Promise.all([read(), walks.trimmed(first)]);
+  expect(walks.kept).toBe(kept);
+});
+
 test('a long range without a match is read in chunks, too @slow', async () => {
   await fill(1, 20_000);
   const part = await walks.read({ from: lsn(1), partitions: [9], entriesMax: 10, bytesMax: 100_000 });

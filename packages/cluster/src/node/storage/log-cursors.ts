@@ -25,6 +25,7 @@ export class LogCursors {
   readonly #log: Pick<WriteAheadLog, 'read' | 'status'>;
   /** Idle cursors by the position at which they continue. The most recently used one is the last. */
   readonly #kept = new Map<number, AsyncIterator<ReadEntry>>();
+  #first = 0;
 
   constructor(log: Pick<WriteAheadLog, 'read' | 'status'>) {
     this.#log = log;
@@ -62,9 +63,10 @@ export class LogCursors {
     return { entries, next, end: false };
   }
 
-  /** Closes the cursors before `first`, because their files were removed. */
+  /** Closes the cursors whose last entry was before `first`, because their files were removed. */
   async trimmed(first: Lsn): Promise<void> {
-    for (const at of [...this.#kept.keys()]) if (at < first) await this.#take(at as Lsn)?.return?.();
+    this.#first = first;
+    for (const at of [...this.#kept.keys()]) if (at <= first) await this.#take(at as Lsn)?.return?.();
   }
 
   async close(): Promise<void> {
@@ -78,6 +80,8 @@ export class LogCursors {
   }
 
   async #lay(at: Lsn, walk: AsyncIterator<ReadEntry>): Promise<void> {
+    // Its file was removed during the read.
+    if (at <= this.#first) return void (await walk.return?.());
     const other = this.#take(at);
     this.#kept.set(at, walk);
     await other?.return?.();

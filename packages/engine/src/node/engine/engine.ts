@@ -348,6 +348,7 @@ export class Engine {
       store,
       log,
       commitLog: () => this.#commitLog,
+      scrub: this.#logScrub,
       backup: this.backup,
       disk: this.disk,
       blockedReason: () => this.#admission.blockedReason,

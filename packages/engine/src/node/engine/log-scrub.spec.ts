@@ -46,3 +46,27 @@ test('a scrub pauses after 128 KiB, leaves a file that was deleted, and ends beh
   }
   expect([steps, clock.pending]).toEqual([[[1, 2], [3, 4], [], [11, 12], [13]], 0]);
 });
+
+test('a scrub closes its file without waiting for the end of its pause, and goes on with the next entry', async () => {
+  const [clock, seen] = [new ManualClock(), [] as unknown[]];
+  function* read(from: number) {
+    try {
+      for (let lsn = from; seen.push(lsn); lsn++) yield { lsn, entry: { payload: { length: 2 ** 16 } } };
+    } finally {
+      seen.push('closed');
+    }
+  }
+  const log = { recovery: { unverifiedLsn: 9 }, status: () => ({ firstLsn: 1 }), read };
+  const scrub = new LogScrub(log as never, clock, undefined);
+  for (const [end, entries] of [
+    ['closeFile', [1, 2]],
+    ['stop', [3, 4]],
+  ] as const) {
+    await setImmediate();
+    clock.advance(25);
+    await setImmediate();
+    await scrub[end]();
+    expect(seen.splice(0)).toEqual([...entries, 'closed']);
+  }
+  expect(clock.pending).toBe(0);
+});

@@ -18,6 +18,8 @@ export class LogScrub {
   readonly #log: WriteAheadLog;
   readonly #clock: Clock;
   readonly #stopped = new AbortController();
+  #closing = new AbortController();
+  #verifying: Promise<number> | undefined;
   /** The newest damage, which retention removes last. */
   #damage: { readonly text: string; readonly lastLsn: number } | undefined;
 
@@ -32,16 +34,22 @@ export class LogScrub {
     return this.#damage && this.#damage.lastLsn >= this.#log.status().firstLsn ? this.#damage.text : undefined;
   }
 
+  /** Resolves when the segment that it is reading is closed. After a pause it continues where it was. */
+  async closeFile(): Promise<void> {
+    this.#closing.abort();
+    await this.#verifying?.catch(() => undefined);
+  }
+
   stop(): Promise<void> {
     this.#stopped.abort();
     return this.done;
   }
 
   async #run(lastLsn: number, logger: Log | undefined): Promise<void> {
-    for (let from = 1; from <= lastLsn && (await this.#pause()); ) {
+    for (let from = 1; from <= lastLsn && (await this.#pause(this.#stopped.signal)); ) {
       from = Math.max(from, this.#log.status().firstLsn);
       try {
-        if (from <= lastLsn) from = await this.#verify(from, lastLsn);
+        if (from <= lastLsn) from = await (this.#verifying = this.#verify(from, lastLsn));
       } catch (error) {
         if (from < this.#log.status().firstLsn) continue;
         const damage =
@@ -59,22 +67,24 @@ export class LogScrub {
     }
   }
 
-  /** Returns where to go on. It lets go of a file that was deleted, because a purge must free it. */
+  /** Returns where to go on. It lets go of a file that was deleted, because that keeps its room while it is open. */
   async #verify(from: number, lastLsn: number): Promise<number> {
+    this.#closing = new AbortController();
+    const signal = AbortSignal.any([this.#stopped.signal, this.#closing.signal]);
     let bytes = 0;
     // Chunks of their own would outlive the pauses, and stay in RAM until a full collection.
     for await (const { lsn, entry } of this.#log.read(from as Lsn, new Uint8Array(2 ** 20))) {
       if (lsn > lastLsn) break;
       if ((bytes += frameBytes + entry.payload.length) < stepBytes) continue;
       bytes = 0;
-      if (!(await this.#pause()) || lsn < this.#log.status().firstLsn) return lsn + 1;
+      if (!(await this.#pause(signal)) || lsn < this.#log.status().firstLsn) return lsn + 1;
     }
     return lastLsn + 1;
   }
 
-  /** False once it is stopped. */
-  async #pause(): Promise<boolean> {
-    await sleep(this.#clock, pauseMs, this.#stopped.signal);
-    return !this.#stopped.signal.aborted;
+  /** False if it was interrupted. */
+  async #pause(signal: AbortSignal): Promise<boolean> {
+    await sleep(this.#clock, pauseMs, signal);
+    return !signal.aborted;
   }
 }

@@ -290,3 +290,32 @@ test.each(['create', 'rename', 'remove'] as const)(
     expect([isCut, machine.ids, await machine.placesWithSecret()]).toEqual([true, ['kept'], []]);
   },
 );
+
+test.each([
+  ['a trim', (machine) => machine.finish(machine.engine.purge.trimLog())],
+  ['a purge', (machine) => machine.run(5_000, machine.engine.purge.request())],
+] as [string, (machine: Machine) => Promise<void>][])(
+  '%s frees the room of a segment that the scrub is reading',
+  async (_, free) => {
+    const machine = await new Machine().start();
+    for (const id of ['a', 'b', 'c']) await machine.store(id, '.'.repeat(50_000));
+    await machine.finish(machine.engine.purge.rollLog());
+    await machine.finish(machine.engine.checkpoint());
+    const files = machine.files.afterPowerCut(Random.fromSeed(0));
+    // Without the sizes of its files, a log is verified when it opens.
+    machine.files = Object.assign(files, { sizeOf: async (path) => (await files.readWhole(path)).length });
+    await machine.start();
+    const [readers, open] = [new Set<string>(), files.openForReading.bind(files)];
+    files.openForReading = async (path) => {
+      readers.add(path);
+      return { ...(await open(path)), close: async () => void readers.delete(path) };
+    };
+    await machine.run(100, () => readers.size > 0);
+    expect([...readers]).toEqual(['/data/wal/00000000000000000001.wal']);
+
+    await free(machine);
+
+    expect(await files.list('/data/wal')).not.toContain('00000000000000000001.wal');
+    expect([...readers]).toEqual([]);
+  },
+);

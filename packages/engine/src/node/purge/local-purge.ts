@@ -25,6 +25,8 @@ export interface LocalPurgeParts {
   readonly store: Pick<CompleteStore, 'durableApplied' | 'flush' | 'purge'>;
   readonly log: WriteAheadLog;
   readonly commitLog: () => CommitLog;
+  /** A deleted segment keeps its room on the disk for as long as the scrub has it open. @internal */
+  readonly scrub?: { closeFile(): Promise<void> };
   readonly backup: { readonly retainFrom: number | undefined; readonly hasArchive: boolean };
   readonly disk: Pick<DiskGuard, 'canFree' | 'lend' | 'purged'>;
   /** Why the node takes no writes. It cannot know then which entries its cluster needs. */
@@ -122,11 +124,10 @@ export class LocalPurge {
 
   /** Deletes as much of the log as is not needed now. A follower that is behind then gets a snapshot. Never rejects. */
   async trimLog(): Promise<void> {
-    const { store, log, commitLog } = this.#parts;
+    const { store, log } = this.#parts;
     const trim = async (): Promise<void> => {
       const from = Math.min(...(await this.#needs(false)).map(([lsn]) => lsn));
-      await log.discard!((Math.min(from, log.status().nextLsn) - 1) as Lsn);
-      commitLog().trimmed();
+      await this.#discardBefore(Math.min(from, log.status().nextLsn));
     };
     // Whatever succeeds may make the room for the next step.
     const attempt = (step: () => Promise<unknown>): Promise<unknown> => step().catch(() => undefined);
@@ -306,20 +307,26 @@ export class LocalPurge {
 
   /** Deletes every entry that the log has now, as soon as nobody needs it. */
   async #discardLog(signal: AbortSignal): Promise<void> {
-    const { store, log, commitLog, clock } = this.#parts;
+    const { store, log, clock } = this.#parts;
     const end = await this.#roll();
     const patientUntilMs = nowMs(clock) + followerPatienceMs;
     for (;;) {
       await store.flush();
       const needs = await this.#needs(nowMs(clock) < patientUntilMs);
       const [from, reason] = needs.reduce((least, need) => (need[0] < least[0] ? need : least));
-      await log.discard!((Math.min(from, end) - 1) as Lsn);
-      commitLog().trimmed();
+      await this.#discardBefore(Math.min(from, end));
       if (log.status().firstLsn >= end) return;
       this.#hold(reason);
       await sleep(clock, pollMs, signal);
       signal.throwIfAborted();
     }
+  }
+
+  async #discardBefore(lsn: number): Promise<void> {
+    const { log, commitLog, scrub } = this.#parts;
+    await log.discard!((lsn - 1) as Lsn);
+    commitLog().trimmed();
+    await scrub?.closeFile();
   }
 
   async #needs(waitsForFollowers: boolean): Promise<readonly Need[]> {
