@@ -21,6 +21,9 @@ const USAGE = `Usage: npm run mutate -- [SUBJECT | PATH]… [--sample PERCENT] [
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 
 const { values, positionals } = parseArguments();
+// A signal to npm alone ends npm and its shell, but does not reach this process.
+const parent = process.ppid;
+setInterval(() => void (process.ppid !== parent && process.emit('SIGTERM')), 500).unref();
 ensureInstalled();
 if (Number.parseInt(process.versions.node) < 22) {
   console.error('Stryker needs a later Node.js, so this uses Node.js 24. The first run installs both.');
