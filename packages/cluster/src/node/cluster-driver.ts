@@ -643,6 +643,11 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     this.#running?.replicatedLog.trimmed();
   }
 
+  /** Resolves when the last `trimmed` has closed the followers' idle cursors in deleted segments. @internal */
+  async cursorsClosed(): Promise<void> {
+    await this.#running?.replicatedLog.cursorsClosed();
+  }
+
   /** Completes the operations in progress, then closes the connections to other nodes. */
   close(): Promise<void> {
     this.#closed ??= this.#runClose();

@@ -52,6 +52,7 @@ export class ReplicatedLog {
   readonly #log: Pick<WriteAheadLog, 'status'>;
   readonly #closeMs: number;
   #first: Lsn;
+  #cursorsClosed: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
   /**
    * Result of the last `retainFrom`. `close` keeps it, because the state store may be closed before the last
@@ -136,7 +137,12 @@ export class ReplicatedLog {
     const { firstLsn } = this.#log.status();
     if (firstLsn === this.#first) return;
     this.#first = firstLsn;
-    this.#performer.trimmed(firstLsn);
+    this.#cursorsClosed = this.#performer.trimmed(firstLsn);
+  }
+
+  /** @internal */
+  async cursorsClosed(): Promise<void> {
+    await this.#cursorsClosed;
   }
 
   /** Waits up to `closeMs` for writes in progress, then rejects the rest and all later ones. */

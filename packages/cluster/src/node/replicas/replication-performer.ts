@@ -189,10 +189,12 @@ export class ReplicationPerformer {
     await Promise.all(records.map((record) => this.#state.putReplicaRecord(record)));
   }
 
-  /** Must be called after the log was truncated. */
-  trimmed(first: Lsn): void {
+  /** Must be called after the log was truncated. Resolves when the idle cursors in removed segments are closed. */
+  trimmed(first: Lsn): Promise<void> {
     this.#dispatch({ kind: 'log-trimmed', first });
-    this.#run(this.#walks.trimmed(first));
+    const closed = this.#walks.trimmed(first);
+    this.#run(closed);
+    return closed.catch(() => undefined);
   }
 
   /** Stops performing effects. Resolves when none is in progress, so that the log and the store can be closed. */

@@ -242,3 +242,32 @@ test.each([
     expect(further()).toBe(2);
   },
 );
+
+// The log is a stand-in that counts its open readers.
+test.each(['ends', 'begins again', 'repeats its request'])(
+  'a backup that %s during a read of the log leaves no file open',
+  async (event) => {
+    const clock = new ManualClock();
+    let open = 0;
+    function* read() {
+      open++;
+      if (event === 'ends') backup.end('backup');
+      if (event === 'begins again') backup.begin('backup', { by: 'one' });
+      try {
+        for (let lsn = 1; ; lsn++) yield { lsn, entry: { partition: 0 } };
+      } finally {
+        open--;
+      }
+    }
+    const log = { status: () => ({ firstLsn: 1, nextLsn: 3 }), read: () => ({ [Symbol.asyncIterator]: read }) };
+    const backup = new BackupSource({ clock, log, gate: { release() {} } } as never);
+    backup.begin('backup', { by: 'one' });
+    const reads = Array.from({ length: event === 'repeats its request' ? 2 : 1 }, () =>
+      backup.readLog('backup', 1, [], 1),
+    );
+    clock.advance(0);
+    for (const part of await Promise.all(reads)) expect(part.isEnd).toBe(false);
+    backup.end('backup');
+    expect(open).toBe(0);
+  },
+);

@@ -298,7 +298,9 @@ export class BackupSource {
       found.push({ partition, epoch, seq, hlc, operation });
       bytes += operation.length;
     }
-    lease.reading = { next, entries };
+    // The backup may have ended during the read, or repeated its request. Nobody would close the file then.
+    if (this.#leases.get(backup) === lease && lease.reading === undefined) lease.reading = { next, entries };
+    else await entries.return?.();
     return { chunk: chunkOf(found), next, isEnd: false };
   }
 

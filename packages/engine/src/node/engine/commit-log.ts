@@ -63,6 +63,8 @@ export interface CommitLog {
   readonly retention?: ClusterDriver['retention'];
   /** Called after the log may have been truncated. */
   trimmed(): void;
+  /** Resolves when `trimmed` has closed the deleted segments, which frees their room. @internal */
+  cursorsClosed?(): Promise<void>;
   /** The primaries of the partitions, for writes that were accepted without them. Undefined on a node that runs alone. */
   readonly primaries?: Primaries | undefined;
   /** Whether something that came with a format may be written. @default only format 1 */

@@ -4,6 +4,7 @@ import { simulatedDatabase, SimulatedTables } from '@engram/memory/testing';
 import { createWhole } from '@engram/replication';
 import { SimulatedFileSystem } from '@engram/replication/testing';
 import { expect, test } from 'vitest';
+import { engineWithReplicas } from '../../../test/scripted-replicas.js';
 import { openEngine, type Engine } from '../engine/index.js';
 import { readPurgeNotes, writePurgeNotes } from './purge-notes.js';
 
@@ -319,3 +320,11 @@ test.each([
     expect([...readers]).toEqual([]);
   },
 );
+
+test('a trim waits until the cursors of the followers are closed', async () => {
+  const { engine, replicas } = await engineWithReplicas();
+  const events: string[] = [];
+  Object.assign(replicas, { cursorsClosed: () => new Promise(setImmediate).then(() => events.push('closed')) });
+  await engine.purge.trimLog();
+  expect(events).toEqual(['closed', 'closed']);
+});

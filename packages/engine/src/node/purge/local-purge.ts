@@ -326,7 +326,7 @@ export class LocalPurge {
     const { log, commitLog, scrub } = this.#parts;
     await log.discard!((lsn - 1) as Lsn);
     commitLog().trimmed();
-    await scrub?.closeFile();
+    await Promise.all([commitLog().cursorsClosed?.(), scrub?.closeFile()]);
   }
 
   async #needs(waitsForFollowers: boolean): Promise<readonly Need[]> {
