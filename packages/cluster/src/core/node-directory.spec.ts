@@ -1,6 +1,6 @@
 import { instant, plusMs } from '@engram/kernel';
 import { expect, test } from 'vitest';
-import { mapOf, node, rosterNode } from '../../test/maps.js';
+import { mapOf, node, rosterNode, voter } from '../../test/maps.js';
 import { NodeDirectory } from './node-directory.js';
 
 const at = (ms) => plusMs(instant(0), ms);
@@ -32,4 +32,21 @@ test('whether a node runs is unknown until membership has heard of it', () => {
     at(0),
   );
   expect(['b', 'c', 'd', 'e'].map((id) => directory.isRunning(id))).toEqual([true, false, false, undefined]);
+});
+
+test.each([
+  [0, 3, false],
+  [1, 3, false],
+  [2, 3, true],
+  [2, 4, true],
+  [2, 5, false],
+])('the voters are gone once the rest is no majority: %i failed of %i', (failed, count, areGone) => {
+  const names = ['b', 'c', 'd', 'e', 'f'].slice(0, count);
+  const directory = new NodeDirectory({ id: node('a'), storageId: 'a-disk' }, () => false, at(0));
+  directory.updateMap(mapOf(['a', ...names], [], { voters: names.map((name) => voter(name)) }));
+  directory.updateMembers(
+    names.map((id, index) => ({ id, alive: index >= failed })),
+    at(0),
+  );
+  expect(directory.areVotersGone(at(0))).toBe(areGone);
 });

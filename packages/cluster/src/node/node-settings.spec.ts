@@ -20,3 +20,10 @@ test.each([
     expected,
   );
 });
+
+test('only a node with discovery remembers its peers', () => {
+  const options = resolveClusterNodeOptions({ id: 'a', dataDirectory: 'a' });
+  const remembers = (given) =>
+    settingsOfOptions({ random: Random.fromSeed(1) }, { ...options, ...given }).membership.remembersPeers;
+  expect([{}, { join: ['b:1'] }, { discovery: [{}] }].map(remembers)).toEqual([false, false, true]);
+});

@@ -235,6 +235,15 @@ describe('a proposer', () => {
     expect(outcomes).toMatchObject([outcome]);
   });
 
+  test('repeats the chosen state above the round that a voter has promised', () => {
+    const { reply, request } = proposer({ ...read, repeatsAbove: 500 });
+    const chosen = later(2, 3);
+    reply('readout', [a, b], chosen);
+    reply('promise', [a, b], chosen);
+    expect(request()).toMatchObject({ kind: 'accept', state: chosen.state });
+    expect(request().ballot.round).toBeGreaterThan(500);
+  });
+
   test('has other ballots after a restart', () => {
     const [one, other] = ['one', 'other'].map(
       (seed) => new Proposer<string>(a.id, Random.fromSeed(seed), first.state).handle(read, at(0))[0],

@@ -362,3 +362,10 @@ test('a node that stops closes idle connections, and answers the stores in progr
   expect((await busy.send(store()).response()).head).toContain('Connection: close');
   await stopped;
 });
+
+test('a node that answers no client still says that it is alive', async () => {
+  short.state.isClosed = true;
+  onTestFinished(() => void (short.state.isClosed = false));
+  const statusOf = async (url: string) => (await short.server.inject(url)).statusCode;
+  expect([await statusOf('/readyz'), await statusOf('/livez')]).toEqual([503, 200]);
+});

@@ -179,6 +179,18 @@ describe('epochs', () => {
     ]);
   });
 
+  test('the writes of a deposed primary no longer count against its limit', () => {
+    const cluster = led({ options: { pendingMax: 1 } });
+    cluster.pause = (name, effect) => name !== 'a' && effect.kind === 'append-log';
+    cluster.append('a', 1, 'one', 'quorum');
+    cluster.dispatch('b', { kind: 'fence-replicas', partition: 7, epoch: 2, nodes: [id('a')] });
+    cluster.release();
+    cluster.lead(entryOf(3, 'a', three));
+    cluster.append('a', 2, 'two', 'quorum');
+    expect(cluster.takeEffects('a', 'refused')).toEqual([]);
+    expect(cluster.takeEffects('a', 'acknowledged')).toMatchObject([{ request: 2 }]);
+  });
+
   test('diverged entries of a deposed primary are offered, reappended once, and applied at most once on each node', () => {
     const cluster = led();
     cluster.onWire = (from, _to, bytes) => (from === 'a' && messageIn(bytes).kind === 'entries' ? undefined : bytes);
