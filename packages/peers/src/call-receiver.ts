@@ -7,7 +7,7 @@ import type { FrameListener, FrameStream } from './frame-stream.js';
 import { ForwardedAnswers, ForwardedCalls, type ForwardedAnswer, type ForwardedCall } from './gen/engram/v1/peer.js';
 import type { CallHandler, ServedCall } from './served-call.js';
 import { FrameBatcher } from './frame-batcher.js';
-import { TransitDelay } from './transit-delay.js';
+import { tooLateMessage, TransitDelay } from './transit-delay.js';
 
 /** Options for serving the calls of another node. */
 export interface ServeForwardedOptions {
@@ -74,7 +74,7 @@ export function serveForwardedCalls(stream: FrameStream, options: ServeForwarded
   };
   const serve = async (call: ForwardedCall, lateMs: number): Promise<void> => {
     // Its client was told of a timeout, and may have deleted the space or changed its policy since.
-    if (lateMs > call.timeoutMs) return reply(refusal(call.id, tooLate(lateMs)));
+    if (lateMs > call.timeoutMs) return reply(refusal(call.id, new EngramError('unavailable', tooLateMessage)));
     const served = new ReceivedCall(call, peer, metadata, wallClockMs() + call.timeoutMs - lateMs);
     atWork.set(call.id, served);
     const { request } = call;
@@ -147,16 +147,6 @@ function fieldsOf(reader: BinaryReader, callsMax: number): number {
   let fields = 0;
   for (; reader.pos < reader.len && fields <= callsMax + 2; fields += 1) reader.skip(reader.tag()[1]);
   return fields;
-}
-
-function tooLate(lateMs: number): EngramError {
-  return new EngramError(
-    'unavailable',
-    'The request reached the other node after its deadline, and was not processed.',
-    {
-      details: { lateMs: Math.round(lateMs) },
-    },
-  );
 }
 
 function tooManyAnswers(peer: NodeId): EngramError {

@@ -1,4 +1,4 @@
-import { EngramError, parseNodeId } from '@engram/kernel';
+import { EngramError, instant, parseNodeId, plusMs } from '@engram/kernel';
 import { afterEach, expect, test } from 'vitest';
 import { encodeMessage } from './codec.js';
 import { ForwardedCalls, type ForwardedCall } from './gen/engram/v1/peer.js';
@@ -184,6 +184,38 @@ test('a call without an answer times out, is cancelled or is disconnected, and m
 
   expect(await lost).toMatchObject({ kind: 'disconnected', written: true });
   expect([over, near.waiting]).toEqual([[true], 0]);
+});
+
+test.each([
+  ['is refused and ends the stream, if the clock of its sender has stood still', 99, 'refused', true],
+  ['times out, also if its refusal is read before its timer runs', 100, 'timeout', false],
+])('a call that arrives after its deadline %s', async (_, senderMs, kind, ends) => {
+  const times = { sender: 0, receiver: 0 };
+  const clockOf = (side) => ({
+    now: () => plusMs(instant(0), times[side]),
+    schedule: () => () => undefined,
+    soon: setImmediate,
+  });
+  const peer = await startPeer({
+    channel: 'forwarding',
+    stream: { clock: clockOf('receiver') },
+    accept: (caller, stream) => serveForwardedCalls(stream, { peer: caller, answer: upper, metadata: {} }),
+  });
+  open.push(peer);
+  let hasEnded = false;
+  const near = sender(
+    { peer, streams: [] },
+    { onClosed: () => (hasEnded = true) },
+    { stream: { clock: clockOf('sender') } },
+  );
+  expect(texts([await near.call(call('a'))])).toEqual(['A']);
+
+  times.receiver = 500;
+  const late = near.call(call('b', { timeoutMs: 100 }));
+  await new Promise(setImmediate);
+  times.sender = senderMs;
+
+  expect([(await late).kind, hasEnded]).toEqual([kind, ends]);
 });
 
 test('a stopping node receives no new calls, and answers the earlier ones', async () => {

@@ -4,6 +4,7 @@ import { detailToError, asEngramError } from './error-detail.js';
 import type { CloseReason, FrameListener, FrameStream } from './frame-stream.js';
 import { ForwardedAnswers, ForwardedCalls, type ForwardedCall } from './gen/engram/v1/peer.js';
 import { FrameBatcher } from './frame-batcher.js';
+import { tooLateMessage } from './transit-delay.js';
 
 /** A call of the Memory service that is forwarded to another node. */
 export interface SentCall {
@@ -206,9 +207,13 @@ export class CallSender {
   }
 
   #refused(waiting: Waiting, error: EngramError): void {
+    const wasLate = error.message === tooLateMessage;
+    // The outcome must not depend on whether the timer or this refusal comes first.
+    if (wasLate && waiting.deadline <= this.#stream.clock.now())
+      return waiting.settle({ kind: 'timeout', written: true });
     waiting.settle({ kind: 'refused', error });
     // If the clock of this node has stood still, every call on this stream looks late.
-    if ('lateMs' in error.details && waiting.deadline > this.#stream.clock.now()) this.close('a clock has paused');
+    if (wasLate) this.close('a clock has paused');
   }
 
   #retire(): void {

@@ -1,6 +1,9 @@
 /** How much faster one monotonic clock may run than another. */
 const driftMax = 0.002;
 
+/** Part of the protocol: no field of an error marks this refusal, so a sender recognises it by its exact text. */
+export const tooLateMessage = 'The request reached the other node after its deadline, and was not processed.';
+
 /**
  * Tells how long a frame was held up on its way, as by a stalled link or a paused receiver. The two ends need no common time: a
  * frame is compared with the fastest one of its stream. So the result is a lower bound.
