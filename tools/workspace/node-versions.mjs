@@ -24,8 +24,11 @@ export async function installTool(name, version) {
   mkdirSync(own, { recursive: true });
   // npm runs no installation script without permission. The script of such a tool selects the binary for this platform.
   writeFileSync(join(own, 'package.json'), JSON.stringify({ private: true, allowScripts: { [name]: true } }));
+  // By default npm retries a stalled request only after five minutes, when the test has timed out. The script of `node` runs npm too.
+  const env = { npm_config_fetch_timeout: '60000', ...process.env };
   await promisify(execFile)('npm', ['install', '--no-audit', '--no-fund', '--loglevel=error', `${name}@${version}`], {
     cwd: own,
+    env,
     shell: process.platform === 'win32',
   });
   writeFileSync(join(own, 'installed'), '');
