@@ -11,23 +11,32 @@ function supervise(): void {
   // With round-robin, a connection that is handed to a process as it dies hangs for good.
   cluster.schedulingPolicy = cluster.SCHED_NONE;
   const workers: Worker[] = [];
+  const listening = new Set<Worker>();
+  cluster.on('listening', (worker) => worker.isDead() || listening.add(worker));
   const start = (number: number): void => {
-    // One that never got to listen would fail again, for example because a port is taken.
-    let onExit = (): void => process.exit(1);
-    workers[number] = cluster
-      .fork({ CHAT_NAME: `chat-${number + 1}` })
-      .once('listening', () => (onExit = () => start(number)))
-      .once('exit', () => onExit());
+    const name = `chat-${number + 1}`;
+    const worker = cluster.fork({ CHAT_NAME: name });
+    workers[number] = worker;
+    worker.once('exit', (code, signal) => {
+      const hasListened = listening.delete(worker);
+      if (hasListened || signal === 'SIGKILL' || signal === 'SIGTERM') return start(number);
+      // It would fail again, for example because the port is taken.
+      console.error(`${name} could not start: it ended with ${signal ?? code}.`);
+      process.exit(1);
+    });
   };
   [0, 1, 2].forEach(start);
 
+  const untilAllListen = async (): Promise<void> => {
+    while (listening.size < workers.length) await once(cluster, 'listening');
+  };
   let rollout = Promise.resolve();
   process.on('SIGHUP', () => {
-    rollout = rollout.then(async () => {
-      for (const number of workers.keys()) {
-        workers[number]!.process.kill('SIGTERM');
-        await once(workers[number]!, 'exit');
-        await once(workers[number]!, 'listening');
+    rollout = rollout.then(untilAllListen).then(async () => {
+      for (const worker of workers) {
+        worker.process.kill('SIGTERM');
+        await once(worker, 'exit');
+        await untilAllListen();
       }
       console.log('All processes are replaced.');
     });

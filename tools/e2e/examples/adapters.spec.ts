@@ -1,5 +1,7 @@
 /** The adapters and the chat of apps/examples, installed from tarballs beside the packages that they serve. */
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { transform } from 'esbuild';
@@ -41,12 +43,66 @@ test('each adapter works from CommonJS, the one for Keyv with its version 6', as
   });
 });
 
+function startChats(PORT: string) {
+  const directory = mkdtempSync(join(cwd, 'chats-'));
+  const HOLD = join(directory, 'hold');
+  const args = ['--require', join(import.meta.dirname, 'held-start.cjs'), join(cwd, 'three-chats.js')];
+  const env = { ...process.env, PORT, HOLD, ANNOUNCE: '*/2 * * * * *' };
+  const chats = new Terminal(process.execPath, args, { cwd: directory, env });
+  const releaseStarts = () => rmSync(HOLD, { force: true });
+  onTestFinished(async () => {
+    releaseStarts();
+    await chats.kill();
+  });
+  /** Kills the process whose id follows the text, and clears the output. */
+  async function killAt(text: string) {
+    await chats.prints(text);
+    const [, pid] = new RegExp(`${text} (\\d+)`).exec(chats.output)!;
+    chats.output = '';
+    process.kill(Number(pid), 'SIGKILL');
+  }
+  return { chats, killAt, holdStarts: () => writeFileSync(HOLD, ''), releaseStarts };
+}
+
+test('a rollout of the chat waits for a process that is starting, and outlasts a kill of one', async () => {
+  const [PORT] = (await freePorts(1)).map(String);
+  const { chats, killAt, holdStarts, releaseStarts } = startChats(PORT!);
+  for (const number of [1, 2, 3]) await chats.prints(`chat-${number} has pid`);
+  async function expectStarts(...numbers: number[]) {
+    releaseStarts();
+    await chats.prints('All processes are replaced.');
+    expect(chats.output.match(/\d(?= has pid)/g)!.map(Number)).toEqual(numbers);
+    expect(await fetch(`http://127.0.0.1:${PORT}/me`, { headers: { connection: 'close' } })).toMatchObject({
+      status: 401,
+    });
+    chats.output = '';
+  }
+
+  holdStarts();
+  await killAt('chat-1 has pid');
+  await chats.prints('chat-1 is held');
+  chats.process.kill('SIGHUP');
+  await expectStarts(1, 1, 2, 3);
+
+  holdStarts();
+  chats.process.kill('SIGHUP');
+  await killAt('chat-1 is held as');
+  await expectStarts(1, 2, 3);
+});
+
+test('the chat ends if its port is taken', async () => {
+  const other = createServer().listen(0, '127.0.0.1');
+  onTestFinished(() => void other.close());
+  await once(other, 'listening');
+  const { chats } = startChats(String((other.address() as AddressInfo).port));
+  expect(await chats.ended).toBe(1);
+  expect(chats.output).toMatch(/EADDRINUSE.*chat-\d could not start/s);
+});
+
 test('in a browser, a kill and a rollout of the chat log nobody out', async ({ skip }) => {
   if (missingBrowser !== undefined) skip(missingBrowser);
   const [PORT] = (await freePorts(1)).map(String);
-  const env = { ...process.env, PORT, ANNOUNCE: '*/2 * * * * *' };
-  const chats = new Terminal(process.execPath, ['three-chats.js'], { cwd, env });
-  onTestFinished(async () => void (await chats.kill()));
+  const { chats, killAt } = startChats(PORT!);
   const browser = await startBrowser();
   onTestFinished(() => browser.close());
   for (const number of [1, 2, 3]) await chats.prints(`chat-${number} has pid`);
@@ -76,9 +132,7 @@ test('in a browser, a kill and a rollout of the chat log nobody out', async ({ s
   await expectTalk('<b>Hello</b>');
 
   const killed = await ann.isIn();
-  const [, pid] = new RegExp(`${killed} has pid (\\d+)`).exec(chats.output)!;
-  chats.output = '';
-  process.kill(Number(pid), 'SIGKILL');
+  await killAt(`${killed} has pid`);
   await expectTalk('after the kill');
   await chats.prints(`${killed} has pid`);
 
