@@ -4,7 +4,8 @@ import { openCluster } from '@engram/cluster';
 import { startChat } from './chat.js';
 
 const { PEERS, CLUSTER_KEY, DATA } = process.env;
-const { CHAT_NAME = hostname(), HOST = '127.0.0.1', PORT = '8300', ANNOUNCE = '* * * * *' } = process.env;
+const { CHAT_NAME = hostname(), HOST = '127.0.0.1', ANNOUNCE = '* * * * *' } = process.env;
+const PORT = process.env['PORT'] || '8300';
 
 const cluster = openCluster({ peers: PEERS, key: CLUSTER_KEY, directory: DATA });
 await cluster.ready();

@@ -19,9 +19,10 @@ function supervise(): void {
     workers[number] = worker;
     worker.once('exit', (code, signal) => {
       const hasListened = listening.delete(worker);
-      if (hasListened || signal === 'SIGKILL' || signal === 'SIGTERM') return start(number);
+      if (hasListened || ['SIGKILL', 'SIGTERM', 'SIGINT', 'SIGHUP'].includes(signal)) return start(number);
       // It would fail again, for example because the port is taken.
       console.error(`${name} could not start: it ended with ${signal ?? code}.`);
+      for (const other of workers) other.process.kill('SIGTERM');
       process.exit(1);
     });
   };

@@ -55,11 +55,11 @@ function startChats(PORT: string) {
     await chats.kill();
   });
   /** Kills the process whose id follows the text, and clears the output. */
-  async function killAt(text: string) {
+  async function killAt(text: string, signal = 'SIGKILL') {
     await chats.prints(text);
     const [, pid] = new RegExp(`${text} (\\d+)`).exec(chats.output)!;
     chats.output = '';
-    process.kill(Number(pid), 'SIGKILL');
+    process.kill(Number(pid), signal);
   }
   return { chats, killAt, holdStarts: () => writeFileSync(HOLD, ''), releaseStarts };
 }
@@ -70,6 +70,7 @@ test('a rollout of the chat waits for a process that is starting, and outlasts a
   for (const number of [1, 2, 3]) await chats.prints(`chat-${number} has pid`);
   async function expectStarts(...numbers: number[]) {
     releaseStarts();
+    for (const number of numbers) await chats.prints(`chat-${number} has pid`);
     await chats.prints('All processes are replaced.');
     expect(chats.output.match(/\d(?= has pid)/g)!.map(Number)).toEqual(numbers);
     expect(await fetch(`http://127.0.0.1:${PORT}/me`, { headers: { connection: 'close' } })).toMatchObject({
@@ -86,7 +87,7 @@ test('a rollout of the chat waits for a process that is starting, and outlasts a
 
   holdStarts();
   chats.process.kill('SIGHUP');
-  await killAt('chat-1 is held as');
+  for (const signal of ['SIGKILL', 'SIGTERM', 'SIGINT', 'SIGHUP']) await killAt('chat-1 is held as', signal);
   await expectStarts(1, 2, 3);
 });
 
@@ -95,6 +96,7 @@ test('the chat ends if its port is taken', async () => {
   onTestFinished(() => void other.close());
   await once(other, 'listening');
   const { chats } = startChats(String((other.address() as AddressInfo).port));
+  await chats.prints('could not start');
   expect(await chats.ended).toBe(1);
   expect(chats.output).toMatch(/EADDRINUSE.*chat-\d could not start/s);
 });
