@@ -1,5 +1,5 @@
 import { msBetween, plusMs, type Core, type Instant, type Wake } from '@engram/kernel';
-import { mergeHits, type HitOrder } from './merge-hits.js';
+import { compare, mergeHits, type HitOrder } from './merge-hits.js';
 import type { ReplicaTimes } from './replica-times.js';
 
 /** A part of the data. Each of its replicas can answer for the whole part. */
@@ -45,7 +45,7 @@ export type SearchEffect<Hit> =
 export interface SearchAnswer<Hit> {
   /** In the order of the search, each once. */
   readonly hits: readonly Hit[];
-  /** Whether some shard did not answer completely. */
+  /** Whether some shard did not answer completely, or there was no shard to ask. */
   readonly partial: boolean;
   /** From 0 to 1: the share of the data that was searched. */
   readonly coverage: number;
@@ -244,7 +244,7 @@ export class SearchCore<Hit> implements Core<SearchEvent<Hit>, SearchEffect<Hit>
     if (last === undefined) return false;
     const complete = this.#shards.flatMap(({ answer }) => (answer ? [answer.hits] : []));
     const worst = mergeHits(complete, this.#terms, limit)[limit - 1];
-    return worst !== undefined && order(worst, last) < 0;
+    return worst !== undefined && compare(order, worst, last) < 0;
   }
 
   /** Cancels the open questions to a shard, except one that has just been answered. */
@@ -276,7 +276,7 @@ export class SearchCore<Hit> implements Core<SearchEvent<Hit>, SearchEffect<Hit>
     });
     return {
       hits: mergeHits(lists, this.#terms, limit),
-      partial: missing.length > 0,
+      partial: missing.length > 0 || this.#shards.length === 0,
       coverage: this.#coverage(),
       missing,
       shards: this.#shards.flatMap(({ of, answer, answeredAt, questions }) =>
@@ -295,6 +295,7 @@ export class SearchCore<Hit> implements Core<SearchEvent<Hit>, SearchEffect<Hit>
   }
 
   #coverage(): number {
+    if (this.#shards.length === 0) return 0;
     const known = this.#shards.flatMap(({ of: { weight } }) => (weight === undefined ? [] : [weight]));
     const mean = known.length === 0 ? 1 : known.reduce((sum, weight) => sum + weight, 0) / known.length;
     const sum = (shards: readonly Shard<Hit>[]): number =>

@@ -273,3 +273,24 @@ test.each([
   const shards = { a: { replicas: [async () => []], ...shard } };
   expect(() => createSearch({ shards, order: () => 0, key: String, ...options } as never)).toThrow(`${name} must`);
 });
+
+test('a search of no shards is partial and covers nothing', async () => {
+  const search = createSearch({ shards: () => ({}), order, key });
+  expect(await search('tea', { limit: 1 })).toMatchObject({ hits: [], partial: true, coverage: 0 });
+  await expect(search('tea', { limit: 1, partial: 'refuse' })).rejects.toThrow('There is no shard to search.');
+});
+
+test.each([
+  ['NaN', (a, b) => a.rank - b.rank],
+  ['a promise', async (a, b) => b.score - a.score],
+  ['true or false', (a, b) => a.score !== b.score],
+])('an order that gives %s is an error', async (_, order) => {
+  const shards = { a: { replicas: [atOnce(hit('x', 1))] }, b: { replicas: [atOnce(hit('y', 2))] } };
+  await expect(createSearch({ shards, order, key })('tea', { limit: 1 })).rejects.toThrow('order must return a number');
+});
+
+test('an order may return nothing for a tie', async () => {
+  const shards = { a: { replicas: [atOnce(hit('y', 1))] }, b: { replicas: [atOnce(hit('x', 1))] } };
+  const { hits } = await createSearch({ shards, order: () => undefined, key })('tea', { limit: 1 });
+  expect(hits).toEqual([hit('x', 1)]);
+});

@@ -15,6 +15,7 @@ import {
   onAbort,
   warnIgnored,
   partsOf,
+  resolveHost,
 } from '@engram/kernel/internal/node';
 import type { ServiceHost } from '@engram/kernel/node';
 import { ReplicaTimes, SearchCore, type SearchAnswer, type SearchEffect, type SearchEvent } from '../core/index.js';
@@ -106,8 +107,13 @@ const deadlineMsMax = 2 ** 31 - 1;
 export function createSearch<Query, Hit>(options: SearchOptions<Query, Hit>): Search<Query, Hit> {
   checkOptions(options);
   const times = new ReplicaTimes();
-  const begin = (query: Query, request: SearchRequest): Running<Query, Hit> =>
-    new Running(options, times, query, request);
+  const hostOfCreator = resolveHost(options.host);
+  const begin = (query: Query, request: SearchRequest): Running<Query, Hit> => {
+    // The invariant of a simulation belongs to no process, so its searches run on the host that created them.
+    const hostOfCaller = resolveHost(options.host);
+    const host = partsOf(hostOfCaller).isReal ? hostOfCreator : hostOfCaller;
+    return new Running(options, options.clock ?? partsOf(host).clock, times, query, request);
+  };
   const search = async (query: Query, request: SearchRequest): Promise<SearchAnswer<Hit>> =>
     begin(query, request).answer;
   return Object.assign(search, {
@@ -143,10 +149,16 @@ class Running<Query, Hit> {
   #onImproved: () => void = () => undefined;
   #isOver = false;
 
-  constructor(options: SearchOptions<Query, Hit>, times: ReplicaTimes, query: Query, request: SearchRequest) {
+  constructor(
+    options: SearchOptions<Query, Hit>,
+    clock: Clock,
+    times: ReplicaTimes,
+    query: Query,
+    request: SearchRequest,
+  ) {
     checkRequest(request);
     const { limit, deadlineMs = options.deadlineMs ?? 5_000, signal } = request;
-    const { clock = partsOf(options.host).clock, order, key, hedge = true } = options;
+    const { order, key, hedge = true } = options;
     this.#query = query;
     this.#request = request;
     const chosen = typeof options.shards === 'function' ? options.shards(query) : options.shards;
@@ -251,14 +263,15 @@ class Running<Query, Hit> {
 
   #done(answer: SearchAnswer<Hit>): void {
     const { partial } = this.#request;
-    const isRefused = answer.partial && (partial === 'refuse' || answer.shards.length === 0);
+    const isUnanswered = answer.shards.length === 0 && answer.missing.length > 0;
+    const isRefused = isUnanswered || (answer.partial && partial === 'refuse');
     this.#end();
     if (!isRefused) return this.#settle.resolve(answer);
     const names = answer.missing.map(({ shard, reason }) => `${shard} (${reason})`).join(', ');
+    const message = names === '' ? 'There is no shard to search.' : `These shards did not respond: ${names}.`;
     this.#settle.reject(
-      new EngramError('unavailable', `These shards did not respond: ${names}.`, {
-        hint:
-          answer.shards.length === 0 ? 'Look at the causes in `details.missing`.' : "Allow it with partial: 'allow'.",
+      new EngramError('unavailable', message, {
+        hint: isUnanswered ? 'Look at the causes in `details.missing`.' : "Allow it with partial: 'allow'.",
         details: { missing: answer.missing, coverage: answer.coverage },
         cause: answer.missing.find(({ cause }) => cause !== undefined)?.cause,
       }),
