@@ -114,7 +114,7 @@ export default defineConfig({
         include,
         ...(tier !== undefined && { environment: './tools/workspace/tier-environment.mjs' }),
         setupFiles: [
-          ...(tier === undefined ? ['test-tier.ts'] : []),
+          ...(tier === undefined ? ['tools/testing/test-tier.ts'] : []),
           ...(isInBackground ? ['tools/workspace/lowest-priority.ts'] : []),
         ].map((file) => join(import.meta.dirname, file)),
         testTimeout: timeoutMs,

@@ -1,5 +1,5 @@
 import type { BuildOptions } from 'esbuild';
-import { application } from '../../tsup.library.mjs';
+import { application } from '../../tools/workspace/tsup.library.mjs';
 import { bundleProgram } from './bundle-program.js';
 
 export default {

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { gzipSync } from 'node:zlib';
-import { copyLicense, library } from '../../tsup.library.mjs';
+import { copyLicense, library } from '../../tools/workspace/tsup.library.mjs';
 
 const config = library(
   [

@@ -6,6 +6,6 @@
  */
 import { builtinEnvironments } from 'vitest/runtime';
 import './typescript.mjs?again';
-import '../../test-tier.ts';
+import '../testing/test-tier.ts';
 
 export default builtinEnvironments.node;

@@ -16,7 +16,7 @@ import { roleNames, roles, type Role } from '@engram/api/access/roles';
 import { permissionOf } from '@engram/api/http';
 import { hashOfSecret, newSecretKey } from '@engram/api/access/secret-key';
 import { running, localAccess, type Answer, ask, create } from './access-fixtures.js';
-import { someOf } from '../../../test-tier.js';
+import { someOf } from '../../../tools/testing/test-tier.js';
 import { quickFetch } from '@engram/api/test/quick-tier';
 
 vi.setConfig({ expect: { poll: { timeout: 60_000, interval: 100 } } });

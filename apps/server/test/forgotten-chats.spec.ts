@@ -1,7 +1,7 @@
 /** The exchange that dictated or stored a fact is forgotten with it. Those that mention it stay, and are named. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { someOf } from '../../../test-tier.js';
+import { someOf } from '../../../tools/testing/test-tier.js';
 import { startNotesLab, type NotesLab } from './notes-lab.js';
 
 let lab: NotesLab;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { projectMetadata } from '@engram/api/origins';
 import { projectOfAgent } from '@engram/cli/agents';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { someOf } from '../../../test-tier.js';
+import { someOf } from '../../../tools/testing/test-tier.js';
 import { startNotesLab, type NotesLab } from './notes-lab.js';
 
 let lab: NotesLab;

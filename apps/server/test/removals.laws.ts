@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { Random } from '@engram/kernel';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { nightly, seeds } from '../../../test-tier.js';
+import { nightly, seeds } from '../../../tools/testing/test-tier.js';
 import { startNotesLab, type NotesLab } from './notes-lab.js';
 import { quickFetch } from '@engram/api/test/quick-tier';
 

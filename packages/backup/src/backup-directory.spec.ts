@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { backupAt, idAt, timeAt } from '../test/backup-fixtures.js';
-import { watchSyncs } from '../../../test-syncs.js';
+import { watchSyncs } from '../../../tools/testing/test-syncs.js';
 import { incrementsSince } from './archive-names.js';
 import { BackupDirectory } from './backup-directory.js';
 import { manifestName } from './manifest.js';

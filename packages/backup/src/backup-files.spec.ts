@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { backupAt, chunkOf, idAt, placeInMemory } from '../test/backup-fixtures.js';
-import { watchSyncs } from '../../../test-syncs.js';
+import { watchSyncs } from '../../../tools/testing/test-syncs.js';
 import { openPlace } from './backup-place.js';
 import { openShelf } from './backup-shelf.js';
 import { encrypted } from './encrypted-place.js';

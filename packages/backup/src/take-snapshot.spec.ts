@@ -9,7 +9,7 @@ import { openEngine, operationsOfChunk, SpacePartitions, type Engine } from '@en
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { NodesOfCluster, type BackupNodes } from './backup-nodes.js';
 import { takeSnapshot, type TakenSnapshot } from './take-snapshot.js';
-import { someOf } from '../../../test-tier.js';
+import { someOf } from '../../../tools/testing/test-tier.js';
 
 // The nodes wait for real disks, on a machine that may be busy.
 vi.setConfig({ expect: { poll: { timeout: 60_000 } } });

@@ -7,7 +7,7 @@ import { openLog } from '@engram/replication';
 import { callPeer, PeerKeys } from '@engram/peers';
 import { createSwim, generateKey } from '@engram/swim';
 import { expect, onTestFinished, test } from 'vitest';
-import { someOf } from '../../../test-tier.js';
+import { someOf } from '../../../tools/testing/test-tier.js';
 import { ClusterKeyring, Keyring, startClusterNode } from '../src/index.js';
 import { connectTcp, listenTcp } from '../src/node/transport/tcp.js';
 

@@ -1,8 +1,8 @@
 import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { test } from 'vitest';
-import { anyJson, anyNumber, anyText, attempt, refused } from '../../../test-inputs.js';
-import { cases } from '../../../test-tier.js';
+import { anyJson, anyNumber, anyText, attempt, refused } from '../../../tools/testing/test-inputs.js';
+import { cases } from '../../../tools/testing/test-tier.js';
 import { Counter, ObservedMap, ObservedSet, Register } from './index.js';
 
 const runs = { numRuns: cases(500), endOnFailure: true };

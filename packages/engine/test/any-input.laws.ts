@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { anyJson, anyNumber, anyText, attempt, refused } from '../../../test-inputs.js';
-import { cases } from '../../../test-tier.js';
+import { anyJson, anyNumber, anyText, attempt, refused } from '../../../tools/testing/test-inputs.js';
+import { cases } from '../../../tools/testing/test-tier.js';
 import { openMemories } from '@engram/memory';
 import { openMemoryNode } from '../src/index.js';
 

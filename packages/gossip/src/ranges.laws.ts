@@ -2,7 +2,7 @@ import { deepStrictEqual } from 'node:assert';
 import { Random } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../test-tier.js';
+import { cases } from '../../../tools/testing/test-tier.js';
 import { fingerprintOf } from './core/fingerprint-tree.js';
 import { answerRange, reconcileRanges, type RangeExchange, type RangeRecord } from './ranges.js';
 

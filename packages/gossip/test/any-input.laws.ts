@@ -4,8 +4,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { anyBytes, anyJson, anyNumber, anyText, anyViewKind, attempt, lend, refused } from '../../../test-inputs.js';
-import { cases } from '../../../test-tier.js';
+import {
+  anyBytes,
+  anyJson,
+  anyNumber,
+  anyText,
+  anyViewKind,
+  attempt,
+  lend,
+  refused,
+} from '../../../tools/testing/test-inputs.js';
+import { cases } from '../../../tools/testing/test-tier.js';
 import { openSharedMap, type SharedMapOptions } from '../src/index.js';
 
 type Numbered = readonly [number, ...unknown[]];

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases, codePoint } from '../../../test-tier.js';
+import { cases, codePoint } from '../../../tools/testing/test-tier.js';
 import { isMemoryId, isNodeId, isSpaceId, parseMemoryId, parseNodeId, parseSpaceId } from './ids.js';
 
 const kinds = [

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../test-tier.js';
+import { cases } from '../../../tools/testing/test-tier.js';
 import { InFlight } from './in-flight.js';
 
 test('it responds like a Map, and keeps its order', () => {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../test-tier.js';
+import { cases } from '../../../tools/testing/test-tier.js';
 import { isMemoryId } from './ids.js';
 import { Random } from './random.js';
 import { UlidFactory } from './ulid.js';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../test-tier.js';
+import { cases } from '../../../tools/testing/test-tier.js';
 import { isWellFormed, utf8Encode, utf8Length } from './utf8.js';
 
 /** Any sequence of UTF-16 units, biased towards surrogates, in order and out of order. */

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../test-tier.js';
+import { cases } from '../../../tools/testing/test-tier.js';
 import { digest, identity, startPeer } from '../test/peers.js';
 
 test('frames of any size arrive whole and in the order they were sent, both ways at once', async () => {

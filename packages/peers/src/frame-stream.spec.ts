@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { EngramError, ManualClock } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import { afterEach, expect, test } from 'vitest';
-import { someOf } from '../../../test-tier.js';
+import { someOf } from '../../../tools/testing/test-tier.js';
 import {
   deferred,
   digest,

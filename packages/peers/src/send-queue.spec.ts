@@ -1,7 +1,7 @@
 import { strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../test-tier.js';
+import { cases } from '../../../tools/testing/test-tier.js';
 import { SendQueue } from './send-queue.js';
 
 test('take returns as many frames as fit, and at least one of any size', () => {

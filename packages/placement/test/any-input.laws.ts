@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { anyNumber, anyText, attempt, refused } from '../../../test-inputs.js';
-import { cases } from '../../../test-tier.js';
+import { anyNumber, anyText, attempt, refused } from '../../../tools/testing/test-inputs.js';
+import { cases } from '../../../tools/testing/test-tier.js';
 import { clusterMapCodec, hash64, initialTable, jumpHash, ownersOf, planPlacement, rosterNode } from '../src/index.js';
 
 const runs = { numRuns: cases(500), endOnFailure: true };

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { anyNumber, anyText, attempt, refused } from '../../../test-inputs.js';
-import { cases } from '../../../test-tier.js';
+import { anyNumber, anyText, attempt, refused } from '../../../tools/testing/test-inputs.js';
+import { cases } from '../../../tools/testing/test-tier.js';
 import { createSearch } from './index.js';
 
 test('any names, keys and numbers are refused, or give each hit or say what is missing', () =>

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { Random } from '@engram/kernel';
 import { expect, test } from 'vitest';
-import { someOf } from '../../../test-tier.js';
+import { someOf } from '../../../tools/testing/test-tier.js';
 import { lsn, openWriteAheadLog, type WriteAheadLog } from '../src/index.js';
 import { entryOf } from './log-fixtures.js';
 import { SimulatedFileSystem, systemError, type BrokenPromise } from '../src/testing/index.js';

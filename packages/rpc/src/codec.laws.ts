@@ -2,7 +2,7 @@ import { EngramError } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodeMessage, encodeMessage } from '@engram/peers/internal/node';
-import { cases } from '../../../test-tier.js';
+import { cases } from '../../../tools/testing/test-tier.js';
 import { StoreStreamRequest } from './gen/engram/v1/memory.js';
 
 /** Decodes the bytes or refuses them. Any error other than `invalid_argument` fails the test. */

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../test-tier.js';
+import { cases } from '../../../tools/testing/test-tier.js';
 import { Struct, type JsonObject } from './json-struct.js';
 
 test('any JSON object comes back as it was, keys named __proto__ included', () => {

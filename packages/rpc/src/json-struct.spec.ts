@@ -1,6 +1,6 @@
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { expect, test } from 'vitest';
-import { someOf } from '../../../test-tier.js';
+import { someOf } from '../../../tools/testing/test-tier.js';
 import { jsonDepthMax, Struct, type JsonObject } from './json-struct.js';
 
 const roundTrip = (object: JsonObject): JsonObject => Struct.decode(Struct.encode(object).finish());

@@ -1,7 +1,7 @@
 import { ok, strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../test-tier.js';
+import { cases } from '../../../tools/testing/test-tier.js';
 import {
   decodeSession,
   encodeSession,

@@ -1,7 +1,15 @@
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { anyBytes, anyNumber, anyText, anyViewKind, attempt, lend, refused } from '../../../test-inputs.js';
-import { cases } from '../../../test-tier.js';
+import {
+  anyBytes,
+  anyNumber,
+  anyText,
+  anyViewKind,
+  attempt,
+  lend,
+  refused,
+} from '../../../tools/testing/test-inputs.js';
+import { cases } from '../../../tools/testing/test-tier.js';
 import { createSwim } from '../src/index.js';
 
 const runs = { numRuns: cases(200), endOnFailure: true };

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { someOf } from '../../../test-tier.js';
+import { someOf } from '../../../tools/testing/test-tier.js';
 import { batchTopic, decodeReceipt } from '../src/core/broadcasts/batch.js';
 import { broadcastLimits } from '../src/core/broadcasts/broadcast-core.js';
 import type { SimulatedProcess } from '../src/testing/simulated-process.js';

@@ -1,6 +1,6 @@
 /** Clusters that were formed under one name, in the simulated world. They must never merge. */
 import { describe, expect, test } from 'vitest';
-import { someOf } from '../../../test-tier.js';
+import { someOf } from '../../../tools/testing/test-tier.js';
 import { simulateSwim, type SimulatedSwim } from '../src/testing/index.js';
 
 const idOf = (cluster: SimulatedSwim, name: string): string | undefined => cluster.node(name).core?.clusterId;

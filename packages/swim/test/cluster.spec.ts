@@ -1,6 +1,6 @@
 /** Clusters in the simulated world: the core and its driver, with real bytes on a network with simulated faults. */
 import { describe, expect, test } from 'vitest';
-import { nightly, someOf } from '../../../test-tier.js';
+import { nightly, someOf } from '../../../tools/testing/test-tier.js';
 import type { Member } from '../src/core/index.js';
 import type { SimulatedNode, SimulateSwimOptions } from '../src/testing/index.js';
 import { addressOf, claim, identity, packetBytes } from './swim-fixtures.js';

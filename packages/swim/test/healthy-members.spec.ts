@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { someOf } from '../../../test-tier.js';
+import { someOf } from '../../../tools/testing/test-tier.js';
 import type { SwimEvents } from '../src/index.js';
 import { BroadcastWorld, type WorldOptions } from './broadcast-world.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { someOf } from '../../../test-tier.js';
+import { someOf } from '../../../tools/testing/test-tier.js';
 import { simulateSwim, type SimulatedSwim } from '../src/testing/index.js';
 
 /** Gives all nodes the worst local health. */

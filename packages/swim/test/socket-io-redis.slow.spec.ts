@@ -8,8 +8,8 @@ import { createClient } from 'redis';
 import { Server } from 'socket.io';
 import { io as connect } from 'socket.io-client';
 import { expect, onTestFinished, test } from 'vitest';
-import { needsRedis, startRedis } from '../../../test-redis.js';
-import { cases, seeds } from '../../../test-tier.js';
+import { needsRedis, startRedis } from '../../../tools/testing/test-redis.js';
+import { cases, seeds } from '../../../tools/testing/test-tier.js';
 import { socketIoAdapter } from '../src/socket-io.js';
 import { member } from './socket-io-fixtures.js';
 

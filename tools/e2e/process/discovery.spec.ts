@@ -7,7 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Random } from '@engram/kernel';
 import { request } from 'undici';
 import { describe, test, type TestContext } from 'vitest';
-import { nightly } from '../../../test-tier.js';
+import { nightly } from '../../testing/test-tier.js';
 import {
   ClusterProcesses,
   joinedWith,

@@ -2,7 +2,7 @@
 import { ObservedSet } from '@engram/conflict';
 import { openSharedMap, type LiveMap, type SharedMapOptions, type WriteOptions } from '@engram/gossip';
 import { expect, test } from 'vitest';
-import { seeds } from '../../../test-tier.js';
+import { seeds } from '../../testing/test-tier.js';
 import { World } from './world.js';
 
 type Sets = LiveMap<ObservedSet<number>, never>;

@@ -34,7 +34,10 @@ if (Number.parseInt(process.versions.node) < 22) {
 }
 
 const other = values.against === undefined ? undefined : resolve(root, values.against);
-if (other !== undefined && !['test-tier.ts', 'node_modules/vitest'].every((path) => fs.existsSync(join(other, path))))
+if (
+  other !== undefined &&
+  !['vitest.config.ts', 'node_modules/vitest'].every((path) => fs.existsSync(join(other, path)))
+)
   exit(`${other} is not a checkout with installed dependencies. Clone the repository there, and run npm ci.`, 2);
 for (const pattern of values.specs ?? [])
   for (const checkout of [root, other ?? root])

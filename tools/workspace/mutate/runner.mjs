@@ -2,7 +2,7 @@
  * The process that runs tests under mutants. Vitest would start a worker and load every module again for each run, which takes a
  * hundred times as long as a short test. This keeps the modules, sets the mutants' switches, and calls Vitest's task runner.
  */
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { quickTitles } from '../skipped-reporter.ts';
@@ -17,6 +17,8 @@ const worker = {
   onCleanup() {},
 };
 globalThis.__vitest_worker__ = worker;
+// A checkout of 0.6.0 or earlier, which `--against` may name, has this file at its top level.
+const tierFile = ['./tools/testing/test-tier.ts', './test-tier.ts'].find((file) => existsSync(file));
 // These must be the instances that the sandbox's tests import.
 const entry = resolve(`runner-${process.pid}.mjs`);
 writeFileSync(
@@ -25,7 +27,7 @@ writeFileSync(
    export { getTasks, getTests } from '@vitest/runner/utils';
    export { TestRunner, vi } from 'vitest';
    export { VitestSnapshotEnvironment } from 'vitest/runtime';
-   import './test-tier.ts';`,
+   import '${tierFile}';`,
 );
 const { collectTests, startTests, getTasks, getTests, vi, TestRunner, VitestSnapshotEnvironment } = await import(
   pathToFileURL(entry)

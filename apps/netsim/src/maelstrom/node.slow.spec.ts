@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { after, ManualClock, Random } from '@engram/kernel';
 import { forSeeds } from '@engram/kernel/sim';
-import { nightly } from '../../../../test-tier.js';
+import { nightly } from '../../../../tools/testing/test-tier.js';
 import { isLinearizable } from '../../test/linearizable.js';
 import { runClients, type Histories } from '../../test/maelstrom-clients.js';
 import { MaelstromNetwork } from '../../test/maelstrom-network.js';

@@ -4,7 +4,7 @@ import type { MemoryOperations, Resolution } from '@engram/engine/node';
 import type { Conflict, Memory } from '@engram/memory';
 import { partitionOf } from '@engram/placement';
 import { expect, test } from 'vitest';
-import { nightly } from '../../../../test-tier.js';
+import { nightly } from '../../../../tools/testing/test-tier.js';
 import { MemoryCluster } from './cluster.js';
 import type { EngramProcess } from './engram-process.js';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { seeds } from '../../../../test-tier.js';
+import { seeds } from '../../../../tools/testing/test-tier.js';
 import { clusterCommandOf, clusterPlanOf, type ClusterPlan } from '../clusters/plan.js';
 import { runCluster } from '../clusters/run-cluster.js';
 import { operations, type Operation } from '../model/journal.js';

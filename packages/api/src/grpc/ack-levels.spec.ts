@@ -1,7 +1,7 @@
 /** Checks on three replicas how durable a write is when gRPC answers, for each requested level. */
 import { AckLevel, createMemoryClient, type DraftBatch, type MemoryClient, type StoreResult } from '@engram/rpc';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { someOf } from '../../../../test-tier.js';
+import { someOf } from '../../../../tools/testing/test-tier.js';
 import { ReplicatedNodes } from '@engram/engine/testing';
 import { RoutedNodes } from '../../test/routed-nodes.js';
 

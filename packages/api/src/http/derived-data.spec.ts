@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { httpNode, type HttpNode } from '../../test/http-node.js';
-import { someOf } from '../../../../test-tier.js';
+import { someOf } from '../../../../tools/testing/test-tier.js';
 
 let node: HttpNode;
 beforeAll(async () => {

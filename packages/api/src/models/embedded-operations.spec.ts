@@ -5,7 +5,7 @@ import { openEngine, operationsAlone, type Engine } from '@engram/engine/interna
 import { ReplicatedNodes } from '@engram/engine/testing';
 import { parseMemoryId, parseNodeId, parseSpaceId, Random } from '@engram/kernel';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { someOf } from '../../../../test-tier.js';
+import { someOf } from '../../../../tools/testing/test-tier.js';
 import { withVectors } from './embedded-operations.js';
 import { quickDisk } from '../../test/quick-tier.js';
 

@@ -1,7 +1,7 @@
 import { formatAddress, parseAddress } from '@engram/kernel';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { aliases } from './aliases.js';
 import { variableOf } from './keys.js';
 import { ConfigError, formatValue, keys, printableConfig, resolveConfig, type LoadedConfig } from './index.js';

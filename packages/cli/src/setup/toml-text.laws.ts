@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { parse } from 'smol-toml';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { clients } from './clients.js';
 import { edited } from './part.js';
 import { isTable, type Table } from './syntax.js';

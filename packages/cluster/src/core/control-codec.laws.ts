@@ -2,7 +2,7 @@ import type { NodeId } from '@engram/kernel';
 import { contentOf, registerBytesMax, type RegisterState, type MapContent } from '@engram/placement/core';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { mapOf, node, placed, voter } from '../../test/maps.js';
 import { decodeControl, encodeControl, type ControlMessage } from './control-codec.js';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { formAmongFaults, type FormationTrial } from '../../test/formation-world.js';
 import { decodeFormationMessage, encodeFormationMessage, formationBytesMax } from './formation-codec.js';
 import type { FormationMessage } from './formation-messages.js';

@@ -2,7 +2,7 @@ import { growingMax, growingStepMax, parseClusterId, parseNodeId } from '@engram
 import { initialTable, replicasOf, rosterNode, type MapContent, type RegisterState } from '@engram/placement/core';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { externalVoter } from './coordinator.js';
 import { planRecovery, type Survivor } from './recovery-plan.js';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { someOf } from '../../../../test-tier.js';
+import { someOf } from '../../../../tools/testing/test-tier.js';
 import { schedule } from '../../src/adapters/schedule.js';
 import { cronTimetable } from '../../src/adapters/schedule/cron-timetable.js';
 import { nextTick, withTick } from '../../src/adapters/schedule/started-ticks.js';

@@ -1,8 +1,17 @@
 import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { anyBytes, anyJson, anyNumber, anyText, anyViewKind, attempt, lend, refused } from '../../../../test-inputs.js';
-import { cases } from '../../../../test-tier.js';
+import {
+  anyBytes,
+  anyJson,
+  anyNumber,
+  anyText,
+  anyViewKind,
+  attempt,
+  lend,
+  refused,
+} from '../../../../tools/testing/test-inputs.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import type { ClusterNodeHandle } from '../../src/index.js';
 import { Directory, Processes } from './open/processes.js';
 import { formed, hashOf } from './payload-cluster.js';

@@ -1,7 +1,7 @@
 import { contentOf, replicasOf, type MapContent } from '@engram/placement/core';
 import type { NodeId } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
-import { nightly } from '../../../../test-tier.js';
+import { nightly } from '../../../../tools/testing/test-tier.js';
 import { encodeControl } from '../../src/core/control-codec.js';
 import { MessageCounter } from './message-counter.js';
 import { TestCluster } from './test-cluster.js';

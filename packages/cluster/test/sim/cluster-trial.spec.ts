@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { seeds } from '../../../../test-tier.js';
+import { seeds } from '../../../../tools/testing/test-tier.js';
 import { runTrial } from './cluster-trial.js';
 
 test.each(seeds(1))('a cluster keeps every guarantee under all kinds of faults, seed %i', async (seed) => {

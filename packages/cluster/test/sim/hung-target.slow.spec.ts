@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { someOf } from '../../../../test-tier.js';
+import { someOf } from '../../../../tools/testing/test-tier.js';
 import { TestCluster } from './test-cluster.js';
 
 test.for(someOf([21_000, 45_000]))('moves go on soon after the disk of their target has hung for %i ms', async (ms) => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { someOf } from '../../../../test-tier.js';
+import { someOf } from '../../../../tools/testing/test-tier.js';
 import { holdersIn } from '../../src/core/leaving/leave-marks.js';
 import { smallLayOut } from './short-log.js';
 import { TestCluster, type Node } from './test-cluster.js';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { seeds } from '../../../../test-tier.js';
+import { seeds } from '../../../../tools/testing/test-tier.js';
 import { runAccountTrial } from './account-trial.js';
 import { TestCluster } from './test-cluster.js';
 

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { expect } from 'vitest';
-import { seeds } from '../../../../test-tier.js';
+import { seeds } from '../../../../tools/testing/test-tier.js';
 import type { ClusterNodeHandle, Entry, KeyRange } from '../../src/index.js';
 import type { NodeTuning } from '../../src/node/node-tuning.js';
 import { Cluster } from '../../src/testing/simulate-cluster.js';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { someOf } from '../../../../test-tier.js';
+import { someOf } from '../../../../tools/testing/test-tier.js';
 import { foundsUnasked } from '../../src/node/membership/lone-founder.js';
 import { Ledger } from '../../src/testing/ledger.js';
 import { Cluster } from '../../src/testing/simulate-cluster.js';

@@ -1,7 +1,7 @@
 import { strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { cases, someOf } from '../../../../test-tier.js';
+import { cases, someOf } from '../../../../tools/testing/test-tier.js';
 import { Counter, ObservedMap, ObservedSet, Register, type Replicated } from '../index.js';
 import { histories, mergeLaws } from '../testing/index.js';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import { cases, someOf } from '../../../../test-tier.js';
+import { cases, someOf } from '../../../../tools/testing/test-tier.js';
 import { histories, mergeLaws } from '../testing/index.js';
 import { Evidence } from './evidence.js';
 import { VersionVector, type Dot } from './version-vector.js';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { someOf } from '../../../../test-tier.js';
+import { someOf } from '../../../../tools/testing/test-tier.js';
 import { agreement, Evidence, higherConfidence, keepBoth, lastWrite, manual, merged, type Dot } from '../index.js';
 
 interface Guess {

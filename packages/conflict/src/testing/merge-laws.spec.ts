@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { cases, someOf } from '../../../../test-tier.js';
+import { cases, someOf } from '../../../../tools/testing/test-tier.js';
 import { histories, mergeLaws } from './index.js';
 
 type Cart = Readonly<Record<string, number>>;

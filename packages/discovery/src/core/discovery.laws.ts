@@ -1,7 +1,7 @@
 import { instant, Random, wake, type Instant } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases, codePoint } from '../../../../test-tier.js';
+import { cases, codePoint } from '../../../../tools/testing/test-tier.js';
 import { DiscoveryCore, type DiscoveryEffect } from './discovery.js';
 import { tryParseEndpoint, formatEndpoint } from './endpoint.js';
 import { unionOf } from './union.js';

@@ -1,7 +1,7 @@
 import { isIPv4, isIPv6 } from 'node:net';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases, codePoint } from '../../../../test-tier.js';
+import { cases, codePoint } from '../../../../tools/testing/test-tier.js';
 import { canonicalHost, familyOf, tryParseEndpoint, formatEndpoint } from './endpoint.js';
 
 /** Strings of these characters are valid addresses far more often than arbitrary strings. */

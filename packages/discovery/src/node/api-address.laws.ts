@@ -1,7 +1,7 @@
 import { EngramError, isWellFormed, OptionsError } from '@engram/kernel';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { apiAddress, childUrl } from './api-address.js';
 
 const defaults = { scheme: 'http', port: 8_500 } as const;

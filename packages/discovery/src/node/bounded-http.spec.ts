@@ -1,7 +1,7 @@
 import { EngramError } from '@engram/kernel';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { forever, ScriptedServer, sendWithoutEnd, type Script } from '../../test/scripted-server.js';
 import { callHttp, openLines, parseJson, refused, textOf, withoutSecrets, type HttpCall } from './bounded-http.js';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { tryParseEndpoint } from '../core/endpoint.js';
 import { CollectedEndpoints } from './collected-endpoints.js';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { pod } from '../../test/kubernetes-fixtures.js';
 import { arbitraryJson } from '../../test/arbitrary-json.js';
 import { tryParseEndpoint } from '../core/endpoint.js';

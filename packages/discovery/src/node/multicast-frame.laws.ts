@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { decodeFrame, encodeFrame, type MulticastFrame } from './multicast-frame.js';
 
 const count = fc.nat({ max: Number.MAX_SAFE_INTEGER });

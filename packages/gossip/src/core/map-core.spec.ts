@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { someOf } from '../../../../test-tier.js';
+import { someOf } from '../../../../tools/testing/test-tier.js';
 import { MapWorld, peerLists } from '../../test/map-world.js';
 
 test.each(Object.entries(peerLists(100)))(

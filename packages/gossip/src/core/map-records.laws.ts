@@ -1,7 +1,7 @@
 import { canonicalJson } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { codecOf } from '../node/value-codec.js';
 import { MapRecords } from './map-records.js';
 

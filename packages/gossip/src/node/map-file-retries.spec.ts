@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { ManualClock } from '@engram/kernel';
 import { partsOf } from '@engram/kernel/internal/node';
 import { expect, onTestFinished, test } from 'vitest';
-import { watchSyncs } from '../../../../test-syncs.js';
+import { watchSyncs } from '../../../../tools/testing/test-syncs.js';
 import { MapRecords } from '../core/map-records.js';
 import { MapFile } from './map-file.js';
 import { codecOf } from './value-codec.js';

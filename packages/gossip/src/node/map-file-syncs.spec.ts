@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { partsOf } from '@engram/kernel/internal/node';
 import { expect, onTestFinished, test } from 'vitest';
-import { watchSyncs } from '../../../../test-syncs.js';
+import { watchSyncs } from '../../../../tools/testing/test-syncs.js';
 import { openSharedMap } from '../index.js';
 import { HttpLink } from './http-link.js';
 import { SwimLink, type SwimCarrier } from './swim-link.js';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { addProbe, processOf, type Probe } from '../../test/sim-probe.js';
 import { Random } from '../index.js';
 import { applyFaults, randomFaultKinds, randomFaultSchedule, SimWorld, type FaultAction } from './index.js';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { memoryWith } from '../../test/memory-fixtures.js';
 import { filterOf, passes } from './filters.js';
 import { MemoryTable } from './memory-table.js';

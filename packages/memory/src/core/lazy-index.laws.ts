@@ -2,7 +2,7 @@ import { deepStrictEqual } from 'node:assert';
 import { parseMemoryId } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { anyWord } from '../../test/any-text.js';
 import { indexOf, memoryWith } from '../../test/memory-fixtures.js';
 import type { Cue } from './cue.js';

@@ -2,7 +2,7 @@ import { strictEqual } from 'node:assert';
 import { parseMemoryId, type MemoryId } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { MemoryIds } from './memory-ids.js';
 import { Slices } from './postings/slices.js';
 

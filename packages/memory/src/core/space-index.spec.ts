@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { someOf } from '../../../../test-tier.js';
+import { someOf } from '../../../../tools/testing/test-tier.js';
 import { indexOf, memoryWith } from '../../test/memory-fixtures.js';
 import { SpaceIndex } from './space-index.js';
 

@@ -2,7 +2,7 @@
 import { parseMemoryId, parseSpaceId } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import type { Memory } from './memory.js';
 import { SpaceIndex } from './space-index.js';
 

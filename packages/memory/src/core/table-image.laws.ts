@@ -1,7 +1,7 @@
 import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { memoryWith } from '../../test/memory-fixtures.js';
 import { isShared } from './growable.js';
 import { MemoryTable } from './memory-table.js';

@@ -2,7 +2,7 @@ import { copyFile, cp, mkdir } from 'node:fs/promises';
 import { systemClock } from '@engram/kernel/node';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { fakeLog, spaces } from '../../test/fake-log.js';
 import { fingerprintsOf, sumOf } from '../../test/fingerprints.js';
 import { MapModel, seenInModel, seenInStore } from '../../test/map-model.js';

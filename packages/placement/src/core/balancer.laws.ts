@@ -1,7 +1,7 @@
 import { deepStrictEqual, strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases, someOf } from '../../../../test-tier.js';
+import { cases, someOf } from '../../../../tools/testing/test-tier.js';
 import { initialTable, planPlacement, previewMoves, type BalanceOptions, type TargetPlacement } from './balancer.js';
 import { rosterNode, type RosterNode } from './cluster-map.js';
 

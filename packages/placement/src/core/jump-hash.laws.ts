@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { jumpHash, jumpHashBucketsMax } from './jump-hash.js';
 
 const key = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { instant, parseNodeId, wake } from '@engram/kernel';
-import { seeds, someOf } from '../../../../test-tier.js';
+import { seeds, someOf } from '../../../../tools/testing/test-tier.js';
 import { leaseBugs, runLease, type LeaseBug } from '../../test/lease-world.js';
 import {
   LeaseGranter,

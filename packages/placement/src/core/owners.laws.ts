@@ -1,7 +1,7 @@
 import { hash64 } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases, codePoint } from '../../../../test-tier.js';
+import { cases, codePoint } from '../../../../tools/testing/test-tier.js';
 import { ownersOf } from './owners.js';
 import { ranksOf } from './ranks.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { seeds } from '../../../../test-tier.js';
+import { seeds } from '../../../../tools/testing/test-tier.js';
 import { runRegister } from '../../test/register-world.js';
 
 describe('simulated', () => {

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { instant, parseNodeId, Random, wake } from '@engram/kernel';
-import { cases, seeds, someOf } from '../../../../test-tier.js';
+import { cases, seeds, someOf } from '../../../../tools/testing/test-tier.js';
 import { isLinearizable } from '../../test/exhaustive-register-checker.js';
 import { registerViolation, type RegisterOperation } from '../../test/register-checker.js';
 import { registerBugs, runRegister, type RegisterBug } from '../../test/register-world.js';

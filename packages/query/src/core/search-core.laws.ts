@@ -1,7 +1,7 @@
 import { instant, plusMs, Random, wake, type Instant } from '@engram/kernel';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { cases, someOf } from '../../../../test-tier.js';
+import { cases, someOf } from '../../../../tools/testing/test-tier.js';
 import {
   mergeHits,
   ReplicaTimes,

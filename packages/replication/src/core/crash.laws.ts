@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { runCrashTrial, type PlantedLogBug, type Step } from '../../test/crash-trial.js';
 
 const done: Step = { kind: 'disk', outcome: 'done' };

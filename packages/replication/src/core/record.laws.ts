@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { parseNodeId, type Hlc } from '@engram/kernel';
 import { checksum } from '../../test/log-fixtures.js';
 import type { LogEntry } from './entry.js';

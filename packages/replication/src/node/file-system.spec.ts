@@ -11,7 +11,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { watchSyncs } from '../../../../test-syncs.js';
+import { watchSyncs } from '../../../../tools/testing/test-syncs.js';
 import { createWhole, nodeFileSystem } from './file-system.js';
 
 let directory: string;

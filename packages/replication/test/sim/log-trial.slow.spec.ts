@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { seeds } from '../../../../test-tier.js';
+import { seeds } from '../../../../tools/testing/test-tier.js';
 import { runLogTrial, scheduleOlderDisks } from './log-trial.js';
 import { plantedBugs } from './planted-bugs.js';
 

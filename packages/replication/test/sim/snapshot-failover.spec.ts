@@ -1,7 +1,7 @@
 /** A primary dies at any moment after it has sent a snapshot, which lacks what its later entries have destroyed. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { lsn } from '../../src/core/index.js';
 import { CoreCluster, entryOf, id, messageIn } from '../core-cluster.js';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { header, limits, packetBytes } from '../../test/swim-fixtures.js';
 import { datagramMessages, frameMessages, identities } from '../../test/wire-arbitraries.js';
 import { decodePacket, encodePacket } from './codec.js';

@@ -3,7 +3,7 @@
  * are in test/cluster.spec.ts.
  */
 import { describe, expect, test } from 'vitest';
-import { someOf } from '../../../../test-tier.js';
+import { someOf } from '../../../../tools/testing/test-tier.js';
 import { instant, parseClusterId, Random } from '@engram/kernel';
 import {
   addressOf,

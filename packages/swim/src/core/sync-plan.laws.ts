@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../test-tier.js';
+import { cases } from '../../../../tools/testing/test-tier.js';
 import { instant } from '@engram/kernel';
 import { addressOf, id, identity } from '../../test/swim-fixtures.js';
 import { compareClaims } from './digest.js';

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { watchSyncs } from '../../../../test-syncs.js';
+import { watchSyncs } from '../../../../tools/testing/test-syncs.js';
 import { GenerationFile } from './generation-file.js';
 
 test('a generation is used only after its file and then its name are synced', async () => {

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { someOf } from '../../../../test-tier.js';
+import { someOf } from '../../../../tools/testing/test-tier.js';
 import { createSwim, generateKey, Keyring, type CreateSwimOptions, type EngramError } from '../index.js';
 
 type Node = Awaited<ReturnType<typeof createSwim<Uint8Array>>>;

@@ -2,7 +2,7 @@
 import type { MemoryOperations } from '@engram/engine/node';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { expect, test } from 'vitest';
-import { nightly } from '../../../../../test-tier.js';
+import { nightly } from '../../../../../tools/testing/test-tier.js';
 import type { MemoryCluster } from '../cluster.js';
 import type { EngramProcess } from '../engram-process.js';
 import { halfLost, provisionalIn, reach, sixAvailable, spaces } from './trials.js';

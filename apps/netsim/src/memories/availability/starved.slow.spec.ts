@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { seeds } from '../../../../../test-tier.js';
+import { seeds } from '../../../../../tools/testing/test-tier.js';
 import { MemoryCluster } from '../cluster.js';
 
 test('nodes that run for a moment in each second or so form a cluster and become ready', async () => {

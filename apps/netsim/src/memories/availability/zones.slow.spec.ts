@@ -1,6 +1,6 @@
 import { replicasOf } from '@engram/placement';
 import { expect, test } from 'vitest';
-import { seeds } from '../../../../../test-tier.js';
+import { seeds } from '../../../../../tools/testing/test-tier.js';
 import { MemoryCluster } from '../cluster.js';
 import { SteadyWrites } from './steady-writes.js';
 import { reach, spaces } from './trials.js';

@@ -1,7 +1,7 @@
 import { EngramClient } from '@engram/client';
 import { createMemoryClient } from '@engram/rpc';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { someOf } from '../../../../../test-tier.js';
+import { someOf } from '../../../../../tools/testing/test-tier.js';
 import { RoutedNodes } from '../../../test/routed-nodes.js';
 import { quickFetch } from '../../../test/quick-tier.js';
 

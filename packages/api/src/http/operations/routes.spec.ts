@@ -7,7 +7,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test
 import { FakeMembership } from '../../../test/fake-membership.js';
 import { FakePlacement, mapOf } from '../../../test/fake-placement.js';
 import { httpNode, type HttpNode } from '../../../test/http-node.js';
-import { someOf } from '../../../../../test-tier.js';
+import { someOf } from '../../../../../tools/testing/test-tier.js';
 
 /** Records the commands and changes nothing. The core has its own tests. */
 class FakeOperator implements ClusterAdmin {

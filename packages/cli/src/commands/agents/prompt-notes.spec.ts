@@ -6,7 +6,7 @@ import type { Search } from '@engram/api/repeats';
 import { promptText, sessionText } from './hook-text.js';
 import { notesAbout } from './project-notes.js';
 import { notesFor } from './prompt-notes.js';
-import { someOf } from '../../../../../test-tier.js';
+import { someOf } from '../../../../../tools/testing/test-tier.js';
 
 const dayMs = 86_400_000;
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { httpNode, type HttpNode } from '@engram/api/test/http-node';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { someOf } from '../../../../../test-tier.js';
+import { someOf } from '../../../../../tools/testing/test-tier.js';
 import { run } from '../../../test/fake-cli.js';
 
 let node: HttpNode;

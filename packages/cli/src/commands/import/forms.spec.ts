@@ -8,7 +8,7 @@ import { fakeCli } from '../../../test/fake-cli.js';
 import type { ImportForm, ReadOptions } from './import.js';
 import type { Draft } from './entries.js';
 import { openInput } from './input.js';
-import { someOf } from '../../../../../test-tier.js';
+import { someOf } from '../../../../../tools/testing/test-tier.js';
 
 const directory = realpathSync(mkdtempSync(join(tmpdir(), 'engram-forms-')));
 afterAll(() => rmSync(directory, { recursive: true }));

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { watchSyncs } from '../../../../../test-syncs.js';
+import { watchSyncs } from '../../../../../tools/testing/test-syncs.js';
 import { addKey } from './keys-of-file.js';
 
 test('the name of a key file is durable before its new key is reported', async () => {

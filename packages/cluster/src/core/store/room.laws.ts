@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { anyVersion, execute } from './commands.js';
 import { evictableMark, isEvictable } from './name-usage.js';
 import { firstComeRoom, grantedBytesOf, sharedRoom } from './room.js';

@@ -1,7 +1,7 @@
 import { Random } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { anyVersion, numberIn, packNumber, resultOf } from './commands.js';
 import { receiptMs, Receipts } from './receipts.js';
 import { never, rowOverheadBytes, Rows } from './rows.js';

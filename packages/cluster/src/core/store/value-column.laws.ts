@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { ValueColumn } from './value-column.js';
 
 const pattern = String.fromCharCode(...Array.from({ length: 255 + 520 }, (_, at) => (7 * at) % 256));

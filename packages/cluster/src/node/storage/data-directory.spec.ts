@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseNodeId, Random } from '@engram/kernel';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { watchSyncs } from '../../../../../test-syncs.js';
+import { watchSyncs } from '../../../../../tools/testing/test-syncs.js';
 import { openDataDirectory, recordFormat } from './data-directory.js';
 
 let directory: string;

@@ -5,7 +5,7 @@ import { parseClusterId, Random } from '@engram/kernel';
 import { clusterMapCodec, contentOf, encodeAcceptorState, initialState } from '@engram/placement';
 import { expect, onTestFinished, test } from 'vitest';
 import { mapOf, node, placed } from '../../../test/maps.js';
-import { watchSyncs } from '../../../../../test-syncs.js';
+import { watchSyncs } from '../../../../../tools/testing/test-syncs.js';
 import { openDataDirectory } from './data-directory.js';
 import { FormationFile } from './formation-file.js';
 import { recoverNode, surveyNode, undoRecovery } from './recover-cluster.js';

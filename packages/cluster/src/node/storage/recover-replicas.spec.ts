@@ -6,7 +6,7 @@ import { lsn, openWriteAheadLog, type LogEntry, type WriteAheadLog } from '@engr
 import { epochOpenPayload, reappendedPayload, type ReplicaRecord } from '@engram/replication/core';
 import { SimulatedFileSystem } from '@engram/replication/testing';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { someOf } from '../../../../../test-tier.js';
+import { someOf } from '../../../../../tools/testing/test-tier.js';
 import { unlockedFiles } from '../../../test/unlocked-files.js';
 import { recoverReplicas, replayReplicas } from './recover-replicas.js';
 import { openStateStore, type StateStore } from './state-store.js';

@@ -5,7 +5,7 @@ import { PeerKeys } from '@engram/peers';
 import type { PeerLinksOptions } from './peer-links.js';
 import fc from 'fast-check';
 import { afterEach, expect, test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { TcpProxy, PeerNode, SocketClock } from '../../../test/peer-nodes.js';
 import { callPeer } from '../calls/peer-calls.js';
 import { RequestStreams } from './request-streams.js';

@@ -1,7 +1,7 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { someOf } from '../../../../../test-tier.js';
+import { someOf } from '../../../../../tools/testing/test-tier.js';
 import { scratch } from '../../../test/open/support.js';
 import { failure } from '../../../test/stand-ins.js';
 import { anyVersion } from '../../core/store/commands.js';

@@ -1,7 +1,7 @@
 /** Staged stories about who is a member of a cluster of `openCluster`. */
 import { sleep } from '@engram/kernel/node';
 import { expect, test } from 'vitest';
-import { seeds } from '../../../../../test-tier.js';
+import { seeds } from '../../../../../tools/testing/test-tier.js';
 import { removeMembers } from '../../../src/open/command/remove.js';
 import { swimAddressOf } from '../../../src/testing/simulated-machine.js';
 import { Directory, key, Processes, type Process } from './processes.js';

@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { partitionOf } from '@engram/placement';
 import { expect, test } from 'vitest';
-import { someOf } from '../../../../../test-tier.js';
+import { someOf } from '../../../../../tools/testing/test-tier.js';
 import { Cluster } from '../../../src/testing/simulate-cluster.js';
 import { countBallast, dropBallast, storeBallast } from './ballast.js';
 import { damageLastBatch, loseEndOfLog } from './damaged-file.js';

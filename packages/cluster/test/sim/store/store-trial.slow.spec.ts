@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { nightly } from '../../../../../test-tier.js';
+import { nightly } from '../../../../../tools/testing/test-tier.js';
 import { Cluster } from '../../../src/testing/simulate-cluster.js';
 import { scheduleInFullStore } from './full-cache.js';
 import { formatsUpTo } from './operator.js';

@@ -3,7 +3,7 @@ import type { ConflictStrategy, Memory } from '@engram/memory';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { operationsOf } from './conflict-resolution.js';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 
 const [space, id, nowMs] = [parseSpaceId('notes'), parseMemoryId('plan'), 9];
 

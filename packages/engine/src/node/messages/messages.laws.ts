@@ -25,7 +25,7 @@ import {
   spaceMessage,
   storeMessage,
 } from './to-message.js';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { pattern } from '../../../test/pattern-fixtures.js';
 
 const space = parseSpaceId('notes');

@@ -2,7 +2,7 @@ import { parseNodeId, type NodeId } from '@engram/kernel';
 import { replicasOf } from '@engram/placement';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { chooseRoute, type RouteInput } from './route.js';
 
 const everybody = Array.from({ length: 7 }, (_, index) => parseNodeId(`n${index}`));

@@ -2,7 +2,7 @@ import { deepStrictEqual, ok, strictEqual } from 'node:assert';
 import { parseMemoryId } from '@engram/kernel';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { PatternIndex, type Pattern } from './pattern-index.js';
 
 const dayMs = 86_400_000;

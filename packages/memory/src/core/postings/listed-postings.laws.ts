@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { Random } from '@engram/kernel';
 import { memoryWith } from '../../../test/memory-fixtures.js';
 import { ListedPostings, noEntry } from './listed-postings.js';

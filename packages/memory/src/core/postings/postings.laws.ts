@@ -1,7 +1,7 @@
 import { deepStrictEqual, strictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { BlockLists } from './block-lists.js';
 import { holdsAny } from './holders.js';
 import { lengthFactor } from '../ranking/bm25.js';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { anyText, anyWord } from '../../../test/any-text.js';
 import { memoryWith } from '../../../test/memory-fixtures.js';
 import { MemoryTable } from '../memory-table.js';

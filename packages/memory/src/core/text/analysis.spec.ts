@@ -1,6 +1,6 @@
 import { deepStrictEqual } from 'node:assert';
 import { describe, expect, test } from 'vitest';
-import { someOf } from '../../../../../test-tier.js';
+import { someOf } from '../../../../../tools/testing/test-tier.js';
 import { analyse, analysisLimits, isQuestion, searchableCharacters } from './analysis.js';
 import { ownCopy } from './own-copy.js';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { analysisLimits, readText } from './analysis.js';
 import { knownCharactersMax } from './known-words.js';
 import { MemoryTerms, type Text } from './memory-terms.js';

@@ -2,7 +2,7 @@ import { deepStrictEqual } from 'node:assert';
 import { Random } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases, someOf } from '../../../../../test-tier.js';
+import { cases, someOf } from '../../../../../tools/testing/test-tier.js';
 import { fastKernels } from './code-kernels.js';
 import { columnEnd } from './code-page.js';
 import { codedCue, signPlan } from './coded-cue.js';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Random } from '@engram/kernel';
 import { open as openLmdb } from 'lmdb';
 import { expect, onTestFinished, test } from 'vitest';
-import { seeds, someOf } from '../../../../../test-tier.js';
+import { seeds, someOf } from '../../../../../tools/testing/test-tier.js';
 import { overwriteRemains } from './database-overwrite.js';
 import { inspectDataFile } from './page-check.js';
 

@@ -3,7 +3,7 @@ import { Random } from '@engram/kernel';
 import fc from 'fast-check';
 import { open, type Database } from 'lmdb';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { inTempDirectory } from '../../../test/temp-directory.js';
 import { inspectDataFile } from './page-check.js';
 import { readTable } from './read-table.js';

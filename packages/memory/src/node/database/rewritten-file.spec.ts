@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { expect, onTestFinished, test } from 'vitest';
-import { watchSyncs } from '../../../../../test-syncs.js';
+import { watchSyncs } from '../../../../../tools/testing/test-syncs.js';
 import { openMemoryStore } from '../memory-store.js';
 
 const space = 'notes' as SpaceId;

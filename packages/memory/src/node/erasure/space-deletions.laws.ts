@@ -2,7 +2,7 @@ import type { MemoryId, SpaceId } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { sumOf } from '../../../test/fingerprints.js';
 import { inTempDirectory } from '../../../test/temp-directory.js';
 import { simulatedDatabase, SimulatedTables } from '../../testing/index.js';

@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { parseMemoryId, parseSpaceId } from '@engram/kernel';
 import { open as openLmdb } from 'lmdb';
 import { expect, onTestFinished, test } from 'vitest';
-import { someOf } from '../../../../../test-tier.js';
+import { someOf } from '../../../../../tools/testing/test-tier.js';
 import { rawTables } from '../database/database-copy.js';
 import { completeDraft } from '../records/draft.js';
 import { openMemories } from '../memories.js';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { expect, test } from 'vitest';
-import { someOf } from '../../../../../test-tier.js';
+import { someOf } from '../../../../../tools/testing/test-tier.js';
 import { areInOrder } from '../keys/key-walks.js';
 import { memoryRecord } from '../records/record-codec.js';
 import { inTempDirectory } from '../../../test/temp-directory.js';

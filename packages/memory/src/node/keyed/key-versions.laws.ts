@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { systemClock } from '@engram/kernel/node';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { sumOf } from '../../../test/fingerprints.js';
 import { simulatedDatabase, SimulatedTables } from '../../testing/index.js';
 import { openMemories } from '../memories.js';

@@ -1,7 +1,7 @@
 import type { MemoryId } from '@engram/kernel';
 import { open as openLmdb } from 'lmdb';
 import { expect, test } from 'vitest';
-import { someOf } from '../../../../../test-tier.js';
+import { someOf } from '../../../../../tools/testing/test-tier.js';
 import { filled, forgetting, id, memoryOf, space, storing } from '../../../test/damaged-key-fixtures.js';
 import { appliedRecord, memoryRecord } from '../records/record-codec.js';
 

@@ -3,7 +3,7 @@ import { parseMemoryId, Random, type MemoryId } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { memoryWith, someSpace as space } from '../../../test/memory-fixtures.js';
 import { pinnedTag, type Memory } from '../../core/index.js';
 import { simulatedDatabase, SimulatedTables } from '../../testing/simulated-database.js';

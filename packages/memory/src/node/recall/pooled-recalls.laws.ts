@@ -1,7 +1,7 @@
 import { ManualClock, parseMemoryId } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { memoryWith, someSpace } from '../../../test/memory-fixtures.js';
 import type { Cue, Memory, RecallResult } from '../../core/index.js';
 import type { TableReader } from '../../core/guarded-table.js';

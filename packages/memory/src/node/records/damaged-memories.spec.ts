@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import { expect, test } from 'vitest';
-import { someOf } from '../../../../../test-tier.js';
+import { someOf } from '../../../../../tools/testing/test-tier.js';
 import { sumOf } from '../../../test/fingerprints.js';
 import { simulatedDatabase, SimulatedTables } from '../../testing/simulated-database.js';
 import type { VerifiedUntil } from './damaged-memories.js';

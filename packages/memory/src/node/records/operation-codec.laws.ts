@@ -2,7 +2,7 @@ import { deepStrictEqual, ok } from 'node:assert';
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import type { Memory } from '../../core/index.js';
 import { decodeOperation, encodeOperation } from './operation-codec.js';
 import { ackLevels, partitionPolicies } from '../../choices.js';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases, codePoint } from '../../../../../test-tier.js';
+import { cases, codePoint } from '../../../../../tools/testing/test-tier.js';
 import { memoryWith } from '../../../test/memory-fixtures.js';
 import { fromMemoryFields, pack, toMemoryFields, unpackArray } from './memory-fields.js';
 import { decodeOperation, encodeOperation } from './operation-codec.js';

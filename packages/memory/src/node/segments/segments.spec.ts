@@ -2,7 +2,7 @@ import { readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'nod
 import { parseSpaceId } from '@engram/kernel';
 import { type Database } from 'lmdb';
 import { expect, test } from 'vitest';
-import { someOf } from '../../../../../test-tier.js';
+import { someOf } from '../../../../../tools/testing/test-tier.js';
 import { fingerprintsOf, sumOf } from '../../../test/fingerprints.js';
 import {
   afterCrash,

@@ -1,7 +1,7 @@
 import { deepStrictEqual } from 'node:assert';
 import { hlcFromBigInt, Random, type ClusterId, type NodeId } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { decodeMessage, encodeMessage, messageBytesMax } from './codec.js';
 import type { WireMessage } from './wire.js';
 

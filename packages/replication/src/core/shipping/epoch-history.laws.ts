@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { EpochHistory } from './epoch-history.js';
 
 /** The epochs of two logs that were equal up to some position and then had different writers. */

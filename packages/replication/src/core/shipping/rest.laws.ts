@@ -1,7 +1,7 @@
 import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { test } from 'vitest';
-import { cases } from '../../../../../test-tier.js';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { CoreCluster, entryOf } from '../../../test/core-cluster.js';
 import type { ReplicationEffect } from './messages.js';
 

@@ -1,9 +1,9 @@
 import { copyFileSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { emitCommonJs } from './tools/workspace/emit-commonjs.mjs';
-import { emitDeclarations } from './tools/workspace/emit-declarations.mjs';
-import { leanChunks } from './tools/workspace/lean-chunks.mjs';
-import { recordBuild } from './tools/workspace/require-build.mjs';
+import { emitCommonJs } from './emit-commonjs.mjs';
+import { emitDeclarations } from './emit-declarations.mjs';
+import { leanChunks } from './lean-chunks.mjs';
+import { recordBuild } from './require-build.mjs';
 
 /**
  * How every application here is built: ESM only, one file per entry point. tsup runs in the package's directory.
