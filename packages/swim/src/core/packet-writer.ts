@@ -100,6 +100,11 @@ export class PacketWriter {
     this.#context.emit({ kind: 'send-stream', stream, bytes: this.frame(messages) });
   }
 
+  /** The answer of a node that has not joined. It has no messages, so the peer learns neither members nor a cluster id. */
+  sendEmptyFrame(stream: StreamId): void {
+    this.#context.emit({ kind: 'send-stream', stream, bytes: this.#packet([]) });
+  }
+
   /** Every frame contains the full cluster id, if it is known. */
   frame(messages: readonly Uint8Array[]): Uint8Array {
     return this.#packet([...this.#cluster.clusterIdMessage, ...messages]);

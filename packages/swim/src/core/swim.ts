@@ -578,6 +578,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
       conversation?.purpose === 'namesake-metadata'
     )
       return this.#answered(stream, conversation, from, bytes, now);
+    if (!conversation && this.#context.phase === 'idle') return this.#declineFrame(stream, from, bytes, now);
     const packet = this.#decode(from, bytes, 'stream', conversation !== undefined, now);
     if (typeof packet === 'string') return this.#refuseFrame(stream, packet, now);
     this.#news.isPaused = conversation?.purpose === 'sync' && conversation.joining;
@@ -612,6 +613,16 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     this.#context.reject(outcome.reason, from);
     this.#closeStream(stream);
     this.#streamOver(stream, outcome.reason, now);
+  }
+
+  /** A node that has not joined serves no stream. It lets a joining peer tell that from a wrong cluster name. */
+  #declineFrame(stream: StreamId, from: Address, bytes: Uint8Array, now: Instant): void {
+    const outcome = decodePacket(bytes, this.#cluster.header, 'stream', this.#limits);
+    const reason = outcome.kind === 'packet' ? 'not-joined' : outcome.reason;
+    this.#context.reject(reason, from);
+    if (outcome.kind === 'packet' && outcome.packet.messages.some(({ kind }) => kind === 'sync-buckets'))
+      this.#writer.sendEmptyFrame(stream);
+    this.#refuseFrame(stream, reason, now);
   }
 
   #refuseFrame(stream: StreamId, reason: Rejection, now: Instant): void {
@@ -674,7 +685,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
         if (message?.kind === 'sync-digest') return this.#sync.compare(stream, conversation, from, message, now);
         if (message?.kind === 'sync-done') return this.#sync.done(stream, conversation, from.id, now);
         this.#closeStream(stream);
-        return this.#streamOver(stream, 'an unexpected answer', now);
+        return this.#streamOver(stream, messages.length === 0 ? 'not-joined' : 'an unexpected answer', now);
       case 'probe':
         this.#streams.end(stream);
         if (message?.kind === 'ack' && message.seq === conversation.seq && this.#prober.isAbout(message.seq, from.id)) {

@@ -32,8 +32,8 @@ interface Findings {
 
 const pending = 'no response yet';
 const unresolved = /cannot be resolved|was not resolved within/;
-/** Errors of a seed that is not running yet. Any other error comes from a running process that refuses this node. */
-const notThere = /^(ECONNREFUSED|EHOSTUNREACH|EHOSTDOWN|ENETUNREACH|ETIMEDOUT)$|^no response within/;
+/** Errors of a seed that is not running, or has not joined yet. Any other error comes from a process that refuses this node. */
+const notThere = /^(ECONNREFUSED|EHOSTUNREACH|EHOSTDOWN|ENETUNREACH|ETIMEDOUT|not-joined)$|^no response within/;
 
 /** Resolves the seeds for the core, and joins through each as soon as its address is known. */
 export class SeedDriver {
@@ -148,18 +148,22 @@ export class SeedDriver {
       'unavailable',
       `${core.self().id} joined ${cluster} alone, because no seed responded: ${failed.map(({ seed, reason }) => `${seed} (${reason})`).join(', ')}`,
       {
-        hint: 'The node keeps trying. Check the seeds, and that their nodes have the same cluster name and keys. A node that may be the first of its cluster must be in its own list of seeds.',
+        hint: 'The node keeps trying. Check the peers, and that they have the same cluster name and keys. A node that may be the first of its cluster must be in its own list of peers.',
         details: { failed },
       },
     );
   }
 }
 
-/** All nodes of a cluster share their seeds. The first to start finds only itself running, or a name without records. */
+/**
+ * All nodes of a cluster share their seeds. The first to start finds only itself running, a name without records, or seeds
+ * that accept its cluster name and key, and are about to join.
+ */
 function mayBeFirst({ failed, isSeed }: Findings, isStrict: boolean): boolean {
+  const isStarting = isSeed || [...failed.values()].includes('not-joined');
   return [...failed].every(([seed, reason]) =>
     unresolved.test(reason)
-      ? isSeed || (!isStrict && (seed !== sourceName || /(ENOTFOUND|ENODATA)$/.test(reason)))
-      : isSeed && notThere.test(reason),
+      ? isStarting || (!isStrict && (seed !== sourceName || /(ENOTFOUND|ENODATA)$/.test(reason)))
+      : isStarting && notThere.test(reason),
   );
 }

@@ -68,8 +68,9 @@ export interface SwimNode<M = Uint8Array> extends AsyncDisposable, DeprecatedNod
    * without seeds, at once.
    *
    * If no seed answered, the join resolves with an empty `contacted` only if this node may be the first of its cluster:
-   * it is a seed itself and the others are merely not running, or no seed name has an address yet. Any other node rejects
-   * with `unavailable`. In both cases the node has joined and keeps trying. Allowed again after `leave`.
+   * it is a seed itself and the others are merely not running, a seed is running but has not joined yet, or no seed name
+   * has an address yet. Any other node rejects with `unavailable`. In both cases the node has joined and keeps trying.
+   * Allowed again after `leave`.
    */
   join(options?: Waiting): Promise<Joined>;
 
