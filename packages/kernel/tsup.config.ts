@@ -9,6 +9,7 @@ export default library(
     'src/defaults.ts',
     'src/in-flight.ts',
     'src/msgpack-texts.ts',
+    'src/options.ts',
     'src/packr.ts',
     'src/node/internal.ts',
     'src/node/run-world.ts',

@@ -136,7 +136,13 @@ export interface DiscoveryMetrics {
   readonly peers: number;
 }
 
-/** Result of the first registration attempt with each source. Failures are repeated until `deregister` or `stop`. */
+/** What a node publishes about itself when it registers. */
+export interface Registration extends Omit<SelfRegistration, 'nodeId'> {
+  /** Name of this node, unique in its cluster. */
+  readonly name: string;
+}
+
+/** Result of the first registration attempt with each source. Failures are repeated until `deregister` or `close`. */
 export interface RegistrationOutcome {
   readonly registered: readonly string[];
   readonly failures: readonly SourceFailure[];
@@ -153,25 +159,34 @@ export interface Discovery extends AsyncIterable<EndpointSet>, AsyncDisposable {
   discover(options?: DiscoverOptions): Promise<EndpointSet>;
   /**
    * Yields the current set, as soon as there is one, and then every later one. A slow consumer receives only the
-   * newest set. Ends with `stop`.
+   * newest set. Ends with `close`.
    */
   changes(options?: { readonly signal?: AbortSignal }): AsyncIterable<EndpointSet>;
   /**
-   * Yields endpoints in the format of the seeds of `createSwim`: at most `max` of each set, in random order. If a
+   * Yields endpoints for the option `peers` of `createSwim`: at most `max` of each set, in random order. If a
    * source returned the address of this node, it comes last. This tells the membership that the node may be the first
    * of its cluster.
    * @default max 256
    */
+  peers(options?: { readonly max?: number; readonly signal?: AbortSignal }): AsyncIterable<readonly string[]>;
+  /** @deprecated Use `peers`. */
   seeds(options?: { readonly max?: number; readonly signal?: AbortSignal }): AsyncIterable<readonly string[]>;
   readonly current: EndpointSet;
   /** Returns the current state of each source. */
   health(options?: HealthOptions): DiscoveryHealth;
   /** Returns the current values of all counters. */
   metrics(): DiscoveryMetrics;
-  /** Registers this node with every source that supports it. Resolves after one attempt with each source. */
-  register(self: SelfRegistration): Promise<RegistrationOutcome>;
-  /** Removes the registrations, each within the timeout of its source. Resolves to the failures. */
-  deregister(): Promise<readonly SourceFailure[]>;
+  /**
+   * Registers this node with every source that supports it. Resolves after one attempt with each source. The signal
+   * ends only the wait.
+   */
+  register(self: Registration, options?: { readonly signal?: AbortSignal }): Promise<RegistrationOutcome>;
+  /** @deprecated Write `name` in place of `nodeId`. */
+  register(self: SelfRegistration, options?: { readonly signal?: AbortSignal }): Promise<RegistrationOutcome>;
+  /** Removes the registrations, each within the timeout of its source. Resolves to the failures. The signal ends only the wait. */
+  deregister(options?: { readonly signal?: AbortSignal }): Promise<readonly SourceFailure[]>;
   /** Stops all look-ups and closes the sources. Registrations that were not removed will expire. */
+  close(): Promise<void>;
+  /** @deprecated Use `close`. */
   stop(): Promise<void>;
 }

@@ -5,7 +5,7 @@
  * @example
  * ```ts
  * await using discovery = createDiscovery({
- *   sources: [staticSource({ seeds: ['10.0.0.5'] }), dnsSource({ name: '_engram._tcp.example.com' })],
+ *   sources: [staticSource({ peers: ['10.0.0.5'] }), dnsSource({ name: '_engram._tcp.example.com' })],
  * });
  * const { endpoints, failures } = await discovery.discover();
  * ```
@@ -46,6 +46,7 @@ export type {
   FoundEndpoint,
   HealthOptions,
   HistogramSnapshot,
+  Registration,
   RegistrationOutcome,
   SourceHealth,
   SourceMetrics,

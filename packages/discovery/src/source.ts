@@ -55,7 +55,7 @@ export interface SourceCallOptions {
 /** The answer to a look-up, or the state reported by a watch. */
 export interface SourceAnswer {
   /**
-   * Endpoints as `host:port` or `[v6]:port`, in the format of the seeds of `createSwim`. The default port is 7946.
+   * Endpoints as `host:port` or `[v6]:port`, in the format of the peers of `createSwim`. The default port is 7946.
    * Notation, order and duplicates do not matter.
    */
   readonly endpoints: readonly string[];
@@ -68,10 +68,11 @@ export interface SourceAnswer {
   readonly notes?: readonly string[];
 }
 
-/** What a node publishes about itself when it registers. */
+/** A registration, as a source receives it. */
 export interface SelfRegistration {
   /** Name of the cluster. */
   readonly cluster: string;
+  /** Name of the node. */
   readonly nodeId: string;
   /** Advertised SWIM address as `host:port`. Other nodes use it to contact this one. */
   readonly swim: string;

@@ -1,3 +1,6 @@
+import { describeValue } from './describe-value.js';
+import { canonicalIpv6, isIpv4 } from './ip-address.js';
+
 /** An address to listen on or to connect to: a host and a port, written `host:port` or `[IPv6]:port`. */
 export interface Address {
   /** A name or an IP address, without brackets. */
@@ -6,12 +9,53 @@ export interface Address {
   readonly port: number;
 }
 
+/** Labels as in RFC 1123, and underscores, which are common in container networks. */
 const hostName =
-  /^(?=.{1,253}$)[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?(\.[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?)*$/;
-const ipv6 = /^[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*(%[A-Za-z0-9]+)?$/;
+  /^(?=.{1,253}\.?$)[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?(\.[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?)*\.?$/;
+const ipv6 = /^[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*(%[A-Za-z0-9._-]+)?$/;
+
+/** Digits and dots that are not an IPv4 address are a mistyped address, not a name. */
+const onlyNumbers = /^[0-9.]+$/;
 
 /**
- * Returns undefined when the text is not an address. A bare `:port` is not accepted: some programs read it as every
+ * Reads an address as every library does: `name:port`, `1.2.3.4:port` or `[IPv6]:port`, with any white space around it.
+ * Equal addresses give equal results. Returns undefined for any other value.
+ *
+ * @param defaultPort The port of an address that has none. Without it, the port is required.
+ */
+export function readAddress(text: unknown, defaultPort?: number): Address | undefined {
+  const parts = typeof text === 'string' ? splitAddress(text.trim()) : undefined;
+  if (parts === undefined || parts.isIpv6 !== parts.host.includes(':')) return undefined;
+  const host = canonicalHost(parts.host);
+  const port = parts.port ?? defaultPort;
+  return host !== undefined && port !== undefined && port <= 65_535 ? { host, port } : undefined;
+}
+
+/** What to say of a value that {@link readAddress} refuses. It continues a sentence that begins with the option's name. */
+export function addressComplaint(value: unknown): string {
+  return `must be "host:port", "1.2.3.4:port" or "[v6]:port"; got ${describeValue(value)}`;
+}
+
+/**
+ * Returns the canonical notation of a host, or undefined if it is invalid. Names are in lower case. IPv6 addresses
+ * follow RFC 5952, and IPv4-mapped IPv6 addresses become IPv4 addresses. A trailing dot is kept, because the name may
+ * have another meaning without it.
+ */
+export function canonicalHost(host: string): string | undefined {
+  if (isIpv4(host)) return host;
+  if (host.includes(':')) return canonicalIpv6(host);
+  return hostName.test(host) && !onlyNumbers.test(host) ? host.toLowerCase() : undefined;
+}
+
+/** Returns 4 or 6 for an IP address, and 0 for a name. */
+export function familyOf(host: string): 0 | 4 | 6 {
+  if (host.includes(':')) return 6;
+  return isIpv4(host) ? 4 : 0;
+}
+
+/**
+ * Takes `host:port` apart. It keeps the host as it is written, and leaves it to the system to check the digits of an IP
+ * address. Returns undefined when the text is not an address. A bare `:port` is not accepted: some programs read it as every
  * interface and others as loopback.
  */
 export function parseAddress(text: string): Address | undefined {
@@ -44,7 +88,7 @@ export function formatAddress({ host, port }: Address): string {
 
 /** Whether the name can be looked up in DNS: a host name, possibly with a trailing dot, but not an IPv4 address. */
 export function isDnsName(name: string): boolean {
-  return hostName.test(name.replace(/\.$/, '')) && !/^\d{1,3}(\.\d{1,3}){3}$/.test(name);
+  return hostName.test(name) && !/^\d{1,3}(\.\d{1,3}){3}$/.test(name);
 }
 
 /** Whether the host is a multicast address: 224.0.0.0/4 or ff00::/8. */
@@ -56,6 +100,7 @@ export function isMulticast(host: string): boolean {
 export function isLoopback(host: string): boolean {
   return (
     host === 'localhost' ||
+    host === 'localhost.' ||
     host === '::1' ||
     /^127(\.\d{1,3}){3}$/.test(host) ||
     /^::ffff:127(\.\d{1,3}){3}$/i.test(host)

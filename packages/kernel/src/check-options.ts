@@ -1,6 +1,7 @@
 import { EngramError, OptionsError } from './errors.js';
 import { nearest } from './nearest.js';
 import { describeValue } from './describe-value.js';
+import { deprecatedOption } from './renamed-options.js';
 
 /** Longer names are cut before the comparison, whose cost grows with their length. No option has a longer name. */
 const nameCharactersMax = 64;
@@ -20,17 +21,21 @@ export function checkOptions<Options extends object>(
 ): void {
   if (typeof options !== 'object' || options === null || hidesItsOptions(options)) {
     throw new EngramError('invalid_options', `${maker} takes an object of options, not ${describeValue(options)}`, {
-      hint: `Its options are ${Object.keys(known).join(', ')}.`,
+      hint: `Its options are ${currentNames(known).join(', ')}.`,
     });
   }
   const unknown = Object.keys(options).find((name) => !Object.hasOwn(known, name));
   if (unknown === undefined) return;
-  const names = Object.keys(known);
+  const names = currentNames(known);
   const meant = nearest(unknown.slice(0, nameCharactersMax), names);
   throw new OptionsError(
     unknown,
     `is unknown to ${maker}${meant === undefined ? `, which has ${names.join(', ')}` : `; did you mean ${meant}?`}`,
   );
+}
+
+function currentNames(known: Readonly<Record<string, unknown>>): string[] {
+  return Object.keys(known).filter((name) => known[name] !== deprecatedOption);
 }
 
 /** A Map, a URLSearchParams or a promise has no keys of its own, and would pass for no options at all. */

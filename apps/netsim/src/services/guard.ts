@@ -61,7 +61,7 @@ const advice: Readonly<Record<string, string>> = {
   'a busy wait for the clock': 'Code takes no simulated time, so this loop would never end. Await a timer in it.',
   'the event loop': 'Await setImmediate of node:timers/promises in place of nextTurn or turnForShortWork.',
   systemClock:
-    "Open Engram's libraries inside start, without the option clock, and give them peers in place of a discovery source.",
+    "Open Engram's libraries inside start, without the option clock, and use only staticSource or dnsSource for discovery.",
 };
 
 export const adviceFor = (what: string): string => advice[what] ?? standIn;

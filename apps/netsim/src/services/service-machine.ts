@@ -4,6 +4,7 @@ import type { SimEnv, SimProcess, SimWorld } from '@engram/kernel/sim';
 import type { Ambient } from './ambient/ambient.js';
 import type { ExpectedErrors } from './expected-errors.js';
 import type { ServiceProcess, ServiceTest } from './service-test.js';
+import { simulatedDns, type NamedProcess } from './simulated-dns.js';
 import { simulatedHost } from './simulated-host.js';
 
 /** What a machine uses of its run. */
@@ -15,6 +16,8 @@ export interface Surroundings<Service> {
   /** Whether a readiness probe asks the service. */
   readonly isProbed: boolean;
   peers(self: SimulatedMachine): readonly string[];
+  /** The processes that DNS lists for `self`: its peers and itself. */
+  listed(self: SimulatedMachine): readonly NamedProcess[];
   note(text: string): void;
   fail(source: 'start' | 'workload' | 'close', error: unknown): void;
 }
@@ -80,7 +83,10 @@ export class ServiceMachine<Service> extends SimulatedMachine<Process<Service>> 
   }
 
   protected boot(env: SimEnv): Process<Service> {
-    const host = simulatedHost(this, env, this.#run.world.network, (error) => this.#run.expected.handlerThrew(error));
+    const dns = simulatedDns(this, () => this.#run.listed(this));
+    const host = simulatedHost(this, env, this.#run.world.network, dns, (error) =>
+      this.#run.expected.handlerThrew(error),
+    );
     const process: Process<Service> = {
       env,
       calls: new Set(),

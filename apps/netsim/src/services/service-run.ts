@@ -129,6 +129,11 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
     return this.#orchestrator?.peersOf(self) ?? this.#machines.map(({ swimAddress }) => swimAddress);
   }
 
+  listed(self: SimulatedMachine): readonly SimulatedMachine[] {
+    const peers = this.peers(self);
+    return this.#machines.filter((machine) => machine === self || peers.includes(machine.swimAddress));
+  }
+
   note(text: string): void {
     const note = { atMs: this.nowMs, text: `${this.ambient.owner?.life.id ?? 'test'}: ${shorten(text, 500)}` };
     if (this.notes.push(note) > notesMax) this.notes.shift();

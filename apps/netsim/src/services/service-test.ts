@@ -8,9 +8,9 @@ export interface ServiceProcess {
   readonly host: ServiceHost;
   /** `n1`, `n2` and so on. A restarted process has the same name, address and disk. */
   readonly name: string;
-  /** For `bind` of a swim node, or `listen` of a cluster node: `127.0.0.1:7946`, `127.0.0.2:7946` and so on. */
+  /** For the option `listen` of a swim node or a cluster node: `127.0.0.1:7946`, `127.0.0.2:7946` and so on. */
   readonly address: string;
-  /** The addresses of all processes, this one included, for `seeds` or `join`. One that an orchestrator starts gets only the others. */
+  /** The addresses of all processes, this one included, for the option `peers`. One that an orchestrator starts gets only the others. */
   readonly peers: readonly string[];
 }
 

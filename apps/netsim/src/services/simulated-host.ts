@@ -1,11 +1,12 @@
 import type { Host } from '@engram/cluster/internal/node';
 import { serviceHostOf, type SimulatedMachine } from '@engram/cluster/internal/simulation';
 import { Listeners, simulatedListen } from '@engram/cluster/testing';
-import { EngramError, isUnspecified } from '@engram/kernel';
+import { EngramError, isUnspecified, parseAddress } from '@engram/kernel';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { SimEnv, SimNetwork } from '@engram/kernel/sim';
 import type { SwimMachine } from '@engram/swim';
 import { simulatedDisk } from './simulated-disk.js';
+import type { SimulatedDns } from './simulated-dns.js';
 
 const firstFreePort = 50_051;
 /** `join` tells by these whether a seed is merely not running. */
@@ -16,6 +17,7 @@ export function simulatedHost(
   machine: SimulatedMachine,
   env: SimEnv,
   network: SimNetwork,
+  dns: SimulatedDns,
   onHandlerError: (error: unknown) => void,
 ): ServiceHost {
   // Until the process listens, its machine refuses connections.
@@ -27,6 +29,7 @@ export function simulatedHost(
   const devices = machine.hostOf(env, listeners);
   return serviceHostOf(env, {
     ...devices,
+    ...dns,
     ...simulatedDisk(devices.files),
     ...portsOf(machine, { ...devices.swim!, onHandlerError }, listeners, network, beginAccepting),
   });
@@ -40,7 +43,7 @@ function portsOf(
   network: SimNetwork,
   onBound: () => void,
 ): Pick<Host, 'swim' | 'listen'> {
-  const [ip, swimPort] = split(swimAddress);
+  const { host: ip, port: swimPort } = parseAddress(swimAddress)!;
   const bound = new Set<number>();
   const refuse = (host: string, port: number): never => {
     throw new EngramError('invalid_options', `${id} cannot listen on ${host}:${port}; its address is ${swimAddress}`, {
@@ -73,7 +76,7 @@ function portsOf(
       },
     },
     async listen(wanted, accept) {
-      const [host, given] = split(wanted);
+      const { host, port: given } = parseAddress(wanted)!;
       let port = given;
       if (given === 0) for (port = firstFreePort; bound.has(port); ) port++;
       take(host, port);
@@ -84,9 +87,4 @@ function portsOf(
       return { port, close: () => (bound.delete(port), close()) };
     },
   };
-}
-
-function split(address: string): [host: string, port: number] {
-  const colon = address.lastIndexOf(':');
-  return [address.slice(0, colon).replace(/^\[(.*)\]$/, '$1'), Number(address.slice(colon + 1))];
 }

@@ -501,7 +501,7 @@ test.each([
   ],
   [
     { sources: [() => undefined] },
-    "option sources[0] must be a source, such as staticSource({ seeds: ['10.0.0.5:7946'] }) makes one; got a function",
+    "option sources[0] must be a source, such as staticSource({ peers: ['10.0.0.5:7946'] }) makes one; got a function",
   ],
   [{ source: [new HandSource('a')] }, 'option source is unknown to createDiscovery; did you mean sources?'],
   [

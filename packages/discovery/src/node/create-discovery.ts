@@ -1,5 +1,5 @@
 import { checkOptions, OptionsError, describeValue } from '@engram/kernel';
-import { systemClock, systemRandom } from '@engram/kernel/node';
+import { partsOf } from '@engram/kernel/internal/node';
 import { parseEndpoint } from '../core/index.js';
 import type { CreateDiscoveryOptions, Discovery } from '../discovery.js';
 import type { DiscoverySource } from '../source.js';
@@ -25,6 +25,7 @@ export function createDiscovery(options: CreateDiscoveryOptions): Discovery {
     random: true,
     clock: true,
   });
+  const host = partsOf(undefined);
   const {
     sources,
     self = [],
@@ -32,8 +33,8 @@ export function createDiscovery(options: CreateDiscoveryOptions): Discovery {
     refreshMinMs = 5_000,
     onEvent,
     lookup = machineNameLookup,
-    random = systemRandom(),
-    clock = systemClock,
+    random = host.newRandom(),
+    clock = host.clock,
   } = options;
   checkSources(sources);
   checkCount('endpointsMax', endpointsMax);
@@ -47,6 +48,7 @@ export function createDiscovery(options: CreateDiscoveryOptions): Discovery {
     own: new OwnAddresses(self, lookup),
     random: random.fork('discovery'),
     clock,
+    wallClockMs: host.wallClockMs,
     onEvent,
   });
 }
@@ -59,7 +61,7 @@ function checkSources(sources: readonly DiscoverySource[]): void {
     if (typeof source?.lookUp !== 'function')
       throw new OptionsError(
         `sources[${i}]`,
-        `must be a source, such as staticSource({ seeds: ['10.0.0.5:7946'] }) makes one; got ${describeValue(source)}`,
+        `must be a source, such as staticSource({ peers: ['10.0.0.5:7946'] }) makes one; got ${describeValue(source)}`,
       );
     const { name, refreshMs, timeoutMs } = source;
     if (typeof name !== 'string' || !/^[a-z0-9][a-z0-9_.-]{0,63}$/.test(name))

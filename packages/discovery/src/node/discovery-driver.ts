@@ -11,8 +11,9 @@ import {
   type Random,
   type TimerClock,
 } from '@engram/kernel';
-import { checkSignal, checkSpelling, inContextOfCaller, onAbort } from '@engram/kernel/internal/node';
-import { wallClockMs } from '@engram/kernel/node';
+import { checkSignal, checkSpelling, inContextOfCaller, onAbort, signalOf } from '@engram/kernel/internal/node';
+import { givenName } from '@engram/kernel/internal/options';
+import { unlessAborted } from '@engram/kernel/node';
 import {
   DiscoveryCore,
   parseEndpoint,
@@ -29,6 +30,7 @@ import type {
   DiscoveryHealth,
   DiscoveryMetrics,
   HealthOptions,
+  Registration,
   RegistrationOutcome,
   SourceHealth,
 } from '../discovery.js';
@@ -47,6 +49,8 @@ interface Call<Result> {
   readonly finish: (result: Result) => void;
 }
 
+type Waiting = { readonly signal?: AbortSignal };
+
 type RegistrationResult = { readonly source: string; readonly failure?: SourceFailure };
 
 export interface DiscoveryDriverParts {
@@ -55,6 +59,7 @@ export interface DiscoveryDriverParts {
   readonly own: OwnAddresses;
   readonly random: Random;
   readonly clock: TimerClock;
+  readonly wallClockMs: () => number;
   readonly onEvent: ((event: DiscoveryEvent) => void) | undefined;
 }
 
@@ -71,6 +76,7 @@ export class DiscoveryDriver implements Discovery {
   readonly #core: DiscoveryCore;
   readonly #driver: Driver<DiscoveryInput, DiscoveryEffect>;
   readonly #clock: TimerClock;
+  readonly #wallClockMs: () => number;
   readonly #random: Random;
   readonly #own: OwnAddresses;
   readonly #onEvent: ((event: DiscoveryEvent) => void) | undefined;
@@ -84,10 +90,11 @@ export class DiscoveryDriver implements Discovery {
   #self: SelfRegistration | undefined;
   #stopped: Promise<void> | undefined;
 
-  constructor({ sources, core, own, random, clock, onEvent }: DiscoveryDriverParts) {
+  constructor({ sources, core, own, random, clock, wallClockMs, onEvent }: DiscoveryDriverParts) {
     this.#sources = new Map(sources.map((source) => [source.name, source]));
     this.#meters = new Map(sources.map(({ name }) => [name, new SourceMeter()]));
     this.#clock = clock;
+    this.#wallClockMs = wallClockMs;
     this.#random = random.fork('seeds');
     this.#onEvent = onEvent && inContextOfCaller(onEvent);
     this.#own = own;
@@ -134,7 +141,11 @@ export class DiscoveryDriver implements Discovery {
     return this.#feed((set) => set, signal);
   }
 
-  seeds({
+  seeds(options?: Parameters<Discovery['peers']>[0]): AsyncIterable<readonly string[]> {
+    return this.peers(options);
+  }
+
+  peers({
     max = 256,
     signal,
   }: {
@@ -157,7 +168,8 @@ export class DiscoveryDriver implements Discovery {
 
   health({ isReachable }: HealthOptions = {}): DiscoveryHealth {
     const { endpoints, complete } = this.current;
-    const [now, wallMs] = [this.#clock.now(), wallClockMs()];
+    const now = this.#clock.now();
+    const wallMs = this.#wallClockMs();
     const wallOf = (at: Instant): number => Math.round(wallMs + msBetween(now, at));
     const sources = this.#core.statuses().map(
       (status): SourceHealth => ({
@@ -184,9 +196,13 @@ export class DiscoveryDriver implements Discovery {
     return { sources, peers: this.current.endpoints.length };
   }
 
-  async register(self: SelfRegistration): Promise<RegistrationOutcome> {
+  async register(given: Registration | SelfRegistration, options?: Waiting): Promise<RegistrationOutcome> {
+    const signal = signalOf(options);
     this.#checkRunning();
-    parseEndpoint(self?.swim, 'swim');
+    return unlessAborted(this.#register(registrationOf(given)), signal);
+  }
+
+  async #register(self: SelfRegistration): Promise<RegistrationOutcome> {
     this.#self = self;
     this.#own.add(self.swim);
     await this.#learnOwn();
@@ -199,7 +215,12 @@ export class DiscoveryDriver implements Discovery {
     };
   }
 
-  async deregister(): Promise<readonly SourceFailure[]> {
+  async deregister(options?: Waiting): Promise<readonly SourceFailure[]> {
+    const signal = signalOf(options);
+    return unlessAborted(this.#deregister(), signal);
+  }
+
+  async #deregister(): Promise<readonly SourceFailure[]> {
     this.#self = undefined;
     // Closed sources must not be called any more. Their registrations expire.
     if (this.#driver.stopped) return [];
@@ -218,12 +239,17 @@ export class DiscoveryDriver implements Discovery {
     return failures.flatMap((failure) => failure ?? []);
   }
 
+  close(): Promise<void> {
+    this.#stopped ??= this.#stop();
+    return this.#stopped;
+  }
+
   stop(): Promise<void> {
-    return (this.#stopped ??= this.#stop());
+    return this.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    return this.stop();
+    return this.close();
   }
 
   async #stop(): Promise<void> {
@@ -234,7 +260,7 @@ export class DiscoveryDriver implements Discovery {
       abort.abort(reason);
     for (const [source, { finish }] of this.#registrations) finish({ source, failure: failureOf(source, reason) });
     for (const feed of [...this.#feeds]) feed.end();
-    // A source that never finishes closing must not block `stop`.
+    // A source that never finishes closing must not block `close`.
     await Promise.all(
       [...this.#sources.values()].map((source) =>
         this.#within(
@@ -486,6 +512,13 @@ export class DiscoveryDriver implements Discovery {
 }
 
 const timedOut = Symbol('timed out');
+
+function registrationOf(given: Omit<Registration, 'name'> & { name?: string; nodeId?: string }): SelfRegistration {
+  parseEndpoint(given?.swim, 'swim');
+  const nodeId = given[givenName(given, 'name', 'nodeId')]!;
+  // Other processes read the address, and those of earlier releases take no white space around it.
+  return { ...given, nodeId, swim: given.swim.trim() };
+}
 
 /** Custom sources may be written without TypeScript, so the answer is checked at runtime. */
 function checkedAnswer(source: string, answer: unknown): SourceAnswer {

@@ -1,5 +1,6 @@
 import { Resolver } from 'node:dns/promises';
-import { checkOptions, EngramError, OptionsError, describeValue } from '@engram/kernel';
+import { after, checkOptions, EngramError, OptionsError, describeValue } from '@engram/kernel';
+import { partsOf } from '@engram/kernel/internal/node';
 import { canonicalHost, defaultPort, familyOf, parseEndpoint, formatEndpoint } from '../core/index.js';
 import type { DiscoverySource, SourceAnswer, SourceCallOptions } from '../source.js';
 import { machineNameLookup, type NameLookup } from './name-resolver.js';
@@ -223,6 +224,15 @@ const reasons: Readonly<Record<string, string>> = {
   ECANCELLED: 'no answer in time',
 };
 
+type DnsResolver = Pick<Resolver, 'resolveSrv' | 'resolve4' | 'resolve6' | 'cancel'>;
+
+function machineResolver({ timeoutMs, servers }: Settings): DnsResolver {
+  // The timeout leaves time to repeat a lost query within the look-up.
+  const resolver = new Resolver({ timeout: Math.max(50, Math.floor(timeoutMs / 4)), tries: 3 });
+  if (servers) resolver.setServers(servers);
+  return resolver;
+}
+
 /**
  * The DNS queries of one look-up. They use a separate resolver, because only a whole resolver can be cancelled. They
  * also have their own deadline, because the timeout of c-ares is not exact to the millisecond. The deadline is
@@ -231,8 +241,8 @@ const reasons: Readonly<Record<string, string>> = {
 class Questions {
   readonly #settings: Settings;
   readonly #signal: AbortSignal;
-  readonly #resolver: Resolver;
-  readonly #deadline: NodeJS.Timeout;
+  readonly #resolver: DnsResolver;
+  readonly #cancelDeadline: () => void;
   readonly #cancel = (): void => {
     this.#isOver = true;
     this.#resolver.cancel();
@@ -250,16 +260,15 @@ class Questions {
   constructor(settings: Settings, signal: AbortSignal) {
     this.#settings = settings;
     this.#signal = signal;
-    // The timeout leaves time to repeat a lost query within the look-up.
-    this.#resolver = new Resolver({ timeout: Math.max(50, Math.floor(settings.timeoutMs / 4)), tries: 3 });
-    if (settings.servers) this.#resolver.setServers(settings.servers);
+    const host = partsOf<{ resolver: DnsResolver }>(undefined);
+    this.#resolver = host.resolver ?? machineResolver(settings);
     this.#over = new Promise((resolve) => (this.#onOver = resolve));
-    this.#deadline = setTimeout(this.#cancel, settings.timeoutMs * 0.9);
+    this.#cancelDeadline = after(host.clock, settings.timeoutMs * 0.9, this.#cancel);
     signal.addEventListener('abort', this.#cancel, { once: true });
   }
 
   end(): void {
-    clearTimeout(this.#deadline);
+    this.#cancelDeadline();
     this.#signal.removeEventListener('abort', this.#cancel);
   }
 

@@ -1,13 +1,17 @@
 import { lookup } from 'node:dns/promises';
+import { partsOf } from '@engram/kernel/internal/node';
 import { isError } from '@engram/kernel/internal/realms';
 import pRetry from 'p-retry';
 
 /** Returns all addresses of a name. Rejects if there is none. */
 export type NameLookup = (name: string) => Promise<readonly string[]>;
 
-/** Resolves names like other programs on the machine: with the hosts file, then with DNS and the search list. */
-export const machineNameLookup: NameLookup = async (name) =>
-  (await lookup(name, { all: true, verbatim: true })).map(({ address }) => address);
+/** Resolves names like other programs on the machine, which may be simulated: with the hosts file, then with DNS. */
+export const machineNameLookup: NameLookup = async (name) => {
+  const simulated = partsOf<{ lookup: NameLookup }>(undefined).lookup;
+  if (simulated) return simulated(name);
+  return (await lookup(name, { all: true, verbatim: true })).map(({ address }) => address);
+};
 
 /**
  * Maximum number of concurrent look-ups. They run on the few threads that the whole process shares, also for file

@@ -69,7 +69,7 @@ test('the look-up fails with the reasons if no seed has a known address', async 
     code: 'discovery_failed',
     retryable: true,
     message:
-      'static: none of the seeds can be resolved: gone cannot be resolved (ENOTFOUND), lost cannot be resolved (ENOTFOUND)',
+      'static: none of the peers can be resolved: gone cannot be resolved (ENOTFOUND), lost cannot be resolved (ENOTFOUND)',
   });
   expect(await staticSource({ seeds: [] }).lookUp({ signal })).toEqual({ endpoints: [], notes: [] });
 });

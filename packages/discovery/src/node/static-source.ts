@@ -1,5 +1,6 @@
 import { after, checkOptions, EngramError, OptionsError, type Clock } from '@engram/kernel';
-import { systemClock } from '@engram/kernel/node';
+import { partsOf } from '@engram/kernel/internal/node';
+import { deprecatedOption, givenName } from '@engram/kernel/internal/options';
 import { familyOf, parseEndpoint, formatEndpoint } from '../core/index.js';
 import type { DiscoverySource, SourceAnswer, SourceCallOptions } from '../source.js';
 import { machineNameLookup, NameResolver, type NameLookup } from './name-resolver.js';
@@ -7,8 +8,10 @@ import { checkWhole, type SourceTiming } from './source-options.js';
 
 /** Options of `staticSource`. */
 export interface StaticSourceOptions extends SourceTiming {
-  /** Addresses as `host:port`, `1.2.3.4:port` or `[v6]:port`, at most 256. The default port is 7946. */
-  readonly seeds: readonly string[];
+  /** Addresses as `host:port`, `1.2.3.4:port` or `[v6]:port`, at most 256. The default port is 7946. @default required */
+  readonly peers?: readonly string[];
+  /** @deprecated Use `peers`. */
+  readonly seeds?: readonly string[];
   /** Resolves host names. @default the resolver of the machine */
   readonly lookup?: NameLookup;
   /** The source of time, for tests. @default the clock of the machine */
@@ -19,31 +22,27 @@ const seedsMax = 256;
 
 /**
  * A source with a fixed list of addresses. Names are resolved at each refresh, and a name that no longer resolves
- * keeps its last addresses. A look-up fails only if there are seeds and none of them has a known address.
+ * keeps its last addresses. A look-up fails only if there are peers and none of them has a known address.
  *
- * @throws `invalid_argument` if a seed is not a valid address
+ * @throws `invalid_argument` if a peer is not a valid address
  */
 export function staticSource(options: StaticSourceOptions): DiscoverySource {
   checkOptions<StaticSourceOptions>('staticSource', options, {
-    seeds: true,
+    peers: true,
     lookup: true,
     name: true,
     refreshMs: true,
     timeoutMs: true,
     clock: true,
+    seeds: deprecatedOption,
   });
-  const {
-    name = 'static',
-    refreshMs = 30_000,
-    timeoutMs = 2_000,
-    seeds,
-    lookup = machineNameLookup,
-    clock = systemClock,
-  } = options;
+  const { name = 'static', refreshMs = 30_000, timeoutMs = 2_000, lookup = machineNameLookup } = options;
+  const option = givenName(options, 'peers', 'seeds');
+  const seeds = options[option];
   if (!Array.isArray(seeds) || seeds.length > seedsMax)
-    throw new OptionsError('seeds', `must be a list of at most ${seedsMax} addresses`);
+    throw new OptionsError(option, `must be a list of at most ${seedsMax} addresses`);
   checkWhole('timeoutMs', timeoutMs, 10, 600_000);
-  const endpoints = seeds.map((seed, i) => parseEndpoint(seed, `seeds[${i}]`));
+  const endpoints = seeds.map((seed, i) => parseEndpoint(seed, `${option}[${i}]`));
   const names = [...new Set(endpoints.map(({ host }) => host).filter((host) => familyOf(host) === 0))];
   const book = new NameResolver(lookup);
 
@@ -52,6 +51,7 @@ export function staticSource(options: StaticSourceOptions): DiscoverySource {
     refreshMs,
     timeoutMs,
     async lookUp({ signal }: SourceCallOptions): Promise<SourceAnswer> {
+      const clock = options.clock ?? partsOf(undefined).clock;
       const found = new Map(
         await allWithin(names, timeoutMs * 0.9, signal, (host, givenUp) => book.find(host, givenUp), clock),
       );
@@ -64,8 +64,8 @@ export function staticSource(options: StaticSourceOptions): DiscoverySource {
           : [`${host} cannot be resolved (${problem})${literals.length > 0 ? '; its last addresses are used' : ''}`],
       );
       if (answer.length > 0 || seeds.length === 0) return { endpoints: answer, notes };
-      throw new EngramError('discovery_failed', `${name}: none of the seeds can be resolved: ${notes.join(', ')}`, {
-        hint: 'Check the spelling of the seeds and the resolver of this machine; they are looked up again automatically.',
+      throw new EngramError('discovery_failed', `${name}: none of the peers can be resolved: ${notes.join(', ')}`, {
+        hint: 'Check the spelling of the peers and the resolver of this machine; they are looked up again automatically.',
       });
     },
   };

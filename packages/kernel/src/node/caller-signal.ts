@@ -29,3 +29,11 @@ export function checkSignal(signal: unknown): void {
   if (signal !== undefined && signal !== null && typeof (signal as AbortSignal).addEventListener !== 'function')
     throw new OptionsError('signal', `must be an AbortSignal, such as controller.signal, not ${describeValue(signal)}`);
 }
+
+/** The signal among the options of a call that is about to begin. @throws OptionsError, or the reason of an aborted signal */
+export function signalOf(options: { readonly signal?: AbortSignal | undefined } | undefined): AbortSignal | undefined {
+  const signal = options?.signal;
+  checkSignal(signal);
+  signal?.throwIfAborted();
+  return signal;
+}

@@ -6,10 +6,13 @@ const warned = new Set<string>();
 
 /** Warns once of an argument that a released call has always ignored. To refuse it would break programs that pass it. */
 export function warnIgnored(call: string, what: string): void {
-  const message = `${call} ignores ${what}`;
+  warnOnce(`${call} ignores ${what}`, 'ENGRAM_IGNORED_OPTION');
+}
+
+export function warnOnce(message: string, code: string): void {
   if (warned.has(message) || warned.size >= warningsMax) return;
   warned.add(message);
-  process.emitWarning(message, { code: 'ENGRAM_IGNORED_OPTION' });
+  process.emitWarning(message, { code });
 }
 
 /**

@@ -1,5 +1,6 @@
 /** What our own packages need from the machine, and to behave inside another program. It may change in any release. */
 
+export { addressOption, tryAddressOption } from './address-option.js';
 export { inContextOfCaller, methodsInContextOfCaller } from './async-context.js';
 export {
   findKey,
@@ -16,7 +17,7 @@ export {
 export { hasPskSuite, pskSuite, pskWarning } from './psk-tls.js';
 export { jsonSafe } from '../json-safe.js';
 export { lengthenShortTurns } from './long-work.js';
-export { checkSignal, onAbort } from './caller-signal.js';
+export { checkSignal, onAbort, signalOf } from './caller-signal.js';
 export { checkSpelling, warnIgnored } from './check-spelling.js';
 export { requireInstalled, resolveInstalled, withGlobalRequire } from './installed.js';
 export { createHost, partsOf, resolveHost, type HostParts } from './service-host.js';

@@ -77,7 +77,8 @@ const ownParts = (host: unknown) => (host as { [partsKey]?: HostParts } | null)?
  * The parts behind the option `host`.
  *
  * @typeParam Devices What a simulated host has in place of sockets and files. Where one is absent, a library uses the real
- *   one. They are `files` (a `LogFileSystem`), `mapDisk`, `swim` (a `SwimMachine`), and `listen`, `connect`, `nonce` and
+ *   one. They are `files` (a `LogFileSystem`), `mapDisk`, `swim` (a `SwimMachine`), `lookup` and `resolver` for DNS,
+ *   and `listen`, `connect`, `nonce` and
  *   `openDirectory` as in the `Host` of `@engram/cluster`, whose `startClusterNode` it has too.
  * @throws OptionsError if the value is not a host
  */

@@ -12,8 +12,9 @@ import {
   type Random,
   type TimerClock,
 } from '@engram/kernel';
+import { deprecatedOption, familyOf, givenName } from '@engram/kernel/internal/options';
 import { withDefaults } from '@engram/kernel/internal/defaults';
-import { partsOf, Keyring, resolveHost } from '@engram/kernel/internal/node';
+import { keyringOf, partsOf, resolveHost, type Keyring } from '@engram/kernel/internal/node';
 import { systemRandom, wallClockMs, type ServiceHost } from '@engram/kernel/node';
 import {
   checkMetadata,
@@ -29,7 +30,7 @@ import { bindTransports, type TransportOptions, type Transports } from './bind-t
 import { plainFrames, sealedFrames, type FrameGuards } from './frame-guard.js';
 import { plainDatagrams, sealedDatagrams, type DatagramGuard } from './datagram-guard.js';
 import { withSoon, type DeprecatedNodeMethods } from './deprecated.js';
-import { addressOf, familyOf, parseEndpoint, type Endpoint } from './endpoint.js';
+import { addressOf, parseEndpoint, type Endpoint } from './endpoint.js';
 import { GenerationFile } from './generation-file.js';
 import type { StallOptions } from './event-loop-stalls.js';
 import { HostResolver } from './host-resolver.js';
@@ -45,7 +46,7 @@ import type { Joined, SwimNode, Waiting } from './swim-node.js';
 import type { SwimRequests } from './swim-requests.js';
 import type { TextFiles } from './text-files.js';
 
-/** Identity, addresses, seeds and protocol options of a node. */
+/** Identity, addresses, peers and protocol options of a node. */
 export interface CreateSwimOptions<M = Uint8Array> {
   /** The name of the cluster. Nodes of other clusters are refused, whatever address they use. */
   readonly cluster: string;
@@ -63,18 +64,23 @@ export interface CreateSwimOptions<M = Uint8Array> {
   /**
    * `host:port` to listen on, for UDP and TCP. `0.0.0.0` and `[::]` listen everywhere; port 0 lets the system
    * choose.
+   * @default required
    */
-  readonly bind: string;
+  readonly listen?: string;
+  /** @deprecated Use `listen`. */
+  readonly bind?: string;
   /**
    * Where other nodes reach this one: an IP address or a name, with the bound port if it has none.
    * @default the bound address; for a wildcard, that of the default route's interface
    */
   readonly advertise?: string;
   /**
-   * Addresses or host names of nodes to contact first, or a function or async iterable that gives such lists. A list may
-   * contain this node.
+   * The seeds: addresses or host names of nodes to contact first, or a function or async iterable that gives such lists. A
+   * list may contain this node.
    * @default []
    */
+  readonly peers?: SeedSource;
+  /** @deprecated Use `peers`. */
   readonly seeds?: SeedSource;
   /** A set of protocol options. Must be the same on all nodes. @default 'lan' */
   readonly preset?: SwimPreset;
@@ -84,11 +90,13 @@ export interface CreateSwimOptions<M = Uint8Array> {
   readonly metadata?: M;
   /** Converts metadata to and from bytes. `jsonMetadata()` takes any JSON value. @default bytes without conversion */
   readonly metadataCodec?: MetadataCodec<M>;
-  /** Keys for AES-256-GCM. All nodes share them. Packets that cannot be decrypted are dropped. */
+  /** 32 random bytes in base64 for AES-256-GCM, the same on all nodes. Packets that cannot be decrypted are dropped. */
+  readonly key?: string | undefined;
+  /** In place of `key`, to rotate it while the node runs. */
   readonly keyring?: Keyring;
   /**
-   * States the intended security, so that a forgotten keyring is an error.
-   * @default 'encrypted' with a keyring, 'none' without
+   * States the intended security, so that a forgotten key is an error.
+   * @default 'encrypted' with a key, 'none' without
    */
   readonly security?: 'none' | 'encrypted';
   /**
@@ -96,6 +104,8 @@ export interface CreateSwimOptions<M = Uint8Array> {
    * counts its starts there, so that a restart counts as newer even if the clock was set back.
    * @default none
    */
+  readonly directory?: string;
+  /** @deprecated Use `directory`. */
   readonly dataDirectory?: string;
   /** Timeout of the seed source and of each name lookup. A late answer serves the next lookup that times out. @default 5_000 */
   readonly resolveTimeoutMs?: number;
@@ -137,7 +147,7 @@ export interface SwimMachine {
   readonly outwardHost?: string;
   /** Binds the sockets. @internal */
   readonly bind: (options: TransportOptions) => Promise<Transports>;
-  /** Replaces the file in `dataDirectory`. @internal */
+  /** Replaces the file in `directory`. @internal */
   readonly generationFile: Pick<GenerationFile, 'next' | 'raise'>;
   /** Holds the known peers. Without it, none are remembered. @internal */
   readonly files?: TextFiles;
@@ -169,8 +179,10 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
   checkOptions<CreateSwimOptions<M>>('createSwim', options, {
     cluster: true,
     name: true,
-    bind: true,
-    seeds: true,
+    listen: true,
+    peers: true,
+    key: true,
+    directory: true,
     advertise: true,
     preset: true,
     protocol: true,
@@ -179,7 +191,6 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
     keyring: true,
     security: true,
     clusterId: true,
-    dataDirectory: true,
     resolveTimeoutMs: true,
     receiveBufferBytes: true,
     changesBufferMax: true,
@@ -190,28 +201,37 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
     machine: true,
     divert: true,
     isClusterNode: true,
+    bind: deprecatedOption,
+    seeds: deprecatedOption,
+    dataDirectory: deprecatedOption,
   });
-  const parts = partsOf<{ swim: SwimMachine }>(options.host);
-  const { signal, lookup = machineLookup, resolveTimeoutMs = 5_000, machine = parts.swim } = options;
+  const listenName = givenName(options, 'listen', 'bind');
+  const peersName = givenName(options, 'peers', 'seeds');
+  const directoryName = givenName(options, 'directory', 'dataDirectory');
+  const peers = options[peersName] ?? [];
+  const directory = options[directoryName];
+  const parts = partsOf<{ swim: SwimMachine; lookup: Lookup }>(options.host);
+  const { signal, lookup = parts.lookup ?? machineLookup, resolveTimeoutMs = 5_000, machine = parts.swim } = options;
   const clock = withSoon(options.clock ?? parts.clock);
-  for (const option of ['cluster', 'name', 'bind'] as const) {
+  for (const option of ['cluster', 'name', listenName] as const) {
     if (options[option] === undefined)
       throw new OptionsError(
         option,
-        "is missing; write createSwim({ cluster: 'orders', name: 'api-1', bind: '0.0.0.0:7946' })",
+        "is missing; write createSwim({ cluster: 'orders', name: 'api-1', listen: '0.0.0.0:7946' })",
       );
   }
   if (signal !== undefined && typeof signal.throwIfAborted !== 'function')
     throw new OptionsError('signal', 'must be an AbortSignal; that of a controller is controller.signal');
-  if (options.dataDirectory !== undefined && typeof options.dataDirectory !== 'string')
-    throw new OptionsError('dataDirectory', `must name a directory, not ${describeValue(options.dataDirectory)}`);
+  if (directory !== undefined && typeof directory !== 'string')
+    throw new OptionsError(directoryName, `must name a directory, not ${describeValue(directory)}`);
   signal?.throwIfAborted();
   for (const option of ['resolveTimeoutMs', 'receiveBufferBytes', 'changesBufferMax'] as const)
     checkCount(option, options[option]);
   const cluster = parseClusterId(options.cluster);
   const clusterId = options.clusterId === undefined ? undefined : parseClusterId(options.clusterId);
   const name = parseNodeId(options.name);
-  const protocol = protocolOf(options);
+  const keyring = keyringOf(options);
+  const protocol = protocolOf(options, keyring);
   const resolved = resolveSwimOptions(protocol);
   const codec = options.metadataCodec ?? (bytesMetadata as MetadataCodec<never> as MetadataCodec<M>);
   if (typeof codec.encode !== 'function' || typeof codec.decode !== 'function')
@@ -221,21 +241,22 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
     );
   const metadata = options.metadata === undefined ? new Uint8Array(0) : bytesOf(codec.encode(options.metadata));
   checkMetadata(metadata, resolved);
-  checkSeeds(options.seeds ?? []);
+  checkSeeds(peers, peersName);
   if (options.advertise !== undefined) parseEndpoint(options.advertise, 'advertise', 0);
-  const bind = await literalOf(parseEndpoint(options.bind, 'bind'), lookup, resolveTimeoutMs, signal);
+  const bind = await literalOf(listenName, options[listenName]!, (host) =>
+    lookupWithin(lookup, host, resolveTimeoutMs, signal, parts.clock),
+  );
 
   const generationFile =
-    machine?.generationFile ??
-    (options.dataDirectory === undefined ? undefined : new GenerationFile(options.dataDirectory));
+    machine?.generationFile ?? (directory === undefined ? undefined : new GenerationFile(directory));
   const floor = Math.floor((machine?.wallClockMs ?? wallClockMs)() / 1_000);
   const generation = generationFile ? await generationFile.next(floor) : floor;
-  const peersFile = peersFileOf(options, machine, clock);
+  const peersFile = options.isClusterNode === true ? undefined : peersFileOf(directory, machine, clock);
   const knownPeers = ((await peersFile?.read()) ?? []) as readonly Address[];
   const advertise = options.advertise ?? machine?.outwardHost;
   const ownHost = advertise === undefined && isUnspecified(bind.host) ? await outwardHost(bind.host) : bind.host;
 
-  const guards = guardsOf(options.keyring, cluster, machine?.randomBytes);
+  const guards = guardsOf(keyring, cluster, machine?.randomBytes);
   // The sockets are bound first, because the node needs to know its port. Input that arrives before the node exists
   // is dropped.
   let node: SwimDriver<M> | undefined;
@@ -256,7 +277,7 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
     const { udp, tcp } = transports;
     const address = advertisedAddress(advertise, { host: ownHost, port: udp.port });
     const reaches = (family: 4 | 6): boolean => udp.reaches(family);
-    const seeds = new Seeds(options.seeds ?? [], {
+    const seeds = new Seeds(peers, {
       lookup,
       limitMs: resolveTimeoutMs,
       reaches,
@@ -298,24 +319,21 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
   return node;
 }
 
-function protocolOf({
-  preset = 'lan',
-  protocol = {},
-  keyring,
-  security,
-}: Pick<CreateSwimOptions, 'preset' | 'protocol' | 'keyring' | 'security'>): SwimOptions {
+function protocolOf(
+  { preset = 'lan', protocol = {}, security, key }: Pick<CreateSwimOptions, 'preset' | 'protocol' | 'security' | 'key'>,
+  keyring: Keyring | undefined,
+): SwimOptions {
   // Check before merging with the preset: a spread would accept any value.
   checkOptions('the protocol', protocol, resolveSwimOptions());
   if (!Object.hasOwn(swimPresets, preset))
     throw new OptionsError('preset', `must be one of ${Object.keys(swimPresets).join(', ')}`);
-  if (keyring !== undefined && !(keyring instanceof Keyring))
-    throw new OptionsError('keyring', 'must be a Keyring; write new Keyring(key)');
   if (security === 'encrypted' && !keyring)
-    throw new OptionsError('keyring', "must be given with security: 'encrypted'");
+    throw new OptionsError('key', "or keyring must be given with security: 'encrypted'");
   // With a keyring, a misspelt value does no harm: the node encrypts. Nor does another word for `none`.
   if (security && !keyring && !/^(no|off|false|disable|plain|open|insecure|unencrypted)/i.test(security))
-    throw new OptionsError('security', `must be 'none', or 'encrypted' with a keyring, not ${describeValue(security)}`);
-  if (security === 'none' && keyring) throw new OptionsError('keyring', "must be left out with security: 'none'");
+    throw new OptionsError('security', `must be 'none', or 'encrypted' with a key, not ${describeValue(security)}`);
+  if (security === 'none' && keyring)
+    throw new OptionsError(key === undefined ? 'keyring' : 'key', "must be left out with security: 'none'");
   return {
     ...withDefaults(swimPresets[preset], protocol),
     ...(keyring && { datagramOverheadBytes: sealOverheadBytes }),
@@ -342,16 +360,12 @@ function lifetimeMs({ streamTimeoutMs }: ResolvedSwimOptions): number {
   return 4 * streamTimeoutMs;
 }
 
-async function literalOf(
-  { host, port }: Endpoint,
-  lookup: Lookup,
-  limitMs: number,
-  signal: AbortSignal | undefined,
-): Promise<Endpoint> {
+async function literalOf(option: string, address: string, lookup: Lookup): Promise<Endpoint> {
+  const { host, port } = parseEndpoint(address, option);
   if (familyOf(host) !== 0) return { host, port };
-  const [literal] = await lookupWithin(lookup, host, limitMs, signal);
+  const [literal] = await lookup(host);
   if (literal !== undefined) return { host: literal, port };
-  throw new EngramError('invalid_argument', `bind names ${host}, which has no address`);
+  throw new EngramError('invalid_argument', `${option} names ${host}, which has no address`);
 }
 
 function advertisedAddress(advertise: string | undefined, bound: Endpoint): Address {
@@ -365,13 +379,13 @@ function advertisedAddress(advertise: string | undefined, bound: Endpoint): Addr
 }
 
 function peersFileOf(
-  { dataDirectory, isClusterNode }: Pick<CreateSwimOptions, 'dataDirectory' | 'isClusterNode'>,
+  directory: string | undefined,
   machine: SwimMachine | undefined,
   clock: Clock,
 ): KnownPeersFile | undefined {
-  if (dataDirectory === undefined || isClusterNode === true || (machine && !machine.files)) return undefined;
+  if (directory === undefined || (machine && !machine.files)) return undefined;
   const log = { warn: (_details: object, message: string) => process.emitWarning(message) };
-  return new KnownPeersFile(machine ? dataDirectory : resolve(dataDirectory), log, { files: machine?.files, clock });
+  return new KnownPeersFile(machine ? directory : resolve(directory), log, { files: machine?.files, clock });
 }
 
 async function closeAll({ udp, tcp }: Transports): Promise<void> {

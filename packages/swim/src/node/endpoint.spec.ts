@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Address } from '../core/index.js';
-import { addressOf, canonicalHost, endpointOf, parseEndpoint } from './endpoint.js';
+import { addressOf, canonicalIp, endpointOf, parseEndpoint } from './endpoint.js';
 
 describe('a configured endpoint', () => {
   test.each([
@@ -39,7 +39,7 @@ describe('the canonical text', () => {
     ['::ffff:127.0.0.1', '127.0.0.1'],
     ['::ffff:7f00:1', '127.0.0.1'],
     ['10.0.0.1', '10.0.0.1'],
-  ])('%s is written %s', (host, canonical) => expect(canonicalHost(host)).toBe(canonical));
+  ])('%s is written %s', (host, canonical) => expect(canonicalIp(host)).toBe(canonical));
 
   test('an address is parsed back to the same endpoint', () => {
     for (const [host, port] of [

@@ -1,6 +1,7 @@
 import { after, msBetween, type Clock, type Instant } from '@engram/kernel';
+import { familyOf } from '@engram/kernel/internal/options';
 import type { Address } from '../core/index.js';
-import { addressOf, canonicalHost, endpointOf, familyOf, type Endpoint } from './endpoint.js';
+import { addressOf, canonicalIp, endpointOf, type Endpoint } from './endpoint.js';
 import type { Lookup } from './lookup.js';
 import { PatientLookups } from './patient-lookups.js';
 
@@ -129,7 +130,7 @@ export class HostResolver {
       host.isOutdated = false;
       const literal = await this.#patient
         .run(lookup, host.name, signal)
-        .then((literals) => literals.map(canonicalHost).find((each) => reaches(familyOf(each) as 4 | 6)))
+        .then((literals) => literals.map(canonicalIp).find((each) => reaches(familyOf(each) as 4 | 6)))
         .catch(() => undefined);
       if (signal.aborted) break;
       this.#answered(host, literal);

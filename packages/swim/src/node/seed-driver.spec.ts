@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ManualClock } from '@engram/kernel';
 import { expect, onTestFinished, test } from 'vitest';
-import { createSwim, type CreateSwimOptions, type SwimHandle } from '../index.js';
+import { createSwim, generateKey, type CreateSwimOptions, type SwimHandle } from '../index.js';
 
 /** No timeout ends within a test. */
 const patient = { resolveTimeoutMs: 600_000, protocol: { streamTimeoutMs: 600_000 } };
@@ -14,7 +14,7 @@ const failing = (code: string) => () => Promise.reject(Object.assign(new Error(c
 const namesOf = (node: SwimHandle) => node.members.reachable.map(({ name }) => name).sort();
 
 async function start(name: string, options: Partial<CreateSwimOptions> = {}): Promise<SwimHandle> {
-  const node = await createSwim({ cluster: 'test', name, bind: '127.0.0.1:0', ...patient, ...options });
+  const node = await createSwim({ cluster: 'test', name, listen: '127.0.0.1:0', ...patient, ...options });
   onTestFinished(() => node.close());
   return node;
 }
@@ -86,8 +86,8 @@ test('join takes a list of seeds, also twice at the same time', async () => {
 });
 
 test.each([
-  [['a b'], 'seeds[0] must be'],
-  [[7], 'seeds[0] must be'],
+  [['a b'], 'peers[0] must be'],
+  [[7], 'peers[0] must be'],
   ['127.0.0.1:1', 'write join(["127.0.0.1:1"])'],
 ])('join(%j) is refused', async (seeds, message) => {
   await expect((await start('a')).join(seeds as string[])).rejects.toThrow(message);
@@ -105,4 +105,42 @@ test('a node with a data directory finds its peers without seeds, and starts alo
   await a.leave();
   await b.close();
   expect(await (await start('b', { dataDirectory })).join()).toEqual({ contacted: [], failed: [] });
+});
+
+test('members that have all bound their ports before the first joins all start', async () => {
+  const nodes = await Promise.all(['a', 'b', 'c'].map((name) => start(name)));
+  const peers = nodes.map(({ address }) => address);
+
+  const first = await nodes[0].join(peers);
+  expect(first.failed.map(({ reason }) => reason)).toEqual(['not-joined', 'not-joined']);
+
+  await nodes[1].join(peers);
+  await nodes[2].join(peers);
+  expect(namesOf(nodes[2])).toEqual(['a', 'b', 'c']);
+});
+
+test('a member that lists only the others starts while they have not joined', async () => {
+  const waiting = await start('b');
+  const node = await start('a', { peers: [waiting.address] });
+  await node.join();
+  await waiting.join([node.address]);
+  expect(namesOf(waiting)).toEqual(['a', 'b']);
+});
+
+test('a seed that has not joined gives nobody its cluster id', async () => {
+  const waiting = await start('b', { clusterId: 'formed' });
+  const node = await start('a');
+  await node.join([node.address, waiting.address]);
+  expect(node.clusterId).toBeUndefined();
+});
+
+test.each([
+  ['other-cluster', { cluster: 'other' }, {}],
+  ['other-cluster-id', { clusterId: 'one' }, { clusterId: 'two' }],
+  ['unknown-key', { key: generateKey() }, { key: generateKey() }],
+  ['sealed', { key: generateKey() }, {}],
+])('a seed that has not joined still fails the join with %s', async (reason, ofSeed, ofNode) => {
+  const waiting = await start('b', ofSeed);
+  const node = await start('a', ofNode);
+  await expect(node.join([node.address, waiting.address])).rejects.toThrow(`${waiting.address} (${reason})`);
 });

@@ -70,7 +70,7 @@ test('a late answer is dropped if a newer one has come in time', async () => {
 });
 
 test('a malformed seed in a list is refused at once, with its index', () => {
-  expect(() => checkSeeds(['10.0.0.1', 'a b'])).toThrow(/seeds\[1\]/);
+  expect(() => checkSeeds(['10.0.0.1', 'a b'])).toThrow(/peers\[1\]/);
 });
 
 test('a function is called every time', async () => {

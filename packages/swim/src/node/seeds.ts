@@ -1,8 +1,9 @@
 import { EngramError, OptionsError, describeValue, type Clock } from '@engram/kernel';
+import { familyOf } from '@engram/kernel/internal/options';
 import { withAnySignal } from '@engram/kernel/internal/node';
 import { isError } from '@engram/kernel/internal/realms';
 import type { Address } from '../core/index.js';
-import { addressOf, canonicalHost, familyOf, parseEndpoint, type Endpoint } from './endpoint.js';
+import { addressOf, canonicalIp, parseEndpoint, type Endpoint } from './endpoint.js';
 import type { Lookup } from './lookup.js';
 import { PatientLookups } from './patient-lookups.js';
 
@@ -59,7 +60,7 @@ export const sourceName = '(seed source)';
  * @throws OptionsError if the source has the wrong type
  * @throws EngramError `invalid_argument` that names an invalid seed
  */
-export function checkSeeds(source: SeedSource): void {
+export function checkSeeds(source: SeedSource, option = 'peers'): void {
   if (!isList(source)) {
     if (
       typeof source === 'function' ||
@@ -67,11 +68,11 @@ export function checkSeeds(source: SeedSource): void {
     )
       return;
     throw new OptionsError(
-      'seeds',
+      option,
       `must be a list of "host:port", a function that gives one, or an async iterable of them; got ${describeValue(source)}`,
     );
   }
-  source.forEach((seed, i) => parseEndpoint(seed, `seeds[${i}]`));
+  source.forEach((seed, i) => parseEndpoint(seed, `${option}[${i}]`));
 }
 
 /**
@@ -152,10 +153,10 @@ export class Seeds {
         ? await withAnySignal([signal, this.#stopping.signal], (any) => this.#patient.run(lookup, host, any))
         : [host];
     if (literals.length === 0) throw new EngramError('unavailable', `${host} cannot be resolved: it has no address`);
-    const reachable = literals.map(canonicalHost).filter((literal) => reaches(familyOf(literal) as 4 | 6));
+    const reachable = literals.map(canonicalIp).filter((literal) => reaches(familyOf(literal) as 4 | 6));
     if (reachable.length > 0) return reachable.map((literal) => addressOf(literal, port));
     throw new EngramError('unavailable', `${host} has no address of the family that this node is bound to`, {
-      hint: 'Bind "[::]:port" to reach IPv4 and IPv6.',
+      hint: 'Listen on "[::]:port" to reach IPv4 and IPv6.',
     });
   }
 

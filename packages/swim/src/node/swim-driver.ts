@@ -261,7 +261,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
 
   async join(first: readonly string[] | Waiting = {}, second: Waiting = {}): Promise<Joined> {
     if (typeof first === 'string')
-      throw wrongArgument(`join takes a list of seeds; write join([${describeValue(first)}])`);
+      throw wrongArgument(`join takes a list of peers; write join([${describeValue(first)}])`);
     const [seeds, { signal }] = Array.isArray(first) ? [first, second] : [undefined, first as Waiting];
     this.#checkOpen(signal);
     if (seeds) checkSeeds(seeds);

@@ -3,7 +3,7 @@ import { firstCallStream } from '../core/calls/caller.js';
 import { windowBytes } from '../core/calls/connection.js';
 import type { Address, StreamId } from '../core/index.js';
 import { challengeBytes, type FrameGuard, type FrameGuards } from './frame-guard.js';
-import { addressOf, canonicalHost } from './endpoint.js';
+import { addressOf, canonicalIp } from './endpoint.js';
 import { framed, FrameReader } from './frame-reader.js';
 import { isSealed, knock, type SealRejection } from './seal.js';
 import { bindError, codeOf } from './udp-transport.js';
@@ -203,7 +203,7 @@ export class TcpTransport {
   }
 
   #accept(socket: Socket): void {
-    const from = addressOf(canonicalHost(socket.remoteAddress ?? '0.0.0.0'), socket.remotePort ?? 0);
+    const from = addressOf(canonicalIp(socket.remoteAddress ?? '0.0.0.0'), socket.remotePort ?? 0);
     if (this.#closed || !this.#hasRoom()) {
       socket.destroy();
       return this.#options.onRejected('streams-full', from);

@@ -1,8 +1,9 @@
 import { createSocket, type RemoteInfo, type Socket, type SocketType } from 'node:dgram';
 import { EngramError } from '@engram/kernel';
+import { familyOf } from '@engram/kernel/internal/options';
 import { isError } from '@engram/kernel/internal/realms';
 import type { Address } from '../core/index.js';
-import { addressOf, canonicalHost, familyOf } from './endpoint.js';
+import { addressOf, canonicalIp } from './endpoint.js';
 
 export interface UdpOptions {
   /** An IP address to listen on. `::` also listens on IPv4. */
@@ -139,7 +140,7 @@ export class UdpTransport {
     if (this.#closed) return;
     this.#counters.packetsIn += 1;
     this.#counters.bytesIn += bytes.length;
-    onDatagram(addressOf(this.#family === 6 ? canonicalHost(from.address) : from.address, from.port), bytes);
+    onDatagram(addressOf(this.#family === 6 ? canonicalIp(from.address) : from.address, from.port), bytes);
   }
 
   #countSent(bytes: number): void {

@@ -12,7 +12,7 @@ export interface CommittedEntry {
 export interface DurableLogStatus {
   /** A replica is `joining` from its start with an empty directory until it has caught up. */
   readonly role: 'primary' | 'follower' | 'joining';
-  /** The id of the primary, if this replica is the primary or is connected to it. */
+  /** The name of the primary, if this replica is the primary or is connected to it. */
   readonly primary: string | undefined;
   /** The oldest position that was not trimmed. */
   readonly first: number;
@@ -24,6 +24,8 @@ export interface DurableLogStatus {
   readonly problem: string | undefined;
   /** The other replicas. */
   readonly peers: readonly {
+    readonly name: string;
+    /** @deprecated Use `name`. */
     readonly id: string;
     readonly connected: boolean;
     /** The entries that the peer has not acknowledged, and the age of the oldest. Only the primary knows them. */
@@ -33,31 +35,38 @@ export interface DurableLogStatus {
   }[];
 }
 
+/** Options of every method that waits. */
+export interface Waiting {
+  /** Stops waiting and rejects with the signal's reason. An operation that has begun continues. */
+  readonly signal?: AbortSignal | undefined;
+}
+
 /** An open log, alone or one of several replicas. Later releases may add members. */
-export interface DurableLog {
+export interface DurableLog extends AsyncDisposable {
   /**
    * Appends an entry of at most 1 MiB, and resolves to its position once it is on as many disks as `ack` demands, by default a
-   * majority. A string is stored as UTF-8. After an error with `details.indeterminate`, the entry may still be committed.
+   * majority. A string is stored as UTF-8. After an error with `details.indeterminate`, the entry may still be committed, and
+   * so it may after an abort.
    */
-  append(bytes: Uint8Array | string, options?: { readonly ack?: AckLevel }): Promise<number>;
+  append(bytes: Uint8Array | string, options?: { readonly ack?: AckLevel } & Waiting): Promise<number>;
   /**
    * Yields the committed entries from a position on, by default from the oldest, and then waits for more. It ends when the log
    * is closed, and throws the reason of an aborted signal.
    */
-  follow(from?: number, options?: { readonly signal?: AbortSignal }): AsyncIterableIterator<CommittedEntry>;
+  follow(from?: number, options?: Waiting): AsyncIterableIterator<CommittedEntry>;
   /** The position that was saved under this name. Without one, the position before the oldest entry. */
   cursor(name: string): number;
   /** Stores a committed position under a name, on the disk of this replica. */
-  saveCursor(name: string, position: number): Promise<void>;
+  saveCursor(name: string, position: number, options?: Waiting): Promise<void>;
   /** Removes a cursor, so that it no longer holds back `trim`. */
-  deleteCursor(name: string): Promise<void>;
+  deleteCursor(name: string, options?: Waiting): Promise<void>;
   /**
    * Drops this replica's entries up to a position, except those that one of its cursors has not passed or that another replica
    * lacks. Resolves to the oldest position that is left.
    */
-  trim(position: number): Promise<number>;
+  trim(position: number, options?: Waiting): Promise<number>;
   /** Makes this replica the primary. It first fences a majority against the old one, and fetches the entries that it lacks. */
-  promote(): Promise<void>;
+  promote(options?: Waiting): Promise<void>;
   /** Returns the role, the positions and the lag. */
   status(): DurableLogStatus;
   /** Waits for the appends that have begun, ends the readers, and closes sockets and files. */

@@ -1,11 +1,11 @@
 import { checkOptions, describeValue, EngramError, isWellFormed, OptionsError, wrongArgument } from '@engram/kernel';
-import { checkSignal } from '@engram/kernel/internal/node';
+import { checkSignal, signalOf } from '@engram/kernel/internal/node';
 import { isBytes } from '@engram/kernel/internal/realms';
-import { CloseStack } from '@engram/kernel/node';
+import { CloseStack, unlessAborted } from '@engram/kernel/node';
 import { ackLevels, readPayload, type AckLevel } from '../../core/index.js';
 import type { PrimaryState } from '../../core/shipping/primary-state.js';
 import { notPrimary } from './appends.js';
-import type { CommittedEntry, DurableLog, DurableLogStatus } from './durable-log.js';
+import type { CommittedEntry, DurableLog, DurableLogStatus, Waiting } from './durable-log.js';
 import { closedError, withOwnHint } from './errors.js';
 import { LogStorage, positionOf, seqOf } from './log-storage.js';
 import { Promotions } from './promotions.js';
@@ -18,9 +18,11 @@ const cursorsMax = 1_024;
 const cursorNameMax = 256;
 const foundingWaitMs = 5_000;
 
-/** Opens or creates a log. With `replicas`, it resolves once this replica listens, and finds the others in the background. */
+/** Opens or creates a log. With `peers`, it resolves once this replica listens, and finds the others in the background. */
 export async function openLog(options: DurableLogOptions): Promise<DurableLog> {
-  return LogHandle.open(settingsOf(options));
+  const settings = settingsOf(options);
+  const signal = signalOf(options);
+  return LogHandle.open(settings, signal);
 }
 
 /** Checks the user's calls, and passes them to the parts of a replica. */
@@ -33,11 +35,12 @@ export class LogHandle implements DurableLog {
   readonly #promotions: Promotions;
   #isClosed = false;
 
-  static open(settings: LogSettings): Promise<DurableLog> {
+  static open(settings: LogSettings, signal?: AbortSignal): Promise<DurableLog> {
     return CloseStack.opening(async (stack) => {
       const storage = await LogStorage.open(settings, stack).catch((error) => Promise.reject(withOwnHint(error)));
       const log = new LogHandle(settings, storage, stack);
       await log.#links.listen();
+      signal?.throwIfAborted();
       if (settings.replicas.ids.length > 1) void log.#promotions.start();
       else await log.#startAlone();
       return log;
@@ -64,9 +67,10 @@ export class LogHandle implements DurableLog {
     });
   }
 
-  async append(bytes: Uint8Array | string, options?: { readonly ack?: AckLevel }): Promise<number> {
+  async append(bytes: Uint8Array | string, options?: { readonly ack?: AckLevel } & Waiting): Promise<number> {
     this.#checkOpen();
-    if (options !== undefined) checkOptions('append', options, { ack: true });
+    if (options !== undefined) checkOptions('append', options, { ack: true, signal: true });
+    const signal = signalOf(options);
     const ack = options?.ack ?? 'quorum';
     if (!ackLevels.includes(ack))
       throw new OptionsError('ack', `must be one of ${ackLevels.join(', ')}, not ${describeValue(ack)}`);
@@ -75,10 +79,10 @@ export class LogHandle implements DurableLog {
     const payload = payloadOf(bytes);
     const { appends } = this.#driver;
     if (!appends.hasGathered) this.#settings.clock.soon(() => void this.#handOver());
-    return appends.add(payload, ack);
+    return unlessAborted(appends.add(payload, ack), signal);
   }
 
-  follow(from?: number, options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<CommittedEntry> {
+  follow(from?: number, options: Waiting = {}): AsyncIterableIterator<CommittedEntry> {
     this.#checkOpen();
     if (from !== undefined) checkPosition('follow', from);
     checkOptions('follow', options, { signal: true });
@@ -101,7 +105,8 @@ export class LogHandle implements DurableLog {
     return this.#storage.cursors.get(checkedName(name)) ?? this.#first - 1;
   }
 
-  async saveCursor(name: string, position: number): Promise<void> {
+  async saveCursor(name: string, position: number, options?: Waiting): Promise<void> {
+    const signal = signalOf(options);
     this.#checkOpen();
     checkPosition('saveCursor', position);
     const { cursors } = this.#storage;
@@ -113,18 +118,24 @@ export class LogHandle implements DurableLog {
     if (position < least || position > most)
       throw wrongArgument(`saveCursor takes a committed position, here from ${least} to ${most}, not ${position}`);
     cursors.set(name, position);
-    await this.#storage.save();
+    await unlessAborted(this.#storage.save(), signal);
   }
 
-  async deleteCursor(name: string): Promise<void> {
+  async deleteCursor(name: string, options?: Waiting): Promise<void> {
+    const signal = signalOf(options);
     this.#checkOpen();
     this.#storage.cursors.delete(checkedName(name));
-    await this.#storage.save();
+    await unlessAborted(this.#storage.save(), signal);
   }
 
-  async trim(position: number): Promise<number> {
+  async trim(position: number, options?: Waiting): Promise<number> {
+    const signal = signalOf(options);
     this.#checkOpen();
     checkPosition('trim', position);
+    return unlessAborted(this.#trim(position), signal);
+  }
+
+  async #trim(position: number): Promise<number> {
     this.#driver.dispatch({ kind: 'announce' });
     const reports = await this.#links.askEach({ kind: 'report' });
     this.#checkOpen();
@@ -134,9 +145,10 @@ export class LogHandle implements DurableLog {
     return this.#first;
   }
 
-  async promote(): Promise<void> {
+  async promote(options?: Waiting): Promise<void> {
+    const signal = signalOf(options);
     this.#checkOpen();
-    await this.#promotions.promote();
+    await unlessAborted(this.#promotions.promote(), signal);
   }
 
   status(): DurableLogStatus {
@@ -151,7 +163,7 @@ export class LogHandle implements DurableLog {
         const peer = known?.find((one) => one.peer === id);
         const connected = peer?.connected === true;
         const lag = peer && primary === self ? { entries: peer.entries, seconds: peer.seconds } : undefined;
-        return { id, connected, lag, problem: connected ? undefined : this.#links.problems.get(id) };
+        return { name: id, id, connected, lag, problem: connected ? undefined : this.#links.problems.get(id) };
       });
     return {
       role: primary === self ? 'primary' : isVoter ? 'follower' : 'joining',
@@ -168,6 +180,10 @@ export class LogHandle implements DurableLog {
     this.#isClosed = true;
     this.#driver.changes.notify();
     return this.#stack.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   get #first(): number {

@@ -7,10 +7,10 @@ test.each([
   [{ directory: '' }, 'directory must name a directory'],
   [{ replicas: [a, a] }, 'replicas must have 2 to'],
   [{ replicas: { a } }, 'replicas must have 2 to'],
-  [{ replicas: { a, 'b c': '127.0.0.1:2' } }, 'replicas has the id'],
+  [{ replicas: { a, 'b c': '127.0.0.1:2' } }, 'replicas has the name'],
   [{ replicas: { a, b: a } }, 'replicas.b must be an address that reaches only this replica'],
   [{ replicas: { a, b: '0.0.0.0:2' } }, 'replicas.b must be an address that reaches only this replica'],
-  [{ replicas: { a, b: 2 } }, 'replicas.b must be host:port'],
+  [{ replicas: { a, b: 2 } }, 'replicas.b must be "host:port"'],
 ])('%j is refused', (options, message) => {
   expect(() => settingsOf({ directory: 'log', id: 'a', ...options } as never)).toThrow(message);
 });

@@ -2,16 +2,19 @@ import { resolve } from 'node:path';
 import {
   checkOptions,
   describeValue,
+  formatAddress,
   isLoopback,
   isNodeId,
   isUnspecified,
   OptionsError,
   parseAddress,
+  type Address,
   type Clock,
   type NodeId,
   type Random,
 } from '@engram/kernel';
-import { keyringOf, partsOf, type Keyring } from '@engram/kernel/internal/node';
+import { addressOption, keyringOf, partsOf, type Keyring } from '@engram/kernel/internal/node';
+import { deprecatedOption, givenName } from '@engram/kernel/internal/options';
 import { isPlainObject } from '@engram/kernel/internal/realms';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { ReplicationOptions } from '../../core/index.js';
@@ -25,13 +28,17 @@ import { machineSockets, type Sockets } from './sockets.js';
 export interface DurableLogOptions {
   /** The directory of this replica. It is created if it is missing, and locked while the log is open. */
   readonly directory: string;
-  /** The `host:port` of 2 to 15 replicas by their ids, including this one. The addresses may change, but the ids may not. */
+  /** The `host:port` of 2 to 15 replicas by their names, including this one. The addresses may change, but the names may not. */
+  readonly peers?: Readonly<Record<string, string>> | undefined;
+  /** @deprecated Use `peers`. */
   readonly replicas?: Readonly<Record<string, string>> | undefined;
-  /** Which of the `replicas` this one is. */
+  /** Which of the `peers` this replica is. */
+  readonly name?: string | undefined;
+  /** @deprecated Use `name`. */
   readonly id?: string | undefined;
   /**
-   * The id of the first primary, the same on all replicas. It has no effect once the log exists.
-   * @default the id that sorts first
+   * The name of the first primary, the same on all replicas. It has no effect once the log exists.
+   * @default the name that sorts first
    */
   readonly primary?: string | undefined;
   /** 32 random bytes in base64, with which the replicas authenticate and encrypt. Any address beyond loopback needs it. */
@@ -40,6 +47,8 @@ export interface DurableLogOptions {
   readonly keyring?: Keyring | undefined;
   /** The `host:port` to listen on, such as `0.0.0.0:7950` in a container. @default this replica's address */
   readonly listen?: string | undefined;
+  /** Aborts the opening. It has no effect once the log is open. */
+  readonly signal?: AbortSignal | undefined;
   /** The machine to run on. `simulateService` of `@engram/netsim` passes a simulated one. @default the real one */
   readonly host?: ServiceHost | undefined;
 }
@@ -68,13 +77,16 @@ type Membership = Pick<LogSettings, 'id' | 'founder' | 'replicas' | 'addresses' 
 export function settingsOf(options: DurableLogOptions): LogSettings {
   const known = {
     directory: true,
-    replicas: true,
-    id: true,
+    peers: true,
+    name: true,
     primary: true,
     key: true,
     keyring: true,
     listen: true,
+    signal: true,
     host: true,
+    replicas: deprecatedOption,
+    id: deprecatedOption,
   };
   checkOptions('openLog', options, known);
   const { directory } = options;
@@ -83,10 +95,12 @@ export function settingsOf(options: DurableLogOptions): LogSettings {
   const { backgroundClock, newRandom, files, listen, connect } = partsOf<Sockets & { files: LogFileSystem }>(
     options.host,
   );
-  const membership = options.replicas === undefined ? alone(options) : replicated(options);
+  const peersOption = givenName(options, 'peers', 'replicas');
+  const isAlone = options[peersOption] === undefined;
+  const membership = isAlone ? alone(options) : replicated(options, peersOption);
   const keyring = keyringOf(options);
   if (!keyring) checkIsLocal(membership);
-  const heartbeatMs = options.replicas === undefined ? 1_000 : 200;
+  const heartbeatMs = isAlone ? 1_000 : 200;
   return {
     ...membership,
     directory: files ? directory : resolve(directory),
@@ -99,22 +113,25 @@ export function settingsOf(options: DurableLogOptions): LogSettings {
 }
 
 function alone(options: DurableLogOptions): Membership {
-  for (const name of ['id', 'primary', 'key', 'keyring', 'listen'] as const)
-    if (options[name] !== undefined) throw new OptionsError(name, 'needs the option replicas');
+  for (const name of ['name', 'id', 'primary', 'key', 'keyring', 'listen'] as const)
+    if (options[name] !== undefined) throw new OptionsError(name, 'needs the option peers');
   const id = 'alone' as NodeId;
   return { id, founder: id, replicas: new ReplicaSet([id]), addresses: new Map(), listen: undefined };
 }
 
-function replicated(options: DurableLogOptions): Membership {
-  const given = isPlainObject(options.replicas) ? Object.entries(options.replicas) : [];
+function replicated(options: DurableLogOptions, option: 'peers' | 'replicas'): Membership {
+  const peers = options[option];
+  const given = isPlainObject(peers) ? Object.entries(peers) : [];
   if (given.length < 2 || given.length > replicasMax)
-    throw new OptionsError('replicas', `must have 2 to ${replicasMax} addresses by id, like { a: '10.0.0.1:7950', … }`);
+    throw new OptionsError(option, `must have 2 to ${replicasMax} addresses by name, like { a: '10.0.0.1:7950', … }`);
   const addresses = new Map<NodeId, string>();
-  for (const [id, address] of given) {
+  for (const [id, text] of given) {
     if (!isNodeId(id))
-      throw new OptionsError('replicas', `has the id ${describeValue(id)}; use 1 to 64 of A-Z a-z 0-9 . _ -`);
-    if (isUnspecified(hostOf(`replicas.${id}`, address)) || [...addresses.values()].includes(address))
-      throw new OptionsError(`replicas.${id}`, `must be an address that reaches only this replica, not ${address}`);
+      throw new OptionsError(option, `has the name ${describeValue(id)}; use 1 to 64 of A-Z a-z 0-9 . _ -`);
+    const peer = addressWithPort(`${option}.${id}`, text);
+    const address = formatAddress(peer);
+    if (isUnspecified(peer.host) || [...addresses.values()].includes(address))
+      throw new OptionsError(`${option}.${id}`, `must be an address that reaches only this replica, not ${address}`);
     addresses.set(id, address);
   }
   const replicas = new ReplicaSet([...addresses.keys()]);
@@ -122,16 +139,17 @@ function replicated(options: DurableLogOptions): Membership {
     if (addresses.has(id as NodeId)) return id as NodeId;
     throw new OptionsError(name, `must be one of ${replicas.ids.join(', ')}, not ${describeValue(id)}`);
   };
-  const id = member('id', options.id);
-  const listen = options.listen ?? addresses.get(id);
-  hostOf('listen', listen);
+  const nameOption = givenName(options, 'name', 'id');
+  const id = member(nameOption, options[nameOption]);
+  const listen = formatAddress(addressWithPort('listen', options.listen ?? addresses.get(id)));
   return { id, founder: member('primary', options.primary ?? replicas.ids[0]), replicas, addresses, listen };
 }
 
-function hostOf(option: string, address: unknown): string {
-  const parsed = typeof address === 'string' ? parseAddress(address) : undefined;
-  if (parsed?.port) return parsed.host;
-  throw new OptionsError(option, `must be host:port with a port from 1 on, not ${describeValue(address)}`);
+/** The other replicas could not know a port that the system chooses. */
+function addressWithPort(option: string, value: unknown): Address {
+  const address = addressOption(option, value);
+  if (address.port > 0) return address;
+  throw new OptionsError(option, `must be host:port with a port from 1 on, not ${describeValue(value)}`);
 }
 
 function checkIsLocal({ addresses, listen }: Membership): void {

@@ -72,7 +72,7 @@ async function listen(server: Server, address: string): Promise<{ close(): Promi
   await new Promise<void>((resolve, reject) => {
     server.on('error', (cause) => {
       const code = systemCode(cause) === 'EADDRINUSE' ? 'address_in_use' : 'invalid_options';
-      const hint = 'Give this replica a free port of this machine, in replicas or in listen.';
+      const hint = 'Give this replica a free port of this machine, in peers or in listen.';
       reject(new EngramError(code, `the log cannot listen on ${address}: ${cause.message}`, { cause, hint }));
     });
     // Without `exclusive`, the workers of node:cluster would share one port.

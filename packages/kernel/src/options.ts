@@ -1,0 +1,4 @@
+/** How our own libraries read their options, so that all take the same input. Cores may use it. It may change in any release. */
+
+export { addressComplaint, canonicalHost, familyOf, readAddress } from './address.js';
+export { deprecatedOption, givenName } from './renamed-options.js';
