@@ -418,7 +418,7 @@ describe('errors at the start', () => {
   test('the first node of a shared list of seeds joins without an error, and meets the next one', async () => {
     const seeds = [await quietAddress(), await quietAddress()] as const;
     const first = await start('first', { bind: seeds[0], seeds });
-    expect(await first.join()).toEqual({ contacted: [], failed: [{ peer: seeds[1], reason: 'ECONNREFUSED' }] });
+    expect(await first.join()).toEqual({ contacted: [], failed: [{ seed: seeds[1], reason: 'ECONNREFUSED' }] });
     const second = await start('second', { bind: seeds[1], seeds });
     expect(await second.join()).toEqual({ contacted: [seeds[0]], failed: [] });
   });
@@ -429,7 +429,7 @@ describe('errors at the start', () => {
     const seeds = [await quietAddress(), other.address] as const;
     expect(await rejectionOf((await start('a', { bind: seeds[0], seeds })).join())).toMatchObject({
       code: 'unavailable',
-      details: { failed: [{ peer: other.address }] },
+      details: { failed: [{ seed: other.address }] },
     });
   });
 
@@ -571,7 +571,7 @@ describe('strangers', () => {
     const b = await start('b', { clusterId: 'two', seeds: [a.address] });
     expect(await rejectionOf(b.join())).toMatchObject({
       code: 'unavailable',
-      details: { failed: [{ peer: a.address, reason: 'other-cluster-id' }] },
+      details: { failed: [{ seed: a.address, reason: 'other-cluster-id' }] },
     });
     await until(() =>
       rejected.some((line) =>
