@@ -2,10 +2,13 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join, sep } from 'node:path';
 import { defineConfig } from 'vitest/config';
+import { useScratchHome } from './tools/testing/scratch-home.mjs';
 import { LongestFirst } from './tools/workspace/longest-first.js';
 import { quickTitles, SkippedReporter } from './tools/workspace/skipped-reporter.js';
 import { StoresFirst } from './tools/workspace/stores-first.js';
 import { packageFolders } from './tools/workspace/checkout.mjs';
+
+useScratchHome();
 
 const allFolders = [...packageFolders(import.meta.dirname), 'tools'];
 /** Vitest that is started in a package runs the tests of that package. */
@@ -114,7 +117,7 @@ export default defineConfig({
         include,
         ...(tier !== undefined && { environment: './tools/workspace/tier-environment.mjs' }),
         setupFiles: [
-          ...(tier === undefined ? ['tools/testing/test-tier.ts'] : []),
+          ...(tier === undefined ? ['tools/testing/isolate-worker.ts', 'tools/testing/test-tier.ts'] : []),
           ...(isInBackground ? ['tools/workspace/lowest-priority.ts'] : []),
         ].map((file) => join(import.meta.dirname, file)),
         testTimeout: timeoutMs,

@@ -4,7 +4,8 @@ import { expect, test } from 'vitest';
 
 test('the client has about 28 KB, and needs nothing that browsers lack', async () => {
   const { outputFiles, metafile } = await build({
-    entryPoints: [resolve(import.meta.dirname, '../../packages/client/src/index.ts')],
+    absWorkingDir: resolve(import.meta.dirname, '../..'),
+    entryPoints: ['./packages/client/src/index.ts'],
     bundle: true,
     minify: true,
     format: 'esm',

@@ -12,6 +12,7 @@ import { closeSync, cpSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { availableParallelism, homedir, tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { useScratchHome } from '../testing/scratch-home.mjs';
 import { ensureInstalled, root } from './ensure-installed.mjs';
 import { nightlyPart } from './nightly-part.mjs';
 import { installNode } from './node-versions.mjs';
@@ -103,6 +104,7 @@ if (!process.env.TEST_NIGHTLY && process.version.startsWith('v20.') && targets.h
     (folder) => Object.assign(process.env, { GATE_FASTER_NODE: folder, GATE_COMPUTING: computing.join() }),
     (error) => console.log(`Node.js 24 cannot be installed, so the simulations take longer: ${error.message}`),
   );
+useScratchHome();
 const cores = availableParallelism();
 const records = mkdtempSync(join(tmpdir(), 'engram-gate-'));
 const report = new TestReport(records);
@@ -150,6 +152,7 @@ async function runTargets(names, env) {
         CI: '1',
         NX_DAEMON: 'false',
         NX_ISOLATE_PLUGINS: 'false',
+        NX_LOAD_DOT_ENV_FILES: 'false',
         NX_TUI: 'false',
         GATE_RECORDS: records,
         ...env,

@@ -6,6 +6,7 @@
  */
 import { builtinEnvironments } from 'vitest/runtime';
 import './typescript.mjs?again';
+import '../testing/isolate-worker.ts';
 import '../testing/test-tier.ts';
 
 export default builtinEnvironments.node;

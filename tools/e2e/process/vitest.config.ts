@@ -1,5 +1,9 @@
+import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
+import { useScratchHome } from '../../testing/scratch-home.mjs';
 import { SkippedReporter } from '../../workspace/skipped-reporter.js';
+
+useScratchHome();
 
 /**
  * Run by `npm test -- process` after the build. Four files of process tests run at a time, because they wait for much
@@ -11,6 +15,7 @@ export default defineConfig({
     reporters: ['default', new SkippedReporter()],
     include: ['*.spec.ts'],
     exclude: ['._*'],
+    setupFiles: [join(import.meta.dirname, '../../testing/isolate-worker.ts')],
     maxWorkers: 4,
     // Each file has three nodes, and a starting node uses a processor for some seconds.
     maxConcurrency: 2,
