@@ -4,7 +4,7 @@
  * fail the run.
  *
  * `--check` writes nothing and is part of `npm test`. `--package swim` (repeatable) limits the run to these
- * packages.
+ * packages. `--json FILE` writes TypeDoc's model in place of the pages, for `npm run site`.
  */
 import { readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
@@ -15,8 +15,13 @@ import { packagesIn } from '../checkout.mjs';
 const root = resolve(import.meta.dirname, '../../..');
 const source = '@engram/source';
 const { values } = parseArgs({
-  options: { check: { type: 'boolean', default: false }, package: { type: 'string', multiple: true } },
+  options: {
+    check: { type: 'boolean', default: false },
+    package: { type: 'string', multiple: true },
+    json: { type: 'string' },
+  },
 });
+const output = values.json ?? join(root, 'docs/api');
 
 /** @returns {[file: string, module: string][]} */
 function entriesOf(directory) {
@@ -65,12 +70,14 @@ const app = await Application.bootstrap({
   entryPoints: [...modules.keys()],
   tsconfig: join(import.meta.dirname, 'tsconfig.api.json'),
   readme: 'none',
-  out: join(root, 'docs/api'),
+  outputs: [{ name: values.json === undefined ? 'html' : 'json', path: output }],
   // Another step of `npm test` checks the types.
   skipErrorChecking: true,
   excludeInternal: true,
   excludePrivate: true,
   disableSources: true,
+  // Readers look for what they can call before they look for its types.
+  groupOrder: ['Functions', 'Classes', 'Variables', 'Constructors', 'Properties', 'Accessors', 'Methods', '*'],
   logLevel: LogLevel.Warn,
   validation: {
     notExported: true,
@@ -118,6 +125,6 @@ for (const group of project.children.flatMap(({ groups = [] }) => groups))
   group.children = group.children.filter(({ id }) => project.getReflectionById(id));
 if (!values.check) await app.generateOutputs(project);
 console.log(
-  `${modules.size} modules, ${complaints} complaints${values.check ? '' : `, written to ${relative(process.cwd(), join(root, 'docs/api')) || '.'}`}`,
+  `${modules.size} modules, ${complaints} complaints${values.check ? '' : `, written to ${relative(process.cwd(), output) || '.'}`}`,
 );
 process.exitCode = complaints > 0 ? 1 : 0;
