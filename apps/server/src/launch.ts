@@ -31,19 +31,21 @@ if (!argv.includes('--help') && !argv.includes('-h')) {
 }
 
 // Node.js 22 cannot require an ES module before 22.12.
-const [kernel, forNode, internal, realms] = isHook
+const [kernel, forNode, internal, realms, options] = isHook
   ? []
   : await Promise.all([
       import('@engram/kernel'),
       import('@engram/kernel/node'),
       import('@engram/kernel/internal/node'),
       import('@engram/kernel/internal/realms'),
+      import('@engram/kernel/internal/options'),
     ]);
 const imported: Record<string, unknown> = {
   '@engram/kernel': kernel,
   '@engram/kernel/node': forNode,
   '@engram/kernel/internal/node': internal,
   '@engram/kernel/internal/realms': realms,
+  '@engram/kernel/internal/options': options,
 };
 const requireFile = createRequire(import.meta.url);
 const requireAny = Object.assign((name: string) => imported[name] ?? requireFile(name), requireFile);

@@ -1,7 +1,7 @@
 import { runAsync } from '@engram/kernel/node';
 import { SimWorld } from '@engram/kernel/sim';
 import { expect, test } from 'vitest';
-import { createSwim, type EngramError } from '../src/index.js';
+import { createSwim, EngramError } from '../src/index.js';
 import { simulatedMachine } from '../src/testing/index.js';
 import { SimulatedProcess } from '../src/testing/simulated-process.js';
 import { cluster, id } from './swim-fixtures.js';
@@ -168,4 +168,51 @@ async function underFaults(worldSeed: number): Promise<string> {
 
 test('under faults every request ends and runs once at most, and the run replays from its seed @slow', async () => {
   expect(await underFaults(1)).toBe(await underFaults(1));
+});
+
+/** The error that `a` gets when the handler of `b` throws. */
+async function errorFromHandler(thrown: unknown) {
+  const { nodes, failure } = await simulate(['a', 'b']);
+  nodes.b.handle(() => Promise.reject(thrown), { topic: 'put' });
+  return failure(nodes.a.request('b', '', { topic: 'put' }));
+}
+
+test('an EngramError of a handler arrives with its code, its hint and its details', async () => {
+  const thrown = new EngramError('not_primary', 'ask c', { hint: 'Go to c.', details: { primary: 'c' } });
+  expect((await errorFromHandler(thrown)).toJSON()).toEqual({
+    code: 'not_primary',
+    message: 'the handler of b failed: ask c',
+    hint: 'Go to c.',
+    retryable: true,
+    details: { primary: 'c', member: 'b', mayHaveRun: true },
+  });
+});
+
+test('a handler that passes on the error of its own request has run', async () => {
+  const thrown = new EngramError('unavailable', 'c is dead', { details: { member: 'c', mayHaveRun: false } });
+  expect((await errorFromHandler(thrown)).details).toEqual({ member: 'b', mayHaveRun: true });
+});
+
+test('an EngramError with too many details keeps its code', async () => {
+  const thrown = new EngramError('overloaded', 'later', { details: { dump: 'x'.repeat(20_000) } });
+  expect(await errorFromHandler(thrown)).toMatchObject({ code: 'overloaded', details: { detailsOmitted: true } });
+});
+
+test('a code of a later release arrives as internal', async () => {
+  const thrown = Object.assign(new EngramError('overloaded', 'later'), { code: 'not_invented_yet' });
+  expect((await errorFromHandler(thrown)).code).toBe('internal');
+});
+
+test('requests of a node to itself keep their order', async () => {
+  const { nodes, settled, runs } = await simulate(['a']);
+  await settled(Promise.all(range(20).map((number) => nodes.a.request('a', number))));
+  expect(runs.map(({ text }) => text)).toEqual(range(20));
+});
+
+test('the code of one failure is not given to the next', async () => {
+  const { nodes, settled } = await simulate(['a', 'b']);
+  const errors = { ours: new EngramError('overloaded', 'later'), other: new Error('broken') };
+  nodes.b.handle((name) => Promise.reject(errors[`${name}`]), { topic: 'put' });
+  const codes = ['ours', 'other'].map((name) => nodes.a.request('b', name, { topic: 'put' }).catch(({ code }) => code));
+  expect(await settled(Promise.all(codes))).toEqual(['overloaded', 'internal']);
 });

@@ -2,7 +2,7 @@ import { SimulatedMachine } from '@engram/cluster/internal/simulation';
 import type { EngramError } from '@engram/kernel';
 import type { SimEnv, SimProcess, SimWorld } from '@engram/kernel/sim';
 import type { Ambient } from './ambient/ambient.js';
-import type { ExpectedErrors } from './expected-errors.js';
+import { isExpected } from './expected-errors.js';
 import type { ServiceProcess, ServiceTest } from './service-test.js';
 import { simulatedDns, type NamedProcess } from './simulated-dns.js';
 import { simulatedHost } from './simulated-host.js';
@@ -12,7 +12,6 @@ export interface Surroundings<Service> {
   readonly world: SimWorld;
   readonly ambient: Ambient;
   readonly test: ServiceTest<Service>;
-  readonly expected: ExpectedErrors;
   /** Whether a readiness probe asks the service. */
   readonly isProbed: boolean;
   peers(self: SimulatedMachine): readonly string[];
@@ -74,7 +73,7 @@ export class ServiceMachine<Service> extends SimulatedMachine<Process<Service>> 
         await this.#run.test.workload?.(process.running.service, process.given);
         onEnd();
       } catch (error) {
-        if (this.#run.expected.has(error)) onEnd(error);
+        if (isExpected(error)) onEnd(error);
         else this.#run.fail('workload', error);
       } finally {
         process.calls.delete(call);
@@ -84,9 +83,7 @@ export class ServiceMachine<Service> extends SimulatedMachine<Process<Service>> 
 
   protected boot(env: SimEnv): Process<Service> {
     const dns = simulatedDns(this, () => this.#run.listed(this));
-    const host = simulatedHost(this, env, this.#run.world.network, dns, (error) =>
-      this.#run.expected.handlerThrew(error),
-    );
+    const host = simulatedHost(this, env, this.#run.world.network, dns);
     const process: Process<Service> = {
       env,
       calls: new Set(),
@@ -110,7 +107,7 @@ export class ServiceMachine<Service> extends SimulatedMachine<Process<Service>> 
       if (this.#run.isProbed) void this.#awaitReady(process);
       else process.isReady = true;
     } catch (error) {
-      if (!this.#run.expected.has(error)) return this.#run.fail('start', error);
+      if (!isExpected(error)) return this.#run.fail('start', error);
       this.startError = error;
       this.#run.note(`cannot start: ${error.message}`);
       this.giveUp(process.env, error);
@@ -124,8 +121,9 @@ export class ServiceMachine<Service> extends SimulatedMachine<Process<Service>> 
       process.isReady = true;
     } catch (error) {
       if (!process.running) return;
-      if (this.#run.expected.has(error)) this.giveUp(process.env, (this.startError = error));
-      else this.#run.fail('start', error);
+      if (!isExpected(error)) return this.#run.fail('start', error);
+      this.startError = error;
+      this.giveUp(process.env, error);
     }
   }
 
@@ -135,7 +133,7 @@ export class ServiceMachine<Service> extends SimulatedMachine<Process<Service>> 
     try {
       await service?.close?.();
     } catch (error) {
-      if (!this.#run.expected.has(error)) this.#run.fail('close', error);
+      if (!isExpected(error)) this.#run.fail('close', error);
     }
     process.env.clock.soon(() => process.env.exit('has stopped'));
   }

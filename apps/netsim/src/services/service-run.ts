@@ -14,7 +14,6 @@ import { SimFailure } from '@engram/kernel/sim';
 import { seconds } from '../checkers/checker.js';
 import { Ambient } from './ambient/ambient.js';
 import { captureOutput } from './capture-output.js';
-import { ExpectedErrors } from './expected-errors.js';
 import { forbidThreadPool, importAdvice } from './guard.js';
 import type { ResolvedOptions } from './options.js';
 import { ServiceMachine, type OpenCall, type Surroundings } from './service-machine.js';
@@ -59,7 +58,6 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
   readonly test: ServiceTest<Service>;
   readonly nemesis: Nemesis;
   readonly ambient = new Ambient(this.world);
-  readonly expected = new ExpectedErrors();
   readonly requests: Request[] = [];
   /** The last lines of the processes. */
   readonly notes: { readonly atMs: number; readonly text: string }[] = [];

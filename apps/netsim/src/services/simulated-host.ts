@@ -18,7 +18,6 @@ export function simulatedHost(
   env: SimEnv,
   network: SimNetwork,
   dns: SimulatedDns,
-  onHandlerError: (error: unknown) => void,
 ): ServiceHost {
   // Until the process listens, its machine refuses connections.
   let beginAccepting!: () => void;
@@ -31,7 +30,7 @@ export function simulatedHost(
     ...devices,
     ...dns,
     ...simulatedDisk(devices.files),
-    ...portsOf(machine, { ...devices.swim!, onHandlerError }, listeners, network, beginAccepting),
+    ...portsOf(machine, devices.swim!, listeners, network, beginAccepting),
   });
 }
 

@@ -28,7 +28,7 @@ export function addressOption(option: string, value: unknown): Address {
  * Releases up to 0.6.0 passed everything before the last colon to the system. So programs may rely on `::1:7950`, `127.1:7950`,
  * a name in Unicode, or an empty port that stands for 0.
  */
-function readDeprecatedNotation(text: string): Address | undefined {
+export function readDeprecatedNotation(text: string): Address | undefined {
   const match = /^\[?([^\s/\\?#@,[\]]+)\]?: *(\d*)$/.exec(text.trim());
   if (match === null) return undefined;
   const host = match[1]!;

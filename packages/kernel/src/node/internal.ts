@@ -1,6 +1,6 @@
 /** What our own packages need from the machine, and to behave inside another program. It may change in any release. */
 
-export { addressOption, tryAddressOption } from './address-option.js';
+export { addressOption, readDeprecatedNotation, tryAddressOption } from './address-option.js';
 export { inContextOfCaller, methodsInContextOfCaller } from './async-context.js';
 export {
   findKey,
@@ -15,6 +15,7 @@ export {
   type RingKey,
 } from './keyring.js';
 export { hasPskSuite, pskSuite, pskWarning } from './psk-tls.js';
+export { printable } from './printable.js';
 export { jsonSafe } from '../json-safe.js';
 export { lengthenShortTurns } from './long-work.js';
 export { checkSignal, onAbort, signalOf } from './caller-signal.js';

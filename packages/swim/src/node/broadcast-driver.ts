@@ -7,6 +7,7 @@ import {
   type NodeId,
   type Random,
 } from '@engram/kernel';
+import { printable } from '@engram/kernel/internal/node';
 import {
   batchTopic,
   decodeBatch,
@@ -175,7 +176,7 @@ export class BroadcastDriver {
       const { done, value } = items.next();
       if (done) return { joinedAgoMs: msBetween(membership.joinedAt, clock.now()) };
       if (value === 'gap') onMissed(batch.origin);
-      else onBroadcast({ from: batch.origin, topic: value.topic, bytes: new Uint8Array(value.bytes) });
+      else onBroadcast({ from: batch.origin, topic: value.topic, bytes: printable(new Uint8Array(value.bytes)) });
       // What listeners do after an `await` counts too, and the batches of other members get their share of the turn.
       await undefined;
     }

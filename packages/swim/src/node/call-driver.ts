@@ -1,4 +1,5 @@
 import { after, Driver, EngramError, unreachable, type Clock, type ClusterId, type NodeId } from '@engram/kernel';
+import { printable } from '@engram/kernel/internal/node';
 import type { Membership } from '../core/calls/call-context.js';
 import { CallCore } from '../core/calls/call-core.js';
 import { firstCallStream } from '../core/calls/caller.js';
@@ -7,6 +8,7 @@ import type { Address, Member, Rejection, StreamId } from '../core/index.js';
 import { tooLarge } from '../core/metadata.js';
 import { AbortWatch } from './abort-watch.js';
 import type { CallOptions } from './call-arguments.js';
+import { decodeErrorParts } from './handler-errors.js';
 import { Handlers } from './handlers.js';
 import type { QueryResult } from './swim-requests.js';
 
@@ -48,6 +50,8 @@ export class CallDriver {
   readonly #accepted = new Set<StreamId>();
   /** Both ends of this node's connection to itself. Their ids differ in the sign. */
   readonly #local = new Set<StreamId>();
+  /** What is on its way over that connection. A stream keeps its order, which `soon` does not promise. */
+  readonly #localEvents: CallEvent[] = [];
   #nextCall: CallId = 1;
   /** Ends the wait of `drain`. */
   #onDrained: (() => void) | undefined;
@@ -174,10 +178,14 @@ export class CallDriver {
       case 'close-stream':
         return this.#end(effect.stream);
       case 'call-answered':
-        return this.#settle(effect.call)?.resolve(plain(effect.bytes));
+        return this.#settle(effect.call)?.resolve(printable(plain(effect.bytes)));
       case 'call-failed': {
         const pending = this.#settle(effect.call);
-        return pending?.reject(errorOf(effect.error, { member: pending.to, mayHaveRun: effect.mayHaveRun }));
+        if (!pending) return;
+        const thrown = effect.errorParts && decodeErrorParts(effect.errorParts);
+        // The handler may have passed on the error of a request of its own. These two details are about this request.
+        const details = { ...thrown?.details, member: pending.to, mayHaveRun: effect.mayHaveRun };
+        return pending.reject(errorOf({ ...effect.error, ...thrown }, details));
       }
       case 'message-returned': {
         const pending = this.#settle(effect.call);
@@ -189,11 +197,11 @@ export class CallDriver {
         );
       }
       case 'run-handler':
-        return this.handlers.run({ ...effect, bytes: plain(effect.bytes) });
+        return this.handlers.run({ ...effect, bytes: printable(plain(effect.bytes)) });
       case 'abort-handler':
         return this.handlers.abort(effect.run, errorOf(effect.error));
       case 'message-received':
-        return this.#parts.onMessage(effect.from, effect.bytes);
+        return this.#parts.onMessage(effect.from, printable(plain(effect.bytes)));
       case 'rejected':
         return this.#parts.onRejected(effect.reason, effect.from);
       default:
@@ -222,7 +230,8 @@ export class CallDriver {
 
   /** Takes a turn of the event loop, so that a loop of requests to this node itself does not starve its probes. */
   #locally(event: CallEvent): void {
-    this.#parts.clock.soon(() => this.#dispatch(event));
+    this.#localEvents.push(event);
+    this.#parts.clock.soon(() => this.#dispatch(this.#localEvents.shift()!));
   }
 
   #settle(call: CallId): Pending | undefined {
@@ -245,7 +254,7 @@ function errorOf({ code, message, hint }: CallError, details: Record<string, unk
   return new EngramError(code, message, { details, ...(hint !== undefined && { hint }) });
 }
 
-/** Decryption yields a Buffer, whose `toString` and `slice` differ. A keyring must not change what programs get. */
+/** Decryption yields a Buffer, whose `slice` does not copy. A keyring must not change what programs get. */
 function plain(bytes: Uint8Array): Uint8Array {
   return bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 }

@@ -3,6 +3,7 @@ import {
   checkOptions,
   describeValue,
   EngramError,
+  isLoopback,
   isUnspecified,
   OptionsError,
   parseClusterId,
@@ -153,7 +154,7 @@ export interface SwimMachine {
   readonly files?: TextFiles;
   /** How stalls of the event loop are measured. @internal */
   readonly stalls: Pick<StallOptions, 'loopDelay' | 'afterPoll'>;
-  /** Gets what a handler has thrown, of which its caller gets only the message. @internal */
+  /** Gets what a handler has thrown. @internal */
   readonly onHandlerError?: (error: unknown) => void;
 }
 
@@ -243,7 +244,9 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
   checkMetadata(metadata, resolved);
   checkSeeds(peers, peersName);
   if (options.advertise !== undefined) parseEndpoint(options.advertise, 'advertise', 0);
-  const bind = await literalOf(listenName, options[listenName]!, (host) =>
+  const listen = parseEndpoint(options[listenName]!, listenName);
+  checkKeyIsSet(options, listen);
+  const bind = await literalOf(listenName, listen, (host) =>
     lookupWithin(lookup, host, resolveTimeoutMs, signal, parts.clock),
   );
 
@@ -340,6 +343,16 @@ function protocolOf(
   };
 }
 
+/** `key: process.env.CLUSTER_KEY` must not open the port to everybody when the variable is unset. */
+function checkKeyIsSet(options: Pick<CreateSwimOptions, 'key' | 'keyring' | 'security'>, listen: Endpoint): void {
+  const isUnset = 'key' in options && options.key === undefined && options.keyring === undefined;
+  if (!isUnset || options.security === 'none' || isLoopback(listen.host)) return;
+  throw new OptionsError(
+    'key',
+    `is undefined, and ${addressOf(listen.host, listen.port)} can be reached from other machines; give a key, or security: 'none'`,
+  );
+}
+
 function checkCount(option: string, value: number | undefined): void {
   if (value !== undefined && (!Number.isSafeInteger(value) || value < 1))
     throw new OptionsError(option, `must be a whole number from 1 on, not ${value}`);
@@ -360,8 +373,7 @@ function lifetimeMs({ streamTimeoutMs }: ResolvedSwimOptions): number {
   return 4 * streamTimeoutMs;
 }
 
-async function literalOf(option: string, address: string, lookup: Lookup): Promise<Endpoint> {
-  const { host, port } = parseEndpoint(address, option);
+async function literalOf(option: string, { host, port }: Endpoint, lookup: Lookup): Promise<Endpoint> {
   if (familyOf(host) !== 0) return { host, port };
   const [literal] = await lookup(host);
   if (literal !== undefined) return { host: literal, port };

@@ -11,6 +11,7 @@ import { inContextOfCaller } from '@engram/kernel/internal/node';
 import { isError } from '@engram/kernel/internal/realms';
 import type { CallEffect, CallEvent, RunId } from '../core/calls/messages.js';
 import { bytesOf, topicOf } from './call-arguments.js';
+import { encodeErrorParts } from './handler-errors.js';
 import type { RequestContext, RequestHandler } from './swim-requests.js';
 
 type Outcome = Extract<CallEvent, { kind: 'handler-returned' | 'handler-failed' }>;
@@ -119,15 +120,19 @@ export class Handlers {
   async #outcome({ run, topic, bytes }: Request, context: RequestContext): Promise<Outcome> {
     const handler = this.#byTopic.get(topic)?.handler;
     if (!handler) return { kind: 'handler-failed', run, failure: 'no-handler', text: '' };
+    let hasReturned = false;
     try {
       const result = handler(bytes, context);
       // Bytes are copied before the next handler can reuse their buffer.
       const answer = ArrayBuffer.isView(result) ? result : await result;
+      hasReturned = true;
       return { kind: 'handler-returned', run, bytes: bytesOf(answer ?? '') };
     } catch (error) {
       this.#onError?.(error);
       const text = isError(error) && typeof error.message === 'string' ? error.message : describeValue(error);
-      return { kind: 'handler-failed', run, failure: 'handler-failed', text };
+      // An answer that cannot be sent is a bug of the handler, and no wrong argument of the caller.
+      const errorParts = hasReturned ? undefined : encodeErrorParts(error);
+      return { kind: 'handler-failed', run, failure: 'handler-failed', text, errorParts };
     }
   }
 }

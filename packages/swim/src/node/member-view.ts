@@ -1,4 +1,5 @@
 import { EngramError, describeValue, type NodeId } from '@engram/kernel';
+import { printable } from '@engram/kernel/internal/node';
 import { withEpoch, type HasEpoch } from '../core/deprecated.js';
 import type { Address, Member as CoreMember, MembershipView, MemberState, Metadata } from '../core/index.js';
 
@@ -20,7 +21,7 @@ export const bytesMetadata: MetadataCodec<Uint8Array> = {
       { hint: 'For any value that JSON holds write metadataCodec: jsonMetadata().' },
     );
   },
-  decode: (bytes) => bytes.slice(),
+  decode: (bytes) => printable(bytes.slice()),
 };
 
 /** Any JSON value. `check` validates received values, and throws if one does not have the expected type. */

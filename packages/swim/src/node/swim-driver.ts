@@ -12,7 +12,7 @@ import {
   type NodeId,
   type Random,
 } from '@engram/kernel';
-import { checkSignal, inContextOfCaller, onAbort } from '@engram/kernel/internal/node';
+import { checkSignal, inContextOfCaller, onAbort, printable } from '@engram/kernel/internal/node';
 import { isError } from '@engram/kernel/internal/realms';
 import { unlessAborted, type ServiceHost } from '@engram/kernel/node';
 import { withEpoch } from '../core/deprecated.js';
@@ -481,9 +481,17 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
       case 'broadcast-received':
         // The original comes in a batch.
         if (effect.isCopy) return;
-        return this.#outbox.put('broadcast', { from: effect.from, topic: effect.topic, bytes: effect.bytes });
+        return this.#outbox.put('broadcast', {
+          from: effect.from,
+          topic: effect.topic,
+          bytes: printable(effect.bytes),
+        });
       case 'message-received':
-        return this.#outbox.put('message', { from: effect.from, bytes: effect.bytes, reliable: effect.reliable });
+        return this.#outbox.put('message', {
+          from: effect.from,
+          bytes: printable(effect.bytes),
+          reliable: effect.reliable,
+        });
       case 'probe-finished':
         return this.#countProbe(effect.member, effect.outcome, effect.rttMs);
       case 'rejected':

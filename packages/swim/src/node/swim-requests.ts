@@ -19,7 +19,10 @@ export interface RequestContext {
   readonly signal: AbortSignal;
 }
 
-/** Answers a request. Returning nothing sends an empty answer. The message of an exception is sent to the caller. */
+/**
+ * Answers a request. Returning nothing sends an empty answer. The caller gets the message of an exception, and of an
+ * `EngramError` also the code, the hint and the details.
+ */
 export type RequestHandler = (
   bytes: Uint8Array,
   context: RequestContext,
@@ -39,9 +42,9 @@ export interface SwimRequests {
    * delivered at most once. `details.mayHaveRun` of an error is false if it is certain that no handler has seen it.
    *
    * Rejects with `unavailable` if the member is not alive, or dies, leaves or restarts meanwhile; `deadline_exceeded`
-   * after `timeoutMs`; `route_not_found` if it has no handler; `internal` if the handler throws; `payload_too_large`
-   * if the request or the answer exceeds `messageBytesMax`; `overloaded` if too many requests wait already; and
-   * `precondition_failed` if the member runs a release without requests.
+   * after `timeoutMs`; `route_not_found` if it has no handler; `payload_too_large` if the request or the answer exceeds
+   * `messageBytesMax`; `overloaded` if too many requests wait already; and `precondition_failed` if the member runs a release
+   * without requests. If the handler throws an `EngramError`, it rejects with its code, and after any other error with `internal`.
    */
   request(member: string | { readonly name: string }, bytes: Payload, options?: RequestOptions): Promise<Uint8Array>;
 

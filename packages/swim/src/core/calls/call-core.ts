@@ -62,7 +62,7 @@ export class CallCore implements Core<CallEvent, CallEffect> {
       case 'handler-returned':
         return this.#responder.returned(event.run, event.bytes, now);
       case 'handler-failed':
-        return this.#responder.failed(event.run, event.failure, event.text, now);
+        return this.#responder.failed(event.run, event, now);
       case 'member-changed':
         this.#caller.memberChanged(event.member, now);
         return this.#responder.memberChanged(event.member);

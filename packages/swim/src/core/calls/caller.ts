@@ -8,7 +8,7 @@ import { tooLarge } from '../metadata.js';
 import type { CallContext } from './call-context.js';
 import { departure, reported, takesNoRequests, tooLate, unavailable } from './call-errors.js';
 import { Connection } from './connection.js';
-import type { CallMessage, Reply } from './frames.js';
+import { errorPartsId, type CallMessage, type Reply } from './frames.js';
 import { encodeHello, readOtherResponse } from './hello.js';
 import type { CallError, CallId, StartCall } from './messages.js';
 
@@ -34,6 +34,8 @@ interface Peer {
   isWelcomed: boolean;
   /** A hello or a cancel was sent, and nothing has arrived since. */
   owesResponse: boolean;
+  /** What the latest reply carried, if it had `errorPartsId`. */
+  errorParts?: Uint8Array | undefined;
 }
 
 /** The calls of this node. A call is sent once or never, and only to the process that was the member when it began. */
@@ -226,6 +228,8 @@ export class Caller {
   }
 
   #replied(peer: Peer, reply: Reply): void {
+    const { errorParts } = peer;
+    peer.errorParts = reply.kind === 'answer' && reply.id === errorPartsId ? reply.bytes : undefined;
     const call = this.#calls.get(reply.id);
     // The reply may have crossed a cancel.
     if (!call || !peer.sent.has(call)) return;
@@ -234,7 +238,8 @@ export class Caller {
       return this.#context.emit({ kind: 'call-answered', call: call.id, bytes: reply.bytes });
     const { failure, text } = reply;
     const mayHaveRun = failure !== 'no-handler' && failure !== 'busy';
-    this.#context.emit({ kind: 'call-failed', call: call.id, error: reported(failure, text, call), mayHaveRun });
+    const error = reported(failure, text, call);
+    this.#context.emit({ kind: 'call-failed', call: call.id, error, mayHaveRun, ...(errorParts && { errorParts }) });
   }
 
   /** Sends what the connection has room for, and starts the idle time after the last call. */

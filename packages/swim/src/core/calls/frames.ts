@@ -10,6 +10,12 @@ export type Failure = (typeof failures)[number];
 /** The text with which a member that leaves refuses a request as `busy`. Earlier releases ignore it. */
 export const leavingText = 'leaving';
 
+/**
+ * No call has this id. An answer with it carries the code and the details of the failure that follows it at once. Earlier
+ * releases ignore it, like any answer that has crossed a cancel, whereas they would reject another field in the failure.
+ */
+export const errorPartsId = 0;
+
 /** Limit of the text of a failure, in characters. */
 export const failureTextMax = 1_024;
 /** The longest delay that timers support. */

@@ -19,6 +19,15 @@ export interface StartCall {
   readonly timeoutMs: number;
 }
 
+export interface HandlerFailed {
+  readonly kind: 'handler-failed';
+  readonly run: RunId;
+  readonly failure: Failure;
+  readonly text: string;
+  /** The code and the details of what the handler threw, as the driver encodes them. */
+  readonly errorParts?: Uint8Array | undefined;
+}
+
 export type CallEvent =
   | StartCall
   /** The caller has stopped waiting. No effect reports the call any more. */
@@ -27,7 +36,7 @@ export type CallEvent =
   | { readonly kind: 'stream-received'; readonly stream: StreamId; readonly bytes: Uint8Array }
   | { readonly kind: 'stream-closed'; readonly stream: StreamId; readonly reason: string }
   | { readonly kind: 'handler-returned'; readonly run: RunId; readonly bytes: Uint8Array }
-  | { readonly kind: 'handler-failed'; readonly run: RunId; readonly failure: Failure; readonly text: string }
+  | HandlerFailed
   | { readonly kind: 'member-changed'; readonly member: Member }
   /** While this node leaves, it refuses new requests. */
   | { readonly kind: 'leaving'; readonly isLeaving: boolean }
@@ -53,7 +62,13 @@ export type CallEffect =
   | { readonly kind: 'close-stream'; readonly stream: StreamId }
   | { readonly kind: 'call-answered'; readonly call: CallId; readonly bytes: Uint8Array }
   /** `mayHaveRun` is false if it is certain that no handler has seen the call. */
-  | { readonly kind: 'call-failed'; readonly call: CallId; readonly error: CallError; readonly mayHaveRun: boolean }
+  | {
+      readonly kind: 'call-failed';
+      readonly call: CallId;
+      readonly error: CallError;
+      readonly mayHaveRun: boolean;
+      readonly errorParts?: Uint8Array;
+    }
   /** No kept connection can carry this message. It was not sent, and needs a stream of its own. */
   | { readonly kind: 'message-returned'; readonly call: CallId; readonly bytes: Uint8Array }
   | {

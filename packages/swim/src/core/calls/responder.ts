@@ -7,8 +7,10 @@ import { tooLarge } from '../metadata.js';
 import type { CallContext } from './call-context.js';
 import { departure, unavailable } from './call-errors.js';
 import { Connection } from './connection.js';
-import { failureTextMax, leavingText, type CallMessage, type Failure, type Reply } from './frames.js';
-import type { CallError, RunId } from './messages.js';
+import { errorPartsId, failureTextMax, leavingText, type CallMessage, type Reply } from './frames.js';
+import type { CallError, HandlerFailed, RunId } from './messages.js';
+
+type QueuedReply = Reply & Pick<HandlerFailed, 'errorParts'>;
 
 /** A connection that another member opened. Its maps are keyed by the caller's ids. */
 interface Client {
@@ -16,7 +18,7 @@ interface Client {
   readonly connection: Connection;
   readonly runs: Map<number, Run>;
   /** Replies that wait for room on the connection. */
-  readonly replies: Map<number, Reply>;
+  readonly replies: Map<number, QueuedReply>;
   lastId: number;
 }
 
@@ -87,15 +89,22 @@ export class Responder {
     const { membership, limits } = this.#context;
     const { messageBytesMax } = membership.options;
     if (bytes.length > messageBytesMax && !run.isBatch)
-      return this.failed(id, 'answer-too-large', tooLarge('an answer', bytes.length, messageBytesMax), now);
+      return this.failed(
+        id,
+        { failure: 'answer-too-large', text: tooLarge('an answer', bytes.length, messageBytesMax) },
+        now,
+      );
     if (!run.client.connection.hasRoom && this.#heldBytes - run.bytesLength + bytes.length > limits.bytesMax)
-      return this.failed(id, 'answer-dropped', '', now);
+      return this.failed(id, { failure: 'answer-dropped', text: '' }, now);
     this.#finish(run, { kind: 'answer', id: run.id, bytes }, now);
   }
 
-  failed(id: RunId, failure: Failure, text: string, now: Instant): void {
+  failed(id: RunId, { failure, text, errorParts }: Omit<HandlerFailed, 'kind' | 'run'>, now: Instant): void {
     const run = this.#runs.get(id);
-    if (run) this.#finish(run, { kind: 'failure', id: run.id, failure, text: text.slice(0, failureTextMax) }, now);
+    if (!run) return;
+    const reply = { kind: 'failure' as const, id: run.id, failure, text: text.slice(0, failureTextMax) };
+    const fits = errorParts !== undefined && errorParts.length <= this.#context.membership.options.messageBytesMax;
+    this.#finish(run, fits ? { ...reply, errorParts } : reply, now);
   }
 
   closed(stream: StreamId, reason: string): void {
@@ -121,7 +130,7 @@ export class Responder {
       } else if (this.#runs.has(due.run)) {
         const message = `the request of ${due.client.caller.id} has timed out`;
         this.#context.emit({ kind: 'abort-handler', run: due.run, error: { code: 'deadline_exceeded', message } });
-        this.failed(due.run, 'late', '', now);
+        this.failed(due.run, { failure: 'late', text: '' }, now);
       }
     }
   }
@@ -167,7 +176,7 @@ export class Responder {
     client.connection.send({ kind: 'credit' });
   }
 
-  #finish(run: Run, reply: Reply, now: Instant): void {
+  #finish(run: Run, reply: QueuedReply, now: Instant): void {
     this.#remove(run);
     this.#queue(run.client, reply);
     this.#proceed(run.client, now);
@@ -178,6 +187,7 @@ export class Responder {
     for (const reply of client.replies.values()) {
       if (!client.connection.hasRoom) break;
       this.#unqueue(client, reply.id);
+      if (reply.errorParts) client.connection.send({ kind: 'answer', id: errorPartsId, bytes: reply.errorParts });
       client.connection.send(reply);
     }
     // The caller closes an idle connection sooner. Closing it here could cross a new request.
@@ -204,7 +214,7 @@ export class Responder {
     this.#heldBytes -= run.bytesLength;
   }
 
-  #queue(client: Client, reply: Reply): void {
+  #queue(client: Client, reply: QueuedReply): void {
     client.replies.set(reply.id, reply);
     this.#heldBytes += lengthOf(reply);
   }
@@ -215,6 +225,7 @@ export class Responder {
   }
 }
 
-function lengthOf(reply: Reply | undefined): number {
-  return reply?.kind === 'answer' ? reply.bytes.length : (reply?.text.length ?? 0);
+function lengthOf(reply: QueuedReply | undefined): number {
+  if (!reply) return 0;
+  return reply.kind === 'answer' ? reply.bytes.length : reply.text.length + (reply.errorParts?.length ?? 0);
 }
