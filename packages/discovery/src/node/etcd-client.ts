@@ -80,6 +80,11 @@ export class EtcdClient {
     this.#agents?.secure.destroy();
   }
 
+  /** Calls `close`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close();
+  }
+
   /**
    * Sends `body` to `path` on the first member that answers, and reads the answer. `read` returns undefined if the
    * answer is not the expected `noun`.

@@ -27,7 +27,7 @@ export interface EtcdSourceOptions extends SourceTiming {
    * @default the name given to `register`; until then, all clusters
    */
   readonly cluster?: string;
-  /** Prefix of the keys. A node registers under it as `cluster/nodeId`. @default '/engram/nodes/' */
+  /** Prefix of the keys. A node registers under it as `cluster/name`. @default '/engram/nodes/' */
   readonly prefix?: string;
   /** `{ username, password }`, if etcd uses authentication. */
   readonly credentials?: EtcdCredentials;

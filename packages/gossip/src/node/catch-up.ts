@@ -39,6 +39,11 @@ export class CatchUp {
     if (this.#keys.size > before) this.#awaitProgress();
   }
 
+  /** Ends the wait at once. */
+  cancel(): void {
+    this.#end();
+  }
+
   #awaitProgress(): void {
     const at = plusMs(this.#clock.now(), silenceMs);
     this.#cancel?.();

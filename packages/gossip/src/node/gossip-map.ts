@@ -9,8 +9,8 @@ import {
   plusMs,
   type Instant,
 } from '@engram/kernel';
-import { inContextOfCaller, type HostParts } from '@engram/kernel/internal/node';
-import { within } from '@engram/kernel/node';
+import { inContextOfCaller, signalOf, type HostParts } from '@engram/kernel/internal/node';
+import { unlessAborted, within } from '@engram/kernel/node';
 import type { GossipOptions } from '../core/index.js';
 import { MapCore, type MapEffect, type MapEvent } from '../core/map-core.js';
 import type { MapRecords } from '../core/map-records.js';
@@ -96,7 +96,7 @@ export class GossipMap<Value> implements LiveMap<Value> {
   }
 
   /** @param expectsPeers Whether the options give the map peers, or an address at which they can find it again. */
-  async start(expectsPeers: boolean): Promise<void> {
+  async start(expectsPeers: boolean, signal?: AbortSignal): Promise<void> {
     // What ended while the file was read was never shown.
     this.#records.takeOvertaken();
     this.#dispatch({ kind: 'loaded', changes: Array.from(this.#records.all(), ([tree, key]) => ({ tree, key })) });
@@ -115,14 +115,24 @@ export class GossipMap<Value> implements LiveMap<Value> {
       },
       refused: (peer, reason) => this.#report(peer, reason),
     });
-    await this.#catchUp?.ended;
-    if (this.#file?.hasActor) await this.#compareWithTheRest();
+    try {
+      await unlessAborted(this.#caughtUp(), signal);
+    } catch (error) {
+      this.#stop();
+      this.#catchUp?.cancel();
+      throw error;
+    }
     this.#records.actor.confirm(this.#equal, expectsPeers);
     this.#host.clock.soon(() => {
       const held = this.#held ?? [];
       this.#held = undefined;
       for (const emit of held) emit();
     });
+  }
+
+  async #caughtUp(): Promise<void> {
+    await this.#catchUp?.ended;
+    if (this.#file?.hasActor && !this.#driver.stopped) await this.#compareWithTheRest();
   }
 
   /** Over swim, a map compares with a few neighbours. To keep its actor, it needs the word of the other members too. */
@@ -207,9 +217,10 @@ export class GossipMap<Value> implements LiveMap<Value> {
     return target === undefined ? actor : `${actor}.${markOf(target)}`;
   }
 
-  async saved(): Promise<void> {
+  async saved(options?: { readonly signal?: AbortSignal | undefined }): Promise<void> {
+    const signal = signalOf(options);
     if (!this.#file) throw new OptionsError('directory', 'is needed to save the map');
-    await this.#file.saved();
+    await unlessAborted(this.#file.saved(), signal);
   }
 
   setPeers(peers: readonly string[]): void {
@@ -237,10 +248,14 @@ export class GossipMap<Value> implements LiveMap<Value> {
   async #close(): Promise<void> {
     this.#dispatch({ kind: 'closing' });
     await this.#until(() => this.#core.isSettled, closeMs);
-    this.#driver.stop();
-    this.#expiryTimer?.cancel();
+    this.#stop();
     await this.#link.close();
     await this.#file?.close();
+  }
+
+  #stop(): void {
+    this.#driver.stop();
+    this.#expiryTimer?.cancel();
   }
 
   async #until(holds: () => boolean, ms: number): Promise<void> {

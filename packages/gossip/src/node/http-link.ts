@@ -1,11 +1,22 @@
 import { Agent, createServer, request, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { after, describeValue, EngramError, every, OptionsError, type Clock } from '@engram/kernel';
-import { keyringOf, partsOf, type Keyring } from '@engram/kernel/internal/node';
+import {
+  after,
+  EngramError,
+  every,
+  formatAddress,
+  isLoopback,
+  OptionsError,
+  type Address,
+  type Clock,
+} from '@engram/kernel';
+import { addressOption, keyringOf, partsOf, readDeprecatedNotation, type Keyring } from '@engram/kernel/internal/node';
+import { addressComplaint, canonicalHost, readAddress } from '@engram/kernel/internal/options';
 import { isError } from '@engram/kernel/internal/realms';
-import { backgroundClock } from '@engram/kernel/node';
+import { backgroundClock, unlessAborted } from '@engram/kernel/node';
 import { messageBytesMax, requestMs, type Link, type LinkListener } from './link.js';
 import { sealOf, unsealed, type Seal } from './message-seal.js';
+import { readPeers, warnOfIgnored } from './peer-list.js';
 import { machineLookup, PeerNames, type Lookup } from './peer-names.js';
 import { TurnBudget } from './turn-budget.js';
 
@@ -24,6 +35,7 @@ interface HttpLinkOptions {
   readonly key?: string;
   readonly keyring?: Keyring;
   readonly allowUnauthenticated?: boolean;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** Carries messages over a port of the map's own. A response contains the messages that its request has caused. */
@@ -54,17 +66,21 @@ export class HttpLink implements Link {
     clock: Clock = backgroundClock,
     lookup: Lookup = machineLookup,
   ): Promise<HttpLink> {
-    const { listen = '127.0.0.1:0', peers = [], allowUnauthenticated = false } = options;
-    const { host } = addressOf('listen', listen);
+    const { allowUnauthenticated = false } = options;
+    const listen = addressOption('listen', options.listen === undefined ? '127.0.0.1:0' : options.listen);
     const keyring = keyringOf(options);
-    if (!keyring && !allowUnauthenticated && !isLoopback(host))
-      throw new OptionsError('key', `is needed, because ${listen} can be reached from other machines`);
-    checked(peers);
+    if (!keyring && !allowUnauthenticated && !isLoopback(listen.host))
+      throw new OptionsError('key', `is needed, because ${formatAddress(listen)} can be reached from other machines`);
+    const peers = readPeers(options.peers === undefined ? [] : options.peers);
+    // Without a peer and without a port that others know, the map could never sync.
+    if (peers.ignored[0] && peers.addresses.length === 0 && options.listen === undefined) throw peers.ignored[0];
+    warnOfIgnored(peers);
     const link = new HttpLink(name, keyring ? sealOf(keyring, name) : unsealed, lookup);
-    await new Promise<void>((resolve) => {
+    const lookedUp = new Promise<void>((resolve) => {
       const cancel = after(clock, firstLookupMs, resolve);
-      void link.#names.replace(peers).then(cancel).then(resolve);
+      void link.#names.replace(peers.addresses).then(cancel).then(resolve);
     });
+    await unlessAborted(lookedUp, options.signal);
     await link.#listen(listen);
     link.#stopRefreshing = every(clock, refreshMs, () => link.#refresh());
     return link;
@@ -80,7 +96,9 @@ export class HttpLink implements Link {
   }
 
   setPeers(peers: readonly string[]): void {
-    void this.#names.replace(checked(peers));
+    const list = readPeers(peers);
+    warnOfIgnored(list);
+    void this.#names.replace(list.addresses);
     this.#reportPeers();
   }
 
@@ -109,21 +127,20 @@ export class HttpLink implements Link {
     for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
   }
 
-  #listen(listen: string): Promise<void> {
-    const { host, port } = addressOf('listen', listen);
+  #listen({ host, port }: Address): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#server.once('error', (cause: NodeJS.ErrnoException) =>
         reject(
           new EngramError(
             cause.code === 'EADDRINUSE' ? 'address_in_use' : 'invalid_options',
-            `Cannot listen on ${listen}: ${cause.message}`,
+            `Cannot listen on ${formatAddress({ host, port })}: ${cause.message}`,
             { cause },
           ),
         ),
       );
       // Without `exclusive`, the workers of node:cluster would share one port.
-      this.#server.listen({ port, host: withoutBrackets(host), exclusive: true }, () => {
-        this.address = `${host}:${(this.#server.address() as AddressInfo).port}`;
+      this.#server.listen({ port, host, exclusive: true }, () => {
+        this.address = formatAddress({ host, port: (this.#server.address() as AddressInfo).port });
         resolve();
       });
     });
@@ -131,7 +148,7 @@ export class HttpLink implements Link {
 
   async #post(to: string, message: Uint8Array): Promise<boolean> {
     if (!(await this.#listener?.maySend()) || !this.#listener) return false;
-    const { host, port } = addressOf('peers', to);
+    const { host, port } = addressOption('peers', to);
     const headers = {
       'content-type': 'application/octet-stream',
       [fromHeader]: this.address,
@@ -139,7 +156,7 @@ export class HttpLink implements Link {
     };
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const sent = request(
-        { host: withoutBrackets(host), port, path, method: 'POST', headers, agent: this.#agent, timeout: requestMs },
+        { host, port, path, method: 'POST', headers, agent: this.#agent, timeout: requestMs },
         resolve,
       );
       sent.on('timeout', () => sent.destroy());
@@ -174,10 +191,12 @@ export class HttpLink implements Link {
 
   /** Where pushes for the sender go. It may listen on `0.0.0.0`, and its header must not direct them to a third host. */
   #senderOf(claimed: string, remoteAddress: string): string {
-    const { host, port } = addressOf(fromHeader, claimed);
-    const remote = remoteAddress.replace(/^::ffff:(?=\d+\.)/, '');
-    if (this.#peers.includes(claimed) || (isLoopback(host) && isLoopback(remote))) return claimed;
-    return `${remote.includes(':') ? `[${remote}]` : remote}:${port}`;
+    const sender = readAddress(claimed) ?? readDeprecatedNotation(claimed);
+    if (!sender) throw new OptionsError(fromHeader, addressComplaint(claimed));
+    const address = formatAddress(sender);
+    const remote = canonicalHost(remoteAddress) ?? remoteAddress;
+    if (this.#peers.includes(address) || (isLoopback(sender.host) && isLoopback(remote))) return address;
+    return formatAddress({ host: remote, port: sender.port });
   }
 
   /** Whether all messages could be opened. Those of a request leave their answers in `replies`. */
@@ -197,9 +216,6 @@ export class HttpLink implements Link {
   }
 }
 
-const isLoopback = (host: string): boolean => /^(127\.[\d.]+|localhost|\[?::1\]?)$/.test(host);
-const withoutBrackets = (host: string): string => host.replace(/^\[|\]$/g, '');
-
 function headerOfName(name: string): Record<string, string> {
   return /[^\t -~\x80-\xff]|^[\t ]|[\t ]$/.test(name)
     ? { [encodedNameHeader]: Buffer.from(name, 'utf16le').toString('base64') }
@@ -209,13 +225,6 @@ function headerOfName(name: string): Record<string, string> {
 function nameIn({ headers }: IncomingMessage): unknown {
   const encoded = headers[encodedNameHeader];
   return typeof encoded === 'string' ? Buffer.from(encoded, 'base64').toString('utf16le') : headers[nameHeader];
-}
-
-function checked(peers: readonly string[]): readonly string[] {
-  if (!Array.isArray(peers))
-    throw new OptionsError('peers', `must be a list of addresses, not ${describeValue(peers)}`);
-  for (const peer of peers) addressOf('peers', peer);
-  return peers;
 }
 
 /** Each message with its length before it. */
@@ -249,12 +258,4 @@ async function bodyOf(message: IncomingMessage): Promise<Buffer> {
     parts.push(part);
   }
   return Buffer.concat(parts);
-}
-
-function addressOf(option: string, address: string): { readonly host: string; readonly port: number } {
-  const at = typeof address === 'string' ? address.lastIndexOf(':') : -1;
-  const port = Number(at < 0 ? NaN : address.slice(at + 1));
-  if (at <= 0 || !Number.isInteger(port) || port < 0 || port > 65_535)
-    throw new OptionsError(option, `must be like "127.0.0.1:7950", not ${describeValue(address)}`);
-  return { host: address.slice(0, at), port };
 }

@@ -1,5 +1,6 @@
 import { checkOptions, describeValue, OptionsError } from '@engram/kernel';
-import { partsOf, type MapDisk } from '@engram/kernel/internal/node';
+import { checkSignal, partsOf, type MapDisk } from '@engram/kernel/internal/node';
+import { unlessAborted } from '@engram/kernel/node';
 import { MapRecords } from '../core/map-records.js';
 import { GossipMap } from './gossip-map.js';
 import { HttpLink } from './http-link.js';
@@ -61,6 +62,7 @@ export async function openSharedMap<Value>(
     directory: true,
     saveDeltas: true,
     collectDeletes: true,
+    signal: true,
     host: true,
     intervalMs: true,
     quietMaxMs: true,
@@ -78,6 +80,7 @@ export async function openSharedMap<Value>(
     directory,
     saveDeltas = false,
     collectDeletes = false,
+    signal,
     host: given,
     ...timing
   } = options;
@@ -91,10 +94,12 @@ export async function openSharedMap<Value>(
   for (const [option, value] of Object.entries({ saveDeltas, collectDeletes }))
     if (typeof value !== 'boolean')
       throw new OptionsError(option, `must be true or false, not ${describeValue(value)}`);
+  checkSignal(signal);
+  signal?.throwIfAborted();
 
   const origin = Buffer.from(host.newRandom().bytes(8)).readBigUInt64BE().toString(36);
   const records = new MapRecords(codec, { origin, collectDeletes });
-  await swim?.joined?.();
+  await unlessAborted(Promise.resolve(swim?.joined?.()), signal);
   const file =
     directory === undefined
       ? undefined
@@ -111,7 +116,7 @@ export async function openSharedMap<Value>(
       timing,
       empty: isDataType(type) ? type.empty() : undefined,
     });
-    await map.start((swim ?? listen ?? peers) !== undefined);
+    await map.start((swim ?? listen ?? peers) !== undefined, signal);
     return map;
   } catch (error) {
     await Promise.all([link?.close(), file?.close()]);

@@ -106,8 +106,8 @@ describe('only the right processes are heard', () => {
 test.each([
   [{ listen: '0.0.0.0:0' }, 'key is needed'],
   [{ listen: '127.example.invalid:0' }, 'key is needed'],
-  [{ listen: '7950' }, 'listen must be like'],
-  [{ peers: ['somewhere'] }, 'peers must be like'],
+  [{ listen: '7950' }, 'listen must be "host:port"'],
+  [{ peers: ['somewhere'] }, 'peers[0] must be "host:port"'],
   [{ key: 'short' }, '32 random bytes'],
   [{ interval: 5 } as never, 'interval'],
 ])('%j is refused', async (options: SharedMapOptions, message) => {

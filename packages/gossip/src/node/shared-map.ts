@@ -29,6 +29,8 @@ export interface SharedMapOptions extends GossipOptions {
   readonly saveDeltas?: boolean;
   /** The keys that this process creates leave no marker when they are deleted. Peers before release 0.3.0 do not see them. @default false */
   readonly collectDeletes?: boolean;
+  /** Aborts the opening. It has no effect once the map is open. */
+  readonly signal?: AbortSignal | undefined;
   /** The machine to run on. `simulateService` of `@engram/netsim` passes a simulated one. @default that of `swim`, or the real one */
   readonly host?: ServiceHost | undefined;
 }
@@ -100,8 +102,8 @@ export interface LiveMap<Value, Absent = undefined> extends SharedMap<Value> {
   actorFor(key: string): string;
   /** The keys that have a value. */
   keys(): IterableIterator<string>;
-  /** Resolves when all changes so far would survive a crash or a power failure. Rejects if they cannot be written, or without `directory`. */
-  saved(): Promise<void>;
+  /** Resolves when all changes so far would survive a crash or a power failure. Rejects if they cannot be written, or without `directory`. The signal ends only the wait. */
+  saved(options?: { readonly signal?: AbortSignal | undefined }): Promise<void>;
   /** Calls the listener for each event. Returns a function that removes it. */
   on<Name extends keyof LiveMapEvents>(name: Name, listener: (about: LiveMapEvents[Name]) => void): () => void;
 }

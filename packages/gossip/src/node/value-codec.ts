@@ -1,4 +1,5 @@
 import { describeValue, frozenJson, OptionsError } from '@engram/kernel';
+import { printable } from '@engram/kernel/internal/node';
 import { isBytes } from '@engram/kernel/internal/realms';
 import type { ValueCodec } from '../core/cells.js';
 
@@ -95,7 +96,7 @@ function decode(json: unknown, isTagged: boolean): unknown {
   if (!isTagged) return json;
   return mapLeaves(json, 0, (leaf) => {
     if (typeof leaf !== 'string' || !leaf.startsWith(tag)) return leaf;
-    return leaf[1] === tag ? leaf.slice(1) : new Uint8Array(Buffer.from(leaf.slice(2), 'base64'));
+    return leaf[1] === tag ? leaf.slice(1) : printable(new Uint8Array(Buffer.from(leaf.slice(2), 'base64')));
   });
 }
 

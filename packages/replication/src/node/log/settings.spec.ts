@@ -14,3 +14,12 @@ test.each([
 ])('%j is refused', (options, message) => {
   expect(() => settingsOf({ directory: 'log', id: 'a', ...options } as never)).toThrow(message);
 });
+
+test('a name may end with a dot', () => {
+  const { addresses } = settingsOf({ directory: 'log', name: 'a', peers: { a, b: 'localhost.:2' } });
+  expect(addresses.get('b')).toBe('localhost.:2');
+});
+
+test('two notations of one address are refused', () => {
+  expect(() => settingsOf({ directory: 'log', name: 'a', peers: { a, b: ` ${a}` } })).toThrow('only this replica');
+});

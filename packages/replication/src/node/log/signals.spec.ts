@@ -1,0 +1,34 @@
+import { expect, test } from 'vitest';
+import { addresses, open } from '../../../test/open-logs.js';
+import { temporaryDirectory } from '../../../test/temporary-directory.js';
+
+const calls = {
+  append: (log, signal) => log.append('paid', { signal }),
+  saveCursor: (log, signal) => log.saveCursor('mailer', 0, { signal }),
+  deleteCursor: (log, signal) => log.deleteCursor('mailer', { signal }),
+  trim: (log, signal) => log.trim(0, { signal }),
+  promote: (log, signal) => log.promote({ signal }),
+};
+
+test.each(Object.keys(calls))('an abort ends the wait of %s', async (method) => {
+  const stop = new AbortController();
+  const call = calls[method](await open(), stop.signal);
+  stop.abort(new Error('stopped'));
+  await expect(call).rejects.toThrow('stopped');
+});
+
+test('an append whose signal has aborted already appends nothing', async () => {
+  const log = await open();
+  await log.append('never', { signal: AbortSignal.abort() }).catch(() => undefined);
+  expect(await log.append('first')).toBe(1);
+});
+
+test('an abort during the opening frees the port', async () => {
+  const options = { name: 'a', peers: await addresses('a', 'b') };
+  const stop = new AbortController();
+  const directory = await temporaryDirectory();
+  const opening = open({ ...options, directory, signal: stop.signal });
+  stop.abort(new Error('stopped'));
+  await expect(opening).rejects.toThrow('stopped');
+  await open({ ...options, directory });
+});
