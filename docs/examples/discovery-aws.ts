@@ -5,4 +5,4 @@ const discovery = createDiscovery({
   sources: [awsSource({ tagKey: 'engram-cluster', tagValue: 'prod', region: 'eu-central-1', timeoutMs: 2_000 })],
 });
 console.log(await discovery.discover());
-await discovery.stop();
+await discovery.close();

@@ -9,4 +9,4 @@ const inventory = {
 };
 const discovery = createDiscovery({ sources: [inventory] });
 console.log((await discovery.discover()).bySource);
-await discovery.stop();
+await discovery.close();

@@ -3,4 +3,4 @@ import { createDiscovery, dnsSource } from '@engram/discovery';
 
 const discovery = createDiscovery({ sources: [dnsSource({ name: '_engram._tcp.test', resolver: '127.0.0.1:5300' })] });
 console.log(await discovery.discover());
-await discovery.stop();
+await discovery.close();

@@ -5,4 +5,4 @@ const discovery = createDiscovery({
   sources: [etcdSource({ endpoints: ['127.0.0.1:2379'], prefix: '/engram/nodes/' })],
 });
 console.log(await discovery.discover());
-await discovery.stop();
+await discovery.close();

@@ -7,4 +7,4 @@ const discovery = createDiscovery({
   ],
 });
 console.log(await discovery.discover());
-await discovery.stop();
+await discovery.close();

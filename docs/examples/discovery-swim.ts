@@ -2,11 +2,16 @@
 import { createDiscovery, staticSource } from '@engram/discovery';
 import { createSwim } from '@engram/swim';
 
-const discovery = createDiscovery({ sources: [staticSource({ seeds: ['127.0.0.1:17946', '127.0.0.1:17947'] })] });
-const node = await createSwim({ cluster: 'orders', name: 'api-1', bind: '127.0.0.1:17946', seeds: discovery.seeds() });
+const discovery = createDiscovery({ sources: [staticSource({ peers: ['127.0.0.1:17946', '127.0.0.1:17947'] })] });
+const node = await createSwim({
+  cluster: 'orders',
+  name: 'api-1',
+  listen: '127.0.0.1:17946',
+  peers: discovery.peers(),
+});
 discovery.start();
-await discovery.register({ cluster: 'orders', nodeId: 'api-1', swim: node.address }); // where a source can be told
+await discovery.register({ cluster: 'orders', name: 'api-1', swim: node.address }); // where a source can be told
 console.log(await node.join());
 
 await node.close();
-await discovery.stop();
+await discovery.close();

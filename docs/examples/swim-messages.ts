@@ -1,9 +1,9 @@
 /** Metadata, a broadcast, and a message to one member. */
 import { createSwim, jsonMetadata } from '@engram/swim';
 
-const common = { cluster: 'orders', bind: '127.0.0.1:0', metadataCodec: jsonMetadata() };
+const common = { cluster: 'orders', listen: '127.0.0.1:0', metadataCodec: jsonMetadata() };
 const web = await createSwim({ ...common, name: 'web-1', metadata: { role: 'web' } });
-const worker = await createSwim({ ...common, name: 'worker-1', metadata: { role: 'worker' }, seeds: [web.address] });
+const worker = await createSwim({ ...common, name: 'worker-1', metadata: { role: 'worker' }, peers: [web.address] });
 
 const textOf = new TextDecoder();
 const heard = new Promise((resolve) => {

@@ -5,13 +5,13 @@ import { createSwim } from '@engram/swim';
 
 interface Options {
   readonly name: string;
-  readonly seeds: readonly string[];
+  readonly peers: readonly string[];
 }
 
 if (isMainThread) {
   // A service starts one member. The second stands for another process, and watches the first.
-  const reports = await startMember({ name: 'reports-1', seeds: [] });
-  const gateway = await startMember({ name: 'gateway-1', seeds: [reports.address] });
+  const reports = await startMember({ name: 'reports-1', peers: [] });
+  const gateway = await startMember({ name: 'gateway-1', peers: [reports.address] });
   gateway.worker.on('message', (change: string) => console.log('gateway-1 heard:', change));
 
   // On the thread of the member, this would be a death.
@@ -24,7 +24,7 @@ if (isMainThread) {
   }
 } else {
   const main = parentPort!;
-  const node = await createSwim({ cluster: 'orders', bind: '127.0.0.1:0', ...(workerData as Options) });
+  const node = await createSwim({ cluster: 'orders', listen: '127.0.0.1:0', ...(workerData as Options) });
   await node.join();
   main.postMessage(node.address);
   for (const type of ['dead', 'left'] as const)

@@ -11,7 +11,7 @@ const entriesMax = 10_000;
 const decode = (bytes: Uint8Array) => JSON.parse(Buffer.from(bytes).toString()) as Entry;
 
 export async function startCache({ host, name, address, peers }: Settings) {
-  const node = await createSwim({ host, cluster: 'cache', name, bind: address, seeds: peers, preset: 'lan' });
+  const node = await createSwim({ host, cluster: 'cache', name, listen: address, peers, preset: 'lan' });
   const ownerOf = (key: string) => (ownersOf(key, node.members.reachable)[0] ?? node.self).name;
 
   // The keys that this process owns, the one that was used longest ago first.

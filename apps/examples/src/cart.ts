@@ -19,7 +19,7 @@ export function changed(cart: ObservedMap, { action, item }: Change, actor: stri
 }
 
 export async function startCart({ host, name, address, peers }: Settings) {
-  const node = await createSwim({ host, cluster: 'shop', name, bind: address, seeds: peers, preset: 'fast' });
+  const node = await createSwim({ host, cluster: 'shop', name, listen: address, peers, preset: 'fast' });
   await node.join();
   const carts = await openSharedMap(ObservedMap, { swim: node });
 

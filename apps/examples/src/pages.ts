@@ -3,27 +3,27 @@
 import { randomInt } from 'node:crypto';
 import { createServer } from 'node:http';
 import { hostname } from 'node:os';
-import { createSwim, jsonMetadata, Keyring } from '@engram/swim';
+import { createSwim, jsonMetadata } from '@engram/swim';
 
-const { NAME = hostname(), ROLE = 'gateway', SEEDS = 'pages-members', CLUSTER_KEY } = process.env;
+const { NAME = hostname(), ROLE = 'gateway', PEERS = 'pages-members', CLUSTER_KEY } = process.env;
 if (!CLUSTER_KEY) throw new Error('Set CLUSTER_KEY to the output of: openssl rand -base64 32');
 const [pagesMax, pathLengthMax] = [10_000, 200];
 
 const node = await createSwim({
   cluster: 'pages',
   name: NAME,
-  bind: '0.0.0.0:7946',
-  seeds: SEEDS.split(','),
-  keyring: new Keyring(CLUSTER_KEY),
+  listen: '0.0.0.0:7946',
+  peers: PEERS.split(','),
+  key: CLUSTER_KEY,
   metadataCodec: jsonMetadata<{ role: string }>(),
   metadata: { role: ROLE },
 });
 const workers = () => node.members.reachable.filter(({ metadata }) => metadata?.role === 'worker');
-if (ROLE === 'worker') node.handle((path) => `${Buffer.from(path)} rendered by ${NAME} at ${Date.now()}\n`);
+if (ROLE === 'worker') node.handle((path) => `${path} rendered by ${NAME} at ${Date.now()}\n`);
 
 // It holds promises, so that an invalidation also removes a page that is still being rendered.
 const cache = new Map<string, Promise<Uint8Array>>();
-node.on('broadcast', ({ bytes }) => cache.delete(Buffer.from(bytes).toString()));
+node.on('broadcast', ({ bytes }) => cache.delete(bytes.toString()));
 // A member may have invalidated pages while it was apart.
 node.on('joined', () => cache.clear());
 node.on('broadcasts-missed', () => cache.clear());

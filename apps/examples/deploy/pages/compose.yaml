@@ -2,10 +2,10 @@
 services:
   gateway:
     image: localhost/pages:1
-    environment: { ROLE: gateway, SEEDS: 'gateway,worker', CLUSTER_KEY: '${CLUSTER_KEY:?}' }
+    environment: { ROLE: gateway, PEERS: 'gateway,worker', CLUSTER_KEY: '${CLUSTER_KEY:?}' }
     ports: ['127.0.0.1::8300']
     deploy: { replicas: 3 }
   worker:
     image: localhost/pages:1
-    environment: { ROLE: worker, SEEDS: 'gateway,worker', CLUSTER_KEY: '${CLUSTER_KEY:?}' }
+    environment: { ROLE: worker, PEERS: 'gateway,worker', CLUSTER_KEY: '${CLUSTER_KEY:?}' }
     deploy: { replicas: 3 }

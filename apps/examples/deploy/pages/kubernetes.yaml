@@ -32,7 +32,7 @@ spec:
           image: localhost/pages:1
           env:
             - { name: ROLE, value: gateway }
-            - { name: SEEDS, value: pages-members }
+            - { name: PEERS, value: pages-members }
             - name: NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: CLUSTER_KEY
@@ -57,7 +57,7 @@ spec:
           image: localhost/pages:1
           env:
             - { name: ROLE, value: worker }
-            - { name: SEEDS, value: pages-members }
+            - { name: PEERS, value: pages-members }
             - name: NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: CLUSTER_KEY
