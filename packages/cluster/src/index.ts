@@ -20,7 +20,12 @@ export type {
 } from './open/cluster.js';
 export type { OpenClusterOptions } from './open/options.js';
 export { startClusterNode } from './node/start-cluster-node.js';
-export type { ClusterNodeLog, ClusterNodeOptions, NodeCertificateFiles } from './node/cluster-node-options.js';
+export type {
+  ClusterNodeLog,
+  ClusterNodeOptions,
+  NodeCertificateFiles,
+  StartClusterNodeOptions,
+} from './node/cluster-node-options.js';
 export {
   ClusterNode,
   type AppendOptions,
@@ -32,6 +37,7 @@ export {
   type RunningNode,
   type RunningNodeHandle,
 } from './node/cluster-node.js';
+export type { PartitionShard } from './node/calls/shards.js';
 export type { ClusterSwim } from './node/membership/cluster-swim.js';
 export { ClusterKeyring } from './node/membership/cluster-keyring.js';
 export type { LeaveOptions } from './node/leave.js';

@@ -5,7 +5,7 @@
  */
 import { resolve } from 'node:path';
 import { partsOf } from '@engram/kernel/internal/service-host';
-import type { ClusterNodeOptions } from './node/cluster-node-options.js';
+import type { GivenNodeOptions } from './node/cluster-node-options.js';
 import type * as Whole from './node/start-cluster-node.js';
 import { openClient } from './open/open-client.js';
 import type * as Open from './open/open-cluster.js';
@@ -27,14 +27,16 @@ export const startClusterNode: typeof Whole.startClusterNode = async (given, sta
 };
 
 /** The caller may change its options or its working directory while the code loads. Invalid options stay invalid. */
-function asOfNow(given: ClusterNodeOptions): ClusterNodeOptions {
+function asOfNow<Options extends GivenNodeOptions>(given: Options): Options {
   const options = copyOf(given);
   if (options === given) return given;
-  for (const name of ['policies', 'keys', 'join', 'discovery', 'tls'] as const)
+  for (const name of ['policies', 'keys', 'peers', 'join', 'discovery', 'tls'] as const)
     Object.assign(options, { [name]: copyOf(given[name]) });
-  const { dataDirectory } = given;
-  const isPath = typeof dataDirectory === 'string' && dataDirectory !== '';
-  return isPath ? Object.assign(options, { dataDirectory: resolve(dataDirectory) }) : options;
+  for (const name of ['directory', 'dataDirectory'] as const) {
+    const path = given[name];
+    if (typeof path === 'string' && path !== '') Object.assign(options, { [name]: resolve(path) });
+  }
+  return options;
 }
 
 /** A shallow copy, which still has the getters of a class. */

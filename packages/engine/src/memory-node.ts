@@ -13,6 +13,7 @@ import type {
   NodeHandleEvents,
   RunningNode,
   RunningNodeHandle,
+  StartClusterNodeOptions,
   ValueHandle,
 } from '@engram/cluster';
 import { CloseStack, sleep } from '@engram/kernel/node';
@@ -70,8 +71,9 @@ import { machineRam, openNode, type OpenedNode } from './node/open-node.js';
 import { retryAgeHeader } from './node/requests/retry-age.js';
 import type { PurgeReport } from './node/purge/purge-report.js';
 
-/** Options of `openMemoryNode`. Only `id` and `dataDirectory` are required. */
-export interface MemoryNodeOptions extends Omit<ClusterNodeOptions, 'host' | 'waitForDirectoryMs' | 'storeBytesMax'> {
+/** Options of `openMemoryNode`. It takes `name` and `directory` in place of the deprecated `id` and `dataDirectory`. */
+export interface MemoryNodeOptions
+  extends Omit<ClusterNodeOptions, 'host' | 'waitForDirectoryMs' | 'storeBytesMax' | 'signal'> {
   /** A node with this many memories refuses more as a primary. @default 5000000 */
   readonly maxMemories?: number;
   /** A node with this many spaces refuses more as a primary. @default 100000 */
@@ -196,12 +198,16 @@ export interface MemoryNodeHandle extends MemoryNode, ErasesMemories, PurgesClus
 }
 
 /**
- * Opens the memories of a cluster in this process. Without `join`, the node is a cluster of its own.
+ * Opens the memories of a cluster in this process. Without `peers`, the node is a cluster of its own.
  *
  * @throws EngramError `invalid_options`, `data_directory_locked`, `address_in_use`, `log_damaged`, `store_damaged`.
  *   Nothing stays open then.
  */
-export async function openMemoryNode(options: MemoryNodeOptions): Promise<MemoryNodeHandle> {
+export async function openMemoryNode(
+  options:
+    | MemoryNodeOptions
+    | (Omit<MemoryNodeOptions, 'id' | 'dataDirectory'> & Pick<StartClusterNodeOptions, 'name' | 'directory'>),
+): Promise<MemoryNodeHandle> {
   const { maxMemories, maxSpaces, maxRamBytes, ...cluster } = options ?? {};
   const checked = resolveClusterNodeOptions(cluster, 'openMemoryNode', { maxMemories, maxSpaces, maxRamBytes });
   const advice = new Advice('memories');
@@ -212,7 +218,7 @@ export async function openMemoryNode(options: MemoryNodeOptions): Promise<Memory
   return CloseStack.opening(async (stack) => {
     const node = await openNode(host, {
       engine: {
-        dataDirectory: options.dataDirectory,
+        dataDirectory: resolved.directory,
         nodeId: resolved.id,
         version: 'embedded',
         partitions: resolved.policies.partitions,

@@ -51,6 +51,6 @@ test('a node of memories names its own options @slow', async () => {
   const options = { dataDirectory, expect: 2, log: { info() {}, warn() {}, error() {} } };
   await (await openMemoryNode({ ...options, id: 'a' })).close();
   await expect(openMemoryNode({ ...options, id: 'b' })).rejects.toMatchObject({
-    hint: expect.stringMatching(/^Set id to a/),
+    hint: expect.stringMatching(/^Set name to a/),
   });
 });

@@ -27,7 +27,12 @@ test.each([
   ['zone must be', { zone: '\ud800' }],
   ['listen must be', { listen: '7946' }],
   ['join must be an array', { join: 'b:1' }],
-  ['join must be an address', { join: ['b'] }],
+  ['join must be "host:port"', { join: ['b'] }],
+  ['peers must be "host:port"', { peers: ['999.0.0.1:7946'] }],
+  ['key must be 32 random bytes', { key: 'short' }],
+  ['key must be text', { key: [] }],
+  ['id is the deprecated name of name', { name: 'b' }],
+  ['name is required', { id: undefined }],
   ['discovery must be', { discovery: [{}] }],
   ['keyring must be', { keyring: {} }],
   ['tls.keyFile is required', { tls: { ...tls, keyFile: undefined } }],
@@ -37,13 +42,28 @@ test.each([
   ['log must have', { log: { info() {}, warn() {} } }],
   ['expect must be', { expect: 0 }],
   ...[-1, 0.5, 4e15 + 1].map((tokensAbove) => ['tokensAbove must be', { tokensAbove }]),
-  ['keys must have a key', { listen: '0.0.0.0:7946' }],
+  ['key is required, because', { listen: '0.0.0.0:7946' }],
 ])('"%s" refuses %j', (words, options) => {
   expect(() => resolved(options)).toThrow(words);
 });
 
 test.each([{ tokensAbove: 0 }, { tokensAbove: 4e15 }, { tls }, { advertise: 'a' }])('%j is kept', (options) => {
   expect(resolved(options)).toMatchObject(options);
+});
+
+test('the deprecated names of options mean the same as the current ones', () => {
+  const keys = [1, 2].map((byte) => Buffer.alloc(32, byte).toString('base64'));
+  const current = resolveClusterNodeOptions({ name: 'a', directory: 'a', peers: ['b:1'], key: keys.join(', ') });
+  expect(resolved({ join: ['b:1'], keys })).toEqual({ ...current, partitionOf: expect.any(Function) });
+});
+
+test.each([
+  { listen: ' 127.0.0.1:1 ', peers: 'b:1, 127.0.0.1:1'.split(',') },
+  { listen: '[0:0::1]:1', peers: ['b:1', '[::1]:1'] },
+  { listen: '127.0.0.1:1', advertise: 'Host-A', peers: ['b:1', 'Host-A:1'] },
+  { listen: '127.0.0.1:1', advertise: 'Host-A.:2', peers: ['b:1', 'host-a.:2'] },
+])('a node finds itself in its peers in any notation, and so expects them all: %j', (options) => {
+  expect(resolved(options).expect).toBe(2);
 });
 
 test.each(['warn', 'error'])('without a log, %s goes to the console', (level) => {

@@ -2,6 +2,8 @@ import type { DiscoverySource } from '@engram/discovery';
 import {
   checkOptions,
   describeValue,
+  formatAddress,
+  isLoopback,
   isWellFormed,
   OptionsError,
   parseClusterId,
@@ -9,7 +11,8 @@ import {
   type Log,
   type SpaceId,
 } from '@engram/kernel';
-import type { Keyring } from '@engram/kernel/internal/node';
+import { addressOption, type Keyring } from '@engram/kernel/internal/node';
+import { deprecatedOption, givenName, readAddress } from '@engram/kernel/internal/options';
 import type { ServiceHost } from '@engram/kernel/node';
 import { followersMax, labelLengthMax, partitionOf } from '@engram/placement';
 import { cachedPartitions } from './storage/cached-partitions.js';
@@ -18,12 +21,12 @@ import type { SwimPreset } from '@engram/swim';
 import { checkKeys, isKeyring, type ClusterKeyring } from './membership/cluster-keyring.js';
 import { defaultStoreBytes, type MemoryLimits } from './store/default-bound.js';
 
-/** Options of `startClusterNode`. Only `id` and `dataDirectory` are required. */
-export interface ClusterNodeOptions {
-  /** Id of this node, unique in the cluster. Belongs to the data directory for good. */
-  readonly id: string;
+/** Options of `startClusterNode`. Only `name` and `directory` are required. */
+export interface StartClusterNodeOptions {
+  /** Name of this node, unique in the cluster. It becomes the node's `id`, and belongs to the directory for good. */
+  readonly name: string;
   /** Directory of the log, the checkpoints and the votes of this node. Created if it does not exist. */
-  readonly dataDirectory: string;
+  readonly directory: string;
   /** How long the start waits while another process holds the data directory, as during `pm2 reload`. @default 0 */
   readonly waitForDirectoryMs?: number;
   /** The most bytes in the store of the whole cluster. Each key counts 128 extra bytes. Each partition has an equal share. @default 256 MiB, or less in a small process */
@@ -39,30 +42,34 @@ export interface ClusterNodeOptions {
    * itself included. A node that does not list itself forms none, unless you set `expect`.
    * @default []
    */
+  readonly peers?: readonly string[];
+  /** @deprecated Use `peers`. */
   readonly join?: readonly string[];
   /**
-   * Sources of `@engram/discovery` that find other nodes, in addition to `join`. The node registers with them, closes them, and
+   * Sources of `@engram/discovery` that find other nodes, in addition to `peers`. The node registers with them, closes them, and
    * remembers the peers that it has met. Set `expect` too, or the node only joins an existing cluster. @default []
    */
   readonly discovery?: readonly DiscoverySource[];
   /**
    * Number of nodes that form a new cluster together. Must be more than half of all nodes, and the same on each.
-   * @default 1 without `join` and `discovery`; the number of addresses in `join` if this node is among them; else none
+   * @default 1 without `peers` and `discovery`; the number of addresses in `peers` if this node is among them; else none
    */
   readonly expect?: number;
   /** Name of the cluster. Nodes of other clusters are refused, so give each service its own. @default 'engram' */
   readonly cluster?: string;
-  /** Keys of 32 bytes in base64, with which nodes encrypt and authenticate. The first one encrypts. @default none */
+  /** 32 random bytes in base64, with which nodes encrypt and authenticate. During a rotation, several with commas, of which the first encrypts. @default none */
+  readonly key?: string | undefined;
+  /** @deprecated Use `key`. */
   readonly keys?: readonly string[];
-  /** In place of `keys`, to rotate them while the node runs. */
+  /** In place of `key`, to rotate it while the node runs. */
   readonly keyring?: Keyring | ClusterKeyring;
   /**
    * Certificates with which nodes encrypt what they send each other and prove who they are. Each must contain the URI
    * `engram://cluster/<cluster>/node/<id>`. Changed files are used without a restart. Set it on all nodes or on none.
-   * Membership is encrypted by `keys`. @default none
+   * Membership is encrypted by `key`. @default none
    */
   readonly tls?: NodeCertificateFiles;
-  /** Allows a node without keys to listen beyond loopback. Every process that reaches it can then write. @default false */
+  /** Allows a node without a key to listen beyond loopback. Every process that reaches it can then write. @default false */
   readonly allowUnauthenticated?: boolean;
   /** Timing of membership: `fast` for one machine or rack, `lan`, or `wan`. Must be the same on all nodes. @default 'lan' */
   readonly preset?: SwimPreset;
@@ -86,7 +93,20 @@ export interface ClusterNodeOptions {
   readonly log?: ClusterNodeLog;
   /** The machine to run on. `simulateService` of `@engram/netsim` passes a simulated one. @default the real one */
   readonly host?: ServiceHost | undefined;
+  /** Aborts the start, which then closes what it has opened. It has no effect on a node that has started. @default none */
+  readonly signal?: AbortSignal | undefined;
 }
+
+/** @deprecated Use `StartClusterNodeOptions`, which has `name` and `directory`. */
+export interface ClusterNodeOptions extends Omit<StartClusterNodeOptions, 'name' | 'directory'> {
+  /** @deprecated Use `name`. */
+  readonly id: string;
+  /** @deprecated Use `directory`. */
+  readonly dataDirectory: string;
+}
+
+/** The options in either spelling. */
+export type GivenNodeOptions = Partial<StartClusterNodeOptions & ClusterNodeOptions>;
 
 /** Paths of files in PEM format. */
 export interface NodeCertificateFiles {
@@ -124,20 +144,20 @@ export type ResolvedClusterNodeOptions = ReturnType<typeof resolveClusterNodeOpt
  * @param others Further options of that function.
  * @throws OptionsError naming the option
  */
-export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'startClusterNode', others: object = {}) {
-  checkOptions<Omit<ClusterNodeOptions, 'host' | 'waitForDirectoryMs' | 'storeBytesMax'>>(of, options, {
+export function resolveClusterNodeOptions(options: GivenNodeOptions, of = 'startClusterNode', others: object = {}) {
+  checkOptions<Omit<GivenNodeOptions, 'host' | 'waitForDirectoryMs' | 'storeBytesMax' | 'signal'>>(of, options, {
     ...others,
-    id: true,
-    dataDirectory: true,
+    name: true,
+    directory: true,
     listen: true,
     advertise: true,
     listenPeers: true,
     discovery: true,
     keyring: true,
-    join: true,
+    peers: true,
     expect: true,
     cluster: true,
-    keys: true,
+    key: true,
     tls: true,
     allowUnauthenticated: true,
     preset: true,
@@ -145,45 +165,52 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
     policies: true,
     tokensAbove: true,
     log: true,
+    id: deprecatedOption,
+    dataDirectory: deprecatedOption,
+    join: deprecatedOption,
+    keys: deprecatedOption,
   });
-  const { listen = '127.0.0.1:0', join = [], keys = [], policies = {}, zone = '', log = consoleLog } = options;
+  const { policies = {}, zone = '', log = consoleLog } = options;
   checkOptions('policies', policies, { partitions: true, replicas: true, ack: true });
   const { partitions = partitionsDefault, replicas = 3, ack = 'quorum' } = policies;
-  const { dataDirectory, listenPeers, preset = 'lan', cluster = 'engram' } = options;
-  checkText('id', options.id);
-  checkText('dataDirectory', dataDirectory);
+  const { preset = 'lan', cluster = 'engram' } = options;
+  const name = textOf(...spelled(options, 'name', 'id'));
+  const directory = textOf(...spelled(options, 'directory', 'dataDirectory'));
   if (typeof zone !== 'string' || zone.length > labelLengthMax || !isWellFormed(zone))
     throw new OptionsError(
       'zone',
       `must be a text of at most ${labelLengthMax} characters, not ${describeValue(zone)}`,
     );
-  checkAddress('listen', listen);
-  if (listenPeers !== undefined) checkAddress('listenPeers', listenPeers);
-  if (!Array.isArray(join)) throw new OptionsError('join', `must be an array of addresses, not ${describeValue(join)}`);
-  for (const address of join) checkAddress('join', address);
-  const { advertise, discovery = [], keyring } = options;
-  if (advertise !== undefined) checkText('advertise', advertise);
+  const own = addressOption('listen', options.listen === undefined ? '127.0.0.1:0' : options.listen);
+  const listen = formatAddress(own);
+  const forPeers =
+    options.listenPeers === undefined ? { host: own.host, port: 0 } : addressOption('listenPeers', options.listenPeers);
+  const listenPeers = formatAddress(forPeers);
+  const join = addressesOf(...spelled(options, 'peers', 'join'));
+  const { discovery = [], keyring } = options;
+  const advertise = advertiseOf(options.advertise);
   if (!Array.isArray(discovery) || discovery.some((source) => typeof source?.lookUp !== 'function'))
     throw new OptionsError(
       'discovery',
       'must be an array of sources of @engram/discovery, such as [dnsSource({ name })]',
     );
-  checkKeys(keys);
+  const [keyOption, givenKeys] = spelled(options, 'key', 'keys');
+  const keys = keysOf(keyOption, givenKeys);
   if (keyring !== undefined && !isKeyring(keyring))
     throw new OptionsError('keyring', 'must be a Keyring or a ClusterKeyring of @engram/cluster');
-  if (keyring !== undefined && keys.length > 0) throw new OptionsError('keyring', 'cannot be combined with keys');
+  if (keyring !== undefined && keys.length > 0)
+    throw new OptionsError('keyring', `cannot be combined with ${keyOption}`);
   const { tls } = options;
   if (tls !== undefined) {
     checkOptions('tls', tls, { caFile: true, certFile: true, keyFile: true, crlFile: true });
-    for (const name of ['caFile', 'certFile', 'keyFile'] as const) checkText(`tls.${name}`, tls[name]);
-    if (tls.crlFile !== undefined) checkText('tls.crlFile', tls.crlFile);
+    for (const name of ['caFile', 'certFile', 'keyFile'] as const) textOf(`tls.${name}`, tls[name]);
+    if (tls.crlFile !== undefined) textOf('tls.crlFile', tls.crlFile);
   }
   if (!ackLevels.includes(ack)) throw new OptionsError('policies.ack', `must be one of ${ackLevels.join(', ')}`);
   if (['info', 'warn', 'error'].some((name) => typeof log[name as keyof ClusterNodeLog] !== 'function'))
     throw new OptionsError('log', 'must have the methods info, warn and error');
-  const port = listen.slice(listen.lastIndexOf(':'));
-  const ownAddresses = advertise === undefined ? [listen] : [listen, advertise, advertise + port];
-  const isListed = ownAddresses.some((address) => join.includes(address));
+  const ownAddresses = [own, readAddress(advertise, own.port) ?? own];
+  const isListed = ownAddresses.some((address) => join.includes(formatAddress(address)));
   const expect = options.expect ?? (join.length + discovery.length === 0 ? 1 : isListed ? join.length : undefined);
   for (const [name, value] of Object.entries({
     ...(expect !== undefined && { expect }),
@@ -201,24 +228,24 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
       'tokensAbove',
       `must be a whole number from 0 to ${tokensAboveMax}, not ${describeValue(tokensAbove)}`,
     );
-  const host = listen.slice(0, listen.lastIndexOf(':'));
   const isUnguarded = keys.length === 0 && !keyring && options.allowUnauthenticated !== true;
-  if (isUnguarded && !isOnLoopback(listen))
+  if (isUnguarded && !isLoopback(own.host))
     throw new OptionsError(
-      'keys',
-      `must have a key, because ${listen} can be reached from other machines; set allowUnauthenticated if only trusted nodes can reach it`,
+      keyOption,
+      `is required, because ${listen} can be reached from other machines; set allowUnauthenticated if only trusted nodes can reach it`,
     );
   // Released programs may do this, so it is not refused.
-  if (isUnguarded && tls === undefined && !isOnLoopback(listenPeers ?? listen))
+  if (isUnguarded && tls === undefined && !isLoopback(forPeers.host))
     process.emitWarning(
-      `Every process that reaches listenPeers ${listenPeers} can read and write. Set keys, or allowUnauthenticated if only trusted nodes can reach it.`,
+      `Every process that reaches listenPeers ${listenPeers} can read and write. Set key, or allowUnauthenticated if only trusted nodes can reach it.`,
       { code: 'ENGRAM_UNAUTHENTICATED' },
     );
   return {
-    id: parseNodeId(options.id),
+    id: parseNodeId(name),
+    directory,
     cluster: parseClusterId(cluster),
     listen,
-    listenPeers: listenPeers ?? `${host}:0`,
+    listenPeers,
     join,
     ...(advertise !== undefined && { advertise }),
     ...(discovery.length > 0 && { discovery: discovery as readonly DiscoverySource[] }),
@@ -236,22 +263,44 @@ export function resolveClusterNodeOptions(options: ClusterNodeOptions, of = 'sta
   };
 }
 
-export function storeBytesMaxOf(options: ClusterNodeOptions, memory: MemoryLimits | undefined): number {
+export function storeBytesMaxOf(options: GivenNodeOptions, memory: MemoryLimits | undefined): number {
   const { storeBytesMax = defaultStoreBytes(memory) } = options;
   if (Number.isSafeInteger(storeBytesMax) && storeBytesMax > 0) return storeBytesMax;
   throw new OptionsError('storeBytesMax', `must be a positive whole number, not ${describeValue(storeBytesMax)}`);
 }
 
-function isOnLoopback(address: string): boolean {
-  return /^(127\.[\d.]+|localhost|\[::1\]):\d+$/.test(address);
+function textOf(option: string, value: unknown): string {
+  if (typeof value === 'string' && value !== '') return value;
+  throw new OptionsError(option, `is required and must be text, not ${describeValue(value)}`);
 }
 
-function checkText(option: string, value: unknown): void {
-  if (typeof value !== 'string' || value === '')
-    throw new OptionsError(option, `is required and must be text, not ${describeValue(value)}`);
+/** Returns the option under the name that the program has used, so that an error can name it. */
+function spelled(
+  options: GivenNodeOptions,
+  current: keyof GivenNodeOptions,
+  deprecated: keyof GivenNodeOptions,
+): [option: string, value: unknown] {
+  const option = givenName(options, current, deprecated);
+  return [option, options[option]];
 }
 
-function checkAddress(option: string, value: unknown): void {
-  if (typeof value !== 'string' || !/^.+:\d{1,5}$/.test(value))
-    throw new OptionsError(option, `must be an address such as 127.0.0.1:7946, not ${describeValue(value)}`);
+function keysOf(option: string, given: unknown): readonly string[] {
+  if (given === undefined) return [];
+  if (option === 'key' && typeof given !== 'string') throw new OptionsError(option, 'must be text in base64');
+  const keys = option === 'key' ? (given as string).split(',').map((key) => key.trim()) : (given as string[]);
+  checkKeys(keys, option);
+  return keys;
+}
+
+function addressesOf(option: string, given: unknown = []): readonly string[] {
+  if (!Array.isArray(given))
+    throw new OptionsError(option, `must be an array of addresses, not ${describeValue(given)}`);
+  return given.map((address) => formatAddress(addressOption(option, address)));
+}
+
+/** A whole address is compared with `peers`, so it gets their notation. Membership checks a bare host. */
+function advertiseOf(given: unknown): string | undefined {
+  if (given === undefined) return undefined;
+  const address = readAddress(given);
+  return address ? formatAddress(address) : textOf('advertise', given);
 }

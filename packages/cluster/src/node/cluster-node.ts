@@ -2,6 +2,7 @@ import type { NodeId } from '@engram/kernel';
 import type { AckLevel, SessionToken } from '@engram/replication/core';
 import type { MemberState } from '@engram/swim';
 import { ClusterNode as DeprecatedCore } from '../core/deprecated.js';
+import type { PartitionShard } from './calls/shards.js';
 import type { ClusterSwim } from './membership/cluster-swim.js';
 import type { LeaveOptions } from './leave.js';
 import type { ClusterNodeEvents, NodeHandleEvents } from './node-events.js';
@@ -19,6 +20,8 @@ export interface AppendOptions {
   readonly ack?: AckLevel;
   /** Time for all attempts together, in milliseconds. @default 10000 */
   readonly timeoutMs?: number;
+  /** Ends the wait, and the call rejects with its reason. The entry may be applied all the same. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** Where the state of a key is, as this node sees it. */
@@ -52,7 +55,7 @@ export interface ListsMembers {
 /** A node of a cluster that is running, whatever it replicates. */
 export interface RunningNode extends AsyncDisposable {
   readonly id: NodeId;
-  /** `host:port` for the `join` option of other nodes. */
+  /** `host:port` for the `peers` option of other nodes. */
   readonly address: string;
   /**
    * Resolves when the cluster accepts writes and has as many voters and replicas as its live nodes allow, and the
@@ -161,6 +164,19 @@ export interface ClusterNodeHandle extends ClusterNode, RunningNodeHandle {
    *   missing or fails
    */
   read(key: string, options?: ValueOptions): Promise<Uint8Array>;
+  /** Resolves when this node has applied the entry of a token from `append`. False after the timeout, 5000 ms by default. */
+  waitFor(token: SessionToken, timeoutMsOrOptions?: number | ValueOptions): Promise<boolean>;
+  /**
+   * Lists all partitions with their live replicas, for `createSearch` of `@engram/query`. A replica responds with what `searchPartition`
+   * of the state machine returns, or rejects if it may lack an append that a quorum had acknowledged when it was asked.
+   *
+   * ```ts
+   * const search = createSearch({ shards: () => node.shards(), order, key });
+   * ```
+   *
+   * @throws EngramError `precondition_failed` if `searchPartition` is missing
+   */
+  shards<Query, Result>(): Record<string, PartitionShard<Query, Result>>;
   /**
    * After the loss of a majority, gives up the nodes that are not running and makes a cluster of the others. Resolves
    * when that takes writes. Call it on any survivor, and only if the lost nodes are stopped and not merely cut off. It
@@ -175,7 +191,7 @@ export interface ClusterNodeHandle extends ClusterNode, RunningNodeHandle {
    *
    * @throws EngramError `precondition_failed` while a node is not upgraded
    */
-  finalizeUpgrade(): Promise<boolean>;
+  finalizeUpgrade(options?: { readonly signal?: AbortSignal }): Promise<boolean>;
   value<Value>(name: string): ValueHandle<Value>;
   on<Name extends keyof NodeHandleEvents>(name: Name, listener: (about: NodeHandleEvents[Name]) => void): () => void;
 }

@@ -15,6 +15,8 @@ export interface LeaveOptions {
   readonly permanent?: boolean;
   /** How long the node waits for its turn and hands over, in milliseconds. @default 300000 */
   readonly timeoutMs?: number;
+  /** Ends the wait, and the call rejects with its reason. The leave goes on until it ends, or until `close`. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 interface LeavingNode {
@@ -29,7 +31,7 @@ const lookEveryMs = 10;
 export function leavePlanOf(given: LeaveOptions | undefined, forgets: boolean): LeavePlan {
   // As a listener, `leave` receives the name of a signal, or an event.
   const options = Object.prototype.toString.call(given) === '[object Object]' ? (given as LeaveOptions) : {};
-  checkOptions('leave', options, { permanent: true, timeoutMs: true });
+  checkOptions('leave', options, { permanent: true, timeoutMs: true, signal: true });
   const { permanent = false, timeoutMs = lostAfterMs } = options;
   if (typeof permanent !== 'boolean')
     throw new OptionsError('permanent', `must be true or false, not ${describeValue(permanent)}`);

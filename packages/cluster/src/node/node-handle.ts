@@ -1,4 +1,5 @@
 import { EngramError, type NodeId } from '@engram/kernel';
+import { abortable } from './calls/abortable.js';
 import type { ClusterMember, RunningNodeHandle } from './cluster-node.js';
 import type { LeavePlan } from '../core/leaving/departure.js';
 import { leavePlanOf, type LeaveOptions } from './leave.js';
@@ -96,13 +97,18 @@ export abstract class NodeHandle implements RunningNodeHandle {
   }
 
   /** Ends an upgrade, after which no node can go back. Resolves to whether anything changed. */
-  async finalizeUpgrade(): Promise<boolean> {
+  async finalizeUpgrade(options?: { readonly signal?: AbortSignal }): Promise<boolean> {
     this.checkOpen();
-    return (await this.node.driver.execute({ kind: 'finalize-upgrade' }).catch(this.node.watch.advice.rethrow)).changed;
+    const finalized = abortable(options?.signal, () => this.node.driver.execute({ kind: 'finalize-upgrade' }));
+    return (await finalized.catch(this.node.watch.advice.rethrow)).changed;
   }
 
   async leave(options?: LeaveOptions): Promise<void> {
     const plan = leavePlanOf(options, this.forgetsAbsentNodes);
+    return abortable(options?.signal, () => this.#leaveOnce(plan));
+  }
+
+  async #leaveOnce(plan: LeavePlan): Promise<void> {
     this.#leaving ??= { plan, done: this.#leave(plan) };
     if (plan.permanent && !this.#leaving.plan.permanent)
       throw new EngramError('precondition_failed', 'This node has begun a leave that is not permanent.', {

@@ -9,7 +9,7 @@ import {
   type SpaceId,
 } from '@engram/kernel';
 import { checkSignal } from '@engram/kernel/internal/node';
-import { abortAfter, CloseStack, sleep } from '@engram/kernel/node';
+import { abortAfter, CloseStack, sleep, unlessAborted } from '@engram/kernel/node';
 import type { WriteAheadLog } from '@engram/replication';
 import type { SessionToken } from '@engram/replication/core';
 import type { CallHandler } from '@engram/peers/internal/node';
@@ -231,7 +231,7 @@ export class ReplicatingNode {
     peers.observe({ onJoined: () => events.changed(), onMembers: (others) => events.membersSeen(others) });
   }
 
-  /** `host:port` for the `join` option of other nodes. */
+  /** `host:port` for the `peers` option of other nodes. */
   get address(): string {
     return this.peers.swim.address;
   }
@@ -257,14 +257,15 @@ export class ReplicatingNode {
    * Begins to listen, and contacts the other nodes.
    *
    * @param answer Answers the requests that other nodes forward.
-   * @throws EngramError `address_in_use`, `id_conflict` when another process runs under the id of this node
+   * @throws EngramError `address_in_use`, `id_conflict` when another process runs under the id of this node; or the
+   *   reason of the signal, before this node has announced itself
    */
-  async listen(answer: CallHandler): Promise<void> {
+  async listen(answer: CallHandler, signal?: AbortSignal): Promise<void> {
     // The check takes seconds if the seeds are lost. A recovery must find this node meanwhile, or it gives it up too.
     const open = (address: string): Promise<number> => this.#openPort(address, answer);
     const former = this.#formerAddress();
     const port = await (former ? open(former).catch(() => open(this.#listenPeers)) : open(this.#listenPeers));
-    await this.peers.checkIdIsUnique();
+    await unlessAborted(this.peers.checkIdIsUnique(), signal);
     return this.#announce(port);
   }
 

@@ -1,4 +1,7 @@
-import { expect, test } from 'vitest';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { simulatedNodes } from '../../test/adapters/simulated-nodes.js';
 import { hostOn, SteppedClock } from '../../test/stand-ins.js';
 import { startClusterNode } from './start-cluster-node.js';
@@ -41,6 +44,29 @@ test('a node that finds no cluster leads nothing, takes no command, and warns of
   });
   const waiting = added.within((node) => Promise.all([node.ready(), node.close()]));
   await expect(cluster.settle(waiting)).rejects.toMatchObject({ code: 'shutting_down' });
+});
+
+function scratchOptions() {
+  const directory = mkdtempSync(join(tmpdir(), 'engram-start-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  return { name: 'a', directory, policies: { partitions: 1 } };
+}
+
+test('a signal ends the wait for a directory that another node holds', async () => {
+  const options = scratchOptions();
+  await using _holder = await startClusterNode(options);
+  const starting = startClusterNode({ ...options, waitForDirectoryMs: 600_000, signal: AbortSignal.timeout(10) });
+  await expect(starting).rejects.toMatchObject({ name: 'TimeoutError' });
+});
+
+test('a start that is aborted frees its directory', async () => {
+  const options = scratchOptions();
+  const controller = new AbortController();
+  const starting = startClusterNode({ ...options, signal: controller.signal });
+  controller.abort(new Error('no longer needed'));
+  await expect(starting).rejects.toThrow('no longer needed');
+  await using node = await startClusterNode(options);
+  expect(node.id).toBe('a');
 });
 
 test('a simulated host takes no certificates', async () => {

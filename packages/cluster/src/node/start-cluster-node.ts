@@ -1,11 +1,19 @@
 import { checkOptions, describeValue, EngramError, every, HybridClock, nowMs, OptionsError } from '@engram/kernel';
-import { guardedFiles, guardOfLock, lossOf, methodsInContextOfCaller, resolveHost } from '@engram/kernel/internal/node';
+import {
+  checkSignal,
+  guardedFiles,
+  guardOfLock,
+  lossOf,
+  methodsInContextOfCaller,
+  resolveHost,
+} from '@engram/kernel/internal/node';
 import { CloseStack, type ServiceHost } from '@engram/kernel/node';
 import { openWriteAheadLog, type Lsn, type WriteAheadLog } from '@engram/replication';
 import { ackLevels, type AckLevel, type SessionToken } from '@engram/replication/core';
 import type { CallResult } from '@engram/peers/internal/node';
 import type { SwimHandle } from '@engram/swim';
 import { storeFormat } from '../core/cluster-formats.js';
+import { abortable } from './calls/abortable.js';
 import { appendMethod, decodeAppend, encodeAppend, escapedAppendMethod } from './calls/append-request.js';
 import type { ClusterDriver } from './cluster-driver.js';
 import type { AppendOptions, ClusterNodeHandle, ClusterNodeMetrics, ReplicaView } from './cluster-node.js';
@@ -13,7 +21,9 @@ import {
   resolveClusterNodeOptions,
   storeBytesMaxOf,
   type ClusterNodeOptions,
+  type GivenNodeOptions,
   type ResolvedClusterNodeOptions,
+  type StartClusterNodeOptions,
 } from './cluster-node-options.js';
 import { clusterSwim, type ClusterSwim } from './membership/cluster-swim.js';
 import { checkReadable, decodeRead, encodeRead, readAsPrimary, readMethod } from './calls/current-reads.js';
@@ -26,6 +36,7 @@ import type { NodeTuning } from './node-tuning.js';
 import { checkTimeout } from './calls/open-calls.js';
 import { checkAllTakeEscaped, isEscaped, payloadOf } from './calls/payloads.js';
 import { callPeer } from './calls/peer-calls.js';
+import { Shards, type PartitionShard } from './calls/shards.js';
 import type { ValueOptions } from './turns/replicated-value.js';
 import { recover } from './recovery/recover.js';
 import { RecoveryMember } from './recovery/recovery-member.js';
@@ -50,10 +61,13 @@ import { RequestStreams } from './transport/request-streams.js';
  * Starts a node that shares a store, locks and an optional state machine with the other nodes of its cluster.
  *
  * @param state Its contract is described at {@link StateMachine}. The node restores it before this resolves.
- * @throws EngramError `invalid_options`, `data_directory_locked`, `address_in_use`, `log_damaged`, `store_damaged`.
- *   Nothing stays open then.
+ * @throws EngramError `invalid_options`, `data_directory_locked`, `address_in_use`, `log_damaged`, `store_damaged`; or the
+ *   reason of the signal. Nothing stays open then.
  */
-export async function startClusterNode(options: ClusterNodeOptions, state?: StateMachine): Promise<ClusterNodeHandle> {
+export async function startClusterNode(
+  options: StartClusterNodeOptions | ClusterNodeOptions,
+  state?: StateMachine,
+): Promise<ClusterNodeHandle> {
   const host = hostOf(options?.host);
   if (host.swim && options.tls) throw new OptionsError('tls', 'must be left out on a simulated host, which has no TLS');
   return startClusterNodeOn(withLogThread(host), options, state);
@@ -62,7 +76,7 @@ export async function startClusterNode(options: ClusterNodeOptions, state?: Stat
 /** The same on another host, such as a simulated one, with a node that shows its driver. */
 export async function startClusterNodeOn(
   machine: Host,
-  options: ClusterNodeOptions,
+  options: GivenNodeOptions,
   state: StateMachine | undefined,
   tuning: NodeTuning = {},
 ): Promise<ClusterNodeHandle & { readonly driver: ClusterDriver }> {
@@ -71,6 +85,7 @@ export async function startClusterNodeOn(
       host: true,
       waitForDirectoryMs: true,
       storeBytesMax: true,
+      signal: true,
     }),
     storeBytesMax: storeBytesMaxOf(options, machine.memoryLimits?.()),
     host: resolveHost(options.host),
@@ -78,10 +93,13 @@ export async function startClusterNodeOn(
   const advice = new Advice(tuning.audience ?? 'library');
   resolved.log = advice.log(resolved.log);
   if (state !== undefined) checkStateMachineMethods(state);
+  const { signal } = options;
+  checkSignal(signal);
   const directory = await waitForDirectory(
     resolved.host,
-    () => machine.openDirectory(options.dataDirectory, resolved.id, tuning.formats),
+    () => machine.openDirectory(resolved.directory, resolved.id, tuning.formats),
     options.waitForDirectoryMs,
+    signal,
   ).catch(advice.rethrow);
   const host = { ...machine, files: guardedFiles(machine.files, guardOfLock(directory.release)) };
   return CloseStack.opening(async (opened) => {
@@ -96,7 +114,7 @@ export async function startClusterNodeOn(
     });
     opened.use(log);
     if (log.recovery.nextLsn > 1) await checkClusterIsNamed(directory.path, host.files);
-    return StateMachineNode.start(host, resolved, directory, log, state, tuning, opened);
+    return StateMachineNode.start(host, { ...resolved, signal }, directory, log, state, tuning, opened);
   }).catch(advice.rethrow);
 }
 
@@ -104,7 +122,11 @@ const checkpointEveryMs = 5_000;
 /** To replay this much adds about two thirds to a start. With a third of it, checkpoints would take a sixth of a busy node's time. */
 const backlogBytesMax = 6 * 2 ** 20;
 
-type Options = ResolvedClusterNodeOptions & { readonly host: ServiceHost; readonly storeBytesMax: number };
+type Options = ResolvedClusterNodeOptions & {
+  readonly host: ServiceHost;
+  readonly storeBytesMax: number;
+  readonly signal: AbortSignal | undefined;
+};
 type Directory = Awaited<ReturnType<Host['openDirectory']>>;
 
 class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
@@ -120,6 +142,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
   readonly #streams: RequestStreams;
   readonly #recovery: RecoveryMember;
   readonly #store: NodeStore;
+  readonly #shards: Shards;
   readonly #stopCheckpoints: () => void;
   #checkpointed = 0;
   #checkpointing: Promise<void> | undefined;
@@ -158,7 +181,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     opened.defer(() => node.#stopCheckpoints());
     await node.#recovery.open();
     tuning.beforeListen?.({ handle: node, node: replicating, store: node.#store });
-    await replicating.listen((method, request) => node.#answer(method, request));
+    await replicating.listen((method, request) => node.#answer(method, request), options.signal);
     node.#store.start();
     return node;
   }
@@ -212,6 +235,15 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
       entryBytesMax: tuning.log?.entryBytesMax,
       nextHlc: () => clock.tick(host.wallClockMs()),
     });
+    this.#shards = new Shards({
+      node,
+      machine: this.#machine,
+      streams: this.#streams,
+      clock: host.clock,
+      partitions: options.policies.partitions,
+      repeat: (timeoutMs, attempt) => this.#repeat(timeoutMs, attempt),
+      watched: (partition, call) => this.watched('search', partition, call),
+    });
     state.prepareFor = (entries) => this.#store.prepareFor(entries);
     const checkpoint = (): void => {
       const isDue = tuning.checkpointEveryMs !== undefined || state.isFlushDue;
@@ -234,16 +266,20 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
   }
 
   append(key: string, payload: Uint8Array, options?: AppendOptions): Promise<Durability> {
-    return this.watched('append', key, () => this.#append(key, payload, options));
+    return this.watched('append', key, () => abortable(options?.signal, () => this.#append(key, payload, options)));
   }
 
   read(key: string, options?: ValueOptions): Promise<Uint8Array> {
-    return this.watched('read', key, () => this.#read(key, options));
+    return this.watched('read', key, () => abortable(options?.signal, () => this.#read(key, options)));
+  }
+
+  shards<Query, Result>(): Record<string, PartitionShard<Query, Result>> {
+    return this.#shards.list();
   }
 
   async #append(key: string, given: Uint8Array, options: AppendOptions = {}): Promise<Durability> {
-    checkOptions('append', options, { ack: true, timeoutMs: true });
-    const { ack, timeoutMs = 10_000 } = options;
+    checkOptions('append', options, { ack: true, timeoutMs: true, signal: true });
+    const { ack, timeoutMs = 10_000, signal } = options;
     if (typeof key !== 'string') throw new OptionsError('key', `must be text, not ${describeValue(key)}`);
     if (!this.#machine) throw noStateMachineError();
     const payload = payloadOf(given);
@@ -252,7 +288,7 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     checkTimeout(timeoutMs);
     this.checkOpen();
     const partition = this.#options.partitionOf(key);
-    const appended = this.#repeat(timeoutMs, (leftMs) => this.#appendOnce(partition, payload, ack, leftMs));
+    const appended = this.#repeat(timeoutMs, (leftMs) => this.#appendOnce(partition, payload, ack, leftMs), signal);
     return this.node.calls.settle(appended, {
       timeoutMs,
       late: `The entry did not reach enough replicas within ${timeoutMs} ms.`,
@@ -261,13 +297,13 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
   }
 
   async #read(key: string, options: ValueOptions = {}): Promise<Uint8Array> {
-    checkOptions('read', options, { timeoutMs: true });
-    const { timeoutMs = 10_000 } = options;
+    checkOptions('read', options, { timeoutMs: true, signal: true });
+    const { timeoutMs = 10_000, signal } = options;
     if (typeof key !== 'string') throw new OptionsError('key', `must be text, not ${describeValue(key)}`);
     checkTimeout(timeoutMs);
     checkReadable(this.#machine);
     this.checkOpen();
-    const read = this.#repeat(timeoutMs, (leftMs) => this.#readOnce(key, leftMs));
+    const read = this.#repeat(timeoutMs, (leftMs) => this.#readOnce(key, leftMs), signal);
     return this.node.calls.settle(read, {
       timeoutMs,
       late: `A quorum did not confirm the read within ${timeoutMs} ms.`,
@@ -284,12 +320,17 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     );
   }
 
-  /** Makes attempts until one succeeds, or the time is over. */
-  async #repeat<Result>(timeoutMs: number, attempt: (leftMs: number) => Promise<Result>): Promise<Result> {
+  /** Makes attempts until one succeeds, the time is over, or the signal aborts. */
+  async #repeat<Result>(
+    timeoutMs: number,
+    attempt: (leftMs: number) => Promise<Result>,
+    signal?: AbortSignal,
+  ): Promise<Result> {
     const endsAtMs = nowMs(this.#host.clock) + timeoutMs;
     const leftMs = (): number => endsAtMs - nowMs(this.#host.clock);
     let indeterminate = false;
     for (let pauseMs = 20; ; pauseMs = Math.min(2 * pauseMs, 500)) {
+      signal?.throwIfAborted();
       try {
         this.checkOpen();
         return await attempt(Math.max(1, leftMs()));
@@ -304,12 +345,14 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
     }
   }
 
-  waitFor(token: SessionToken, timeoutMs?: number): Promise<boolean> {
-    return this.node.waitFor(token, timeoutMs);
+  async waitFor(token: SessionToken, given?: number | ValueOptions): Promise<boolean> {
+    if (typeof given !== 'object' || given === null) return this.node.waitFor(token, given);
+    checkOptions('waitFor', given, { timeoutMs: true, signal: true });
+    return abortable(given.signal, () => this.node.waitFor(token, given.timeoutMs));
   }
 
   recover(options?: RecoverOptions): Promise<RecoveryReport> {
-    return recover(this.#recovery, options);
+    return abortable(options?.signal, () => recover(this.#recovery, options));
   }
 
   replica(key: string): ReplicaView {

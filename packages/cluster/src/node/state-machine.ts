@@ -31,6 +31,11 @@ export interface StateMachine {
    * not be async. @default `read` fails
    */
   readKey?(key: string, partition: number): Uint8Array;
+  /**
+   * Returns the best `limit` hits of one partition, for `shards` on any node. Runs on a replica that is up to date. Must change
+   * nothing, and must not be async. The query and the result may be whatever a store takes as a value. @default `shards` fails
+   */
+  searchPartition?(query: unknown, scope: { readonly partition: number; readonly limit: number }): unknown;
 }
 
 /** An appended payload, with the partition of its key. */

@@ -17,6 +17,8 @@ export interface ClusterLockOptions extends TurnOptions {
 export interface PublishOptions {
   /** How long the call retries, in milliseconds. @default 10000 */
   readonly timeoutMs?: number | undefined;
+  /** Ends the wait, and the call rejects with its reason. A message may be delivered all the same. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** When a call of `subscribe` gives up, and who is told of lost messages. */
@@ -96,7 +98,7 @@ export interface Cluster extends AsyncDisposable {
    */
   ready(options?: { readonly signal?: AbortSignal }): Promise<void>;
   /** Asks the nodes how the cluster is. An outage is a result, which takes `timeoutMs`, 2000 by default. */
-  health(options?: { readonly timeoutMs?: number }): Promise<ClusterHealth>;
+  health(options?: { readonly timeoutMs?: number; readonly signal?: AbortSignal }): Promise<ClusterHealth>;
   /** Returns the counters of this process. It asks no node, and opens nothing. */
   metrics(): ClusterMetrics;
   /** Lets open calls finish, releases the locks, and stops the node if this process holds it. No data depends on it. */

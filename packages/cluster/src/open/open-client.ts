@@ -17,7 +17,7 @@ export function openClient(options: OpenClusterOptions = {}, hold: Devices['hold
   const directory = checked.directory && devices.absolutePath(checked.directory);
   const { log = devices.log } = options;
   const settings = { ...checked, directory, isCommand };
-  const client = new Client({ settings, source: sourceOf(options), devices, log }, host);
+  const client = new Client({ settings, source: sourceOf(options), devices, log }, host, options.signal);
   if (!checked.peers && !isCommand && process.env['NODE_ENV'] === 'production')
     for (const warning of productionWarnings(options, directory!)) log.warn({}, warning);
   if (checked.cluster && !directory && !checked.prefix)

@@ -1,5 +1,16 @@
 import type { DiscoverySource } from '@engram/discovery';
-import { checkOptions, describeValue, OptionsError, parseAddress, type Address } from '@engram/kernel';
+import {
+  checkOptions,
+  describeValue,
+  formatAddress,
+  OptionsError,
+  parseAddress,
+  parseNodeId,
+  type Address,
+  type NodeId,
+} from '@engram/kernel';
+import { checkSignal, tryAddressOption } from '@engram/kernel/internal/node';
+import { readAddress } from '@engram/kernel/internal/options';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { ClusterNodeLog } from '../node/cluster-node-options.js';
 import { keysMax } from './protocol/handshake.js';
@@ -20,6 +31,8 @@ export interface OpenClusterOptions {
    * bytes, and no slash. @default none
    */
   readonly prefix?: string | undefined;
+  /** For a node with `peers`: its id, which belongs to the directory for good. @default that of the directory, or a random one */
+  readonly name?: string | undefined;
   /** For a node: how many nodes form a new cluster. @default the number of `peers`; 3 for a single name or a source */
   readonly expect?: number | undefined;
   /** For a node: `host:port` to listen on. Replication uses the next port. @default its entry of `peers` */
@@ -38,6 +51,8 @@ export interface OpenClusterOptions {
   readonly log?: ClusterNodeLog | undefined;
   /** The machine to run on. `simulateService` of `@engram/netsim` passes a simulated one. @default the real one */
   readonly host?: ServiceHost | undefined;
+  /** Ends the wait of `ready()` until the cluster has been ready once. It closes nothing. @default none */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** The checked options. They can be sent to a thread. */
@@ -48,6 +63,7 @@ export interface Settings
   > {
   /** Undefined on one machine, and empty with a source. */
   readonly peers: readonly Address[] | undefined;
+  readonly name?: NodeId | undefined;
   readonly keys: readonly string[];
   readonly listen: Address | undefined;
   readonly partitions: number;
@@ -66,6 +82,7 @@ export function settingsOf(
     key: true,
     directory: true,
     prefix: true,
+    name: true,
     expect: true,
     listen: true,
     advertise: true,
@@ -75,8 +92,12 @@ export function settingsOf(
     partitions: true,
     log: true,
     host: true,
+    signal: true,
   });
-  const text = (name: 'directory' | 'prefix' | 'listen' | 'advertise' | 'zone' | 'cluster'): string | undefined => {
+  checkSignal(options.signal);
+  const text = (
+    name: 'name' | 'directory' | 'prefix' | 'listen' | 'advertise' | 'zone' | 'cluster',
+  ): string | undefined => {
     const given = options[name] ?? '';
     if (typeof given === 'string') return given || undefined;
     throw new OptionsError(name, `must be text, not ${describeValue(given)}`);
@@ -99,8 +120,11 @@ export function settingsOf(
       'expect',
       `must be more than half of the ${peers.length} peers, or they could form two clusters`,
     );
+  const name = text('name');
   return {
     peers,
+    // Without peers, the processes of a directory take turns at running one node, whatever their names are.
+    name: peers && name !== undefined ? parseNodeId(name) : undefined,
     keys: peers ? keysOf(options.key, wrongKey) : [],
     directory: text('directory') ?? (peers ? undefined : defaultDirectory),
     prefix: checkedPrefix(text('prefix')),
@@ -119,8 +143,10 @@ export function sourceOf({ peers }: OpenClusterOptions): DiscoverySource | undef
 }
 
 export function addressOf(option: string, text: string): Address {
-  const address = parseAddress(text.toLowerCase()) ?? parseAddress(`${text.toLowerCase()}:${defaultPort}`);
-  if (address?.port) return address;
+  // An entry of `peers` names a member's seat in the stored roster, so its host keeps the notation that it was written in.
+  const written = parseAddress(text.toLowerCase()) ?? parseAddress(`${text.toLowerCase()}:${defaultPort}`);
+  const address = written ? tryAddressOption(option, formatAddress(written)) : readAddress(text, defaultPort);
+  if (address?.port) return written ?? address;
   // A URL of Redis may have a password.
   const given = text.includes('://') ? 'a URL' : describeValue(text);
   throw new OptionsError(option, `must have the form host, host:port or [IPv6]:port, not ${given}`);

@@ -62,7 +62,7 @@ export function simulatedDevices(env: SimEnv, parts: SimulatedParts, serviceHost
       // A real machine has all loopback addresses, but `simulateService` gives each machine one of them.
       const listen = order.settings.listen ?? (isLoopback(own.host) ? own : undefined);
       const settings = { ...order.settings, listen };
-      const id = parseNodeId(nodeId());
+      const id = settings.name ?? parseNodeId(nodeId());
       const { walPath, release } = await parts.openDirectory(settings.directory, id);
       const guard = guardOfLock(release);
       const node = await startHoldingNode(

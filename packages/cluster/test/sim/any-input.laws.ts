@@ -58,6 +58,20 @@ test('bytes that look like entries of the protocol come back unchanged from a pr
   await expectEverywhere(payloads.map(hashOf));
 });
 
+test('any query is refused, or reaches every replica and comes back unchanged', async () => {
+  const { on, expectEverywhere } = await formed();
+  const search = (node: ClusterNodeHandle, replica: number, query: unknown) =>
+    node.shards()[0]!.replicas[replica]!(query, { limit: 1, deadlineMs: 5_000 });
+  await fc.assert(
+    fc.asyncProperty(fc.nat(2), fc.nat(2), fc.oneof(anyText, anyNumber, anyJson), async (at, replica, query) => {
+      const hits = await attempt(() => on(at, (node) => search(node, replica, query)));
+      if (hits !== refused) expect(hits).toEqual([query]);
+    }),
+    runs,
+  );
+  await expectEverywhere([]);
+});
+
 test('a value of any name is refused, or read by another node as it was written', async () => {
   const { on, expectEverywhere } = await formed();
   await fc.assert(

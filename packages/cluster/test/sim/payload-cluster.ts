@@ -28,6 +28,9 @@ export class Payloads {
   readKey(key: string): Uint8Array {
     return Buffer.from(key, 'utf16le');
   }
+  searchPartition(query: unknown): unknown[] {
+    return [query];
+  }
   get hashes(): Set<string> {
     return new Set(this.snapshot({}).map(hashOf));
   }

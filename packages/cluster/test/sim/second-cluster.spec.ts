@@ -32,7 +32,7 @@ test.for(someOf([1, 2, 3]))(
     await cluster.run(4_000 * seed);
     first.restart('empty');
     await cluster.run(15_000, () => first.node?.failure !== undefined);
-    expect(first.node.failure).toMatch(/founded a second cluster.*list the other nodes in its `join`/);
+    expect(first.node.failure).toMatch(/founded a second cluster.*list the other nodes in its `peers`/);
     await cluster.run(3_000);
     await expect(cluster.settle(first.tryLock('billing', () => true))).rejects.toThrow('second cluster');
     await expect(cluster.settle(first.within((node) => node.store().get('plan')))).rejects.toThrow('second cluster');

@@ -25,7 +25,7 @@ test('a start that does not fit its directory names the option to change @slow',
   await expect(start({ id: 'b' })).rejects.toMatchObject({
     code: 'invalid_config',
     message: expect.stringMatching(/^id is b, but/),
-    hint: 'Set id to a, or choose another data directory for b.',
+    hint: 'Set name to a, or choose another data directory for b.',
   });
   await expect(start({ cluster: 'other' })).rejects.toMatchObject({
     message: expect.stringMatching(/^cluster is other, but/),

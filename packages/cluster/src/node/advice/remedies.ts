@@ -23,8 +23,7 @@ export const remedies: readonly Remedy[] = [
   // Forming a cluster
   {
     server: 'waiting for a cluster to join; form one with `engram cluster init` on one node, once',
-    library: 'a cluster to join; to form a new one, set `expect`, or list each node in its own `join` too',
-    service: 'a cluster to join; to form a new one, set `expect`, or list each node in its own `peers` too',
+    library: 'a cluster to join; to form a new one, set `expect`, or list each node in its own `peers` too',
   },
   {
     server: 'form a cluster around them with `engram cluster init` on this node',
@@ -38,7 +37,7 @@ export const remedies: readonly Remedy[] = [
   { server: 'another bootstrap_expect', library: 'another `expect`' },
   {
     server: 'name the other nodes in its seeds, and remove its bootstrap_expect',
-    library: 'list the other nodes in its `join`, and leave `expect` out',
+    library: 'list the other nodes in its `peers`, and leave `expect` out',
     service: 'list all nodes in its `peers`',
   },
   {
@@ -49,22 +48,22 @@ export const remedies: readonly Remedy[] = [
   { server: 'export the memories of one of the two', library: 'save the data of one of the two' },
 
   // Options that do not fit the directory or the other nodes
-  { server: 'node.id is …, but the data directory', library: 'id is …, but the data directory' },
-  { server: 'Remove node.id (or --node-id) to continue as', library: 'Set id to' },
+  { server: 'node.id is …, but the data directory', library: 'name is …, but the data directory' },
+  { server: 'Remove node.id (or --node-id) to continue as', library: 'Set name to' },
   {
     server: 'or pass the id that this node had with --node-id',
-    library: 'or pass the id that this node had',
+    library: 'or pass the name that this node had',
     service: 'or empty the directory if other nodes have the data',
   },
   { server: 'The node id … is taken: another process', library: 'Another process' },
   {
     server: 'an id of its own with node.id or --node-id',
-    library: 'an id and a data directory of its own',
+    library: 'a name and a data directory of its own',
     service: 'an empty directory',
   },
   { server: 'SWIM cannot listen on …: the address is already in use', library: '… is in use by another process' },
   { server: 'cluster.swim.bind or --swim-port', library: '`listen`' },
-  { server: 'its own node.id', library: 'its own id' },
+  { server: 'its own node.id', library: 'its own name' },
   { server: 'cluster.name is …, but this node', library: 'cluster is …, but this node' },
   { server: 'Set cluster.name to', library: 'Set cluster to' },
   { server: 'its cluster; its memories can be exported and imported', library: 'its cluster' },
@@ -84,7 +83,7 @@ export const remedies: readonly Remedy[] = [
     server: 'start it with cluster.enabled = false, run `engram export`, and import that into',
     library: 'copy its memories into',
   },
-  { server: 'the same cluster.swim.keys', library: 'the same keys', service: 'the same key' },
+  { server: 'the same cluster.swim.keys', library: 'the same key' },
   {
     server: '`engram certs show FILE` says what a file contains, and `engram certs create` makes new ones',
     library: 'Check the files of `tls`; `openssl x509 -noout -text -in FILE` says what a certificate contains',

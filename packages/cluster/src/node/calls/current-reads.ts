@@ -1,5 +1,6 @@
 /** Linearizable reads of a state machine: the primary reads its state, and then has a quorum confirm that it was the primary. */
 import { describeValue, EngramError } from '@engram/kernel';
+import type { Position } from '@engram/replication/core';
 import type { ClusterDriver } from '../cluster-driver.js';
 import type { StateMachine } from '../state-machine.js';
 
@@ -33,6 +34,27 @@ export async function readAsPrimary(
   partition: number,
 ): Promise<Buffer> {
   checkReadable(machine);
+  const epoch = epochAsPrimary(driver, partition);
+  const result = resultOf(machine, key, partition);
+  await confirmEpoch(driver, partition, epoch);
+  return result;
+}
+
+/**
+ * Returns a position of the present epoch that is at or after every entry that a quorum had acknowledged at this call
+ * (Raft's read index). A replica that has applied it is up to date.
+ *
+ * @throws EngramError `unavailable` unless this node is confirmed as the primary
+ */
+export async function readIndexOf(driver: ReadDriver, partition: number): Promise<Position> {
+  await confirmEpoch(driver, partition, epochAsPrimary(driver, partition));
+  // The first entry of the epoch is applied by now, and a replica that an earlier epoch has given up never gets it.
+  const position = driver.progress(partition)?.position;
+  if (position === undefined) throw unconfirmed(partition, 'its primary is changing');
+  return position;
+}
+
+function epochAsPrimary(driver: ReadDriver, partition: number): number {
   // The check stores nothing, so it need not wait for a finalized upgrade. The replicas only have to understand it.
   const old = driver.formats?.heldBackBy.find(({ newest }) => newest === 1);
   if (old)
@@ -43,10 +65,12 @@ export async function readAsPrimary(
   if (primaryIn === undefined) throw unconfirmed(partition, 'its primary is changing');
   // The state would show entries that no quorum is about to have, or lack some that one has.
   if (hasDiverged === true || isProvisional === true) throw unconfirmed(partition, 'its primary is still recovering');
-  const result = resultOf(machine, key, partition);
-  if (!(await driver.checkEpoch(partition, primaryIn)))
+  return primaryIn;
+}
+
+async function confirmEpoch(driver: ReadDriver, partition: number, epoch: number): Promise<void> {
+  if (!(await driver.checkEpoch(partition, epoch)))
     throw unconfirmed(partition, 'a majority of its replicas has not confirmed its primary');
-  return result;
 }
 
 /** Returns a copy, because later entries may change the bytes of the state machine. */
@@ -69,7 +93,7 @@ function resultOf(machine: Required<StateMachine>, key: string, partition: numbe
 }
 
 function unconfirmed(partition: number, reason: string): EngramError {
-  return new EngramError('unavailable', `Cannot read this key: ${reason}.`, {
+  return new EngramError('unavailable', `Cannot read partition ${partition}: ${reason}.`, {
     hint: 'Try again in a moment, on any node.',
     details: { partition },
   });

@@ -36,13 +36,13 @@ function checked<Keys extends readonly string[]>(keys: Keys): Keys {
 }
 
 /** @throws OptionsError, which never quotes the value, because that may be a key */
-export function checkKeys(keys: readonly string[]): void {
+export function checkKeys(keys: readonly string[], option = 'keys'): void {
   const problem = !Array.isArray(keys)
     ? 'must be an array of keys'
     : keys.some((key) => typeof key !== 'string' || Buffer.from(key, 'base64').length !== keyBytes)
       ? `must be ${keyBytes} random bytes in base64 each, such as the output of: openssl rand -base64 ${keyBytes}`
       : undefined;
-  if (problem !== undefined) throw new OptionsError('keys', problem);
+  if (problem !== undefined) throw new OptionsError(option, problem);
 }
 
 /** Either may come from another copy of its package. A `Keyring` of 0.3.0 does not report its changes. */

@@ -2,6 +2,7 @@ import { EngramError } from '@engram/kernel';
 import { partsOf } from '@engram/kernel/internal/node';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { SwimHandle, SwimRequests } from '@engram/swim';
+import { abortable } from '../calls/abortable.js';
 
 /**
  * The membership of a cluster node, for the requests and shared maps of your service. The node joins, leaves and closes it,
@@ -11,7 +12,7 @@ export interface ClusterSwim
   extends SwimRequests,
     Pick<SwimHandle<unknown>, 'name' | 'address' | 'host' | 'self' | 'members' | 'on' | 'changes'> {
   /** Resolves when each seed has answered or failed once, so that `members` has those in reach. It needs no majority. */
-  joined(): Promise<void>;
+  joined(options?: { readonly signal?: AbortSignal }): Promise<void>;
 }
 
 export function clusterSwim(swim: SwimHandle<unknown>, host: ServiceHost, joined: () => Promise<void>): ClusterSwim {
@@ -29,7 +30,7 @@ export function clusterSwim(swim: SwimHandle<unknown>, host: ServiceHost, joined
     get members() {
       return swim.members;
     },
-    joined,
+    joined: (options) => abortable(options?.signal, joined),
     on(type, listener) {
       if (type !== 'message') return swim.on(type, listener);
       throw new EngramError('invalid_argument', 'The one-way messages of this membership belong to the cluster node.', {

@@ -31,13 +31,14 @@ const seedsMs = 1_000;
 const offersStallMs = 5_000;
 
 export async function recover(member: RecoveryMember, options: RecoverOptions = {}): Promise<RecoveryReport> {
-  checkOptions('recover', options, { dryRun: true, timeoutMs: true });
+  checkOptions('recover', options, { dryRun: true, timeoutMs: true, signal: true });
   const { dryRun = false, timeoutMs = 180_000 } = options;
   if (typeof dryRun !== 'boolean')
     throw new OptionsError('dryRun', `must be true or false, not ${describeValue(dryRun)}`);
   checkTimeout(timeoutMs);
   const report = await new RecoverCall(member, dryRun, timeoutMs).run();
-  if (!dryRun) member.unreported = undefined;
+  // After an abort nobody gets this report, so the next call must repeat its losses.
+  if (!dryRun && !options.signal?.aborted) member.unreported = undefined;
   return report;
 }
 

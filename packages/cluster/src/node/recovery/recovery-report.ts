@@ -6,6 +6,8 @@ export interface RecoverOptions {
   readonly dryRun?: boolean;
   /** In milliseconds. It includes the time until membership takes the lost nodes for dead. @default 180000 */
   readonly timeoutMs?: number;
+  /** Ends the wait, and the call rejects with its reason. The recovery goes on. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /**

@@ -8,10 +8,12 @@ export async function waitForDirectory<Directory>(
   host: ServiceHost,
   open: () => Promise<Directory>,
   waitMs: number = 0,
+  signal?: AbortSignal,
 ): Promise<Directory> {
   if (!Number.isFinite(waitMs) || waitMs < 0)
     throw new OptionsError('waitForDirectoryMs', `must be a number from 0 on, not ${describeValue(waitMs)}`);
   for (let leftMs = waitMs; ; leftMs -= retryMs) {
+    if (signal?.aborted) throw signal.reason;
     try {
       return await open();
     } catch (error) {

@@ -1,9 +1,10 @@
 import { checkOptions, describeValue, EngramError, OptionsError, type Random, type SpaceId } from '@engram/kernel';
-import { inContextOfCaller } from '@engram/kernel/internal/node';
+import { checkSignal, inContextOfCaller } from '@engram/kernel/internal/node';
 import { sleep } from '@engram/kernel/node';
 import { partitionOf } from '@engram/placement/core';
 import { anyVersion, packNumber, sameExpiry, underLease, type Request } from '../../core/store/commands.js';
 import { never, type Binary } from '../../core/store/rows.js';
+import { abortable } from '../calls/abortable.js';
 import { checkTimeout } from '../calls/open-calls.js';
 import { defaultTimeoutMs, timeLimitOf, type TimeLimit } from '../calls/time-limit.js';
 import type { ValueOptions } from '../turns/replicated-value.js';
@@ -65,16 +66,16 @@ export class NamedStore<Value> implements Store<Value> {
   }
 
   getEntry(key: string, options: StoreReadOptions = {}): Promise<StoreEntry<Value> | undefined> {
-    return this.#watched('store.get', () => {
-      checkOptions('get', options, { consistency: true, timeoutMs: true });
+    return this.#watched('store.get', options, () => {
+      checkOptions('get', options, { consistency: true, timeoutMs: true, signal: true });
       const request = requestOf('get', this.#keyOf(key), consistencyOf(options));
       return this.#send(key, request, this.#timeoutOf(options)).then(entryOf<Value>);
     });
   }
 
   set(key: string, value: Value, options: StoreSetOptions = {}): Promise<boolean> {
-    return this.#watched('store.set', () => {
-      checkOptions('set', options, { ttlMs: true, ifAbsent: true, ifVersion: true, timeoutMs: true });
+    return this.#watched('store.set', options, () => {
+      checkOptions('set', options, { ttlMs: true, ifAbsent: true, ifVersion: true, timeoutMs: true, signal: true });
       const request = requestOf('set', this.#keyOf(key), packValue(value), versionOf(options), ttlOf(options));
       return this.#call(key, request, this.#timeoutOf(options)).then(isDone);
     });
@@ -82,7 +83,7 @@ export class NamedStore<Value> implements Store<Value> {
 
   /** `set` for a cache. The entry may be evicted, and if it is refused, the one that it should replace is deleted. */
   setEvictable(key: string, value: Value & readonly unknown[], options: StoreWriteOptions): Promise<boolean> {
-    return this.#watched('store.set', async () => {
+    return this.#watched('store.set', options, async () => {
       const [bytes, timeoutMs] = [this.#keyOf(key), this.#timeoutOf(options)];
       try {
         await this.#call(key, requestOf('set', bytes, packEvictable(value), anyVersion, ttlOf(options)), timeoutMs);
@@ -95,8 +96,8 @@ export class NamedStore<Value> implements Store<Value> {
   }
 
   delete(key: string, options: StoreDeleteOptions = {}): Promise<boolean> {
-    return this.#watched('store.delete', () => {
-      checkOptions('delete', options, { ifVersion: true, timeoutMs: true });
+    return this.#watched('store.delete', options, () => {
+      checkOptions('delete', options, { ifVersion: true, timeoutMs: true, signal: true });
       const request = requestOf('delete', this.#keyOf(key), '', versionOf(options));
       return this.#call(key, request, this.#timeoutOf(options)).then(isDone);
     });
@@ -108,8 +109,8 @@ export class NamedStore<Value> implements Store<Value> {
 
   /** `increment` for a rate limit, which also reports when its window ends. */
   incrementEntry(key: string, by = 1, options: StoreWriteOptions = {}): Promise<StoreEntry<number>> {
-    return this.#watched('store.increment', async () => {
-      checkOptions('increment', options, { ttlMs: true, timeoutMs: true });
+    return this.#watched('store.increment', options, async () => {
+      checkOptions('increment', options, { ttlMs: true, timeoutMs: true, signal: true });
       if (!(typeof by === 'number' && Math.abs(by) <= Number.MAX_SAFE_INTEGER))
         throw new OptionsError('by', `must be a number between -2^53 and 2^53, not ${describeValue(by)}`);
       const request = requestOf('increment', this.#keyOf(key), packNumber(by), anyVersion, ttlOf(options));
@@ -125,7 +126,7 @@ export class NamedStore<Value> implements Store<Value> {
     limit: number,
     options: StoreWriteOptions,
   ): Promise<StoreEntry<number> | undefined | 'unmet'> {
-    return this.#watched('store.tally', async () => {
+    return this.#watched('store.tally', options, async () => {
       const response = await this.#send(
         key,
         requestOf(verb, this.#keyOf(key), packNumber(by), limit, ttlOf(options)),
@@ -142,14 +143,17 @@ export class NamedStore<Value> implements Store<Value> {
     options: StoreWriteOptions = {},
     known?: StoreEntry<Value>,
   ): Promise<Next> {
-    return this.#watched('store.update', async () => {
-      checkOptions('update', options, { ttlMs: true, timeoutMs: true });
+    return this.#watched('store.update', options, async () => {
+      checkOptions('update', options, { ttlMs: true, timeoutMs: true, signal: true });
       checkFunction('change', change);
       const { updates, host, calls, caller, partitions, primaries } = this.#ports;
       const [bytes, ttlMs, timeoutMs] = [this.#keyOf(key), ttlOf(options) ?? sameExpiry, this.#timeoutOf(options)];
       const limit = timeLimitOf(host.clock, timeoutMs, primaries);
       // The work begins in the context of the first call in the key's queue.
-      const boundChange = inContextOfCaller(change);
+      const boundChange = inContextOfCaller((present: Value | undefined) => {
+        options.signal?.throwIfAborted();
+        return change(present);
+      });
       let turn: Promise<unknown> | undefined;
       const work = caller.hold(partitionOf(key as SpaceId, partitions), bytes, async (call, release): Promise<Next> => {
         // An asynchronous `change` may itself await a call of this key, so nothing but updates waits for it.
@@ -187,7 +191,8 @@ export class NamedStore<Value> implements Store<Value> {
   }
 
   async *scan(prefix = '', options: ValueOptions = {}): AsyncIterableIterator<[key: string, value: Value]> {
-    checkOptions('scan', options, { timeoutMs: true });
+    checkOptions('scan', options, { timeoutMs: true, signal: true });
+    checkSignal(options.signal);
     const [bytes, timeoutMs] = [this.#prefix + binaryOf('prefix', prefix, keyBytesMax), this.#timeoutOf(options)];
     // Otherwise clearing a cache would miss a write that nobody has awaited.
     const earlier = this.#ports.caller.afterCallsOf(bytes);
@@ -198,11 +203,13 @@ export class NamedStore<Value> implements Store<Value> {
       late: 'The calls before this scan did not end in time.',
       isWrite: false,
     };
-    if (earlier) await this.#watched('store.scan', async () => void (await this.#ports.calls.settle(earlier, terms)));
+    if (earlier)
+      await this.#watched('store.scan', options, async () => void (await this.#ports.calls.settle(earlier, terms)));
     for (const scan = new RowScan(this.#ports, bytes, timeoutMs); !scan.isDone; ) {
+      options.signal?.throwIfAborted();
       const read = scan.next();
       // A trace gets the result, and the rows have keys.
-      await this.#watched('store.scan', async () => void (await read));
+      await this.#watched('store.scan', options, async () => void (await read));
       for (const { key, value } of (await read).flatMap(({ rows }) => rows))
         yield [Buffer.from(key.slice(this.#prefix.length), 'latin1').toString(), unpackValue(value) as Value];
     }
@@ -264,11 +271,11 @@ export class NamedStore<Value> implements Store<Value> {
   }
 
   /** Traces get the name and not the key, which may be the secret of a session. */
-  #watched<Result>(method: string, call: () => Promise<Result>): Promise<Result> {
+  #watched<Result>(method: string, options: ValueOptions, call: () => Promise<Result>): Promise<Result> {
     return this.#ports.callWatch.run(method, this.#name, () => {
       // The commonest calls are no async functions, whose frames would stay in RAM while they wait.
       try {
-        return call();
+        return abortable(options?.signal, call);
       } catch (error) {
         return Promise.reject(error);
       }

@@ -14,6 +14,7 @@ import { sleep } from '@engram/kernel/node';
 import { labelLengthMax } from '@engram/placement';
 import { queuePrefix } from '../../core/turns/turn-queue.js';
 import type { ClusterDriver } from '../cluster-driver.js';
+import { abortable } from '../calls/abortable.js';
 import { markIndeterminate } from '../calls/indeterminate.js';
 import { keyOfName } from './map-keys.js';
 import { checkTimeout, type OpenCalls } from '../calls/open-calls.js';
@@ -22,6 +23,8 @@ import { checkTimeout, type OpenCalls } from '../calls/open-calls.js';
 export interface ValueOptions {
   /** Milliseconds for all attempts together. @default 10000 */
   readonly timeoutMs?: number;
+  /** Ends the wait, and the call rejects with its reason. A write may take effect all the same. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /**
@@ -133,7 +136,7 @@ export class ReplicatedValues {
 
   /** Resolves when this node knows every change of the map that was made before the call. */
   async readMap(options: ValueOptions = {}): Promise<void> {
-    checkOptions('leaderOf', options, { timeoutMs: true });
+    checkOptions('leaderOf', options, { timeoutMs: true, signal: true });
     await this.#within(options, false, () => this.#driver.execute({ kind: 'read-map' }));
   }
 
@@ -231,14 +234,13 @@ export class ReplicatedValues {
     isWrite: boolean,
     work: (isLate: () => boolean) => Promise<Result>,
   ): Promise<Result> {
-    checkSpelling(isWrite ? 'change' : 'read', options, ['timeoutMs']);
-    const { timeoutMs = timeoutMsDefault } = options;
+    checkSpelling(isWrite ? 'change' : 'read', options, ['timeoutMs', 'signal']);
+    const { timeoutMs = timeoutMsDefault, signal } = options;
     checkTimeout(timeoutMs);
     const endsAtMs = nowMs(this.#clock) + timeoutMs;
-    return this.#calls.settle(
-      work(() => nowMs(this.#clock) >= endsAtMs),
-      { timeoutMs, late: `A majority of the voters did not agree within ${timeoutMs} ms.`, isWrite },
-    );
+    const isLate = (): boolean => signal?.aborted === true || nowMs(this.#clock) >= endsAtMs;
+    const late = `A majority of the voters did not agree within ${timeoutMs} ms.`;
+    return abortable(signal, () => this.#calls.settle(work(isLate), { timeoutMs, late, isWrite }));
   }
 }
 

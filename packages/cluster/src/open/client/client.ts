@@ -2,6 +2,7 @@ import { checkOptions, EngramError, nowMs, type Clock, type NodeId } from '@engr
 import { checkSignal, partsOf } from '@engram/kernel/internal/node';
 import { sleep, unlessAborted, type ServiceHost } from '@engram/kernel/node';
 import { Advice } from '../../node/advice/advice.js';
+import { abortable } from '../../node/calls/abortable.js';
 import { checkTimeout, OpenCalls } from '../../node/calls/open-calls.js';
 import { NamedStore, namedStorePorts, type NamedStorePorts } from '../../node/store/named-store.js';
 import type { Store } from '../../node/store/store.js';
@@ -52,12 +53,15 @@ export class Client implements Cluster {
   /** Counts the calls of the store that begin from now on. Undefined once they are refused. */
   #storeCalls: CallCount | undefined = new CallCount();
   #topics: Topics | undefined;
+  /** The option `signal`, until the cluster has been ready. */
+  #openingSignal: AbortSignal | undefined;
   #closed: Promise<void> | undefined;
 
-  constructor(ports: ConnectionsPorts, host: ServiceHost) {
+  constructor(ports: ConnectionsPorts, host: ServiceHost, signal?: AbortSignal) {
     const { devices, log, settings } = ports;
     const { clock } = devices;
     this.host = host;
+    this.#openingSignal = signal;
     this.scope = new Scope(settings);
     this.#ports = ports;
     const random = partsOf(host).newRandom();
@@ -122,7 +126,7 @@ export class Client implements Cluster {
 
   publish(topic: string, message: string | Uint8Array, options?: PublishOptions): Promise<number> {
     return this.#callStore('publish', topic, () =>
-      this.#openTopics().publish(this.scope.nameOf(topic), message, options),
+      abortable(options?.signal, () => this.#openTopics().publish(this.scope.nameOf(topic), message, options)),
     );
   }
 
@@ -132,7 +136,9 @@ export class Client implements Cluster {
     options?: SubscribeOptions,
   ): Promise<() => Promise<void>> {
     return this.#callStore('subscribe', topic, () =>
-      this.#openTopics().subscribe(this.scope.nameOf(topic), listener as (message: unknown) => unknown, options),
+      abortable(options?.signal, () =>
+        this.#openTopics().subscribe(this.scope.nameOf(topic), listener as (message: unknown) => unknown, options),
+      ),
     );
   }
 
@@ -140,15 +146,22 @@ export class Client implements Cluster {
     checkOptions('ready', options, { signal: true });
     const { signal } = options;
     checkSignal(signal);
-    const ready = this.#router.retry(Infinity, async () => void (signal?.aborted || (await this.#checkReady())));
-    await unlessAborted(ready.catch(advice.rethrow), signal).finally(this.#ports.devices.keepAlive());
+    const opening = this.#openingSignal;
+    const ready = this.#router.retry(Infinity, async () => {
+      if (!signal?.aborted && !opening?.aborted) await this.#checkReady();
+    });
+    const opened = unlessAborted(ready.catch(advice.rethrow), opening);
+    await unlessAborted(opened, signal).finally(this.#ports.devices.keepAlive());
+    this.#openingSignal = undefined;
   }
 
-  async health(options: { readonly timeoutMs?: number } = {}): Promise<ClusterHealth> {
-    checkOptions('health', options, { timeoutMs: true });
+  async health(options: { readonly timeoutMs?: number; readonly signal?: AbortSignal } = {}): Promise<ClusterHealth> {
+    checkOptions('health', options, { timeoutMs: true, signal: true });
     const [{ timeoutMs = healthMs }, { devices }] = [options, this.#ports];
     checkTimeout(timeoutMs);
-    const health = await healthOf(this.#router, devices.clock, timeoutMs).finally(devices.keepAlive());
+    const health = await abortable(options.signal, () => healthOf(this.#router, devices.clock, timeoutMs)).finally(
+      devices.keepAlive(),
+    );
     return { ...health, problem: health.problem && advice.text(health.problem) };
   }
 

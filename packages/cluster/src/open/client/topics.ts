@@ -6,6 +6,7 @@
  */
 import { checkOptions, EngramError, every, type Log } from '@engram/kernel';
 import { inContextOfCaller } from '@engram/kernel/internal/node';
+import { unlessAborted } from '@engram/kernel/node';
 import type { Binary } from '../../core/store/rows.js';
 import { markIndeterminate } from '../../node/calls/indeterminate.js';
 import { checkTimeout, type OpenCalls } from '../../node/calls/open-calls.js';
@@ -79,7 +80,7 @@ export class Topics {
   }
 
   async publish(topic: string, message: string | Uint8Array, options: PublishOptions = {}): Promise<number> {
-    checkOptions('publish', options, { timeoutMs: true });
+    checkOptions('publish', options, { timeoutMs: true, signal: true });
     const [{ sender: from }, open] = [this.#ports, this.#open];
     const topics = [packTopic(topic)];
     const body = encodeFeedMessage({
@@ -98,10 +99,10 @@ export class Topics {
     open.messages++;
     open.bytes += body.length;
     try {
-      return await answer;
+      return await unlessAborted(answer, options.signal);
     } catch (error) {
       this.#withdraw(request);
-      throw request.wasSent ? markIndeterminate(error as EngramError) : error;
+      throw request.wasSent && !options.signal?.aborted ? markIndeterminate(error as EngramError) : error;
     } finally {
       open.messages--;
       open.bytes -= body.length;
@@ -113,7 +114,7 @@ export class Topics {
     listener: Subscription['listener'],
     options: SubscribeOptions = {},
   ): Promise<() => Promise<void>> {
-    checkOptions('subscribe', options, { timeoutMs: true, onMissed: true });
+    checkOptions('subscribe', options, { timeoutMs: true, onMissed: true, signal: true });
     const [{ devices }, { onMissed }] = [this.#ports, options];
     const topic = packTopic(name);
     checkFunction('listener', listener);
@@ -142,7 +143,7 @@ export class Topics {
     this.#subscriptions.add(subscription);
     this.#byTopic.set(topic, (this.#byTopic.get(topic) ?? new Set()).add(subscription));
     try {
-      await answer;
+      await unlessAborted(answer, options.signal);
       return () => this.#unsubscribe(subscription);
     } catch (error) {
       void this.#unsubscribe(subscription);

@@ -23,7 +23,7 @@ export async function holdDirectory(
   { settings, source, log }: NodeOrder,
   { sharesPool = true } = {},
 ): Promise<HeldNode> {
-  const directory = await openDataDirectory(settings.directory, undefined, systemRandom());
+  const directory = await openDataDirectory(settings.directory, settings.name, systemRandom());
   const { port1: port, port2 } = new MessageChannel();
   const post = (message: ToThread): void => port.postMessage(message);
   let worker: Worker | undefined;

@@ -22,3 +22,18 @@ test('the flags of engram-cluster reach its node, as options of openCluster', as
     storeBytesMax: 7_000_000,
   });
 });
+
+test('a node keeps the name that it is given, and gets its data back under it after the loss of its disk', async () => {
+  const world = new Processes(1, 0);
+  const names = ['one', 'two', 'three'];
+  const nodes = names.map((name, at) =>
+    world.add({ directory: new Directory(`disk-${at}`), options: { name, peers, key, partitions: 1 } }),
+  );
+  await world.ready();
+  await world.settle(nodes[0].cluster.store().set('key', 'value'));
+  nodes[0].restart('empty');
+  await world.ready();
+  expect(await world.settle(nodes[0].cluster.ask({ method: 'status' }))).toMatchObject({ node: 'one' });
+  nodes[1].kill();
+  expect(await world.settle(nodes[0].cluster.store().get('key'))).toBe('value');
+});
