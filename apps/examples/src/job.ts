@@ -14,10 +14,10 @@ export interface Database {
 export async function startJob({ host, name, address, peers }: Settings, database: Database) {
   const node = await startClusterNode({
     host,
-    id: name,
-    dataDirectory: `data/${name}`,
+    name,
+    directory: `data/${name}`,
     listen: address,
-    join: peers,
+    peers,
     policies: { partitions: 1 },
   });
   void node.lead('reports', async ({ signal, token }) => {

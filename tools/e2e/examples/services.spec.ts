@@ -2,6 +2,8 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { partitionOf } from '@engram/placement';
 import { transform } from 'esbuild';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { forbidRegistry, run } from '../../workspace/check.mjs';
@@ -33,11 +35,12 @@ async function install(service: string): Promise<(...args: unknown[]) => Termina
     .find((line) => line.includes(`(src/${service}.ts)`))!
     .split('|');
   const cwd = join(scratch, service);
-  mkdirSync(cwd);
+  mkdirSync(cwd, { recursive: true });
   let lines = 0;
   for (const [, name] of files.matchAll(/src\/([\w-]+)\.ts/g)) {
     const source = readFileSync(join(root, 'apps/examples/src', `${name}.ts`), 'utf8');
     lines += source.split('\n').length;
+    writeFileSync(join(cwd, `${name}.ts`), source);
     writeFileSync(join(cwd, `${name}.js`), (await transform(source, { loader: 'ts' })).code);
   }
   expect(lines).toBeLessThan(100);
@@ -91,6 +94,88 @@ test('the cache loses only the keys of a killed process, and the others take the
   );
   await (await ask(http[0]!, lost.key, { method: 'PUT', body: 'again' })).text();
   expect(await (await ask(http[1]!, lost.key)).text()).toBe('again');
+});
+
+test('the search compiles under strict TypeScript, with the declarations of its tarballs', async () => {
+  await install('sharded-search');
+  const tsc = join(root, 'node_modules/typescript-native/bin/tsc');
+  const flags = '--strict --noUncheckedIndexedAccess --noEmit --module nodenext --target es2022 --types node'.split(
+    ' ',
+  );
+  const args = [tsc, ...flags, '--typeRoots', join(root, 'node_modules/@types'), 'sharded-search.ts'];
+  const compiled = await run(process.execPath, args, { cwd: join(scratch, 'sharded-search') });
+  expect(compiled).toMatchObject({ status: 0, stdout: '' });
+});
+
+test('no search lacks an acknowledged document without saying so, through a join, a rollout and a kill', async () => {
+  const start = await install('sharded-search');
+  const ports = await freePorts(10);
+  const http = ports.slice(0, 5);
+  const swim = ports.slice(5);
+  const nodes: Terminal[] = [];
+  const serving = new Set<number>();
+  async function startAt(at: number) {
+    nodes[at] = start(http[at], swim[at], ...swim.slice(0, 3).filter((port) => port !== swim[at]));
+    await nodes[at].prints('serves');
+    serving.add(http[at]!);
+  }
+
+  const acknowledged: string[] = [];
+  const unreported: string[] = [];
+  /** How many acknowledged documents the latest complete search of each process was checked for. */
+  const checked = new Map<number, number>();
+  let documents = 0;
+  async function addAndSearch(port: number) {
+    const text = `tea ${++documents}`;
+    const added = await ask(port, '', { method: 'POST', body: text });
+    if ((await added.json()) === 'added') acknowledged.push(text);
+    const expected = [...acknowledged];
+    const response = await ask(port, '?q=tea&limit=10000');
+    const { hits, coverage, missing } = await response.json();
+    if (!response.ok) return;
+    const found = new Set(hits);
+    const lacking = expected.filter((each) => !found.has(each));
+    unreported.push(...lacking.filter((each) => coverage === 1 || !missing.includes(`${partitionOf(each, 8)}`)));
+    if (coverage === 1) checked.set(port, expected.length);
+  }
+  async function everyProcessFindsNewDocuments() {
+    const wanted = acknowledged.length + 10;
+    await expect.poll(() => [...serving].filter((port) => (checked.get(port) ?? 0) < wanted)).toEqual([]);
+    expect(unreported).toEqual([]);
+  }
+
+  let isLoading = true;
+  const clients = http.map(async (port) => {
+    while (isLoading) {
+      // A request fails if its process ends meanwhile.
+      if (serving.has(port)) await addAndSearch(port).catch(() => undefined);
+      await sleep(200);
+    }
+  });
+  onTestFinished(async () => {
+    isLoading = false;
+    await Promise.all(clients);
+  });
+
+  await Promise.all([0, 1, 2].map(startAt));
+  await everyProcessFindsNewDocuments();
+
+  await Promise.all([3, 4].map(startAt));
+  await everyProcessFindsNewDocuments();
+
+  for (const at of http.keys()) {
+    serving.delete(http[at]!);
+    expect(await nodes[at]!.kill('SIGTERM')).toBe(0);
+    await startAt(at);
+  }
+  await everyProcessFindsNewDocuments();
+
+  serving.delete(http[0]!);
+  await nodes[0]!.kill();
+  await everyProcessFindsNewDocuments();
+
+  await startAt(0);
+  await everyProcessFindsNewDocuments();
 });
 
 test('the job goes on after its node is killed, on one other node and with a higher token', async () => {
