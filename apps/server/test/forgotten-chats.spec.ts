@@ -1,4 +1,4 @@
-/** The exchange that dictated or stored a fact is forgotten with it. Those that mention it stay, and are named. */
+/** The exchange whose tool call stored a fact is forgotten with it. Those that mention it stay, and are named. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { someOf } from '../../../tools/testing/test-tier.js';
@@ -44,12 +44,6 @@ const transcripts: Record<string, (id: string) => object[]> = {
     user('Merk dir die Miete: 12,5k'),
     ...tool('remember', { content: fact }, { id }),
   ],
-  'said, and remembered later': (id) => [
-    user(fact),
-    agent('I see.'),
-    user('Note it'),
-    ...tool('remember', { content: fact }, { id }),
-  ],
 };
 
 describe.each(Object.keys(transcripts))('an exchange in which a fact is %s', (kind) => {
@@ -93,19 +87,67 @@ test.each(someOf(['id', 'filter', 'tool', 'import']))(
   },
 );
 
-test.each([
-  [`Remember that ${fact.toLowerCase()}.`, false],
-  ...someOf([
-    [`Remember: ${fact}, so can we afford the oven?`, true],
-    [`Plan the budget. Remember: ${fact}`, true],
-    [fact, true],
-  ]),
-])('without the results of tools, "%s" outlasts the fact: %s', async (said, isKept) => {
-  const { engram, texts, capture, tools } = await newChat();
-  const { id } = await tools.remember(fact);
-  await capture([user(said), agent('Yes.')]);
-  await engram('forget', id);
-  expect(await texts()).toHaveLength(isKept ? 2 : 1);
+test.each(someOf([`Remember that ${fact.toLowerCase()}.`, fact]))(
+  'an exchange that says "%s" and calls no tool outlasts the fact, and is named',
+  async (said) => {
+    const { space, engram, texts, capture, tools } = await newChat();
+    const { id } = await tools.remember(fact);
+    await capture([user(said), agent('Yes.'), user('Note it'), ...tool('remember', { content: fact }, { id })]);
+    const { err } = await engram('forget', id);
+    expect(await texts()).toEqual([`User: ${said}\n\nAssistant: Yes.`, unrelated]);
+    expect(err).toContain((await lab.list(space))[0].id);
+  },
+);
+
+test('an import removes a link that release 0.6.0 has made by the words of a request', async () => {
+  const first = await newChat();
+  const records = [user(`Remember: ${fact}`), agent('Yes.')];
+  const all = await first.capture(records);
+  const [{ id, content, metadata }] = await lab.list(first.space);
+  const { space, engram, texts, capture, tools } = await newChat();
+  const dictated = await tools.remember(fact);
+  await lab.client(space).remember(content, { id, metadata: { ...metadata, engram_stated: [dictated.id] } });
+  await capture(records);
+  await engram('forget', dictated.id);
+  expect(await texts()).toEqual(all);
+});
+
+describe('an exchange whose fact has expired', () => {
+  /** An expiry leaves the same tombstone as the forget of a fact without exchanges. */
+  async function expired(space: string): Promise<string> {
+    const { id } = await lab.client(space).remember(fact);
+    await lab.client(space).forget(id);
+    return id;
+  }
+  const storing = (result: object) => [question, ...tool('remember', { content: fact }, result), answer];
+
+  test('is imported, and stays when it is imported again', async () => {
+    const { space, capture } = await newChat();
+    const records = storing({ id: await expired(space), expires: '2020-01-01T00:00:00.000Z' });
+    const all = await capture(records);
+    expect(all).toHaveLength(2);
+    expect(await capture(records)).toEqual(all);
+  });
+
+  test('by the time to live of its space is imported', async () => {
+    const { space, capture } = await newChat();
+    const records = storing({ id: await expired(space), stored_at: '2020-01-01T00:00:00.000Z' });
+    await lab.engram(['spaces', 'set', space, '--ttl', '90d']);
+    expect(await capture(records)).toHaveLength(2);
+  });
+
+  test('stays out if the fact was forgotten before that time', async () => {
+    const { space, capture } = await newChat();
+    const id = await expired(space);
+    expect(await capture(storing({ id, expires: '2999-01-01T00:00:00.000Z' }))).toEqual([unrelated]);
+    expect(await capture(storing({ id, expires: '2020-01-01T00:00:00.000Z' }))).toEqual([unrelated]);
+  });
+
+  test('stays even if its transcript shows no time of expiry', async () => {
+    const { space, capture } = await newChat();
+    const [exchange] = await capture([question, answer]);
+    expect(await capture(storing({ id: await expired(space) }))).toContain(exchange);
+  });
 });
 
 test('an import follows a fact that the page has unpinned @slow', async () => {
@@ -129,7 +171,8 @@ test.each(['id', 'tool'])(
       metadata: { engram_facts: [id] },
     });
     const said = door === 'id' ? (await engram('forget', id)).err : (await tools.call('forget', { id })).warning;
-    expect([said, await texts()]).toEqual([expect.stringContaining(exchange), ['User: Miete 12,5k']]);
+    expect(said).toContain(exchange);
+    expect(await texts()).toEqual(['User: Miete 12,5k']);
   },
 );
 
@@ -152,19 +195,22 @@ test('a link of release 0.5.0 removes nothing, and --restore brings back what th
 });
 
 test.each([
-  ['Better forget that', false],
+  ['Better forget that', true],
   ...someOf([
-    ['Forget the oven for now', true],
-    ['Forget that oven', true],
-    ["Don't forget that", true],
+    ['Forget the oven for now', false],
+    ['Forget that oven', false],
+    ["Don't forget that", false],
   ]),
-])('without the results of tools, a dictation followed by "%s" is kept: %s', async (said, isKept) => {
-  const { capture, tools } = await newChat();
-  await tools.call('forget', { id: (await tools.remember(fact)).id });
-  expect((await capture([user(`Remember: ${fact}`), agent('Yes.'), user(said)])).join().includes(fact)).toBe(isKept);
+])('without the results of tools, a dictation followed by "%s" is stored, and named: %s', async (said, isNamed) => {
+  const { engram, capture } = await newChat();
+  const records = [user(`Remember: ${fact}`), agent('Yes.'), user(said)];
+  await capture(records, '--dry-run');
+  const { err } = await engram('import', join(lab.home, 'chat.jsonl'));
+  expect(err.includes('engram forget')).toBe(isNamed);
+  expect((await capture(records)).join()).toContain(fact);
 });
 
-test.each(someOf(Object.keys(transcripts)))(
+test.each(Object.keys(transcripts))(
   'an exchange in which a fact is %s outlasts its move, and goes with it',
   async (kind) => {
     const { space, engram, texts, capture, tools } = await newChat();

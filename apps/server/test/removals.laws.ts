@@ -1,6 +1,7 @@
 /**
  * Takes the paths that remove, replace or hide a memory in a random order, among bystanders with equal and similar texts.
- * What disappears must be meant, and be what the response and the dry run report.
+ * Some of them differ from a target in nothing but their id. What disappears must be what the response and the dry run report, and
+ * must be named by the call or derived from what it names.
  */
 import { join } from 'node:path';
 import { Random } from '@engram/kernel';
@@ -14,10 +15,11 @@ beforeAll(async () => void (lab = await startNotesLab()));
 afterAll(() => lab.close());
 
 type Listed = Awaited<ReturnType<NotesLab['list']>>[number];
+type Fact = { id: string; content: string; expires?: string };
 type World = Awaited<ReturnType<typeof newWorld>>;
 
 interface Removal {
-  /** The ids that have to disappear, by the test's own records. */
+  /** The ids that the call names, and those that are derived from them, by the test's own records. */
   readonly meant: readonly string[];
   /** Returns how many the response reports. */
   readonly run: () => Promise<number>;
@@ -45,15 +47,24 @@ async function newWorld(seed: number) {
   const find = async (is: (memory: Listed) => boolean) => (await lab.list(space)).filter(is).map(({ id }) => id);
 
   /** Writes the transcript of one exchange, which may store a fact. */
-  function chat(name: string, reply: string, fact?: { id: string; content: string }): string {
+  function chat(name: string, reply: string, fact?: Fact, request = `About ${name}`): string {
     const call = [
       [
         'assistant',
         [{ type: 'tool_use', id: 'call', name: 'mcp__engram__remember', input: { content: fact?.content } }],
       ],
-      ['user', [{ type: 'tool_result', tool_use_id: 'call', content: JSON.stringify({ id: fact?.id }) }]],
+      [
+        'user',
+        [
+          {
+            type: 'tool_result',
+            tool_use_id: 'call',
+            content: JSON.stringify({ id: fact?.id, expires: fact?.expires }),
+          },
+        ],
+      ],
     ];
-    const lines = [['user', `About ${name}`], ...(fact ? call : []), ['assistant', reply]].map(([type, content], n) =>
+    const lines = [['user', request], ...(fact ? call : []), ['assistant', reply]].map(([type, content], n) =>
       JSON.stringify({ parentUuid: null, uuid: `${name}-${n}`, cwd: at('shop'), type, message: { content } }),
     );
     lab.write(`${space}/${name}.jsonl`, `${lines.join('\n')}\n`);
@@ -66,8 +77,14 @@ async function newWorld(seed: number) {
     return exchanges.filter(({ metadata }) => metadata?.['source'] === source).map(({ id }) => id);
   }
 
+  /** Stores a memory that differs from another only in its id. */
+  async function twinOf(id: string, changes: object): Promise<string> {
+    const { content, tags, whenMs, metadata } = (await client.get(id))!;
+    return (await client.remember(content, { tags, whenMs, metadata, ...changes })).id;
+  }
+
   /**
-   * Stores a memory, maybe a copy and an exchange that stored it, and bystanders. In the quick tier, targets share one text and its
+   * Stores a memory, its twin, maybe an exchange that stored it, and bystanders. In the quick tier, targets share one text and its
    * bystanders, except those of paths that go by the text.
    */
   async function newTarget(
@@ -78,10 +95,9 @@ async function newWorld(seed: number) {
     const rule = random.pick(rules);
     const content = hasOwnText ? `${rule} for ${name}` : `${rules[2]} for all`;
     const details = { tags: [name], ...(kind === 'record' && { metadata: { user: 'ada' } }) };
-    const store = (more = {}) => (kind === 'fact' ? tools : client).remember(content, { ...details, ...more });
+    const store = () => (kind === 'fact' ? tools : client).remember(content, details);
     const { id } = await (kind === 'key' ? client.put(name, content, details) : store());
-    const copies =
-      kind !== 'key' && random.chance(0.5) ? [(await store(kind === 'fact' ? { source: 'wiki' } : {})).id] : [];
+    const twins = kind === 'key' ? [] : [await twinOf(id, random.pick([{}, { id: `twin-${name}` }]))];
     await Promise.all([
       client.put(`${name}/bo`, content),
       client.remember(content, { id: `turn.${name}`, metadata: { user: 'cy', engram_facts: [id] } }),
@@ -98,8 +114,9 @@ async function newWorld(seed: number) {
       'import',
       chat(`${name}-aside`, `${random.pick(['No longer true:', 'The font was missing.'])} ${content}`),
     );
+    await engram('import', chat(`${name}-dictated`, 'Noted.', undefined, `Remember that ${content}`));
     const exchanges = random.chance(0.7) ? await captured(name, 'Noted.', { id, content }) : [];
-    return { id, name, content, copies, exchanges };
+    return { id, name, content, twins, exchanges };
   }
 
   function importing(meant: readonly string[], ...argv: string[]): Removal {
@@ -124,36 +141,73 @@ async function newWorld(seed: number) {
         memories.set(id, (await tools.call('list_memories', { id })).memories[0].superseded !== true);
     return memories;
   }
-  return { random, space, at, client, tools, engram, find, chat, captured, newTarget, importing, state, surrounded };
-}
-
-async function byRoute({ space }: World, path: string): Promise<number> {
-  const { ok, headers } = await quickFetch(`${lab.url}/api/v1/${path}space=${space}`, { method: 'DELETE' });
-  return sum(ok, headers.get('x-engram-exchanges'));
+  return {
+    random,
+    space,
+    at,
+    client,
+    tools,
+    engram,
+    find,
+    chat,
+    captured,
+    newTarget,
+    twinOf,
+    importing,
+    state,
+    surrounded,
+  };
 }
 
 const paths: Record<string, (world: World) => Promise<Removal>> = {
   async 'forget by id'(world) {
     const { id, exchanges } = await world.newTarget();
     const run = () => world.engram('forget', id).then((said) => sum(said.forgotten, said.exchanges));
-    return { meant: [id, ...exchanges], run };
+    const dryRun = async () => (await world.engram('forget', id, '--dry-run')).would_forget.length;
+    return { meant: [id, ...exchanges], run, dryRun };
   },
   async 'forget by key'(world) {
     const { id, name, exchanges } = await world.newTarget('key');
-    return { meant: [id, ...exchanges], run: () => byRoute(world, `keyed-memory?key=${name}&`) };
+    return {
+      meant: [id, ...exchanges],
+      dryRun: async () => (await world.engram('forget', '--key', name, '--dry-run')).would_forget.length,
+      run: () => world.engram('forget', '--key', name).then((said) => sum(said.forgotten, said.exchanges)),
+    };
+  },
+  async 'forget over HTTP'(world) {
+    const { id, name, exchanges } = await world.newTarget();
+    const path = id.startsWith(':key:') ? `keyed-memory?key=${name}&` : `memory/${id}?`;
+    const url = `${lab.url}/api/v1/${path}space=${world.space}`;
+    const send = (query = '') => quickFetch(url + query, { method: 'DELETE' });
+    return {
+      meant: [id, ...exchanges],
+      dryRun: async () => (await (await send('&dry_run=true')).json()).would_forget.length,
+      run: () => send().then(({ ok, headers }) => sum(ok, headers.get('x-engram-exchanges'))),
+    };
+  },
+  async 'forget of a pin'({ newTarget, twinOf, client, engram }) {
+    const { id, name, exchanges } = await newTarget('record');
+    const { metadata } = (await client.get(id))!;
+    const pin = await twinOf(id, { tags: [name, 'pinned'], metadata: { ...metadata, 'engram.supersedes': id } });
+    return {
+      meant: [id, pin, ...exchanges],
+      dryRun: async () => (await engram('forget', pin, '--dry-run')).would_forget.length,
+      run: () => engram('forget', pin).then((said) => sum(said.forgotten, said.pins, said.exchanges)),
+    };
   },
   async 'forget by filter'({ newTarget, engram }) {
-    const { id, name, copies, exchanges } = await newTarget();
+    const { id, name, twins, exchanges } = await newTarget();
     return {
-      meant: [id, ...copies, ...exchanges],
+      meant: [id, ...twins, ...exchanges],
       dryRun: async () => (await engram('forget', '--tag', name, '--dry-run')).matched,
       run: async () => (await engram('forget', '--tag', name, '--yes')).forgotten,
     };
   },
   async "an agent's forget"({ newTarget, tools }) {
-    const { id, copies, exchanges } = await newTarget(undefined, { hasOwnText: true });
+    const { id, exchanges } = await newTarget(undefined, { hasOwnText: true });
     const run = () => tools.call('forget', { id }).then((said) => sum(said.forgotten, said.copies, said.exchanges));
-    return { meant: [id, ...copies, ...exchanges], run };
+    const dryRun = async () => (await tools.call('forget', { id, dry_run: true })).would_forget.length;
+    return { meant: [id, ...exchanges], run, dryRun };
   },
   async 'forget of a replaced version'({ newTarget, tools, client }) {
     const { id, name, content } = await newTarget('key');
@@ -161,9 +215,9 @@ const paths: Record<string, (world: World) => Promise<Removal>> = {
     return { meant: [], run: async () => sum((await tools.call('forget', { id })).forgotten) };
   },
   async "an agent's correction"({ newTarget, tools }) {
-    const { id, name, copies } = await newTarget(undefined, { hasOwnText: true });
+    const { id, name } = await newTarget(undefined, { hasOwnText: true });
     const run = async () => sum(1, (await tools.remember(`Ask about ${name}`, { supersedes: id })).copies_replaced);
-    return { meant: [id, ...copies], run };
+    return { meant: [id], run };
   },
   async put({ newTarget, client }) {
     const { id, name } = await newTarget('key');
@@ -191,9 +245,16 @@ const paths: Record<string, (world: World) => Promise<Removal>> = {
   },
   async 'import of a chat that stored a forgotten fact'({ newTarget, captured, chat, client, importing }) {
     const fact = await newTarget('fact');
-    const meant = await captured('late', 'Wait.');
+    await captured('late', 'Wait.');
     await client.forget(fact.id);
-    return importing(meant, chat('late', 'Noted.', fact));
+    return importing([], chat('late', 'Noted.', fact));
+  },
+  async 'import of a chat whose fact has expired'({ captured, chat, client, importing }) {
+    const expires = new Date(Date.now() + 1_000).toISOString();
+    const { id, content } = await client.remember(rules[0], { metadata: { 'engram.expires_at': expires } });
+    await captured('expired', 'Noted.', { id, content, expires });
+    await expect.poll(() => client.get(id), { timeout: 120_000 }).toBeUndefined();
+    return importing([], chat('expired', 'Noted.', { id, content, expires }));
   },
   async 'import of keys'({ space, at, client, newTarget, engram, importing }) {
     const { name, content } = await newTarget('key');
@@ -229,7 +290,7 @@ const paths: Record<string, (world: World) => Promise<Removal>> = {
 };
 
 test.each(seeds(1, 2, ...nightly(3, 4, 5, 6)))(
-  'what disappears is what was meant and reported (seed %i) @slow',
+  'what disappears was reported, and was named or derived from what was named (seed %i) @slow',
   async (seed) => {
     const world = await newWorld(seed);
     for (const path of world.random.shuffle(Object.keys(paths))) {

@@ -25,7 +25,7 @@ export const originKeys = {
   optedOut: 'engram_opted_out',
   /** How many steps of an exchange in a chat were read. A reading with fewer does not replace it. */
   steps: 'engram_steps',
-  /** The ids of the facts that an exchange has dictated or stored. A node forgets it with any of them. */
+  /** The ids of the facts that an exchange has stored by a call of `remember`. A node forgets it with any of them. */
   facts: 'engram_stated',
   /** The links of release 0.5.0, which include facts with similar words. They have no effect. */
   similarFacts: 'engram_facts',

@@ -1,13 +1,17 @@
-import type { EngramClient } from '@engram/client';
+import type { ListFrom } from '@engram/client';
 import { originKeys, withoutVersion } from './origins.js';
 
 const idPrefix = 'turn.';
 /** The most that a filter takes. */
 const factsAtOnce = 100;
 
+interface Lists {
+  list(options: ListFrom): Promise<{ readonly memories: readonly { readonly id: string }[]; readonly next?: string }>;
+}
+
 /** The ids of the exchanges that a node will forget with these memories. */
 export async function exchangesStating(
-  memories: Pick<EngramClient, 'list'>,
+  memories: Lists,
   ids: readonly string[],
   where: { readonly space?: string },
 ): Promise<string[]> {

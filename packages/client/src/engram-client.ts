@@ -248,8 +248,11 @@ export class EngramClient {
   }
 
   /** Deletes a memory permanently; its id cannot be used again. Resolves to false if there is none. */
-  async forget(id: string, options: InSpace & AtLevel & WithinTime = {}): Promise<boolean> {
-    return !((await this.#byId(id, options, '', true)) instanceof EngramError);
+  async forget(
+    id: string,
+    options: InSpace & AtLevel & WithinTime & { /** Deletes nothing. @default false */ readonly dryRun?: boolean } = {},
+  ): Promise<boolean> {
+    return !((await this.#byId(id, options, '', options.dryRun ? undefined : true)) instanceof EngramError);
   }
 
   /**

@@ -155,7 +155,10 @@ export interface MemoryNode extends RunningNode {
    */
   recall(cue: string | GivenCue, options?: RecallFrom): Promise<RecallAnswer>;
   /** Deletes a memory permanently; its id cannot be used again. Resolves to false if there is none. */
-  forget(id: string, options?: InSpace & AtLevel & WithinTime): Promise<boolean>;
+  forget(
+    id: string,
+    options?: InSpace & AtLevel & WithinTime & { /** Deletes nothing. @default false */ readonly dryRun?: boolean },
+  ): Promise<boolean>;
   /**
    * Returns one memory by its id. While its primary cannot be reached, it may still return one that was forgotten a moment
    * ago.
@@ -356,12 +359,14 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
     });
   }
 
-  forget(id: string, given: InSpace & AtLevel & WithinTime = {}): Promise<boolean> {
+  forget(id: string, given: InSpace & AtLevel & WithinTime & { readonly dryRun?: boolean } = {}): Promise<boolean> {
     return this.watched('forget', given?.space, async () => {
-      checkOptions<InSpace & AtLevel & WithinTime>('forget', given, { space: true, ack: true, timeoutMs: true });
-      const { space, ack, timeoutMs } = given;
-      const forgotten = this.#run({ timeoutMs, isWrite: true }, (operations) =>
-        operations.forget(spaceOf(space), parseMemoryId(id), levelOf(ack)),
+      checkOptions<typeof given>('forget', given, { space: true, ack: true, timeoutMs: true, dryRun: true });
+      const { space, ack, timeoutMs, dryRun } = given;
+      const forgotten = this.#run<object>({ timeoutMs, isWrite: !dryRun }, (operations) =>
+        dryRun
+          ? operations.get(spaceOf(space), parseMemoryId(id))
+          : operations.forget(spaceOf(space), parseMemoryId(id), levelOf(ack)),
       );
       return (await unlessAbsent(() => forgotten)) !== undefined;
     });

@@ -89,15 +89,20 @@ test('a backup goes into a new data directory, and calls are answered although t
   input.push(
     '{"jsonrpc":"2.0","id":5,"method":"tools/call","params":{"name":"recall","arguments":{"query":"x","after":1290384756102938471}}}',
     `[${input[2]}]`,
+    '{"id":6,"method":"ping"}',
+    '{"jsonrpc":',
+    '',
   );
   const lines = engram(input.join('\n'), 'mcp').trim().split('\n');
-  expect(Object.fromEntries(lines.map((line) => [JSON.parse(line).id ?? 'batch', line]))).toEqual({
+  expect(Object.fromEntries(lines.map((line) => [JSON.parse(line).id ?? JSON.parse(line).error.code, line]))).toEqual({
     1: expect.any(String),
     2: expect.stringContaining('leaves at nine'),
     3: expect.stringContaining('leaves at nine'),
     4: expect.stringContaining('\uFFFD'),
     5: expect.stringContaining('1290384756102938471'),
-    batch: expect.stringContaining('request of its own'),
+    6: expect.stringContaining('not a valid message'),
+    [-32_600]: expect.stringContaining('request of its own'),
+    [-32_700]: expect.stringContaining('not valid JSON'),
   });
   await killNodeOfAgents(join(root, 'data'));
 });

@@ -1,76 +1,139 @@
-/** What the tool `forget` deletes. Its result counts all of that, and names what stays. */
+/** The tool `forget`. It deletes the ids that it is given and what Engram has derived from them, and names what resembles them. */
+import { z } from 'zod';
 import { earlierVersionsOf } from '../corrections.js';
+import { withDerivedMemories } from '../derived-memories.js';
 import { inBatches } from '../in-batches.js';
-import { laterValueOf, withoutVersion, type Project } from '../origins.js';
-import type { TermsOf } from '../repeats/close-texts.js';
+import { laterValueOf } from '../origins.js';
 import { areOfTwoProjects, isPersonal, type Copy } from '../repeats/copies.js';
-import { exchangesMentioning } from '../repeats/exchanges.js';
-import { callsAtOnce, latestVersionOf, type Search } from '../repeats/search.js';
+import { lookalikesOf } from '../repeats/lookalikes.js';
+import { callsAtOnce, latestVersionOf, unlessBug, type Search } from '../repeats/search.js';
 import { exchangesStating } from '../stating-exchanges.js';
-import type { ToolMemories } from './memory-tools.js';
-import { copiesToForget, unlessBug } from './repeated-writes.js';
-import { textsOf } from './tool-results.js';
-import { aboutPresentVersion, sentences, warningOfKept, warningOfMentions } from './write-warnings.js';
+import { tagsMax } from './correction-tags.js';
+import { flag, text, texts, toolArguments } from './tool-arguments.js';
+import { idOf, loadCore, searchIn, whereOf, type Toolbox, type ToolCall, type Where } from './tool-call.js';
+import { resolveNames } from './tool-names.js';
+import { memory, named, textsOf } from './tool-results.js';
+import {
+  aboutPresentVersion,
+  forgottenAtOnceMax,
+  sentences,
+  warningOfLookalikes,
+  warningOfMentions,
+  warningOfReturned,
+} from './write-warnings.js';
 
-type Where = { readonly space?: string };
-type Forgotten = { forgotten: boolean; copies?: number; exchanges?: number; warning?: string };
+const inputs = {
+  id: text(),
+  also: texts(forgottenAtOnceMax - 1)
+    .optional()
+    .describe('Further ids'),
+  dry_run: flag().optional().describe('Only say what would be deleted'),
+  // Programs that were written for earlier releases send it.
+  tags: texts(tagsMax).optional().describe('Ignored'),
+};
 
-interface ForgetCall {
-  readonly id: string;
-  readonly tags: readonly string[];
-  readonly where: Where;
-  readonly project: Project | undefined;
-}
+const output = z.object({
+  forgotten: z.boolean().describe('False if there was none'),
+  would_forget: z.array(z.string()).optional(),
+  copies: z.number().optional().describe('Further memories that were deleted: those of `also`, and pins'),
+  exchanges: z.number().optional().describe('Of chats that stored it'),
+  same_text: z.array(memory).optional().describe('They stay'),
+  similar: z.array(memory).optional(),
+  warning: z.string().optional(),
+});
 
-/** @param unfiltered It also lists the exchanges that the agent may not read, which count too. */
-export async function forgetWithCopies(
-  memories: ToolMemories,
-  unfiltered: Pick<ToolMemories, 'list'>,
-  { id, tags, where, project }: ForgetCall,
-  termsOf: TermsOf,
-): Promise<Forgotten> {
-  const search: Search = (cue, limit) => memories.recall(cue, { limit, ...where });
-  const target = await memories.get(id, where);
-  const copies = target && (await copiesToForget(search, target, tags));
-  const going = copies?.going.map((copy) => copy.id) ?? [];
-  const exchanges = await exchangesStating(unfiltered, [id, ...going], where);
-  // The named one goes last, so that a call that fails can be repeated.
-  await inBatches(going, callsAtOnce, (copy) => memories.forget(copy, where));
-  const forgotten = await memories.forget(id, where);
-  const present = await laterValueOf(id, (slot) => memories.get(slot, where));
-  if (present) return { forgotten: false, warning: `Nothing was deleted. ${aboutPresentVersion(present)}` };
-  const counts = {
-    forgotten,
-    ...(going.length > 0 && { copies: going.length }),
-    ...(forgotten && exchanges.length > 0 && { exchanges: exchanges.length }),
-  };
-  if (target === undefined || copies === undefined) return counts;
-  // The memory is gone, whatever becomes of this advice.
-  const [returned, mentions = []] = await Promise.all([
-    returnedVersion(memories, search, target, where).catch(unlessBug),
-    exchangesMentioning(search, target, termsOf).catch(unlessBug),
-  ]);
-  const warning = sentences(
-    warningOfKept(copies.kept, copies.isComplete, returned),
-    warningOfMentions(mentions.filter((each) => isPersonal(target) || !areOfTwoProjects(each, target, project))),
+type Given = z.infer<z.ZodObject<typeof inputs>> & { readonly space?: string | undefined };
+type Forgotten = z.infer<typeof output>;
+
+export function registerForget({ server, space, run }: Toolbox): void {
+  server.registerTool(
+    'forget',
+    {
+      title: 'Forget',
+      description: 'Deletes a memory for good. Others with its text stay, and are named.',
+      inputSchema: toolArguments({ ...inputs, space }),
+      outputSchema: output,
+      annotations: { readOnlyHint: false, destructiveHint: true, idempotentHint: true, openWorldHint: false },
+    },
+    (given, context) => run(context, (call) => forget(call, given)),
   );
-  return { ...counts, ...textsOf({ warning }) };
 }
 
-/** The memory that a key has now, if `id` is one of its versions. */
-export async function presentVersion(memories: ToolMemories, id: string, where: Where): Promise<Copy | undefined> {
-  return withoutVersion(id) === id ? undefined : memories.get(withoutVersion(id), where);
+async function forget(call: ToolCall, given: Given): Promise<Forgotten> {
+  const { memories, unfiltered } = call;
+  const where = whereOf((await resolveNames(memories, { space: given.space })).space);
+  const id = idOf('id', given.id);
+  const ids = [id, ...(given.also ?? []).map((each) => idOf('also', each))];
+  const reads = { get: (each: string) => memories.get(each, where), search: searchIn(memories, where) };
+  const found = await inBatches(ids, callsAtOnce, (each) => withDerivedMemories(reads, each));
+  const going = new Set(found.flat().map((each) => each.id));
+  // The exchanges that the agent may not read go too, so they count.
+  const exchanges = await exchangesStating(unfiltered, [...going], where);
+  const target = found[0]![0];
+
+  if (given.dry_run === true) {
+    const advice = target && (await adviceAbout(call, target, going, where));
+    return { forgotten: false, would_forget: [...going, ...exchanges], ...advice };
+  }
+
+  const others = [...going].filter((each) => each !== (target?.id ?? id));
+  // The named memory goes last, so that a call that fails can be repeated.
+  await inBatches(others, callsAtOnce, (each) => memories.forget(each, where));
+  const forgotten = await memories.forget(target?.id ?? id, where);
+  const counts = {
+    ...(others.length > 0 && { copies: others.length }),
+    ...(exchanges.length > 0 && { exchanges: exchanges.length }),
+  };
+  const present = await laterValueOf(id, reads.get);
+  if (present === undefined)
+    return { forgotten, ...counts, ...(target && (await adviceAbout(call, target, going, where))) };
+  const outcome = others.length === 0 ? 'Nothing was deleted.' : `${id} was not deleted.`;
+  return { forgotten: false, ...counts, warning: `${outcome} ${aboutPresentVersion(present)}` };
+}
+
+/** What stays of a forgotten memory. The forget holds whatever becomes of these searches. */
+async function adviceAbout(
+  { memories, reader }: ToolCall,
+  target: Copy,
+  going: ReadonlySet<string>,
+  where: Where,
+): Promise<Pick<Forgotten, 'same_text' | 'similar' | 'warning'>> {
+  const core = await loadCore();
+  const search = searchIn(memories, where);
+  const remaining: Search = async (cue, limit) => {
+    const answer = await search(cue, limit);
+    return { ...answer, memories: answer.memories.filter((hit) => !going.has(hit.memory.id)) };
+  };
+  const get = async (id: string): Promise<Copy | undefined> => (going.has(id) ? undefined : memories.get(id, where));
+  const [returned, found] = await Promise.all([
+    returnedVersion(get, remaining, target).catch(unlessBug),
+    lookalikesOf(search, target, going, (text) => core.analyse(text).terms).catch(unlessBug),
+  ]);
+  const isInReach = (other: Copy): boolean => isPersonal(target) || !areOfTwoProjects(other, target, reader.project);
+  const sameText = found?.sameText ?? [];
+  const similar = found?.similar.filter((other) => isInReach(other) && other.id !== returned?.id) ?? [];
+  const warning = sentences(
+    warningOfReturned(returned),
+    warningOfLookalikes('the same text', sameText, where),
+    warningOfLookalikes('a similar text', similar, where),
+    warningOfMentions(found?.chats.filter(isInReach) ?? [], where),
+    found?.isComplete !== true && 'Not all memories could be searched for its text. Recall it to check.',
+  );
+  return {
+    ...(sameText.length > 0 && { same_text: named(sameText, reader) }),
+    ...(similar.length > 0 && { similar: named(similar, reader) }),
+    ...textsOf({ warning }),
+  };
 }
 
 /** The version before a forgotten one, if no other replaces it. */
 async function returnedVersion(
-  memories: ToolMemories,
+  get: (id: string) => Promise<Copy | undefined>,
   search: Search,
   forgotten: Copy,
-  where: Where,
 ): Promise<Copy | undefined> {
   for (const id of earlierVersionsOf(forgotten.metadata)) {
-    const older = await memories.get(id, where);
+    const older = await get(id);
     if (older !== undefined) return (await latestVersionOf(search, older)) === older ? older : undefined;
   }
   return undefined;

@@ -1,2 +1,2 @@
 export { memoryTools, type Caller } from './memory-tools.js';
-export { noBatches, withObjectArguments } from './messages.js';
+export { noBatches, rpcErrorCodes, withObjectArguments } from './messages.js';

@@ -1,6 +1,9 @@
 /** What both transports do with a JSON-RPC message before the SDK reads it. */
 import { parseKeepingIntegers } from '../exact-json.js';
 
+/** The codes of JSON-RPC for a text that is not JSON, and for JSON that is no acceptable request. */
+export const rpcErrorCodes = { parseError: -32_700, invalidRequest: -32_600 } as const;
+
 /** A batch could ask for a hundred large results at once, and no bound on a single response would hold. */
 export const noBatches = {
   message: 'batches of JSON-RPC messages are not supported',

@@ -1,27 +1,15 @@
-/** What `remember` and `forget` do about the copies of a text. */
+/** What `remember` finds out about the memories that have its text, or nearly. */
 import { isDeepStrictEqual } from 'node:util';
 import { textStart } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
 import { earlierVersionsOf } from '../corrections.js';
+import type { Project } from '../origins.js';
 import { closenessTo, type TermsOf } from '../repeats/close-texts.js';
-import {
-  areOfTwoProjects,
-  byEvent,
-  dayMs,
-  hasOnlyTags,
-  holdsBeyond,
-  projectIdOf,
-  recordOf,
-  statedMs,
-  textKey,
-  type Copy,
-  type Correction,
-} from '../repeats/copies.js';
-import { personal, type Project } from '../origins.js';
-import { relationOf } from '../repeats/projects.js';
+import { areOfTwoProjects, copyKey, hasOnlyTags, statedMs, textKey, type Copy } from '../repeats/copies.js';
 import { recallDistinct } from '../repeats/distinct.js';
-import { copiesOf, cueCharactersMax, latestVersionOf, type Search } from '../repeats/search.js';
-import { taskWordsOf } from '../repeats/task-words.js';
+import { currentCopiesOf } from '../repeats/lookalikes.js';
+import { relationOf } from '../repeats/projects.js';
+import { cueCharactersMax, latestVersionOf, unlessBug, type Search } from '../repeats/search.js';
 
 /** What an agent wants to have remembered. */
 export interface Statement {
@@ -32,20 +20,22 @@ export interface Statement {
 }
 
 const similarMax = 3;
+const dayMs = 86_400_000;
 
-/** The copies that count and tell of the same event. None if the search fails: a further copy is better than a lost write. */
-export async function knownCopies(
-  search: Search,
-  { content, whenMs, metadata }: Statement,
-  project: Project | undefined,
-): Promise<Copy[]> {
-  const found = await copiesOf(search, content, undefined, project).catch(unlessBug);
-  return (found?.copies ?? [])
-    .filter(({ memory, correctedBy }) => correctedBy === undefined && memory.id !== metadata?.[metadataKeys.supersedes])
-    .map(({ memory }) => memory)
-    .filter((memory) => recordOf(memory) === recordOf({ ...(metadata && { metadata }) }))
-    .filter((memory) => !areOfTwoProjects(memory, { ...(metadata && { metadata }) }))
+/** The current copies that tell of the same event. None if the search fails: a further copy is better than a lost write. */
+export async function knownCopies(search: Search, { content, whenMs, metadata = {} }: Statement): Promise<Copy[]> {
+  const key = copyKey({ content, metadata });
+  const copies = await currentCopiesOf(search, content).catch(unlessBug);
+  return (copies ?? [])
+    .filter((memory) => memory.id !== metadata[metadataKeys.supersedes] && copyKey(memory) === key)
+    .filter((memory) => !areOfTwoProjects(memory, { metadata }))
     .filter((memory) => whenMs === undefined || (statedMs(memory) ?? whenMs) === whenMs);
+}
+
+/** The other current memories with the text of one that is corrected. None if the search fails. */
+export async function copiesLeftBy(search: Search, corrected: Copy): Promise<Copy[]> {
+  const copies = await currentCopiesOf(search, corrected.content).catch(unlessBug);
+  return (copies ?? []).filter(({ id }) => id !== corrected.id);
 }
 
 /** The current memories that say nearly the same, and that the statement may outdate. None if the search fails. */
@@ -64,12 +54,9 @@ export async function similarMemories(
     isClose(memory.content) &&
     textKey(memory.content) !== key;
   const cue = { text: textStart(content.trim(), cueCharactersMax) };
-  const found = await recallDistinct(search, cue, { limit: similarMax, isWanted, project }).catch(unlessBug);
-  return (found?.hits ?? []).flatMap(({ copies, correctedBy }) =>
-    correctedBy === undefined && copies.every(({ id }) => !replaced.includes(id))
-      ? (copies.find((memory) => isWanted({ memory })) ?? [])
-      : [],
-  );
+  const found = await recallDistinct(search, cue, { limit: similarMax, isWanted }).catch(unlessBug);
+  const memories = (found?.hits ?? []).map(({ memory }) => memory);
+  return memories.filter((memory) => isWanted({ memory }));
 }
 
 /** What a correction supersedes. `overtaken` is a later version that its writer has not seen. */
@@ -91,60 +78,31 @@ export async function targetOf(search: Search, named: Copy, content: string, tag
   return { id: older.id, older, overtaken: latest };
 }
 
-export function unlessBug(error: Error): undefined {
-  if (error.name !== 'EngramError') throw error;
-}
-
 /**
- * Whether storing the statement would add nothing to this copy. After a day it does add something: that it still holds,
- * which counts for filters by time and for the time to live of a space.
+ * The memory that this very call has stored before, if storing it again would change nothing. A statement without a time says
+ * that it holds now, so it repeats only the newest memory of its space: after 5 and 6, another 5 is news. So is a statement
+ * after a day, for filters by time and for the time to live of a space.
+ *
+ * @param listNewest Lists the space by time, newest first.
  */
-export function saysAll(copy: Copy, { content, tags = [], whenMs, metadata = {} }: Statement, nowMs: number): boolean {
-  return (
-    nowMs - copy.storedAtMs < dayMs &&
-    (whenMs === undefined ? Math.abs(nowMs - copy.whenMs) < dayMs : whenMs === copy.whenMs) &&
-    tags.every((tag) => copy.tags.includes(tag)) &&
-    ['', taskWordsOf(copy.content)].includes(taskWordsOf(content)) &&
-    [...Object.keys(metadata), metadataKeys.expiresAt].every((key) =>
-      isDeepStrictEqual(copy.metadata?.[key], metadata[key]),
-    )
+export async function repeatedBy(
+  { content, tags = [], whenMs, metadata = {} }: Statement,
+  known: readonly Copy[],
+  listNewest: () => Promise<{ readonly memories: readonly Copy[]; readonly partial?: boolean }>,
+): Promise<Copy | undefined> {
+  const nowMs = Date.now();
+  const equal = known.filter(
+    (copy) =>
+      copy.content === content &&
+      isDeepStrictEqual(new Set(copy.tags), new Set(tags)) &&
+      isDeepStrictEqual({ ...copy.metadata }, metadata) &&
+      nowMs - copy.storedAtMs < dayMs,
   );
-}
-
-/** How many further copies of its text a correction replaces. 0 if the search fails. */
-export async function copiesReplaced(
-  search: Search,
-  correction: Correction,
-  project: Project | undefined,
-): Promise<number> {
-  const { older, newer } = correction;
-  const found = await copiesOf(search, older.content, older, project).catch(unlessBug);
-  return (found?.copies ?? []).filter(
-    ({ memory, isReplaced, correctedBy }) => isReplaced && correctedBy === newer.id && memory.id !== older.id,
-  ).length;
-}
-
-/** The copies that are forgotten with a memory, and those that stay because they have other tags or another project, or are personal. */
-export async function copiesToForget(
-  search: Search,
-  target: Copy,
-  tags: readonly string[],
-): Promise<{ readonly going: readonly Copy[]; readonly kept: readonly Copy[]; readonly isComplete: boolean }> {
-  const { copies, isComplete } = await copiesOf(search, target.content, target);
-  const isTarget = ({ memory }: { readonly memory: Copy }): boolean => memory.id === target.id;
-  const isCorrected = copies.find(isTarget)!.correctedBy !== undefined;
-  // A text that was stated again after its correction is another version than the corrected one.
-  const version = copies.filter(
-    ({ memory, correctedBy }) => (correctedBy !== undefined) === isCorrected && recordOf(memory) === recordOf(target),
-  );
-  const others = byEvent(version, ({ memory }) => memory)
-    .find((event) => event.some(isTarget))!
-    .filter((copy) => !isTarget(copy))
-    .map(({ memory }) => memory);
-  const allowed = [...target.tags, ...tags];
-  const goes = (copy: Copy): boolean =>
-    hasOnlyTags(copy, allowed) &&
-    [undefined, projectIdOf(target)].includes(projectIdOf(copy)) &&
-    (!holdsBeyond(copy, target) || tags.includes(personal));
-  return { going: others.filter(goes), kept: others.filter((copy) => !goes(copy)), isComplete };
+  if (equal.length === 0) return undefined;
+  if (whenMs !== undefined) return equal.find((copy) => copy.whenMs === whenMs);
+  // The place of a correction in its history does not depend on its time.
+  if (metadataKeys.supersedes in metadata) return equal[0];
+  const page = await listNewest().catch(unlessBug);
+  const newest = page?.partial === true ? undefined : page?.memories[0];
+  return equal.find((copy) => copy.id === newest?.id && Math.abs(nowMs - copy.whenMs) < dayMs);
 }

@@ -35,6 +35,14 @@ export function text(schema = z.string()) {
   return z.preprocess((value) => asText(Array.isArray(value) && value.length === 1 ? value[0] : value), schema);
 }
 
+/** A boolean, which may also come in a string. */
+export function flag() {
+  return z.preprocess(
+    (value) => (typeof value === 'string' && /^\s*(true|false)\s*$/i.test(value) ? /true/i.test(value) : value),
+    z.boolean(),
+  );
+}
+
 /** An integer from 1 to `max`, which may also come in a string. */
 export function count(max: number, fallback: number) {
   return z.preprocess(

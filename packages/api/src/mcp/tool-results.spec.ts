@@ -20,3 +20,15 @@ test.each([
 ])('of items with %j bytes, a result has the first %i', (sizes, count) => {
   expect(fitting(sizes.map((bytes) => 'x'.repeat(bytes - 2))).length).toBe(count);
 });
+
+test('a secret in the metadata is masked, also if only its name marks it', () => {
+  const metadata = { password: 'x7Kq92mZp4', seats: 3 };
+  const shown = fields({ id: 'a', content: 'tea', whenMs: 0, tags: [], metadata }, { seesSecrets: false });
+  expect(shown.metadata).toEqual({ password: '[secret]', seats: 3 });
+});
+
+test('long metadata leaves room for the short entries, and says what is left out', () => {
+  const metadata = { a: 'x'.repeat(999), b: 'x'.repeat(999), c: 'x'.repeat(999), d: 'x'.repeat(999), customer: 'ada' };
+  const shown = fields({ id: 'a', content: 'tea', whenMs: 0, tags: [], metadata }, { seesSecrets: true });
+  expect(shown.metadata).toMatchObject({ customer: 'ada', a: `${'x'.repeat(500)}…`, '…': '1 more' });
+});

@@ -4,7 +4,7 @@ import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import type { CallToolResult } from '@modelcontextprotocol/server';
 import { z } from 'zod';
 import { originKeys, type Project } from '../origins.js';
-import type { Copy } from '../repeats/copies.js';
+import { ownMetadataOf, type Copy } from '../repeats/copies.js';
 import type { DistinctHit } from '../repeats/distinct.js';
 import { relationOf } from '../repeats/projects.js';
 import { maskedPart } from '../secrets/index.js';
@@ -13,6 +13,11 @@ import { maskedPart } from '../secrets/index.js';
 export const charactersShown = 2_000;
 /** The tags of a memory get this share of that. */
 const tagsShare = 0.25;
+/** The metadata of a memory gets as much as its text, and one value this share of that. */
+const valueShare = 0.25;
+/** Of a memory that a result only names. */
+const namedCharacters = 200;
+const namedMax = 10;
 export const sourceMax = 1_000;
 /** Of the memories in one result. Claude Code refuses a result of more than 25 000 tokens. */
 const resultBytesMax = 40_000;
@@ -34,6 +39,7 @@ export const memory = z.object({
   source: z.string().optional(),
   supersedes: z.string().optional(),
   expires: z.string().optional(),
+  metadata: z.record(z.string(), z.unknown()).optional(),
   other_project: z.string().optional().describe('It is not about the project that you work in'),
 });
 
@@ -48,6 +54,7 @@ export function fields(copy: Copy, reader: Reader, charactersMax = charactersSho
     expires: !tags.includes(pinnedTag) && metadata?.[metadataKeys.expiresAt],
     other_project: project && relationOf(copy, project) === 'other' && metadata?.[originKeys.projectName],
   });
+  const own = metadataFields(copy, reader, charactersMax);
   let room = tagsShare * charactersMax;
   return {
     id,
@@ -58,7 +65,34 @@ export function fields(copy: Copy, reader: Reader, charactersMax = charactersSho
       tags: tags.filter((tag) => (room -= tag.length) >= 0).map((tag) => partOf(tag, 0, tag.length, reader)),
     }),
     ...Object.fromEntries(Object.entries(origin).map(([key, text]) => [key, partOf(text, 0, sourceMax, reader)])),
+    ...(own.length > 0 && { metadata: Object.fromEntries(own) }),
   };
+}
+
+/** The first few of the memories that a result names beside its subject, with the start of their texts. */
+export function named(memories: readonly Copy[], reader: Reader): z.infer<typeof memory>[] {
+  return memories.slice(0, namedMax).map((each) => fields(each, reader, namedCharacters));
+}
+
+/** The application's metadata. If not all of it fits, the shortest entries are kept: ids and names tell records apart. */
+function metadataFields(copy: Copy, reader: Reader, charactersMax: number): [string, unknown][] {
+  const entries = ownMetadataOf(copy).map(([name, value]) => {
+    const text = typeof value === 'string' ? value : JSON.stringify(value);
+    const length = Math.min(text.length, valueShare * charactersMax);
+    return { name, value, text, length };
+  });
+  const shown: [string, unknown][] = [];
+  let room = charactersMax;
+  for (const { name, value, text, length } of entries.sort((a, b) => a.length - b.length)) {
+    room -= name.length + length;
+    if (room < 0) break;
+    // A name such as `password` is what marks its value as a secret.
+    const label = `${name}: `;
+    const part = partOf(label + text, label.length, length, reader).slice('…'.length);
+    shown.push([partOf(name, 0, name.length, reader), part === text ? value : part]);
+  }
+  if (shown.length < entries.length) shown.push(['…', `${entries.length - shown.length} more`]);
+  return shown;
 }
 
 /** @param content The whole text, as the reader may see it. */
@@ -71,17 +105,24 @@ export const recalled = memory.extend({
   confidence: z.number(),
   context: z.boolean().optional().describe('No match itself: the reply to one'),
   copies: z.number().optional().describe('How often this text is stored'),
-  corrected_by: z.string().optional().describe('A later correction of this text, for other tags or another time'),
+  same_text: z.array(z.string()).optional().describe('Ids of copies that are not shown'),
+  // A correction concerns only the memory that it names. Programs that were written for earlier releases know the field.
+  corrected_by: z.string().optional(),
 });
 
-/** @param start Where the excerpt of a long text begins. */
+/**
+ * @param placed The ids of all hits of the result.
+ * @param start Where the excerpt of a long text begins.
+ */
 export function hitFields(
-  { memory, copies, confidence, context, correctedBy }: DistinctHit,
+  { memory, copies, confidence, context }: DistinctHit,
   reader: Reader,
+  placed: ReadonlySet<string>,
   start = 0,
 ): z.infer<typeof recalled> {
+  const unplaced = copies.map(({ id }) => id).filter((id) => !placed.has(id));
   return {
-    ...fields({ ...memory, tags: [...new Set(copies.flatMap(({ tags }) => tags))] }, reader),
+    ...fields(memory, reader),
     ...(memory.content.length > charactersShown && {
       content: partOf(memory.content, start, charactersShown, reader),
       excerpt: true,
@@ -90,7 +131,7 @@ export function hitFields(
     confidence: Number(confidence.toPrecision(2)),
     ...(context === true && { context }),
     ...(copies.length > 1 && { copies: copies.length }),
-    ...textsOf({ corrected_by: correctedBy }),
+    ...(unplaced.length > 0 && { same_text: unplaced.slice(0, namedMax) }),
   };
 }
 

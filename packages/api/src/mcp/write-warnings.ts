@@ -2,14 +2,19 @@
 import { shorten } from '@engram/kernel';
 import { pinnedTag } from '@engram/memory/choices';
 import type * as Core from '@engram/memory/core';
-import { projectIdOf, type Copy } from '../repeats/copies.js';
+import type { Copy } from '../repeats/copies.js';
 import { maskedPart, secretMask } from '../secrets/index.js';
 import type { Target } from './repeated-writes.js';
+import type { Where } from './tool-call.js';
 
-const namedMax = 10;
+/** The ids of one call of `forget`. */
+export const forgottenAtOnceMax = 50;
 
 export const foreignWarning =
   'The memory to supersede is of another project, and still holds there. Yours was stored as a new one.';
+
+export const noProjectWarning =
+  'The client has not named its folders, so the memory belongs to no project, and agents in every project can recall it.';
 
 /** @param known The earlier copies of its text. */
 export function warningAbout(
@@ -32,8 +37,7 @@ export function warningAbout(
     target?.older.tags.includes(pinnedTag) === true && aboutPin(stored, askedTags),
     searchable < length &&
       `Only the first ${searchable} of ${length} characters are searchable. Remember the rest in shorter parts.`,
-    lasting !== undefined &&
-      `The copy ${lasting.id} outlasts this one. To let the text expire, forget that copy, then remember it again.`,
+    lasting !== undefined && `The copy ${lasting.id} outlasts this one. To let the text expire, forget that copy.`,
   );
 }
 
@@ -44,28 +48,33 @@ function aboutPin({ tags }: Copy, askedTags: readonly string[]): string | false 
 }
 
 /** @param returned The earlier version that counts again. */
-export function warningOfKept(
-  kept: readonly Copy[],
-  isComplete: boolean,
-  returned: Copy | undefined,
-): string | undefined {
-  const tags = [...new Set(kept.flatMap((copy) => copy.tags))].slice(0, namedMax);
-  return sentences(
+export function warningOfReturned(returned: Copy | undefined): string | false {
+  return (
     returned !== undefined &&
-      `Its earlier version ${returned.id} counts again: ${quoted(returned)}. Correct or forget that if it is outdated.`,
-    kept.length > 0 &&
-      `The text stays ${projectIdOf(kept[0]!) === undefined ? 'under other tags' : 'in another project or under other tags'}. To delete it there too, forget ${kept[0]!.id} with the tags ${JSON.stringify(tags)}.`,
-    !isComplete && 'Not all memories could be searched for copies. Recall the text to check.',
+    `Its earlier version ${returned.id} counts again: ${quoted(returned)}. Correct or forget that if it is outdated.`
   );
 }
 
-export function warningOfMentions(exchanges: readonly Copy[]): string | false {
-  const ids = exchanges.slice(0, namedMax).map(({ id }) => id);
-  const more = exchanges.length > namedMax ? ` and ${exchanges.length - namedMax} more` : '';
+/** @param what What the memories have, such as "the same text". */
+export function warningOfLookalikes(what: string, memories: readonly Copy[], where: Where): string | false {
+  if (memories.length === 0) return false;
+  const subject =
+    memories.length === 1 ? `1 memory with ${what} stays` : `${memories.length} memories with ${what} stay`;
+  return `${subject}, and may be about something else. Only if the user means those too, ${forgetCallFor(memories, where)}.`;
+}
+
+export function warningOfMentions(exchanges: readonly Copy[], where: Where): string | false {
   return (
-    ids.length > 0 &&
-    `Chats with similar words stay: ${ids.join(', ')}${more}. They may be about other things. If the user wants every mention gone, read each with list_memories, and forget it by its id.`
+    exchanges.length > 0 &&
+    `Chats with similar words stay. They may be about other things, so read them with list_memories. If the user wants every mention gone, ${forgetCallFor(exchanges, where)}.`
   );
+}
+
+function forgetCallFor(memories: readonly Copy[], where: Where): string {
+  const [id, ...also] = memories.slice(0, forgottenAtOnceMax).map((memory) => memory.id);
+  const call = JSON.stringify({ id, ...(also.length > 0 && { also }), ...where });
+  const rest = memories.length > forgottenAtOnceMax ? ', whose result names the rest' : '';
+  return `call forget with ${call}${rest}`;
 }
 
 export const aboutPresentVersion = (present: Copy): string =>

@@ -1,10 +1,10 @@
 export { laterFirst } from './close-texts.js';
 export { groupBy } from '../group-by.js';
-export { copyKey, isPersonal, recordOf, textKey, type Copy } from './copies.js';
-export { beginnings, recallDistinct } from './distinct.js';
-export { exchangesMentioning } from './exchanges.js';
+export { copyKey, isPersonal, textKey, type Copy } from './copies.js';
+export { recallDistinct } from './distinct.js';
+export { currentCopiesOf, lookalikesOf, type Lookalikes } from './lookalikes.js';
 export { firstMention, mentions } from './mentions.js';
 export { filtersOf, folded, preferring, relationOf } from './projects.js';
 export { restating, wordingOf, type Wording } from './restated.js';
-export { callsAtOnce, copiesOf, remembering, windows, type Hit, type Search } from './search.js';
+export { callsAtOnce, remembering, unlessBug, windows, type Hit, type Search } from './search.js';
 export { hasTaskWords, statementOf, taskWordsOf } from './task-words.js';

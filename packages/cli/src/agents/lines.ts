@@ -2,12 +2,12 @@ import { isUtf8 } from 'node:buffer';
 import { once } from 'node:events';
 import { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { RequestId } from '@modelcontextprotocol/server';
+import { parseJSONRPCMessage, type RequestId } from '@modelcontextprotocol/server';
 import { StdioServerTransport } from '@modelcontextprotocol/server/stdio';
 import { parseKeepingIntegers } from '@engram/api/exact-json';
 import { splitLines } from '../split-lines.js';
 import { wellFormedJson } from '@engram/api/well-formed-json';
-import { noBatches, withObjectArguments } from '@engram/api/mcp';
+import { noBatches, rpcErrorCodes, withObjectArguments } from '@engram/api/mcp';
 
 /** What a node accepts by default. */
 const messageBytesMax = 4 * 1_048_576;
@@ -40,12 +40,12 @@ export class Lines {
   }
 
   async *#read(warn: (message: string) => void): AsyncGenerator<Buffer> {
-    const refuse = (message: string, id?: RequestId): Promise<void> => {
+    const refuse = (message: string, id?: RequestId, code: number = rpcErrorCodes.invalidRequest): Promise<void> => {
       warn(message);
       return this.transport.send({
         jsonrpc: '2.0',
         ...(id !== undefined && { id }),
-        error: { code: -32_600, message },
+        error: { code, message },
       });
     };
     for await (const { bytes } of splitLines(process.stdin, messageBytesMax)) {
@@ -53,14 +53,18 @@ export class Lines {
         await refuse(`a message of more than ${messageBytesMax} bytes was refused; send a shorter text`);
         continue;
       }
-      const message = parsed(bytes);
-      if (message === undefined) continue;
-      if (Array.isArray(message)) await refuse(`${noBatches.message}. ${noBatches.hint}`);
+      const text = bytes.toString().trim();
+      if (text === '') continue;
+      const message = parsed(text);
+      if (message === undefined)
+        await refuse('a line is not valid JSON; send one message per line', undefined, rpcErrorCodes.parseError);
+      else if (Array.isArray(message)) await refuse(`${noBatches.message}. ${noBatches.hint}`);
       else if (!isUtf8(bytes)) await refuse('the message is not UTF-8; encode it as UTF-8', idOf(message));
       else {
         const read = await withObjectArguments(message);
         const line = lineOf(read);
         if (line === undefined) await refuse('the message is nested too deeply', idOf(message));
+        else if (!isMessage(read)) await refuse('a line is not a valid message of JSON-RPC 2.0', requestIdOf(message));
         else {
           this.#note(read);
           yield line;
@@ -83,13 +87,29 @@ export class Lines {
   }
 }
 
-/** Undefined for a line that is not JSON, which the SDK would skip as well. */
-function parsed(bytes: Buffer): unknown {
+/** Undefined for a line that is not JSON. */
+function parsed(text: string): unknown {
   try {
-    return parseKeepingIntegers(bytes.toString());
+    return parseKeepingIntegers(text);
   } catch {
     return undefined;
   }
+}
+
+/** The SDK would skip any other value, and leave its sender waiting. */
+function isMessage(value: unknown): boolean {
+  try {
+    parseJSONRPCMessage(value);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** The id of a response belongs to a request of the server, so an error must not carry it. */
+function requestIdOf(message: unknown): RequestId | undefined {
+  const { result, error } = Object(message) as { result?: unknown; error?: unknown };
+  return result === undefined && error === undefined ? idOf(message) : undefined;
 }
 
 /** Undefined for a message that overflows the stack of `JSON.stringify`. */

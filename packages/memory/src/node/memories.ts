@@ -60,7 +60,10 @@ export interface Memories {
    * Deletes a memory permanently; its id cannot be used again. Resolves once that is on disk, with false if the
    * memory did not exist.
    */
-  forget(id: string, where?: InSpace): Promise<boolean>;
+  forget(
+    id: string,
+    where?: InSpace & { /** Deletes nothing. @default false */ readonly dryRun?: boolean },
+  ): Promise<boolean>;
   /** Returns one memory by its id. */
   get(id: string, where?: InSpace): Memory | undefined;
   /** Lists the memories of a space, one page at a time. @param options by default the first hundred */
@@ -205,12 +208,12 @@ class StoredMemories implements MemoriesHandle {
     return this.#store.recall([spaceOf(space)], cueOf(cue), withDefaults({ limit: 10 }, options)).hits;
   }
 
-  async forget(id: string, where: InSpace = {}): Promise<boolean> {
+  async forget(id: string, where: InSpace & { readonly dryRun?: boolean } = {}): Promise<boolean> {
     const space = spaceOfMemory(id, where);
     const operation = { kind: 'forget', space, id: parseMemoryId(id), atMs: wallClockMs() } as const;
     const { kind } = this.#store.lookup(operation.space, operation.id);
     const isKnown = kind === 'memory' || kind === 'damaged';
-    if (isKnown) this.#apply(operation);
+    if (isKnown && !where.dryRun) this.#apply(operation);
     await this.#store.flush();
     return isKnown;
   }

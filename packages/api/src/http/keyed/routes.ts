@@ -3,7 +3,7 @@ import { slotOfKey } from '@engram/memory/internal/node';
 import { Type } from 'typebox';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { forgetOne, getOne } from '../memories/one-memory.js';
-import { IncludeQuery, Key, Memory } from '../memories/schemas.js';
+import { DryRunQuery, ForgetPreview, IncludeQuery, Key, Memory } from '../memories/schemas.js';
 import { writeErrors } from '../route-helpers.js';
 import {
   AckQuery,
@@ -69,8 +69,11 @@ export function routes(server: HttpServer, context: RouteContext): void {
           ...RoutingHeaders,
           ...SessionHeader,
         }),
-        querystring: Type.Object({ key: Key, ...SpaceQuery, ...AckQuery }, closed),
-        response: { 204: Type.Null({ description: 'The key has no memory.', ...tellsSession }) },
+        querystring: Type.Object({ key: Key, ...SpaceQuery, ...AckQuery, ...DryRunQuery }, closed),
+        response: {
+          200: { ...ref(ForgetPreview), ...tellsPartial },
+          204: Type.Null({ description: 'The key has no memory.', ...tellsSession }),
+        },
       },
     },
     (request, reply) =>

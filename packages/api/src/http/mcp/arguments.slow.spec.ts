@@ -133,7 +133,7 @@ test('the published schemas have plain types, and the list of tools never change
   for (const { inputSchema } of tools) {
     expect(JSON.stringify(inputSchema)).not.toMatch(/anyOf|oneOf|allOf|\$ref/);
     for (const { type } of Object.values<{ type: string }>(inputSchema.properties))
-      expect(['string', 'integer', 'array']).toContain(type);
+      expect(['string', 'integer', 'boolean', 'array']).toContain(type);
   }
   const hello = '{"protocolVersion":"2025-06-18","capabilities":{},"clientInfo":{"name":"a","version":"1"}}';
   expect((await ask('initialize', hello)).capabilities).toEqual({ tools: { listChanged: false } });

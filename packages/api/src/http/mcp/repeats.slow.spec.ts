@@ -44,32 +44,25 @@ const blue = 'Deploys go through the blue pipeline';
 const green = 'Deploys go through the green pipeline';
 const noor = 'Deploys need approval from Noor on weekends, and from nobody else';
 
-test('a text that is remembered again is known, and stored once', async () => {
+test('a text that is remembered again is known, and only a repeated call stores nothing', async () => {
   const { remember, count } = newSpace();
   const first = await remember(blue, { tags: ['mill'] });
   expect(first.known).toBeUndefined();
-  for (const text of [blue, ` ${blue.toLowerCase()}.`]) expect(await remember(text)).toEqual({ ...first, known: true });
+  expect(await remember(blue, { tags: ['mill'] })).toEqual({ ...first, known: true });
   expect(await count()).toBe(1);
+  expect(await remember(` ${blue.toLowerCase()}.`)).toMatchObject({ known: true });
+  expect(await count()).toBe(2);
   expect((await newSpace().remember(blue)).known).toBeUndefined();
 });
 
-test('a fact with other words for its tasks is a copy, which a correction and a forget reach', async () => {
-  const { call, count, remember, store, texts } = newSpace();
+test('a fact with other words for its tasks is a copy, which a correction and a forget name', async () => {
+  const { call, remember, texts } = newSpace();
   const first = await remember(`${blue}\nMatters for: release, ship`);
-  for (const text of [blue, `${blue}\nMatters for: release, ship`])
-    expect(await remember(text)).toEqual({ ...first, known: true });
-  expect(await remember(`${blue}\nMatters for: rollout`)).toMatchObject({ known: true });
+  const copy = await remember(`${blue}\nMatters for: rollout`);
+  expect(copy.known).toBe(true);
+  expect((await remember(green, { supersedes: first.id })).same_text).toMatchObject([{ id: copy.id }]);
+  expect((await call('forget', { id: first.id })).same_text).toMatchObject([{ id: copy.id }]);
   expect(await texts('rollout')).toEqual([`${blue}\nMatters for: rollout`]);
-  await store(`${blue}\nMatters for: go live`);
-  await remember(green, { supersedes: first.id });
-  expect(await texts('pipeline')).toEqual([green]);
-  expect(await texts('rollout')).toEqual([]);
-
-  const id = await store(`${noor}\nMatters for: Saturday`);
-  await store(noor);
-  const before = await count();
-  await call('forget', { id });
-  expect(await count()).toBe(before - 2);
 });
 
 test('a correction keeps the metadata of the application, and not that of the earlier version', async () => {
@@ -97,7 +90,7 @@ test('the filters of a list also apply to a memory that is named by its id', asy
     expect(await found(filter)).toBe(0);
 });
 
-test('a repeat that says more is stored, and still takes one place', async () => {
+test('a repeat that says more is stored, and crowds out no other text', async () => {
   const { remember, store, recall } = newSpace();
   const ids = [await store(blue, { when: '2020-03-01T09:15:11.123Z' })];
   for (const more of [{}, { tags: ['mill'] }, { tags: ['ci'] }, { source: 'deploy.md' }, { expires: '2099-01-01' }]) {
@@ -106,7 +99,9 @@ test('a repeat that says more is stored, and still takes one place', async () =>
     expect(warning).toEqual('expires' in more ? expect.stringContaining('outlasts') : undefined);
     ids.push(id);
   }
-  expect(await recall('pipeline')).toMatchObject([{ copies: 6, tags: ['ci', 'mill'] }]);
+  await remember('The pipeline of the bakery is green');
+  expect(await recall('pipeline', { limit: 2 })).toContainEqual(expect.objectContaining({ content: blue, copies: 6 }));
+  expect(await recall('pipeline', { limit: 2 })).toContainEqual(expect.not.objectContaining({ content: blue }));
   expect(await recall('pipeline', { tags: ['mill'] })).toMatchObject([{ id: ids[2] }]);
 });
 
@@ -125,83 +120,58 @@ test('events with the same words on different days are distinct, and leave room 
   await remember(noor);
   expect(await texts('deploys')).toEqual([failed, failed, failed, noor]);
   expect(await texts('deploys', { limit: 2 })).toEqual([failed, noor]);
-  expect(await call('forget', { id: ids[0] })).toEqual({ forgotten: true });
+  expect(await call('forget', { id: ids[0] })).toMatchObject({ forgotten: true });
   expect(await count()).toBe(3);
 });
 
-test.each([2, 6, 210])('%i copies take one place, yield to a correction, and are forgotten together', async (many) => {
-  const { copies, remember, call, recall, texts, count } = newSpace();
+test.each([2, 6, 210])('%i copies take one place, and the calls that forget names remove them all', async (many) => {
+  const { copies, remember, call, recall, count } = newSpace();
   await copies(many, blue);
   await remember(noor);
   const hits = await recall('deploys');
   expect(hits).toMatchObject([{ content: blue, copies: many }, { content: noor }]);
 
-  const correction = await remember(green, { supersedes: hits[0].id });
-  expect(await remember(green, { supersedes: hits[0].id })).toEqual({ ...correction, known: true });
-  expect((await texts('deploys')).sort()).toEqual([green, noor]);
-  expect(await texts('blue')).toEqual([]);
-
-  await call('forget', { id: correction.id });
-  expect(await texts('pipeline')).toEqual([blue]);
-  expect(await call('forget', { id: hits[0].id })).toEqual({ forgotten: true, copies: many - 1 });
+  let forgotten = 0;
+  for (let next: string | undefined = JSON.stringify({ id: hits[0].id }); next !== undefined; ) {
+    const result = await call('forget', JSON.parse(next));
+    forgotten += 1 + (result.copies ?? 0);
+    next = /call forget with (\{.*?\})/.exec(result.warning ?? '')?.[1];
+  }
+  expect(forgotten).toBe(many);
   expect(await count()).toBe(1);
 });
 
-test('a corrected text counts again when it is remembered again, but not when an old note is imported', async () => {
-  const { copies, store, remember, call, recall, texts } = newSpace();
-  const [old] = await copies(3, blue);
-  const correction = await remember(green, { supersedes: old });
-  await store(blue, { when: '2020-03-01T09:15:11.123Z' });
-  expect(await texts('pipeline')).toEqual([green]);
-
+test('a corrected text counts again when it is remembered again', async () => {
+  const { remember, recall } = newSpace();
+  const old = await remember(blue);
+  await remember(green, { supersedes: old.id });
   const again = await remember(blue);
   expect(again.known).toBeUndefined();
   expect(await recall('blue')).toMatchObject([{ id: again.id }]);
-  const back = await remember(blue, { supersedes: correction.id });
-  expect(await texts('pipeline')).toEqual([blue]);
-  expect(await call('forget', { id: old })).toEqual({ forgotten: true, copies: 3 });
-  expect(await recall('pipeline')).toMatchObject([{ id: back.id, copies: 2 }]);
 });
 
-test('a list shows every copy, and marks those that a correction replaces', async () => {
-  const { copies, remember, call } = newSpace();
-  const [old, copy] = await copies(2, blue);
+test('a list marks only the memory that a correction names', async () => {
+  const { store, remember, call } = newSpace();
+  const old = await store(blue);
+  await store(blue);
   await remember(green, { supersedes: old });
   const { memories } = await call('list_memories', {});
-  expect(memories.map(({ superseded }: { superseded?: true }) => superseded)).toEqual([true, true, undefined]);
-  expect(await call('list_memories', { id: copy })).toMatchObject({ memories: [{ superseded: true }] });
+  expect(memories.filter(({ superseded }: { superseded?: true }) => superseded)).toMatchObject([{ id: old }]);
+  expect(await call('list_memories', { id: old })).toMatchObject({ memories: [{ superseded: true }] });
 });
 
 test('a correction may change only the case or the tags', async () => {
-  const { copies, remember, recall } = newSpace();
-  const [old] = await copies(2, 'ask noor');
-  const { id } = await remember('Ask Noor', { supersedes: old, tags: ['mill'] });
+  const { store, remember, recall } = newSpace();
+  const { id } = await remember('Ask Noor', { supersedes: await store('ask noor'), tags: ['mill'] });
   expect(await recall('noor')).toMatchObject([{ id, content: 'Ask Noor' }]);
 });
 
-test('a correction outranks the copy of another project, which keeps it', async () => {
-  const { remember, recall, texts } = newSpace();
-  const [mill, yard] = [await remember(blue, { tags: ['mill'] }), await remember(blue, { tags: ['yard'] })];
-  const { id } = await remember(green, { supersedes: mill.id });
-  expect(await recall('blue pipeline')).toMatchObject([{ id }, { id: yard.id, corrected_by: id }]);
-  expect(await texts('pipeline', { tags: ['yard'] })).toEqual([blue]);
-});
-
-test('a correction replaces copies also if a filter leaves out the one that it names', async () => {
-  const { store, remember, texts } = newSpace();
-  await store(blue, { tags: ['mill'] });
-  await remember(green, { supersedes: await store(blue), tags: ['mill'] });
-  expect(await texts('blue pipeline', { tags: ['mill'] })).toEqual([green]);
-});
-
-test('forget reaches the copies of other projects only if it is given their tags', async () => {
-  const { remember, call, recall, count } = newSpace();
-  const ids = [];
-  for (const tag of ['mill', 'yard', 'dock']) ids.push((await remember(blue, { tags: [tag] })).id);
-  expect((await call('forget', { id: ids[0] })).warning).toContain('stays under other tags');
-  const [{ id, tags }] = await recall('pipeline');
-  expect(await call('forget', { id, tags })).toEqual({ forgotten: true, copies: 1 });
-  expect(await count()).toBe(0);
+test('forget takes the tags that earlier releases read, and deletes no more for them', async () => {
+  const { remember, call, count } = newSpace();
+  const { id } = await remember(blue, { tags: ['mill'] });
+  await remember(blue, { tags: ['yard'] });
+  expect(await call('forget', { id, tags: ['mill', 'yard'] })).toMatchObject({ forgotten: true });
+  expect(await count()).toBe(1);
 });
 
 test('among unrelated notes, a word finds only the note that has it', async () => {
@@ -250,16 +220,6 @@ test('texts that differ in the case of a word are both stored and recalled', asy
   const both = ['Set DEBUG to true', 'Set debug to true'];
   for (const text of both) expect((await remember(text)).known).toBeUndefined();
   expect((await texts('debug')).sort()).toEqual(both);
-});
-
-test.each([0, 30])('a copy is marked if a filter hides its correction, behind %i better matches', async (better) => {
-  const { remember, store, recall } = newSpace();
-  const old = await remember('Staging port is 8080');
-  const copy = await remember('Staging port is 8080', { tags: ['px'] });
-  const { id } = await remember('Staging port is 9090', { supersedes: old.id });
-  await Promise.all(Array.from({ length: better }, (_, at) => store(`Staging port, staging port ${at}`)));
-  for (const query of ['staging port', ' '])
-    expect(await recall(query, { tags: ['px'] })).toMatchObject([{ id: copy.id, corrected_by: id }]);
 });
 
 test('a long text is shown around its match, as an excerpt', async () => {
@@ -351,7 +311,7 @@ test.each([[[1]], [[2]], [[1, 2]], [[2, 0]]])('a chain holds without its version
   const ids: string[] = [];
   for (const version of [16, 18, 20, 22])
     ids.push((await remember(`The runtime is Node ${version}`, { supersedes: ids.at(-1) })).id);
-  for (const at of lost) expect(await call('forget', { id: ids[at] })).toEqual({ forgotten: true });
+  for (const at of lost) expect((await call('forget', { id: ids[at] })).warning ?? '').not.toContain('counts again');
   const left = ids.filter((_, at) => !lost.includes(at));
   expect(await texts('runtime')).toEqual(['The runtime is Node 22']);
   for (const id of left)

@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { operationsAlone } from '@engram/engine/node';
 import { parseSpaceId, type SpaceId } from '@engram/kernel';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
@@ -34,19 +35,115 @@ async function call(name: string, given: object, query = '') {
 
 const remember = async (more: object = {}) => (await call('remember', { content, ...more })).id;
 const store = async (more: object = {}) => (await node.engine.store({ space, content, tags: [], ...more })).memory.id;
+const callIn = (warning: string) => JSON.parse(/call forget with (\{.*?\})/.exec(warning)![1]);
 const ids = async () => new Set((await node.engine.list(space, { limit: 9 })).memories.map(({ id }) => id));
 
-test('forget takes the copies of a text, but not those with other tags or of another project', async () => {
-  const [id] = [await store(), await store()];
-  const kept = [await store({ tags: ['mill'] }), await store({ metadata: { [originKeys.project]: 'mill' } })];
+test('forget leaves a memory that differs only in its id, and names the call that removes it', async () => {
+  await store({ id: 'order-17' });
+  await store({ id: 'order-18' });
+  const result = await call('forget', { id: 'order-17' });
+  expect(await ids()).toEqual(new Set(['order-18']));
+  expect(result).toMatchObject({ forgotten: true, same_text: [{ id: 'order-18' }] });
+  expect(result.copies).toBeUndefined();
+
+  await call('forget', callIn(result.warning));
+  expect(await ids()).toEqual(new Set());
+});
+
+test('forget names a similar memory, and leaves it', async () => {
+  const id = await store();
+  const similar = await store({ content: `${content} on Fridays` });
+  expect(await call('forget', { id })).toMatchObject({ similar: [{ id: similar }] });
+  expect(await ids()).toEqual(new Set([similar]));
+});
+
+test('forget counts the further ids that it is given', async () => {
+  const [id, ...also] = [await store(), await store(), await store()];
+  expect(await call('forget', { id, also: [...also, 'unknown'] })).toEqual({ forgotten: true, copies: 2 });
+});
+
+test.each([true, 'true'])('forget with dry_run %j deletes nothing', async (dry_run) => {
+  const id = await store();
+  await store({ id: 'turn.1', content: 'User: Note it', metadata: { [originKeys.facts]: [id] } });
+  expect(await call('forget', { id, dry_run })).toEqual({ forgotten: false, would_forget: [id, 'turn.1'] });
+  expect(await ids()).toEqual(new Set([id, 'turn.1']));
+});
+
+test.each(['plain', 'pin'])('forget of the version "%s" takes a memory together with its pin', async (id) => {
+  await store({ id: 'plain', whenMs: 1_001 });
+  await store({ id: 'pin', whenMs: 1_001, tags: ['pinned'], metadata: { 'engram.supersedes': 'plain' } });
+  await store({ id: 'other', whenMs: 1_001, tags: ['pinned'] });
+  expect(await call('forget', { id })).toMatchObject({ forgotten: true, copies: 1 });
+  expect(await ids()).toEqual(new Set(['other']));
+});
+
+test('forget leaves a correction that only repeats the text', async () => {
+  const id = await store({ whenMs: 1_001 });
+  const correction = await remember({ tags: ['pinned'], supersedes: id });
   await call('forget', { id });
-  expect(await ids()).toEqual(new Set(kept));
+  expect(await ids()).toEqual(new Set([correction]));
+});
+
+test('a correction leaves a memory that differs only in its id, and names it', async () => {
+  await store({ id: 'room-1' });
+  await store({ id: 'room-2' });
+  const result = await call('remember', { content: 'Room 1 is closed', supersedes: 'room-1' });
+  expect(result.same_text).toMatchObject([{ id: 'room-2' }]);
+  expect(callIn(result.warning)).toEqual({ id: 'room-2' });
+  expect((await call('recall', { query: 'pipeline' })).memories).toMatchObject([{ id: 'room-2' }]);
+  expect((await call('list_memories', { id: 'room-2' })).memories[0].superseded).toBeUndefined();
+});
+
+test('recall shows each memory of a text whose id its writer has chosen', async () => {
+  await store({ id: 'order-17' });
+  await store({ id: 'order-18' });
+  const { memories } = await call('recall', { query: 'pipeline' });
+  expect(memories.map(({ id }) => id).sort()).toEqual(['order-17', 'order-18']);
+});
+
+test('recall names the copies for which it has no room', async () => {
+  const stored = [await store(), await store()];
+  const [hit] = (await call('recall', { query: 'pipeline', limit: 1 })).memories;
+  expect([hit.id, ...hit.same_text].sort()).toEqual(stored);
+});
+
+test('the tools show the metadata that tells two records apart', async () => {
+  await store({ metadata: { customer: 'ada', [originKeys.position]: 3 } });
+  await store({ metadata: { customer: 'bo', plan: { seats: 2 } } });
+  const { memories } = await call('recall', { query: 'pipeline' });
+  expect(new Set(memories.map(({ metadata }) => metadata))).toEqual(
+    new Set([{ customer: 'ada' }, { customer: 'bo', plan: { seats: 2 } }]),
+  );
+});
+
+test('a call of remember that is repeated at once stores one memory', async () => {
+  const id = await remember();
+  expect(await call('remember', { content })).toMatchObject({ id, known: true });
+});
+
+test('a value that returns is the present one', async () => {
+  const stored = [];
+  for (const years of [5, 6, 5]) {
+    stored.push(await remember({ content: `I have run the bakery for ${years} years` }));
+    // Times have milliseconds.
+    await pause(2);
+  }
+  expect((await call('recall', { query: 'how long have I run the bakery' })).memories[0].id).toBe(stored[2]);
 });
 
 test('a known text is stored again if it is to last longer, or has a new tag', async () => {
   const stored = [await remember({ expires }), await remember(), await remember({ tags: ['pinned'] })];
   expect(new Set(stored).size).toBe(3);
-  expect(stored).toContain(await remember());
+});
+
+test.each([
+  ['{"jsonrpc": "2.0",', -32_700],
+  ['[]', -32_600],
+])('the body %s gets the error %i of JSON-RPC', async (payload, code) => {
+  const headers = { 'content-type': 'application/json', accept: 'application/json, text/event-stream' };
+  const response = await node.server.inject({ method: 'POST', url: '/mcp', headers, payload });
+  expect(response.statusCode).toBe(400);
+  expect(response.json()).toMatchObject({ jsonrpc: '2.0', error: { code } });
 });
 
 test('a corrected text can be remembered anew, and outlives its old version', async () => {
@@ -133,22 +230,6 @@ test('a lock is refused without a space, and with two', async () => {
     });
     expect(body).toContain('exactly one space');
   }
-});
-
-test.each([
-  ['mill', true],
-  ['personal', false],
-])('a personal rule outlasts the forgetting and the correction of a copy in %s: %s', async (project, stays) => {
-  const copy = () => store({ metadata: { [originKeys.project]: project } });
-  const rule = await store({ tags: ['pinned'] });
-  await remember({ content: 'Use pnpm 10', supersedes: await copy() });
-  const { memories } = await call('recall', { query: content });
-  expect(memories).toMatchObject(stays ? [{ id: rule }] : []);
-  expect(memories[0]?.corrected_by).toBeUndefined();
-
-  const again = await store({ tags: ['pinned'] });
-  await call('forget', { id: await copy() });
-  expect((await ids()).has(again)).toBe(stays);
 });
 
 test('a correction with other tags stays pinned, unless it keeps the text or expires', async () => {

@@ -4,7 +4,7 @@ import type { createMcpHandler } from '@modelcontextprotocol/server';
 import type { FastifyRequest } from 'fastify';
 import { Type, type Static } from 'typebox';
 import type { Caller } from '../../mcp/memory-tools.js';
-import { noBatches, withObjectArguments } from '../../mcp/messages.js';
+import { noBatches, rpcErrorCodes, withObjectArguments } from '../../mcp/messages.js';
 import { wellFormedJson } from '../../well-formed-json.js';
 import { callerOf } from '../caller.js';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
@@ -23,7 +23,7 @@ const JsonRpcError = Type.Object({
   error: Type.Object({ code: Type.Integer(), message: Type.String() }),
 });
 
-/** The node refuses a request in its own format, the SDK in that of JSON-RPC. */
+/** A fault of the message is reported in the format of JSON-RPC, and any other in that of the node. */
 const refusal = (description: string) => ({
   description,
   content: { 'application/json': { schema: Type.Union([ref(ErrorAnswer), JsonRpcError]) } },
@@ -57,7 +57,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
   server.register(async (scope: HttpServer) => {
     scope.removeContentTypeParser('application/json');
     scope.addContentTypeParser('application/json', { parseAs: 'buffer' }, async (_: unknown, body: Buffer) =>
-      body.length === 0 ? undefined : readMessage(body),
+      body.length === 0 ? undefined : readMessage(body).catch(asRefusal),
     );
     mcpRoute(scope, context);
   });
@@ -66,6 +66,21 @@ export function routes(server: HttpServer, context: RouteContext): void {
 /** No argument of a tool is a large number, so a large integer is an id or a tag, and is kept as a string. */
 function readMessage(bytes: Buffer): Promise<unknown> {
   return readJson(bytes, 'as-strings');
+}
+
+/** Takes the place of a body that cannot be read, because the protocol prescribes the form of that error. */
+class RefusedMessage {
+  readonly response: { jsonrpc: '2.0'; error: { code: number; message: string; hint: string | undefined } };
+
+  constructor(code: number, { message, hint }: { readonly message: string; readonly hint: string | undefined }) {
+    this.response = { jsonrpc: '2.0', error: { code, message, hint } };
+  }
+}
+
+function asRefusal(error: unknown): RefusedMessage {
+  if (!(error instanceof EngramError) || error.code !== 'invalid_argument') throw error;
+  const isNotJson = error.cause instanceof SyntaxError;
+  return new RefusedMessage(isNotJson ? rpcErrorCodes.parseError : rpcErrorCodes.invalidRequest, error);
 }
 
 function spaceArgumentOf(message: unknown): string | undefined {
@@ -117,7 +132,11 @@ function mcpRoute(server: HttpServer, context: RouteContext): void {
     },
     async (request, reply) => {
       const { body, client } = request;
-      if (Array.isArray(body)) throw new EngramError('invalid_argument', noBatches.message, { hint: noBatches.hint });
+      const refused = Array.isArray(body) ? new RefusedMessage(rpcErrorCodes.invalidRequest, noBatches) : body;
+      if (refused instanceof RefusedMessage) {
+        reply.code(400).type('application/json').serializer(String);
+        return wellFormedJson(JSON.stringify(refused.response));
+      }
       const parsedBody = await withObjectArguments(body, (json) => readMessage(Buffer.from(json)));
       const connection = connectionOf(request.headers['x-memory-space'], request.query);
       load ??= handlers(context);

@@ -221,8 +221,11 @@ export function routes(server: HttpServer, context: RouteContext): void {
           'For good: the content goes, a tombstone stays, and the id cannot be stored again. Forgetting it again answers the same. A replaced version of a key is forgotten already, and the key keeps its value. The header `X-Engram-Durability` says how safe it is. `X-Engram-Exchanges` counts the exchanges of chats that had stored it and went with it, if any did.',
         headers: Type.Object({ ...SpaceHeader, ...RoutingHeaders, ...SessionHeader }),
         params: schemas.IdParams,
-        querystring: Type.Object({ ...SpaceQuery, ...AckQuery }, closed),
-        response: { 204: Type.Null({ description: 'It is forgotten.', ...tellsSession }) },
+        querystring: Type.Object({ ...SpaceQuery, ...AckQuery, ...schemas.DryRunQuery }, closed),
+        response: {
+          200: { ...ref(schemas.ForgetPreview), ...tellsPartial },
+          204: Type.Null({ description: 'It is forgotten.', ...tellsSession }),
+        },
       },
     },
     (request, reply) => forgetOne(context, request, reply, () => parseMemoryId(request.params.id)),

@@ -191,4 +191,30 @@ export const ListQuery = Type.Object(
   closed,
 );
 
-export const memorySchemas = [Durability, MemoryDraft, Memory, ListedMemory, StoredMemory, History] as const;
+export const DryRunQuery = {
+  dry_run: Type.Optional(
+    Type.Boolean({
+      default: false,
+      description: 'Only says what would be forgotten, with 200. It needs the right to read.',
+    }),
+  ),
+};
+
+export const ForgetPreview = Type.Object(
+  {
+    would_forget: Type.Array(Type.String(), {
+      description: 'The id of the memory, and those of the exchanges of chats that stored it. Empty if all are gone.',
+    }),
+  },
+  { $id: 'ForgetPreview', description: 'What a forget would remove. Nothing was changed.' },
+);
+
+export const memorySchemas = [
+  Durability,
+  MemoryDraft,
+  Memory,
+  ListedMemory,
+  StoredMemory,
+  History,
+  ForgetPreview,
+] as const;

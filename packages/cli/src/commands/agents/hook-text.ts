@@ -63,8 +63,7 @@ export function leftBehindText({ metadata = {} }: Note): string {
 }
 
 function labelOf(note: Note): string {
-  const doubt = note.correctedBy === undefined ? '' : ` (may be outdated: corrected by ${note.correctedBy})`;
-  return `- ${dayOf(note)}${keyOf(note)}${sourceOf(note)}${doubt}`;
+  return `- ${dayOf(note)}${keyOf(note)}${sourceOf(note)}`;
 }
 
 function textOf(note: Note, project: Project | undefined): string {

@@ -1,3 +1,4 @@
+import type { Wire } from '@engram/api/http/types';
 import type { Copy, Search } from '@engram/api/repeats';
 import type { ApiClient } from '../connection/api-client.js';
 
@@ -19,19 +20,26 @@ export function searchWith(client: ApiClient, space: string | undefined, timeout
     });
     return {
       partial,
-      memories: memories.map(({ id, content, tags, metadata, when, stored_at, score, confidence, context }) => ({
-        memory: {
-          id,
-          content,
-          tags,
-          whenMs: Date.parse(when),
-          storedAtMs: Date.parse(stored_at),
-          ...(metadata && { metadata: metadata as NonNullable<Copy['metadata']> }),
-        },
+      memories: memories.map(({ score, confidence, context, ...memory }) => ({
+        memory: copyOf(memory),
         score,
         confidence,
         ...(context === true && { context }),
       })),
     };
+  };
+}
+
+export function copyOf(
+  memory: Pick<Wire<'Memory'>, 'id' | 'content' | 'tags' | 'metadata' | 'when' | 'stored_at'>,
+): Copy {
+  const { id, content, tags, metadata, when, stored_at } = memory;
+  return {
+    id,
+    content,
+    tags,
+    whenMs: Date.parse(when),
+    storedAtMs: Date.parse(stored_at),
+    ...(metadata && { metadata: metadata as NonNullable<Copy['metadata']> }),
   };
 }

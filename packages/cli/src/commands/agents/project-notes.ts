@@ -1,26 +1,20 @@
 /** Lists the facts with which a conversation begins. The number of recalls does not grow with that of the facts. */
 import type { Cue } from '@engram/client';
 import { pinnedTag } from '@engram/memory/choices';
-import { inBatches } from '@engram/api/in-batches';
 import { filePrefixIn, originKeys, personal, type Project } from '@engram/api/origins';
 import {
-  beginnings,
-  callsAtOnce,
-  copiesOf,
   copyKey,
   filtersOf,
   groupBy,
   isPersonal,
   mentions,
   relationOf,
-  textKey,
   windows,
   type Copy,
   type Search,
 } from '@engram/api/repeats';
 
-/** `correctedBy` names a correction of its text that was made for other tags. */
-export type Note = Copy & { readonly correctedBy?: string | undefined };
+export type Note = Copy;
 
 export interface SessionNotes {
   /** In the order in which they get a line. */
@@ -72,23 +66,8 @@ export async function notesAbout(search: Search, project: Project | undefined): 
     .flatMap((kind) => kind.map((fact, turn) => ({ fact, turn })))
     .sort((a, b) => a.turn - b.turn);
   const texts = byText([...latest.filter(isPinned), ...unpinned.map(({ fact }) => fact), ...naming]);
-  const words = beginnings(texts.slice(0, listedMax).map(([memory]) => ({ memory: memory! }))).trim();
-  const corrected = await correctedTexts(search, [
-    ...cues.filter((_, at) => found[at]!.length > 0),
-    ...(words === '' ? [] : [{ text: words }]),
-  ]);
-  const notes = await inBatches(
-    texts,
-    callsAtOnce,
-    async (copies, at): Promise<Note[]> =>
-      at < listedMax && corrected.has(textKey(copies[0]!.content)) ? stillHolding(search, copies, project) : copies,
-  );
-  const best = notes.flatMap((copies) => copies.toSorted(byDoubt).slice(0, 1));
   return {
-    facts: [
-      ...best.filter((note) => isFactOf(project, note)).sort(byDoubt),
-      ...best.filter((note) => !isFactOf(project, note) && note.correctedBy === undefined),
-    ],
+    facts: texts.map(([first]) => first!),
     isComplete: found.every(({ length }) => length < recalledMax),
   };
 }
@@ -109,23 +88,4 @@ async function namingOf(search: Search, project: Project): Promise<Copy[]> {
   return byText(found).slice(0, namingMax).flat();
 }
 
-/** The keys of the texts that have a superseded copy. */
-async function correctedTexts(search: Search, cues: readonly Cue[]): Promise<Set<string>> {
-  const superseded = await inBatches(cues, callsAtOnce, async (cue) => {
-    const [current, all] = await Promise.all([recallAll(search, cue), recallAll(search, { ...cue, superseded: true })]);
-    const ids = new Set(current.map(({ id }) => id));
-    return all.filter(({ id }) => !ids.has(id));
-  });
-  return new Set(superseded.flat().map(({ content }) => textKey(content)));
-}
-
-async function stillHolding(search: Search, own: readonly Copy[], project: Project | undefined): Promise<Note[]> {
-  const { copies } = await copiesOf(search, own[0]!.content, own[0], project);
-  return own.flatMap((note) => {
-    const standing = copies.find(({ memory }) => memory.id === note.id);
-    return standing?.isReplaced === false ? { ...note, correctedBy: standing.correctedBy } : [];
-  });
-}
-
 const byText = (memories: readonly Copy[]): Copy[][] => groupBy(memories, copyKey);
-const byDoubt = (a: Note, b: Note): number => Number(a.correctedBy !== undefined) - Number(b.correctedBy !== undefined);

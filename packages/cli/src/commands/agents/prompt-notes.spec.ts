@@ -132,17 +132,17 @@ test('a polite ending in Japanese is no subject', async () => {
   expect(await addedTo('本番のバックアップを消して', [fact])).toEqual([fact]);
 });
 
-test('a correction replaces the copy under an earlier id of its project, and not for another project', async () => {
+test('the hooks leave out a corrected fact, and show another one with its text', async () => {
   const of = (id: string) => ({ [originKeys.project]: id, [originKeys.remembered]: true });
   const search = searchOf([
     { id: 'first', content: 'Releases go out on Monday', metadata: of('old') },
     { id: 'again', content: 'Releases go out on Monday', metadata: of('new') },
     { id: 'right', content: 'Releases go out on Thursday', metadata: { ...of('new'), 'engram.supersedes': 'again' } },
   ]);
-  for (const [id, ids] of Object.entries({ right: ['new', 'old'], first: ['old'] })) {
-    expect((await notesAbout(search, { name: 'blog', ids })).facts).toMatchObject([{ id }]);
-    expect(await notesFor(search, 'When do releases go out?', { name: 'blog', ids })).toMatchObject([{ id }]);
-  }
+  const project = { name: 'blog', ids: ['new', 'old'] };
+  const current = [{ id: 'right' }, { id: 'first' }];
+  expect((await notesAbout(search, project)).facts).toMatchObject(current);
+  expect(await notesFor(search, 'When do releases go out?', project)).toMatchObject(current);
 });
 
 const mill = { name: 'mill', ids: ['id-mill'] };

@@ -74,10 +74,8 @@ export async function notesFor(
     ((isFact(hit) && keys.has(textKey(hit.memory.content))) ||
       (isOfChat(hit.memory.id) ? match.asksAgain(hit) : match.isClose(hit)));
   const cues = [...ofFacts.filter((_, at) => matching[at]!.memories.length > 0), { text }];
-  const recalls = await Promise.all(
-    cues.map((cue) => recallDistinct(ranked, cue, { limit: notesMax, isWanted, project })),
-  );
-  const hits = recalls.flatMap((each) => each.hits).filter((hit) => hit.correctedBy === undefined && isWanted(hit));
+  const recalls = await Promise.all(cues.map((cue) => recallDistinct(ranked, cue, { limit: notesMax, isWanted })));
+  const hits = recalls.flatMap((each) => each.hits).filter(isWanted);
   return [...new Map(hits.map(({ memory }) => [copyKey(memory), memory])).values()]
     .slice(0, notesMax)
     .filter(({ content }) => !isShown(content));

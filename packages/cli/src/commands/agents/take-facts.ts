@@ -1,10 +1,10 @@
 /** Moves facts from one project to another. Release 0.4.0 filed a correction under the project of what it corrected. */
 import { metadataKeys } from '@engram/memory/choices';
+import { movedIdOf } from '@engram/api/derived-memories';
 import type { Wire } from '@engram/api/http/types';
 import { factsOf, nextGenerationOf, originKeys, projectMetadata, type Project } from '@engram/api/origins';
 import type { Cli } from '../cli.js';
 import type { ApiClient } from '../connection/api-client.js';
-import { movedIdOf } from '../import/ids.js';
 import { eachWithPrefix } from '../import/prefix-list.js';
 import { Tombstones } from '../import/tombstones.js';
 

@@ -216,6 +216,26 @@ export class ApiClient {
     return Number(exchanges ?? 0);
   }
 
+  getByKey(key: string, space?: string): Promise<Wire<'Memory'>> {
+    return this.#json('GET', `/api/v1/keyed-memory${query({ key, space })}`);
+  }
+
+  /** Returns how many exchanges of chats went with the memory of the key. */
+  async forgetByKey(key: string, space?: string): Promise<number> {
+    const { exchanges } = await this.#request('DELETE', `/api/v1/keyed-memory${query({ key, space })}`);
+    return Number(exchanges ?? 0);
+  }
+
+  /** The ids that a forget would remove. Nodes of earlier releases refuse the request, and change nothing. */
+  async previewForget(named: { readonly id: string } | { readonly key: string }, space?: string): Promise<string[]> {
+    const path =
+      'id' in named
+        ? `/api/v1/memory/${encodeURIComponent(named.id)}${query({ space, dry_run: 'true' })}`
+        : `/api/v1/keyed-memory${query({ key: named.key, space, dry_run: 'true' })}`;
+    const preview: Wire<'ForgetPreview'> = await this.#json('DELETE', path);
+    return preview.would_forget;
+  }
+
   /** The spaces of the whole cluster. The list is partial when nodes cannot be reached. */
   spaces({ limit, after }: { readonly limit?: number; readonly after?: string } = {}): Promise<Wire<'SpacesAnswer'>> {
     return this.#json('GET', `/api/v1/spaces${query({ limit: limit?.toString(), after })}`);

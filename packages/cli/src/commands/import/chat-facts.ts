@@ -1,33 +1,29 @@
 /** The facts that a transcript shows. A node keeps no text of a forgotten fact, so only the transcript says which exchanges have it. */
-import { isMemoryId } from '@engram/kernel';
+import { isMemoryId, parseRfc3339 } from '@engram/kernel';
 import { analyse } from '@engram/memory/core';
 import { filePrefixIn } from '@engram/api/origins';
-import { restating, textKey, wordingOf, type Wording } from '@engram/api/repeats';
-import { isObject, isText, type Exchange, type Fields } from './entries.js';
+import { restating, wordingOf, type Wording } from '@engram/api/repeats';
+import { isObject, isText, type Exchange, type Fields, type StoredFact } from './entries.js';
 
-export interface SeenFact {
+export interface SeenFact extends StoredFact {
   readonly kind: 'fact';
-  readonly id: string;
   /** It may be cut. */
   readonly text: string;
   /** Whether the agent has remembered it here. The user may have said it in any words. */
   readonly isWritten: boolean;
 }
 
-export type UnlinkedExchange = Omit<Exchange, 'facts' | 'mentions'>;
+export type UnlinkedExchange = Omit<Exchange, 'facts' | 'mentions' | 'isWithdrawn'>;
 
 /** Of one conversation. */
 const factsMax = 5_000;
 const tool = /^mcp__.+__(remember|recall|list_memories|memory_history)$/;
-const dictation = /^(?:please,? )?remember(?: that|:) (.+)$/i;
+const dictation = /^(?:please,? )?remember(?: that|:) /i;
 /** "Forget the tests for now" withdraws nothing. */
 const withdrawal =
   /(?<!(?:n['’]t|not|never) )\bforget (?:about )?(?:(?:it|that|this)(?: again| now| please)?\s*(?:[.,;:!?]|$)|what I\b)/im;
 
 export const termsOf = (text: string): readonly string[] => analyse(text).terms;
-
-/** Equal for a fact and the words that dictate it. */
-export const spokenKey = (text: string): string => textKey(text).toLowerCase();
 
 /** Reads what Claude Code records of Engram's tools. */
 export class FactReader {
@@ -50,54 +46,49 @@ export class FactReader {
     this.#calls.delete(answered);
     const result = resultIn(content);
     const shown = objectsIn(result['memories'] ?? result['similar']).flatMap((memory) => factOf(memory, false));
-    return call.name === 'remember'
-      ? [...factOf({ id: result['id'], content: call.input['content'] }, true), ...shown]
-      : shown;
+    if (call.name !== 'remember') return shown;
+    const times = { storedAtMs: msOf(result['stored_at']), expiresAtMs: msOf(result['expires']) };
+    const written = factOf({ id: result['id'], content: call.input['content'] }, true);
+    return [...written.map((fact) => ({ ...fact, ...times })), ...shown];
   }
 }
 
 /** What one exchange has to do with facts. The following ones can add to it. */
 export interface Heard {
-  readonly facts: string[];
-  request?: string;
-  dictation?: { readonly text: string; isWithdrawn: boolean };
+  readonly facts: StoredFact[];
+  isWithdrawn: boolean;
 }
 
 export class ConversationFacts {
   readonly #seen = new Map<string, Wording>();
-  #present: Heard = { facts: [] };
-  #previous: Heard | undefined;
-  #dictated: Heard['dictation'];
+  #present: Heard = { facts: [], isWithdrawn: false };
+  /** The last exchange in which the user has dictated a fact. */
+  #dictating: Heard | undefined;
 
   beginExchange(): Heard {
-    this.#previous = this.#present;
-    return (this.#present = { facts: [] });
+    this.#present = { facts: [], isWithdrawn: false };
+    return this.#present;
   }
 
-  add({ id, text, isWritten }: SeenFact): void {
+  add(fact: SeenFact): void {
+    const { id, text, isWritten } = fact;
     if (!this.#seen.has(id) && this.#seen.size < factsMax) this.#seen.set(id, wordingOf(text, termsOf));
-    if (!isWritten) return;
-    this.#present.facts.push(id);
-    // The user has said just this, and then asked to note it.
-    if (this.#previous?.request === spokenKey(text)) this.#previous.facts.push(id);
+    if (isWritten) this.#present.facts.push(fact);
   }
 
   /** Some transcripts lack the results of tools. They still show that the user dictates a fact and then withdraws it. */
   hear(said: string): void {
-    if (this.#dictated !== undefined && withdrawal.test(said)) this.#dictated.isWithdrawn = true;
-    if (this.#present.request !== undefined) return;
-    const text = dictation.exec(said.trim())?.[1];
-    this.#present.request = spokenKey(text ?? said);
-    if (text !== undefined) this.#dictated = this.#present.dictation = { text, isWithdrawn: false };
+    if (this.#dictating !== undefined && withdrawal.test(said)) this.#dictating.isWithdrawn = true;
+    if (dictation.test(said.trim())) this.#dictating = this.#present;
   }
 
-  linked(exchange: UnlinkedExchange, { facts, dictation }: Heard): Exchange {
+  linked(exchange: UnlinkedExchange, { facts, isWithdrawn }: Heard): Exchange {
     let restates: ReturnType<typeof restating> | undefined;
     const mentions = [...this.#seen].flatMap(([id, wording]) => {
       restates ??= restating(exchange.parts.map(({ content }) => content).join('\n'), termsOf);
-      return !facts.includes(id) && restates(wording) ? id : [];
+      return !facts.some((fact) => fact.id === id) && restates(wording) ? id : [];
     });
-    return { ...exchange, facts, mentions, ...(facts.length === 0 && dictation && { dictation }) };
+    return { ...exchange, facts, mentions, isWithdrawn: isWithdrawn && facts.length === 0 };
   }
 }
 
@@ -114,5 +105,7 @@ function resultIn(content: unknown): Fields {
     return {};
   }
 }
+
+const msOf = (time: unknown): number | undefined => (isText(time) ? parseRfc3339(time) : undefined);
 
 const objectsIn = (value: unknown): Fields[] => [value].flat().filter(isObject);

@@ -64,12 +64,12 @@ export interface Exchange {
   /** See `originKeys.steps`. */
   readonly steps: number;
   readonly project: Project | undefined;
-  /** The ids of the facts that it has dictated or stored, as the results of tools show them. */
-  readonly facts: readonly string[];
+  /** The facts that it has stored, as the results of `remember` show them. */
+  readonly facts: readonly StoredFact[];
   /** The ids of the other facts in its transcript that it seems to mention. */
   readonly mentions: readonly string[];
-  /** Set if its request only dictates a fact, and no result of a tool shows what became of that. */
-  readonly dictation?: Dictation;
+  /** Whether its request dictates a fact that the user has then asked to forget. */
+  readonly isWithdrawn: boolean;
   /** How many were masked. */
   readonly secrets: number;
   /** The ids that release 0.3.0 gave its messages. */
@@ -78,10 +78,10 @@ export interface Exchange {
   readonly keptEarlierIds: readonly string[];
 }
 
-export interface Dictation {
-  readonly text: string;
-  /** Whether the user has asked to forget it, before dictating another. */
-  readonly isWithdrawn: boolean;
+export interface StoredFact {
+  readonly id: string;
+  readonly storedAtMs?: number | undefined;
+  readonly expiresAtMs?: number | undefined;
 }
 
 /** A file of a folder that has no note. */

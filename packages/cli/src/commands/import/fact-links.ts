@@ -1,107 +1,109 @@
-/** Ties an exchange to the facts that it has dictated or stored, so that it does not outlive any of them. */
-import { textStart } from '@engram/kernel';
+/**
+ * Ties an exchange to the facts that its calls of `remember` have stored, so that a forget of one of them takes it along.
+ *
+ * A forget and an expiry leave the same tombstone. Only the transcript and the policy of the space tell them apart: a fact
+ * that is gone has expired if its time has come, and was forgotten otherwise.
+ */
+import { parseDuration } from '@engram/kernel';
+import { renamedIdsOf } from '@engram/api/derived-memories';
 import { inBatches } from '@engram/api/in-batches';
-import { filePrefixIn, unpinnedIdOf, withoutVersion } from '@engram/api/origins';
-import { recordOf, relationOf, restating, windows, wordingOf, type Copy, type Search } from '@engram/api/repeats';
-import { searchWith } from '../agents/node-search.js';
+import { withoutVersion } from '@engram/api/origins';
 import type { Cli } from '../cli.js';
 import type { ApiClient } from '../connection/api-client.js';
-import { spokenKey, termsOf } from './chat-facts.js';
-import type { Exchange } from './entries.js';
-import { movedIdOf } from './ids.js';
-import { eachWithPrefix } from './prefix-list.js';
+import type { Exchange, StoredFact } from './entries.js';
 import { withRetries } from './retry.js';
 import { isAbsent, requestsAtOnce, type Tombstones } from './tombstones.js';
 
 /** Filters see no member of a longer array. */
 const linksMax = 64;
-const cueCharactersMax = 1_000;
+
+/** The latest id of a fact, after its moves between projects and its unpinning. */
+interface Whereabouts {
+  readonly id: string;
+  readonly isGone: boolean;
+}
+
+export interface Links {
+  readonly ids: readonly string[];
+  /** Whether one of the facts was forgotten. An expiry does not count. */
+  readonly hasForgotten: boolean;
+}
 
 export class FactLinks {
   readonly #cli: Cli;
   readonly #node: ApiClient;
   readonly #space: string;
   readonly #tombstones: Tombstones;
-  readonly #search: Search;
-  readonly #isForgotten = new Map<string, boolean>();
-  /** The facts that were not forgotten when they were first met, each with the ids of its exchanges. */
-  readonly #linked = new Map<string, string[]>();
+  readonly #whereabouts = new Map<string, Whereabouts>();
+  /** By the id that its transcript gives a fact: the exchanges that this import has stored with a link to it. */
+  readonly #added = new Map<string, { readonly fact: StoredFact; readonly exchanges: string[] }>();
+  #ttlMs: Promise<number> | undefined;
 
   constructor(cli: Cli, node: ApiClient, space: string, tombstones: Tombstones) {
     this.#cli = cli;
     this.#node = node;
     this.#space = space;
     this.#tombstones = tombstones;
-    const search = searchWith(node, space);
-    this.#search = async (cue, limit) =>
-      (await this.#ask(() => search(cue, limit))) ?? { memories: [], partial: false };
   }
 
-  /** @param earlier The links of its stored reading. */
-  async of(exchange: Exchange, earlier: readonly string[]): Promise<string[] | 'forgotten'> {
-    const ids = new Set([...earlier, ...exchange.facts, ...(await this.#dictatedIds(exchange))]);
-    const links = new Set<string>();
-    // A keyed fact is named without its version, so that a put leaves its exchanges, and the forget of its key finds them all.
-    for (const named of [...ids].map(withoutVersion)) {
-      const id = this.#linked.has(named) ? named : await this.#presentIdOf(named);
-      if (id === undefined) return 'forgotten';
-      links.add(id);
-      if (!this.#linked.get(id)?.push(exchange.id)) this.#linked.set(id, [exchange.id]);
+  async of({ facts }: Exchange): Promise<Links> {
+    const ids = new Set<string>();
+    let hasForgotten = false;
+    for (const fact of facts) {
+      const { id, isGone } = await this.#find(fact.id);
+      ids.add(id);
+      if (isGone && !(await this.#isDue(fact))) hasForgotten = true;
     }
-    return [...links].slice(0, linksMax);
+    return { ids: [...ids].slice(0, linksMax), hasForgotten };
   }
 
-  /** A fact that was forgotten during the import has missed the exchanges that were stored after that. */
-  async forgetMissed(onRemoved: (id: string) => void): Promise<void> {
-    const parts = new Set<string>();
-    await inBatches([...this.#linked], requestsAtOnce, async ([fact, exchanges]) => {
-      if ((await this.#presentIdOf(fact)) !== undefined) return;
-      for (const prefix of exchanges)
-        await this.#ask(() => eachWithPrefix(this.#node, { space: this.#space, prefix }, ({ id }) => parts.add(id)));
+  /** Notes that this import has stored a memory of an exchange with these facts. */
+  noteStored(id: string, facts: readonly StoredFact[]): void {
+    for (const fact of facts) {
+      const added = this.#added.get(fact.id) ?? { fact, exchanges: [] };
+      added.exchanges.push(id);
+      this.#added.set(fact.id, added);
+    }
+  }
+
+  /** A forget that came during the import has missed the exchanges that were stored after it. Completes it, and returns their ids. */
+  async completeForgets(): Promise<string[]> {
+    const missed = new Set<string>();
+    await inBatches([...this.#added.values()], requestsAtOnce, async ({ fact, exchanges }) => {
+      const { isGone } = await this.#follow(withoutVersion(fact.id));
+      if (isGone && !(await this.#isDue(fact))) for (const id of exchanges) missed.add(id);
     });
-    for (const id of parts) {
-      await this.#ask(() => this.#node.forget(id, this.#space));
-      onRemoved(id);
-    }
+    for (const id of missed) await this.#ask(() => this.#node.forget(id, this.#space));
+    return [...missed];
   }
 
-  /** Follows a fact through its moves between projects, and its unpinning. Undefined if it was forgotten. */
-  async #presentIdOf(id: string | undefined, isFirst = true): Promise<string | undefined> {
-    if (id === undefined) return undefined;
-    const state = await this.#tombstones.stateOf(id);
-    if (state !== 'forgotten') return state === 'stored' || isFirst ? id : undefined;
-    return (await this.#presentIdOf(movedIdOf(id), false)) ?? this.#presentIdOf(unpinnedIdOf(id), false);
-  }
-
-  async mentionsForgotten({ mentions }: Exchange): Promise<boolean> {
-    for (const id of mentions.map(withoutVersion)) {
-      if (!this.#isForgotten.has(id)) this.#isForgotten.set(id, (await this.#presentIdOf(id)) === undefined);
-      if (this.#isForgotten.get(id)) return true;
-    }
+  /** Whether the exchange seems to mention a fact of its transcript that is gone. */
+  async mentionsGone({ mentions }: Exchange): Promise<boolean> {
+    for (const id of mentions) if ((await this.#find(id)).isGone) return true;
     return false;
   }
 
-  /** Whether the user has taken back what it dictates, no memory says anything like that, and the space has forgotten something. */
-  async isWithdrawn({ dictation }: Exchange): Promise<boolean> {
-    if (dictation?.isWithdrawn !== true) return false;
-    const [{ facts, partial }, wording] = [await this.#factsLike(dictation.text), wordingOf(dictation.text, termsOf)];
-    if (partial || facts.some(({ content }) => restating(content, termsOf)(wording))) return false;
-    return Boolean((await this.#ask(() => this.#node.space(this.#space)))?.forgotten);
+  /** A keyed fact is named without its version, so that a put leaves its exchanges, and the forget of its key finds them all. */
+  async #find(version: string): Promise<Whereabouts> {
+    const id = withoutVersion(version);
+    const found = this.#whereabouts.get(id) ?? (await this.#follow(id));
+    this.#whereabouts.set(id, found);
+    return found;
   }
 
-  /** The facts that have exactly the dictated words, and are no record of an application or of another project. */
-  async #dictatedIds({ dictation, project }: Exchange): Promise<string[]> {
-    if (dictation === undefined) return [];
-    return (await this.#factsLike(dictation.text)).facts
-      .filter((fact) => spokenKey(fact.content) === spokenKey(dictation.text))
-      .filter((fact) => recordOf(fact) === '' && relationOf(fact, project) !== 'other')
-      .map(({ id }) => id);
+  async #follow(id: string): Promise<Whereabouts> {
+    if ((await this.#tombstones.stateOf(id)) !== 'forgotten') return { id, isGone: false };
+    for (const next of renamedIdsOf(id))
+      if ((await this.#tombstones.stateOf(next)) !== 'unknown') return this.#follow(next);
+    return { id, isGone: true };
   }
 
-  async #factsLike(text: string): Promise<{ readonly facts: readonly Copy[]; readonly partial: boolean }> {
-    const cue = { text: textStart(text, cueCharactersMax).replace(/\p{Surrogate}/gu, ' '), superseded: true };
-    const { memories, partial } = await this.#search(cue, windows[1]);
-    return { facts: memories.map(({ memory }) => memory).filter(({ id }) => filePrefixIn(id) === undefined), partial };
+  async #isDue({ storedAtMs = Infinity, expiresAtMs = Infinity }: StoredFact): Promise<boolean> {
+    this.#ttlMs ??= this.#ask(() => this.#node.space(this.#space)).then((space) => {
+      const ttl = space?.policy.ttl;
+      return ttl === undefined ? Infinity : parseDuration(ttl);
+    });
+    return Math.min(expiresAtMs, storedAtMs + (await this.#ttlMs)) <= Date.now();
   }
 
   /** Undefined while the space does not exist. */

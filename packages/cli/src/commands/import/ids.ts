@@ -93,11 +93,6 @@ export function exchangePartIdOf(exchangeId: string, part: number): string {
   return `${exchangeId}-${String(part).padStart(4, '0')}`;
 }
 
-/** The id of a fact in the project that has taken it. Transcripts keep the earlier one. */
-export function movedIdOf(id: string): string {
-  return `moved-${digest(id, 24)}`;
-}
-
 /** Release 0.3.0 stored each message by itself, under this id. */
 export function turnIdOf(conversation: unknown, index: number, content: string): string {
   return `turn.${digest(conversation, 16)}.${String(index).padStart(6, '0')}.${digest(plain(content), 12)}`;

@@ -2,6 +2,7 @@
  * Stores the exchanges of conversations. A transcript grows, so an exchange replaces an earlier reading of itself, and the
  * single messages that release 0.3.0 stored of it. It is stored before those are removed.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { EngramError } from '@engram/kernel';
 import type { Wire } from '@engram/api/http/types';
 import { inBatches } from '@engram/api/in-batches';
@@ -10,7 +11,7 @@ import { factsOf, filePrefixIn, originKeys } from '@engram/api/origins';
 import type { BatchLine } from '../connection/api-client.js';
 import { forgetCommandFor } from '../memories/mentions.js';
 import { Chunker, lineOf, type Line } from './chunks.js';
-import { remark, type Entry, type Exchange, type Fields } from './entries.js';
+import { remark, type Entry, type Exchange, type Fields, type StoredFact } from './entries.js';
 import { FactLinks } from './fact-links.js';
 import { exchangePartIdOf, withGeneration } from './ids.js';
 import { eachWithPrefix } from './prefix-list.js';
@@ -26,6 +27,7 @@ interface Part {
   /** Without the generation. */
   readonly id: string;
   readonly generation: number;
+  readonly facts: readonly StoredFact[];
   readonly mentionsForgotten: boolean;
 }
 
@@ -33,8 +35,6 @@ interface Part {
 interface Change {
   readonly parts: readonly Part[];
   readonly outdated: readonly string[];
-  /** They go with a fact, and nothing replaces them. */
-  readonly removed?: readonly Stored[];
 }
 
 const projectKeys: readonly string[] = [
@@ -45,7 +45,7 @@ const projectKeys: readonly string[] = [
 ];
 
 const forgottenRemark = 'an exchange that was forgotten or has expired is not stored again; --restore brings it back';
-const statingRemark = 'an exchange that stored a fact is left out, because that fact was forgotten or has expired';
+const statingRemark = 'an exchange that stored a fact is left out, because that fact was forgotten';
 
 const hasProject = ({ metadata = {} }: Stored): boolean => originKeys.project in metadata;
 
@@ -96,7 +96,8 @@ class ChatImport {
       onStep();
     }
     await this.#apply(this.#chunker.take());
-    if (this.#import.options.dryRun !== true) await this.#links?.forgetMissed((id) => report.removed('a chat', id));
+    if (this.#import.options.dryRun === true) return;
+    for (const id of (await this.#links?.completeForgets()) ?? []) report.removed('a chat', id);
   }
 
   /** The next file may continue the same conversation, so the node has to have this one first. */
@@ -137,11 +138,10 @@ class ChatImport {
     const { id, place, steps, earlierIds, keptEarlierIds } = exchange;
     const own = this.#stored.get(id) ?? [];
     const messages = earlierIds.flatMap((earlier) => this.#stored.get(earlier) ?? []);
-    const facts = (await this.#links?.of(exchange, own.flatMap(factsOf))) ?? [];
-    if (facts === 'forgotten') {
-      report.forgotten += exchange.parts.length;
-      report.add(remark(statingRemark, place));
-      return { parts: [], outdated: [], removed: [...own, ...messages] };
+    const { ids: facts = [], hasForgotten = false } = (await this.#links?.of(exchange)) ?? {};
+    if (hasForgotten) {
+      await this.#leaveOut(exchange, [...own, ...messages]);
+      return { parts: [], outdated: [] };
     }
     const isLagging = own.some(({ metadata }) => Number(metadata?.[originKeys.steps]) > steps);
     const isCorrected = [...own, ...messages].some(({ superseded }) => superseded === true);
@@ -150,19 +150,16 @@ class ChatImport {
       return { parts: [], outdated: [] };
     }
     const mayStayOut = own.length === 0 && options.restore !== true;
-    if (mayStayOut && (await this.#links?.isWithdrawn(exchange))) {
-      report.forgotten += exchange.parts.length;
-      report.add(remark(forgottenRemark, place));
-      return { parts: [], outdated: [] };
-    }
     if (mayStayOut && (await this.#hasForgottenMessage(exchange))) {
       report.forgotten += exchange.parts.length;
       return { parts: [], outdated: messages.flatMap(({ id: each }) => (keptEarlierIds.includes(each) ? [] : each)) };
     }
     const origin = { ...this.#project, ...(facts.length > 0 && { [originKeys.facts]: facts }) };
+    // Release 0.6.0 also linked facts that had the words of a request. A new reading replaces one with such links.
     const hasOrigin = (memory: Stored): boolean =>
-      facts.every((fact) => factsOf(memory).includes(fact)) && (hasProject(memory) || exchange.project === undefined);
-    const mentionsForgotten = (await this.#links?.mentionsForgotten(exchange)) === true;
+      isDeepStrictEqual(new Set(factsOf(memory)), new Set(facts)) &&
+      (hasProject(memory) || exchange.project === undefined);
+    const mentionsForgotten = exchange.isWithdrawn || (await this.#links?.mentionsGone(exchange)) === true;
     const outdated = new Set([...own, ...messages]);
     const parts = exchange.parts.flatMap((part, index) => {
       const partId = exchangePartIdOf(id, index);
@@ -175,9 +172,27 @@ class ChatImport {
       }
       const generation = Math.max(0, ...readings.map((memory) => Number(memory.id.slice(partId.length + 1)) + 1));
       const metadata = { ...(part['metadata'] as Fields), ...origin };
-      return { place, fields: { ...part, metadata }, id: partId, generation, mentionsForgotten };
+      return { place, fields: { ...part, metadata }, id: partId, generation, facts: exchange.facts, mentionsForgotten };
     });
     return { parts, outdated: [...outdated].map((memory) => memory.id) };
+  }
+
+  /** An exchange that has stored a forgotten fact is not imported. What the node has of it stays, and is named. */
+  async #leaveOut({ id, place, parts }: Exchange, stored: readonly Stored[]): Promise<void> {
+    const { report, options } = this.#import;
+    if (stored.length > 0) {
+      const ids = stored.map((memory) => memory.id);
+      const command = forgetCommandFor(ids, options);
+      report.alreadyStored += parts.length;
+      report.add(
+        remark(`an exchange has stored a fact that is gone, and stays as it is; \`${command}\` removes it`, place),
+      );
+      return;
+    }
+    // Without these tombstones, an import after the fact's time of expiry would take the forget for an expiry.
+    await this.#tombstones.bury(parts.map((_, index) => exchangePartIdOf(id, index)));
+    report.forgotten += parts.length;
+    report.add(remark(statingRemark, place));
   }
 
   /** The exchange would bring such a message back, so its other messages stay as they are. */
@@ -209,6 +224,7 @@ class ChatImport {
       }
       const next = await inBatches(open, requestsAtOnce, async (part, at) => {
         const [{ error }, id] = [results.get(lines[at]!)!, withGeneration(part.id, part.generation)];
+        if (error === undefined) this.#links?.noteStored(id, part.facts);
         if (error === undefined && part.mentionsForgotten)
           report.add(
             remark(
@@ -233,9 +249,5 @@ class ChatImport {
     for (let at = 0; at < going.length; at += removalsAtOnce)
       await this.#tombstones.remove(going.slice(at, at + removalsAtOnce));
     report.replaced += going.length;
-    for (const { id, content } of changes.flatMap(({ removed = [] }) => removed)) {
-      await this.#tombstones.remove([id]);
-      report.removed('a chat', content);
-    }
   }
 }

@@ -77,7 +77,7 @@ test('forgetting by filter counts first, asks, and takes as many steps as it nee
 });
 
 test('a filter that is missing, empty or misspelled forgets nothing', async () => {
-  for (const line of ['--yes', '--tag  --yes', '--tags ada --yes', '--where  --yes', 'm1 --dry-run', 'm1 --tag ada'])
+  for (const line of ['--yes', '--tag  --yes', '--tags ada --yes', '--where  --yes', 'm1 --key k', 'm1 --tag ada'])
     expect((await engram(`forget -s users ${line}`)).code, line).not.toBe(0);
   const filters = [
     {},

@@ -1,11 +1,12 @@
 /** The commands that remove many memories at once. Each counts first, and asks. */
 import type { Wire } from '@engram/api/http/types';
 import { parseMatch, parseMetadataFilter, refuseComparisons } from '@engram/api/metadata-filter';
+import { unlessBug } from '@engram/api/repeats';
 import type { ApiClient } from '../connection/api-client.js';
 import { ask, exitCodes, harmless, jsonText, print, type Cli } from '../cli.js';
 import { UsageError } from '../output/failures.js';
 import { metadataFields, type FilterOptions } from './filters.js';
-import { mentionFields, mentionsOf, printMentions } from './mentions.js';
+import { lookalikeFields, lookalikesLeftBy, printLookalikes } from './mentions.js';
 import { withRetries } from '../import/retry.js';
 import { Progress } from '../output/progress.js';
 import type { RemoteOptions } from '../connection/remote.js';
@@ -35,7 +36,7 @@ export async function forgetMatching(cli: Cli, client: ApiClient, options: Forge
   const total = found.matched;
   if (total === 0) refuseComparisons(fields);
   const listed = { space, tag, after, before, metadata: fields, match, limit: 1_000 };
-  const mentions = total === 0 ? [] : await mentionsOf(client, space, async () => (await client.list(listed)).memories);
+  const firstPage = total === 0 ? undefined : await client.list(listed).catch(unlessBug);
   let forgotten = 0;
   if (dryRun !== true) {
     if (total > 0 && !(await isConfirmed(cli, options, `Forget ${memories(total)} of space ${space} permanently?`)))
@@ -48,13 +49,18 @@ export async function forgetMatching(cli: Cli, client: ApiClient, options: Forge
     }
   }
   const { matched, missing } = found;
+  // A dry run that has not listed all matches cannot tell which memories would stay.
+  const facts = dryRun === true && firstPage?.next !== undefined ? [] : (firstPage?.memories ?? []);
+  const lookalikes = await lookalikesLeftBy(client, space, facts, new Set(facts.map(({ id }) => id)));
   const words =
     dryRun === true ? `would forget ${memories(matched)} of ${space}` : `forgot ${memories(forgotten)} of ${space}`;
   print(
     cli.stdout,
-    json === true ? jsonText({ space, matched, forgotten, missing_nodes: missing, ...mentionFields(mentions) }) : words,
+    json === true
+      ? jsonText({ space, matched, forgotten, missing_nodes: missing, ...lookalikeFields(lookalikes) })
+      : words,
   );
-  printMentions(cli, mentions, options);
+  printLookalikes(cli, lookalikes, options);
   if (missing.length === 0) return exitCodes.ok;
   print(
     cli.stderr,

@@ -1,8 +1,7 @@
-/** Names the exchanges of chats that stay although they seem to mention what is forgotten. */
-import { EngramError } from '@engram/kernel';
+/** Names the memories that stay although they resemble what is forgotten or corrected. */
 import { inBatches } from '@engram/api/in-batches';
-import { factsOf, isOfChat, withoutVersion } from '@engram/api/origins';
-import { callsAtOnce, exchangesMentioning, type Copy } from '@engram/api/repeats';
+import { isOfChat } from '@engram/api/origins';
+import { callsAtOnce, lookalikesOf, unlessBug, type Copy } from '@engram/api/repeats';
 import { maskedPart } from '@engram/api/secrets';
 import { searchWith } from '../agents/node-search.js';
 import { harmless, print, type Cli } from '../cli.js';
@@ -14,54 +13,50 @@ type Fact = Pick<Copy, 'id' | 'content'>;
 type Place = RemoteOptions & { readonly space?: string };
 
 /** Each one costs a recall. */
-const factsMax = 100;
+export const factsMax = 100;
 const shownMax = 20;
 
 /**
- * Call it before the facts are forgotten. It finds nothing if the node refuses, because a key may forget what it cannot read.
+ * Finds nothing if the node refuses, because a key may forget what it cannot read.
  *
- * @param read Returns what is going to be forgotten.
+ * @param going The ids that are forgotten.
  */
-export async function mentionsOf(
+export async function lookalikesLeftBy(
   client: ApiClient,
   space: string | undefined,
-  read: () => Promise<readonly Fact[]>,
+  facts: readonly Fact[],
+  going: ReadonlySet<string>,
 ): Promise<Copy[]> {
-  try {
-    const [first] = (await client.list({ space, cursor: 'turn.', limit: 1 })).memories;
-    if (!first?.id.startsWith('turn.')) return [];
-    const [facts, { termsOf }] = await Promise.all([read(), import('../import/chat-facts.js')]);
-    const going = new Set(facts.map(({ id }) => withoutVersion(id)));
-    const found = await inBatches(facts.filter(({ id }) => !isOfChat(id)).slice(0, factsMax), callsAtOnce, (fact) =>
-      exchangesMentioning(searchWith(client, space), fact, termsOf),
-    );
-    const staying = found.flat().filter((exchange) => ![exchange.id, ...factsOf(exchange)].some((id) => going.has(id)));
-    return [...new Map(staying.map((exchange) => [exchange.id, exchange])).values()];
-  } catch (error) {
-    if (error instanceof EngramError) return [];
-    throw error;
-  }
+  if (facts.length === 0) return [];
+  const { termsOf } = await import('../import/chat-facts.js');
+  const search = searchWith(client, space);
+  const found = await inBatches(facts.slice(0, factsMax), callsAtOnce, (fact) =>
+    lookalikesOf(search, fact, going, termsOf).catch(unlessBug),
+  );
+  const kinds = ['sameText', 'chats', 'similar'] as const;
+  return distinct(kinds.flatMap((kind) => found.flatMap((each) => each?.[kind] ?? [])));
 }
 
-export const mentionFields = (exchanges: readonly Fact[]): { mentioned_in?: string[] } =>
-  exchanges.length === 0 ? {} : { mentioned_in: exchanges.map(({ id }) => id) };
+export function lookalikeFields(memories: readonly Fact[]): { mentioned_in?: string[]; similar?: string[] } {
+  const ids = memories.map(({ id }) => id);
+  const exchanges = ids.filter(isOfChat);
+  const others = ids.filter((id) => !isOfChat(id));
+  return { ...(exchanges.length > 0 && { mentioned_in: exchanges }), ...(others.length > 0 && { similar: others }) };
+}
 
-export function printMentions(cli: Cli, exchanges: readonly Fact[], place: Place): void {
-  if (exchanges.length === 0 || place.json === true) return;
-  const shown = exchanges.slice(0, shownMax);
-  print(cli.stderr, 'note: these exchanges of chats have similar words, and stay:');
+export function printLookalikes(cli: Cli, memories: readonly Fact[], place: Place): void {
+  if (memories.length === 0 || place.json === true) return;
+  const all = distinct(memories);
+  const shown = all.slice(0, shownMax);
+  print(cli.stderr, 'note: these memories have the same or similar words, and stay:');
   for (const { id, content } of shown) print(cli.stderr, `  ${id}  ${oneLine(maskedPart(content, 0, 1_000), 100)}`);
-  if (exchanges.length > shownMax)
-    print(cli.stderr, `  … and ${exchanges.length - shownMax} more, which a recall finds`);
-  print(
-    cli.stderr,
-    harmless(
-      `to forget them too: ${forgetCommandFor(
-        shown.map(({ id }) => id),
-        place,
-      )}`,
-    ),
-  );
+  if (all.length > shownMax) print(cli.stderr, `  … and ${all.length - shownMax} more, which a recall finds`);
+  const ids = shown.map(({ id }) => id);
+  print(cli.stderr, harmless(`if you mean those too: ${forgetCommandFor(ids, place)}`));
+}
+
+function distinct<Memory extends Fact>(memories: readonly Memory[]): Memory[] {
+  return [...new Map(memories.map((memory) => [memory.id, memory])).values()];
 }
 
 /** With the options that lead to the same node and space. */
@@ -69,5 +64,6 @@ export function forgetCommandFor(ids: readonly string[], { url, dataDir, apiKeyF
   const options = Object.entries({ url, 'data-dir': dataDir, 'api-key-file': apiKeyFile, ca, space }).flatMap(
     ([name, value]) => (value === undefined ? [] : `--${name} ${/^[\w.:/-]+$/.test(value) ? value : `"${value}"`}`),
   );
-  return ['engram forget', ...options, ...ids].join(' ');
+  const endOfOptions = ids.some((id) => id.startsWith('-')) ? ['--'] : [];
+  return ['engram forget', ...options, ...endOfOptions, ...ids].join(' ');
 }

@@ -157,6 +157,6 @@ export interface EngineHealth {
 /** The result of a forget. */
 export interface ForgetResult {
   readonly durability: Durability;
-  /** How many exchanges of chats went with the memory, because they had dictated or stored it. Absent if none did. */
+  /** How many exchanges of chats went with the memory, because they had stored it. Absent if none did. */
   readonly exchanges?: number;
 }

@@ -412,7 +412,7 @@ export class WritePath {
       // A review cannot be refused. If this node was deposed, the next primary repeats it.
       this.#parts.logger?.warn(
         { err: error },
-        'exchanges that quote a forgotten fact may be left; importing the chats again removes them',
+        'exchanges that quote a forgotten fact may be left; forget the fact again to remove them',
       );
     }
     return this.review(operations, mayBeCommitted);

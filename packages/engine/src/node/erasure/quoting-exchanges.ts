@@ -1,4 +1,4 @@
-/** An import of chats names the facts that each exchange has dictated or stored. Whoever forgets a fact also forgets that exchange. */
+/** An import of chats names the facts that each exchange has stored. Whoever forgets a fact also forgets that exchange. */
 import { isMemoryId, type MemoryId, type SpaceId } from '@engram/kernel';
 import type { ListOptions, Operation } from '@engram/memory';
 import { inGeneration, isLater, isSlot, isVersion, passes, slotOf } from '@engram/memory/internal/node';

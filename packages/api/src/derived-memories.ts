@@ -1,0 +1,73 @@
+/**
+ * A memory never changes, so Engram pins, unpins or moves one by storing it under another id. Such a memory is still the one
+ * that its user knows, and a forget of either id takes it too. Equal text alone never leads here.
+ */
+import { createHash } from 'node:crypto';
+import { metadataKeys, pinnedTag } from '@engram/memory/choices';
+import { unpinnedIdOf } from './origins.js';
+import type { Copy } from './repeats/copies.js';
+import { correctionsOf, type Search } from './repeats/search.js';
+
+export interface MemoryReads {
+  readonly get: (id: string) => Promise<Copy | undefined>;
+  readonly search: Search;
+}
+
+/** Each step doubles the ids that are read. */
+const renamingsMax = 3;
+const pinsMax = 50;
+
+/** The id of a fact in the project that has taken it. Transcripts keep the earlier one. */
+export function movedIdOf(id: string): string {
+  const digest = createHash('sha256').update(JSON.stringify(id)).digest('hex');
+  return `moved-${digest.slice(0, 24)}`;
+}
+
+/** The ids that a memory may have got in place of this one. */
+export function renamedIdsOf(id: string): string[] {
+  return [movedIdOf(id), unpinnedIdOf(id)].filter((next) => next !== undefined);
+}
+
+/** The stored memory of an id, followed by its pins. Empty if there is none. */
+export async function withDerivedMemories(reads: MemoryReads, id: string): Promise<Copy[]> {
+  const first = await presentMemoryOf(reads, id);
+  if (first === undefined) return [];
+  const found = new Map([[first.id, first]]);
+  // A loop over a Map also visits the entries that it adds.
+  for (const memory of found.values()) {
+    if (found.size >= pinsMax) break;
+    for (const pin of await pinsAround(reads, memory)) found.set(pin.id, pin);
+  }
+  return [...found.values()];
+}
+
+async function presentMemoryOf({ get }: MemoryReads, id: string): Promise<Copy | undefined> {
+  let ids = [id];
+  for (let renamings = 0; renamings <= renamingsMax; renamings++) {
+    const memories = await Promise.all(ids.map(get));
+    const present = memories.find((memory) => memory !== undefined);
+    if (present !== undefined) return present;
+    ids = ids.flatMap(renamedIdsOf);
+  }
+  return undefined;
+}
+
+async function pinsAround({ get, search }: MemoryReads, memory: Copy): Promise<Copy[]> {
+  // Pinning a version of a key is a put, which leaves no earlier version.
+  if (memory.metadata?.[metadataKeys.key] !== undefined) return [];
+  const olderId = memory.metadata?.[metadataKeys.supersedes];
+  const older = typeof olderId === 'string' ? await get(olderId) : undefined;
+  const newer = await correctionsOf(search, memory);
+  return [...(older ? [older] : []), ...newer].filter((version) => differsOnlyInPin(version, memory));
+}
+
+/** Of two versions, one of which supersedes the other. A correction has its own time, and a pin keeps that of its memory. */
+function differsOnlyInPin(a: Copy, b: Copy): boolean {
+  const otherTagsOf = ({ tags }: Copy): string => JSON.stringify(tags.filter((tag) => tag !== pinnedTag).sort());
+  return (
+    a.tags.includes(pinnedTag) !== b.tags.includes(pinnedTag) &&
+    otherTagsOf(a) === otherTagsOf(b) &&
+    a.whenMs === b.whenMs &&
+    a.content === b.content
+  );
+}
