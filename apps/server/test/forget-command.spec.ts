@@ -58,11 +58,14 @@ test('the forget of a key can be repeated', async () => {
   expect((await forget('--key', 'ada/order')).code).toBe(0);
 });
 
-test.each([['order-71'], ['order-71', '--dry-run'], ['--key', 'ada/odrer']])('%s %s fails if it is unknown', async (...argv) => {
-  const { client, forget } = newSpace();
-  await client.remember(content);
-  expect((await forget(...argv)).code).toBe(1);
-});
+test.each([['order-71'], ['order-71', '--dry-run'], ['--key', 'ada/odrer']])(
+  '%s %s fails if it is unknown',
+  async (...argv) => {
+    const { client, forget } = newSpace();
+    await client.remember(content);
+    expect((await forget(...argv)).code).toBe(1);
+  },
+);
 
 test('a fact is forgotten by the id that it had before a move', async () => {
   const { client, forget, ids } = newSpace();

@@ -110,6 +110,8 @@ test('every node sees what was remembered through any other', async () => {
       'space-2',
     ]);
   }
+  expect(await nodes[0].forget('note-2', { space: 'space-2', dryRun: true })).toBe(true);
+  expect(await nodes[0].get('note-2', { space: 'space-2' })).toBeDefined();
   expect(await nodes[0].forget('note-2', { space: 'space-2' })).toBe(true);
   for (const node of nodes) expect(await node.get('note-2', { space: 'space-2' })).toBeUndefined();
 });

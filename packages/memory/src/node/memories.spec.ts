@@ -44,6 +44,15 @@ test('a directory has one writer, also after a purge has replaced its file', () 
     await (await openMemories({ directory })).close();
   }));
 
+test('the dry run of a forget leaves the memory', () =>
+  inTempDirectory(async (directory) => {
+    const memories = await openMemories({ directory });
+    const { id } = await memories.remember('Breakfast is served until ten');
+    expect(await memories.forget(id, { dryRun: true })).toBe(true);
+    expect(memories.get(id)).toBeDefined();
+    await memories.close();
+  }));
+
 test('a store refuses a list with an unknown filter', () =>
   inTempDirectory(async (directory) => {
     const store = await openMemoryStore({ directory });

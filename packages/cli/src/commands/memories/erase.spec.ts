@@ -70,7 +70,14 @@ test.each([
 
 test('a selection that is missing or ambiguous forgets nothing', async () => {
   const { engram, left } = await filledSpace();
-  for (const rest of ['--json', 'a --key k', '--key k --tag bob', 'a --tag bob', '--tag ada --tag bob', '--author x --author cy'])
+  for (const rest of [
+    '--json',
+    'a --key k',
+    '--key k --tag bob',
+    'a --tag bob',
+    '--tag ada --tag bob',
+    '--author x --author cy',
+  ])
     expect([rest, await engram(`forget -s SPACE --yes ${rest}`), await left()]).toEqual([rest, 2, 3]);
 });
 
