@@ -19,6 +19,8 @@ export const programs: ReadonlyMap<string, { readonly file: string; readonly mea
     log: { file: 'log/main.ts', measures: 'replicated appends, beside NATS JetStream' },
     membership: { file: 'membership/main.ts', measures: 'failure detection, beside Serf' },
     owners: { file: 'owners.ts', measures: 'the owners of a key, beside hashring' },
+    'query-replicas': { file: 'query/replicas.ts', measures: 'p99 of a search with one slow machine, in virtual time' },
+    'query-streams': { file: 'query/streams.ts', measures: 'the CPU time of streamed hits, beside arrays' },
     'socket-io': {
       file: 'application/socket-io.ts',
       measures: 'Socket.IO between processes, beside its Redis adapter',

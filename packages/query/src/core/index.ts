@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 export { mergeHits, type HitOrder } from './merge-hits.js';
+export { ReplicaRanks } from './replica-ranks.js';
 export { ReplicaTimes } from './replica-times.js';
 export {
   SearchCore,

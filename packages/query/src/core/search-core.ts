@@ -1,11 +1,13 @@
-import { msBetween, plusMs, type Core, type Instant, type Wake } from '@engram/kernel';
-import { compare, mergeHits, type HitOrder } from './merge-hits.js';
+import { msBetween, OptionsError, plusMs, type Core, type Instant, type Wake } from '@engram/kernel';
+import { Cutoff } from './cutoff.js';
+import { mergeHits, type HitOrder } from './merge-hits.js';
+import type { ReplicaRanks } from './replica-ranks.js';
 import type { ReplicaTimes } from './replica-times.js';
 
 /** A part of the data. Each of its replicas can answer for the whole part. */
 export interface SearchShard {
   readonly name: string;
-  /** Names of the replicas, unique among all shards. Those that are asked first come first. At least one. */
+  /** Names of the replicas, unique among all shards. Preferred ones come first. At least one. */
   readonly replicas: readonly string[];
   /**
    * The machine of each replica. Those on the same one are slow together, and one further question may go to each shard that
@@ -17,32 +19,45 @@ export interface SearchShard {
 }
 
 /** What to search for, and until when. */
-export interface SearchTerms<Hit> extends HitOrder<Hit> {
+export interface SearchTerms<Hit, Summary = never> extends HitOrder<Hit> {
   readonly shards: readonly SearchShard[];
   /** The most hits in the answer. */
   readonly limit: number;
   readonly deadline: Instant;
   /** Whether a slow replica is asked beside another one. @default true */
   readonly hedges?: boolean;
+  /** Combines the summaries of two shards. It gets the summary of each shard that answers exactly once. */
+  readonly mergeSummaries?: ((a: Summary, b: Summary) => Summary) | undefined;
 }
 
 /** What happened to a question. `hits` of one replica come best first, in one event or several. */
-export type SearchEvent<Hit> =
-  | { readonly kind: 'hits'; readonly replica: string; readonly hits: readonly Hit[] }
+export type SearchEvent<Hit, Summary = never> =
+  /** A stream may be cut after any hit, so its `summary` comes with the first ones. */
+  | {
+      readonly kind: 'hits';
+      readonly replica: string;
+      readonly hits: readonly Hit[];
+      readonly summary?: Summary | undefined;
+    }
   /** With the hits that were not reported before. */
-  | { readonly kind: 'complete'; readonly replica: string; readonly hits?: readonly Hit[] }
+  | {
+      readonly kind: 'complete';
+      readonly replica: string;
+      readonly hits?: readonly Hit[];
+      readonly summary?: Summary | undefined;
+    }
   | { readonly kind: 'failed'; readonly replica: string; readonly cause: unknown };
 
 /** What the driver must do. `done` is the last effect. */
-export type SearchEffect<Hit> =
+export type SearchEffect<Hit, Summary = never> =
   | { readonly kind: 'ask'; readonly shard: string; readonly replica: string; readonly leftMs: number }
   | { readonly kind: 'cancel'; readonly replica: string }
   /** A further shard has answered. `answerSoFar` has its hits. */
   | { readonly kind: 'improved' }
-  | { readonly kind: 'done'; readonly answer: SearchAnswer<Hit> };
+  | { readonly kind: 'done'; readonly answer: SearchAnswer<Hit, Summary> };
 
 /** The best hits of all shards that answered, and what is missing. */
-export interface SearchAnswer<Hit> {
+export interface SearchAnswer<Hit, Summary = never> {
   /** In the order of the search, each once. */
   readonly hits: readonly Hit[];
   /** Whether some shard did not answer completely, or there was no shard to ask. */
@@ -52,6 +67,8 @@ export interface SearchAnswer<Hit> {
   readonly missing: readonly MissingShard[];
   /** The shards that answered, in the order in which they were asked. */
   readonly shards: readonly AnsweredShard[];
+  /** The merged summaries of the shards that answered. Absent without `mergeSummaries`, or if there was no shard. */
+  readonly summary?: Summary;
 }
 
 /** A shard that is missing from an answer, or of which only a part is in it. */
@@ -81,12 +98,13 @@ interface Question<Hit> {
   readonly hits: Hit[];
   /** Of the hits that came before `complete`. */
   readonly keys: Set<string>;
+  summary: unknown;
   isOpen: boolean;
 }
 
 interface Shard<Hit> {
   readonly of: SearchShard;
-  /** Replicas that were not asked yet, the next one first. */
+  /** Replicas that were not asked yet, the preferred one first. */
   readonly next: { readonly replica: string; readonly machine: string }[];
   readonly questions: Question<Hit>[];
   /** When another replica is asked as well. Undefined while there is none, or no reason. */
@@ -110,17 +128,25 @@ const recheckMsMin = 10;
  *  └──── failed ──▶ ask the next replica
  * ```
  */
-export class SearchCore<Hit> implements Core<SearchEvent<Hit>, SearchEffect<Hit>> {
-  readonly #terms: SearchTerms<Hit>;
+export class SearchCore<Hit, Summary = never> implements Core<SearchEvent<Hit, Summary>, SearchEffect<Hit, Summary>> {
+  readonly #terms: SearchTerms<Hit, Summary>;
   readonly #times: ReplicaTimes;
+  readonly #ranks: ReplicaRanks | undefined;
+  readonly #cutoff: Cutoff<Hit>;
   readonly #shards: readonly Shard<Hit>[];
   readonly #questions = new Map<string, Question<Hit>>();
   /** Machines that are slow in this search. Their shards are asked elsewhere as well. */
   readonly #slow = new Set<string>();
+  #summary: Summary | undefined;
+  /** The first wake begins the search. */
+  #wakeAt = 0 as Instant;
   #hasBegun = false;
   #isDone = false;
 
-  constructor(terms: SearchTerms<Hit>, times: ReplicaTimes) {
+  /** @param ranks Chooses the replicas. Without it they are asked in their given order, except that those that hang come last. */
+  constructor(terms: SearchTerms<Hit, Summary>, times: ReplicaTimes, ranks?: ReplicaRanks) {
+    this.#ranks = ranks;
+    this.#cutoff = new Cutoff(terms, terms.limit);
     this.#terms = terms;
     this.#times = times;
     this.#shards = terms.shards.map((of) => ({
@@ -135,17 +161,11 @@ export class SearchCore<Hit> implements Core<SearchEvent<Hit>, SearchEffect<Hit>
   }
 
   nextWake(): Instant | undefined {
-    if (this.#isDone) return undefined;
-    // The first wake begins the search.
-    if (!this.#hasBegun) return 0 as Instant;
-    return this.#shards.reduce<Instant>(
-      (first, { hedgeAt }) => (hedgeAt !== undefined && hedgeAt < first ? hedgeAt : first),
-      this.#terms.deadline,
-    );
+    return this.#isDone ? undefined : this.#wakeAt;
   }
 
-  handle(event: SearchEvent<Hit> | Wake, now: Instant): readonly SearchEffect<Hit>[] {
-    const effects: SearchEffect<Hit>[] = [];
+  handle(event: SearchEvent<Hit, Summary> | Wake, now: Instant): readonly SearchEffect<Hit, Summary>[] {
+    const effects: SearchEffect<Hit, Summary>[] = [];
     if (this.#isDone) return effects;
     if (event.kind === 'wake') this.#wake(now, effects);
     else {
@@ -153,24 +173,51 @@ export class SearchCore<Hit> implements Core<SearchEvent<Hit>, SearchEffect<Hit>
       if (question?.isOpen === true) this.#heard(question, event, now, effects);
     }
     // A busy process may handle the wake of the deadline late, so every event looks at the time.
-    if (this.#hasBegun && (now >= this.#terms.deadline || this.#shards.every(isSettled))) this.#finish(now, effects);
+    const isLate = now >= this.#terms.deadline;
+    // Most hits of a stream change no shard's state, and must not cost a pass over all shards.
+    const isMereHit = event.kind === 'hits' && effects.length === 0;
+    if (!this.#hasBegun || (isMereHit && !isLate)) return effects;
+    if (isLate || this.#shards.every(isSettled)) this.#finish(now, effects);
+    this.#wakeAt = this.#shards.reduce<Instant>(
+      (first, { hedgeAt }) => (hedgeAt !== undefined && hedgeAt < first ? hedgeAt : first),
+      this.#terms.deadline,
+    );
     return effects;
   }
 
   /** The best hits of the shards that have answered. */
-  answerSoFar(now: Instant): SearchAnswer<Hit> {
+  answerSoFar(now: Instant): SearchAnswer<Hit, Summary> {
     return this.#answer(now);
   }
 
-  #wake(now: Instant, effects: SearchEffect<Hit>[]): void {
+  /** Ends a search that its caller gives up, so that its requests do not count as open in `ranks` for ever. */
+  abandon(now: Instant): void {
+    this.#isDone = true;
+    for (const question of this.#questions.values()) if (question.isOpen) this.#close(question, 'abandoned', now);
+  }
+
+  #begin(shard: Shard<Hit>, now: Instant, effects: SearchEffect<Hit, Summary>[]): void {
+    const machines = shard.next.map(({ machine }) => machine);
+    if (machines.length === 0) return;
+    if (this.#ranks === undefined) {
+      const order = this.#times.ordered(machines, now).map((index) => shard.next[index]!);
+      shard.next.splice(0, order.length, ...order);
+      this.#ask(shard, 0, now, effects);
+      return;
+    }
+    const best = this.#ranks.best(machines);
+    const probe = this.#ranks.takeProbe(machines, best, now);
+    this.#ask(shard, probe ?? best, now, effects);
+    if (probe === undefined || shard.hedgeAt === undefined) return;
+    // A probe may well be slow. It is hedged when the best replica would have been, and outside the budget.
+    shard.hedgeAt = plusMs(now, this.#times.expectedMs(machines[best]!));
+    this.#slow.add(machines[probe]!);
+  }
+
+  #wake(now: Instant, effects: SearchEffect<Hit, Summary>[]): void {
     if (!this.#hasBegun) {
       this.#hasBegun = true;
-      for (const shard of this.#shards) {
-        const machines = shard.next.map(({ machine }) => machine);
-        const order = this.#times.ordered(machines, now).map((index) => shard.next[index]!);
-        shard.next.splice(0, order.length, ...order);
-        this.#askNext(shard, now, effects);
-      }
+      for (const shard of this.#shards) this.#begin(shard, now, effects);
       return;
     }
     for (const shard of this.#shards) {
@@ -188,9 +235,15 @@ export class SearchCore<Hit> implements Core<SearchEvent<Hit>, SearchEffect<Hit>
     return may;
   }
 
-  #heard(question: Question<Hit>, event: SearchEvent<Hit>, now: Instant, effects: SearchEffect<Hit>[]): void {
+  #heard(
+    question: Question<Hit>,
+    event: SearchEvent<Hit, Summary>,
+    now: Instant,
+    effects: SearchEffect<Hit, Summary>[],
+  ): void {
     const { shard, machine } = question;
     const { key } = this.#terms;
+    if (event.kind !== 'failed' && event.summary !== undefined) question.summary = event.summary;
     switch (event.kind) {
       case 'hits':
         for (const hit of event.hits) {
@@ -205,14 +258,14 @@ export class SearchCore<Hit> implements Core<SearchEvent<Hit>, SearchEffect<Hit>
         this.#times.heard(machine, now);
         return this.#complete(question, now, effects);
       case 'failed':
-        question.isOpen = false;
+        this.#close(question, 'failed', now);
         shard.cause = event.cause;
         // Also while an earlier question is open: that replica may hang.
         if (question === shard.questions.at(-1)) this.#askNext(shard, now, effects);
     }
   }
 
-  #complete(question: Question<Hit>, now: Instant, effects: SearchEffect<Hit>[]): void {
+  #complete(question: Question<Hit>, now: Instant, effects: SearchEffect<Hit, Summary>[]): void {
     const { shard, machine, askedAt } = question;
     this.#times.answered(machine, msBetween(askedAt, now));
     for (const earlier of shard.questions.slice(0, shard.questions.indexOf(question)))
@@ -221,14 +274,31 @@ export class SearchCore<Hit> implements Core<SearchEvent<Hit>, SearchEffect<Hit>
     shard.answeredAt = now;
     shard.hedgeAt = undefined;
     this.#cancel(shard, now, effects, question);
+    this.#cutoff.add(question.hits);
+    this.#addSummary(question.summary as Summary | undefined);
     if (!this.#shards.every(isSettled)) effects.push({ kind: 'improved' });
   }
 
-  #askNext(shard: Shard<Hit>, now: Instant, effects: SearchEffect<Hit>[]): void {
-    const next = shard.next.shift();
-    if (next === undefined) return;
-    const { replica, machine } = next;
-    const question: Question<Hit> = { shard, replica, machine, askedAt: now, hits: [], keys: new Set(), isOpen: true };
+  #askNext(shard: Shard<Hit>, now: Instant, effects: SearchEffect<Hit, Summary>[]): void {
+    if (shard.next.length === 0) return;
+    const best = this.#ranks?.best(shard.next.map(({ machine }) => machine)) ?? 0;
+    this.#ask(shard, best, now, effects);
+  }
+
+  /** @param index In `shard.next`. */
+  #ask(shard: Shard<Hit>, index: number, now: Instant, effects: SearchEffect<Hit, Summary>[]): void {
+    const { replica, machine } = shard.next.splice(index, 1)[0]!;
+    const question: Question<Hit> = {
+      shard,
+      replica,
+      machine,
+      askedAt: now,
+      hits: [],
+      keys: new Set(),
+      summary: undefined,
+      isOpen: true,
+    };
+    this.#ranks?.asked(machine);
     shard.questions.push(question);
     this.#questions.set(replica, question);
     const hasOther = shard.next.length > 0 && this.#terms.hedges !== false;
@@ -238,36 +308,47 @@ export class SearchCore<Hit> implements Core<SearchEvent<Hit>, SearchEffect<Hit>
 
   /** Whether no further hit of this replica can be among the best. */
   #isCut({ hits, keys }: Question<Hit>): boolean {
-    const { limit, order } = this.#terms;
-    if (keys.size >= limit) return true;
+    if (keys.size >= this.#terms.limit) return true;
     const last = hits.at(-1);
-    if (last === undefined) return false;
-    const complete = this.#shards.flatMap(({ answer }) => (answer ? [answer.hits] : []));
-    const worst = mergeHits(complete, this.#terms, limit)[limit - 1];
-    return worst !== undefined && compare(order, worst, last) < 0;
+    return last !== undefined && this.#cutoff.excludes(last);
+  }
+
+  #close(question: Question<Hit>, outcome: Parameters<ReplicaRanks['ended']>[1], now: Instant): void {
+    question.isOpen = false;
+    this.#ranks?.ended(question.machine, outcome, msBetween(question.askedAt, now));
+  }
+
+  #addSummary(summary: Summary | undefined): void {
+    const { mergeSummaries } = this.#terms;
+    if (mergeSummaries === undefined || summary === undefined) return;
+    this.#summary = this.#summary === undefined ? summary : mergeSummaries(this.#summary, summary);
+    if (this.#summary === undefined)
+      throw new OptionsError('mergeSummaries', 'must return the merged summary, but returned nothing');
   }
 
   /** Cancels the open questions to a shard, except one that has just been answered. */
-  #cancel(shard: Shard<Hit>, now: Instant, effects: SearchEffect<Hit>[], answered?: Question<Hit>): void {
+  #cancel(shard: Shard<Hit>, now: Instant, effects: SearchEffect<Hit, Summary>[], answered?: Question<Hit>): void {
     for (const question of shard.questions) {
       if (!question.isOpen) continue;
-      question.isOpen = false;
+      this.#close(question, question === answered ? 'answered' : 'unanswered', now);
       if (question !== answered) this.#times.lost(question.machine, now);
       // Also for the answered one, which may have more hits than are needed.
       effects.push({ kind: 'cancel', replica: question.replica });
     }
   }
 
-  #finish(now: Instant, effects: SearchEffect<Hit>[]): void {
+  #finish(now: Instant, effects: SearchEffect<Hit, Summary>[]): void {
     this.#isDone = true;
     const answer = this.#answer(now);
     for (const shard of this.#shards) this.#cancel(shard, now, effects);
     effects.push({ kind: 'done', answer });
   }
 
-  #answer(now: Instant): SearchAnswer<Hit> {
+  #answer(now: Instant): SearchAnswer<Hit, Summary> {
     const { limit } = this.#terms;
-    const lists = this.#shards.map(({ answer, questions }) => (answer ?? mostOf(questions))?.hits ?? []);
+    const lists = this.#shards.map(({ answer, questions }) =>
+      this.#cutoff.trimmed((answer ?? mostOf(questions))?.hits ?? []),
+    );
     const missing = this.#shards.flatMap((shard): MissingShard[] => {
       const { answer, of, cause } = shard;
       if (answer !== undefined) return [];
@@ -279,6 +360,7 @@ export class SearchCore<Hit> implements Core<SearchEvent<Hit>, SearchEffect<Hit>
       partial: missing.length > 0 || this.#shards.length === 0,
       coverage: this.#coverage(),
       missing,
+      ...(this.#summary !== undefined && { summary: this.#summary }),
       shards: this.#shards.flatMap(({ of, answer, answeredAt, questions }) =>
         answer === undefined
           ? []

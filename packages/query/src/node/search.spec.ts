@@ -263,6 +263,8 @@ test.each([
   ['order', { order: 1 }, {}],
   ['key', { key: 1 }, {}],
   ['deadlineMs', { deadlineMs: -1 }, {}],
+  ['prefer', { prefer: 'nearest' }, {}],
+  ['mergeSummaries', { mergeSummaries: 1 }, {}],
   ['shards', { shards: {} }, {}],
   ['shards.a.replicas', {}, { replicas: [] }],
   ['shards.a.replicas', {}, { replicas: [String, 1] }],
@@ -293,4 +295,56 @@ test('an order may return nothing for a tie', async () => {
   const shards = { a: { replicas: [atOnce(hit('y', 1))] }, b: { replicas: [atOnce(hit('x', 1))] } };
   const { hits } = await createSearch({ shards, order: () => undefined, key })('tea', { limit: 1 });
   expect(hits).toEqual([hit('x', 1)]);
+});
+
+test.each([
+  ['fastest', ['all 0', 'all 1', 'all 2']],
+  ['first', ['all 0', 'all 0', 'all 0']],
+])('with prefer: %s, three searches at once go to %j', async (prefer, expected) => {
+  const clock = new ManualClock();
+  const search = createSearch({
+    shards: { all: { replicas: [atOnce(), atOnce(), atOnce()] } },
+    order,
+    key,
+    prefer,
+    clock,
+  });
+  const answers = await ended(clock, Promise.all(expected.map(() => search('', { limit: 1 }))));
+  expect(answers.map(({ shards }) => shards[0].replica)).toEqual(expected);
+});
+
+test('an aborted search leaves no open request behind', async () => {
+  const clock = new ManualClock();
+  const search = createSearch({ shards: { all: { replicas: [atOnce(), atOnce()] } }, order, key, clock });
+  const stop = new AbortController();
+  const aborted = search('', { limit: 1, signal: stop.signal });
+  clock.advance(0);
+  stop.abort('enough');
+  await expect(aborted).rejects.toBe('enough');
+  expect((await ended(clock, search('', { limit: 1 }))).shards[0].replica).toBe('all 0');
+});
+
+test('streamed hits need at most three times the comparisons of arrays', async () => {
+  async function comparisonsOf(replicaOf) {
+    let comparisons = 0;
+    function countingOrder(a, b) {
+      comparisons += 1;
+      return order(a, b);
+    }
+    const hitsOf = (shard) => Array.from({ length: 50 }, (_, at) => hit(`${shard} ${at}`, 100 * shard - at));
+    const shards = Object.fromEntries(
+      [0, 1, 2, 3].map((shard) => [shard, { replicas: [replicaOf(hitsOf(shard), shard)] }]),
+    );
+    await createSearch({ shards, order: countingOrder, key })('', { limit: 50 });
+    return comparisons;
+  }
+  const ofArrays = await comparisonsOf((hits) => atOnce(...hits));
+  const ofStreams = await comparisonsOf(
+    (hits, shard) =>
+      async function* () {
+        if (shard === 3) await nextTurn();
+        yield* hits;
+      },
+  );
+  expect(ofStreams).toBeLessThanOrEqual(3 * ofArrays);
 });

@@ -88,3 +88,25 @@ test('a node whose vectors have another length is searched by words, unless the 
   expect(await recall(fittingAt('one'))).toMatchObject({ spaces: '2,1,0', partial: false });
   await expect(recall(fittingAt('none'))).rejects.toBe(mismatch);
 });
+
+test('concurrent recalls all go to the primary, although its follower is idle', async () => {
+  const clock = new ManualClock();
+  const search = new RecallSearch(clock);
+  const asked = [];
+  const task = {
+    request: { spaces: '*', cue: { text: 'tea' }, limit: 9 },
+    map: { table: [{ primary: 'one', followers: ['two'] }] },
+    partitions: [0],
+    named: new Map(),
+    deadlineMs: 1_000,
+    partitionOf: Number,
+    order: (replicas) => replicas,
+    async ask(node, partitions) {
+      asked.push(node);
+      return found(partitions);
+    },
+  } as RecallTask;
+  const recalling = Promise.all([search.recall(task), search.recall(task), search.recall(task)]);
+  while (!(await Promise.race([recalling, nextTurn()]))) clock.advance(1);
+  expect(asked).toEqual(['one', 'one', 'one']);
+});

@@ -52,6 +52,8 @@ export class RecallSearch {
       shards: (query) => query,
       order: byScore,
       key: ({ memory: { space, id } }) => `${space} ${id}`,
+      // The order of the replicas is a rule of consistency: a follower answers only if its primary fails or is slow.
+      prefer: 'first',
       clock,
     });
   }

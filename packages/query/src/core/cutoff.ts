@@ -1,0 +1,51 @@
+import { compare, type HitOrder } from './merge-hits.js';
+
+/** The worst hit that can still be in a result, by the shards that have answered. It tells when a stream can be cut. */
+export class Cutoff<Hit> {
+  readonly #hitOrder: HitOrder<Hit>;
+  readonly #limit: number;
+  #best: readonly Hit[] = [];
+  /** Merged only when a stream asks, so that a search without streams pays nothing. */
+  #unmerged: (readonly Hit[])[] = [];
+
+  constructor(hitOrder: HitOrder<Hit>, limit: number) {
+    this.#hitOrder = hitOrder;
+    this.#limit = limit;
+  }
+
+  add(hits: readonly Hit[]): void {
+    this.#unmerged.push(hits);
+  }
+
+  /** Whether enough better hits are known. */
+  excludes(hit: Hit): boolean {
+    if (this.#unmerged.length > 0) this.#merge();
+    return this.#isWorse(hit);
+  }
+
+  /** Leaves out the hits that earlier merges have ruled out, so that they are not sorted again. */
+  trimmed(hits: readonly Hit[]): readonly Hit[] {
+    return this.#best.length < this.#limit ? hits : hits.filter((hit) => !this.#isWorse(hit));
+  }
+
+  /** Cheaper than `mergeHits`, because the order of equal hits does not move the cutoff. */
+  #merge(): void {
+    const { order, key } = this.#hitOrder;
+    const candidates = this.#best.concat(...this.#unmerged.map((hits) => this.trimmed(hits)));
+    candidates.sort((a, b) => compare(order, a, b));
+    const keys = new Set<string>();
+    const best: Hit[] = [];
+    for (const hit of candidates) {
+      keys.add(key(hit));
+      if (keys.size > best.length) best.push(hit);
+      if (best.length === this.#limit) break;
+    }
+    this.#best = best;
+    this.#unmerged = [];
+  }
+
+  #isWorse(hit: Hit): boolean {
+    const worst = this.#best[this.#limit - 1];
+    return worst !== undefined && compare(this.#hitOrder.order, worst, hit) < 0;
+  }
+}

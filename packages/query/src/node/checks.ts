@@ -1,0 +1,74 @@
+/** The checks of what a caller passes to a search. */
+import { describeValue, OptionsError } from '@engram/kernel';
+import { checkSignal, checkSpelling, partsOf, warnIgnored } from '@engram/kernel/internal/node';
+import type { SearchOptions, SearchRequest } from './search.js';
+
+const limitMax = 10_000;
+/** A longer one would overflow the timer of the machine. */
+const deadlineMsMax = 2 ** 31 - 1;
+
+export function checkOptions<Query, Hit, Summary>(options: SearchOptions<Query, Hit, Summary>): void {
+  checkSpelling('createSearch', options, [
+    'shards',
+    'order',
+    'key',
+    'mergeSummaries',
+    'prefer',
+    'deadlineMs',
+    'hedge',
+    'host',
+    'clock',
+  ]);
+  const { shards, order, key, mergeSummaries, prefer = 'fastest', deadlineMs } = options ?? {};
+  if (typeof order !== 'function') throw new OptionsError('order', 'must be a function that compares two hits');
+  if (typeof key !== 'function') throw new OptionsError('key', 'must be a function that returns the key of a hit');
+  if (mergeSummaries !== undefined && typeof mergeSummaries !== 'function')
+    throw new OptionsError('mergeSummaries', 'must be a function that combines two summaries');
+  if (prefer !== 'fastest' && prefer !== 'first')
+    throw new OptionsError('prefer', `must be 'fastest' or 'first', not ${describeValue(prefer)}`);
+  if (deadlineMs !== undefined) checkDeadline(deadlineMs);
+  partsOf(options.host);
+  if (typeof shards === 'function') return;
+  if (typeof shards !== 'object' || shards === null || Object.keys(shards).length === 0)
+    throw new OptionsError('shards', 'must have at least one shard, by its name');
+  for (const [name, { replicas, machines = replicas, weight }] of Object.entries(shards)) {
+    if (!Array.isArray(replicas) || replicas.length === 0 || replicas.some((replica) => typeof replica !== 'function'))
+      throw new OptionsError(`shards.${name}.replicas`, 'must be a list of functions, with at least one');
+    if (machines.length !== replicas.length)
+      throw new OptionsError(`shards.${name}.machines`, 'must name the machine of each replica');
+    // The sum of all weights must be finite too.
+    if (weight !== undefined && !(Number.isFinite(weight) && weight >= 0 && weight <= 1e300))
+      throw new OptionsError(`shards.${name}.weight`, `must be a number from 0 to 1e300, not ${describeValue(weight)}`);
+  }
+}
+
+/** A promise and a `Map` have no entries, so the search would claim that nothing matches. */
+export function shardsIn<Each>(chosen: Readonly<Record<string, Each>>): [string, Each][] {
+  const kind = Object.prototype.toString.call(chosen).slice('[object '.length, -1);
+  if (['Promise', 'Map', 'Set', 'Undefined', 'Null'].includes(kind))
+    throw new OptionsError(
+      'shards',
+      `must return an object with the shards by name, and cannot be async; it returned ${kind}`,
+    );
+  return Object.entries(chosen);
+}
+
+export function checkRequest(request: SearchRequest): void {
+  const { limit, deadlineMs, partial, offset } = (request ?? {}) as Partial<SearchRequest> & { offset?: unknown };
+  if (!(Number.isInteger(limit) && limit! >= 1 && limit! <= limitMax))
+    throw new OptionsError('limit', `must be a whole number from 1 to ${limitMax}, not ${describeValue(limit)}`);
+  checkSpelling('search', request, ['limit', 'deadlineMs', 'signal', 'partial']);
+  checkSignal(request.signal);
+  if (offset) warnIgnored('search', 'the option offset; to page, put a cursor into your query');
+  if (deadlineMs !== undefined) checkDeadline(deadlineMs);
+  if (partial !== undefined && partial !== 'allow' && partial !== 'refuse')
+    throw new OptionsError('partial', `must be 'allow' or 'refuse', not ${describeValue(partial)}`);
+}
+
+function checkDeadline(deadlineMs: number): void {
+  if (typeof deadlineMs !== 'number' || !(deadlineMs > 0 && deadlineMs <= deadlineMsMax))
+    throw new OptionsError(
+      'deadlineMs',
+      `must be a number of milliseconds above 0, at most ${deadlineMsMax}, not ${describeValue(deadlineMs)}`,
+    );
+}
