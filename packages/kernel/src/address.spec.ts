@@ -4,6 +4,7 @@ import { formatAddress, parseAddress, readAddress } from './address.js';
 test.each([
   [' 10.0.0.1:7950\n', '10.0.0.1:7950'],
   ['Shop.Internal.:7950', 'shop.internal.:7950'],
+  ['localhost.:7950', 'localhost:7950'],
   ['[FD00:0::5]:7950', '[fd00::5]:7950'],
   ['[fe80::1%br-lan]:7950', '[fe80::1%br-lan]:7950'],
 ])('%j is the address %s', (text, canonical) => {

@@ -44,7 +44,10 @@ export function addressComplaint(value: unknown): string {
 export function canonicalHost(host: string): string | undefined {
   if (isIpv4(host)) return host;
   if (host.includes(':')) return canonicalIpv6(host);
-  return hostName.test(host) && !onlyNumbers.test(host) ? host.toLowerCase() : undefined;
+  if (!hostName.test(host) || onlyNumbers.test(host)) return undefined;
+  const name = host.toLowerCase();
+  // Both are this machine (RFC 6761), but a hosts file has only the name without the dot.
+  return name === 'localhost.' ? 'localhost' : name;
 }
 
 /** Returns 4 or 6 for an IP address, and 0 for a name. */
@@ -100,7 +103,6 @@ export function isMulticast(host: string): boolean {
 export function isLoopback(host: string): boolean {
   return (
     host === 'localhost' ||
-    host === 'localhost.' ||
     host === '::1' ||
     /^127(\.\d{1,3}){3}$/.test(host) ||
     /^::ffff:127(\.\d{1,3}){3}$/i.test(host)

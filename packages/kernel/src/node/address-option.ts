@@ -10,10 +10,9 @@ export function tryAddressOption(option: string, value: unknown): Address | unde
   const address = readAddress(value);
   if (address || typeof value !== 'string') return address;
   const meant = readDeprecatedNotation(value);
-  if (meant) {
-    const message = `option ${option} has ${describeValue(value)}, which is read as "${formatAddress(meant)}"; write that instead`;
-    warnOnce(message, 'ENGRAM_DEPRECATED_ADDRESS');
-  }
+  if (!meant || (meant.port === 0 && option !== 'listen')) return undefined;
+  const message = `option ${option} has ${describeValue(value)}, which is read as "${formatAddress(meant)}"; write that instead`;
+  warnOnce(message, 'ENGRAM_DEPRECATED_ADDRESS');
   return meant;
 }
 

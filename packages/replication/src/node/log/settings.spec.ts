@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { keyOf } from '../../../test/open-logs.js';
 import { settingsOf } from './settings.js';
 
 const a = '127.0.0.1:1';
@@ -16,8 +17,8 @@ test.each([
 });
 
 test('a name may end with a dot', () => {
-  const { addresses } = settingsOf({ directory: 'log', name: 'a', peers: { a, b: 'localhost.:2' } });
-  expect(addresses.get('b')).toBe('localhost.:2');
+  const { addresses } = settingsOf({ directory: 'log', name: 'a', peers: { a, b: 'b.internal.:2' }, key: keyOf(1) });
+  expect(addresses.get('b')).toBe('b.internal.:2');
 });
 
 test('two notations of one address are refused', () => {
