@@ -33,6 +33,7 @@ export {
   type ClusterNodeHandle,
   type ClusterNodeMetrics,
   type ListsMembers,
+  type ListsShards,
   type ReplicaView,
   type RunningNode,
   type RunningNodeHandle,

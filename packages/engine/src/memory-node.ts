@@ -1,6 +1,7 @@
 import { settingsOfOptions } from '@engram/cluster/internal/membership';
 import {
   checkTimeout,
+  directoryOf,
   machineHost,
   messageBytesMax,
   NodeHandle,
@@ -221,7 +222,7 @@ export async function openMemoryNode(
   return CloseStack.opening(async (stack) => {
     const node = await openNode(host, {
       engine: {
-        dataDirectory: resolved.directory,
+        dataDirectory: directoryOf(options),
         nodeId: resolved.id,
         version: 'embedded',
         partitions: resolved.policies.partitions,

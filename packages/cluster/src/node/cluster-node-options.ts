@@ -175,7 +175,7 @@ export function resolveClusterNodeOptions(options: GivenNodeOptions, of = 'start
   const { partitions = partitionsDefault, replicas = 3, ack = 'quorum' } = policies;
   const { preset = 'lan', cluster = 'engram' } = options;
   const name = textOf(...spelled(options, 'name', 'id'));
-  const directory = textOf(...spelled(options, 'directory', 'dataDirectory'));
+  directoryOf(options);
   if (typeof zone !== 'string' || zone.length > labelLengthMax || !isWellFormed(zone))
     throw new OptionsError(
       'zone',
@@ -242,7 +242,6 @@ export function resolveClusterNodeOptions(options: GivenNodeOptions, of = 'start
     );
   return {
     id: parseNodeId(name),
-    directory,
     cluster: parseClusterId(cluster),
     listen,
     listenPeers,
@@ -261,6 +260,11 @@ export function resolveClusterNodeOptions(options: GivenNodeOptions, of = 'start
     /** The partition of a key. */
     partitionOf: cachedPartitions((key) => partitionOf(key as SpaceId, partitions)),
   };
+}
+
+/** The directory of a node, under either name. @throws OptionsError */
+export function directoryOf(options: GivenNodeOptions): string {
+  return textOf(...spelled(options, 'directory', 'dataDirectory'));
 }
 
 export function storeBytesMaxOf(options: GivenNodeOptions, memory: MemoryLimits | undefined): number {

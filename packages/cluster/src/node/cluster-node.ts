@@ -52,6 +52,21 @@ export interface ListsMembers {
   members(): readonly ClusterMember[];
 }
 
+/** The node of `startClusterNode` has this too. It stands apart, so that a program's own wrappers of a node need not. */
+export interface ListsShards {
+  /**
+   * Lists all partitions with their live replicas, for `createSearch` of `@engram/query`. A replica responds with what `searchPartition`
+   * of the state machine returns, or rejects if it may lack an append that a quorum had acknowledged when it was asked.
+   *
+   * ```ts
+   * const search = createSearch({ shards: () => node.shards(), order, key });
+   * ```
+   *
+   * @throws EngramError `precondition_failed` if `searchPartition` is missing
+   */
+  shards<Query, Result>(): Record<string, PartitionShard<Query, Result>>;
+}
+
 /** A node of a cluster that is running, whatever it replicates. */
 export interface RunningNode extends AsyncDisposable {
   readonly id: NodeId;
@@ -166,17 +181,6 @@ export interface ClusterNodeHandle extends ClusterNode, RunningNodeHandle {
   read(key: string, options?: ValueOptions): Promise<Uint8Array>;
   /** Resolves when this node has applied the entry of a token from `append`. False after the timeout, 5000 ms by default. */
   waitFor(token: SessionToken, timeoutMsOrOptions?: number | ValueOptions): Promise<boolean>;
-  /**
-   * Lists all partitions with their live replicas, for `createSearch` of `@engram/query`. A replica responds with what `searchPartition`
-   * of the state machine returns, or rejects if it may lack an append that a quorum had acknowledged when it was asked.
-   *
-   * ```ts
-   * const search = createSearch({ shards: () => node.shards(), order, key });
-   * ```
-   *
-   * @throws EngramError `precondition_failed` if `searchPartition` is missing
-   */
-  shards<Query, Result>(): Record<string, PartitionShard<Query, Result>>;
   /**
    * After the loss of a majority, gives up the nodes that are not running and makes a cluster of the others. Resolves
    * when that takes writes. Call it on any survivor, and only if the lost nodes are stopped and not merely cut off. It

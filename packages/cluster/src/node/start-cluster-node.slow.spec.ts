@@ -163,12 +163,12 @@ test('arguments that cannot work are refused by name, and the node continues', a
 
 test('options that cannot work are refused by name, and nothing stays open', async () => {
   await expect(start('a', { policies: { replicas: 0 } })).rejects.toThrow(/policies\.replicas/);
-  await expect(start('a', { listen: '0.0.0.0:0' })).rejects.toThrow(/keys/);
+  await expect(start('a', { listen: '0.0.0.0:0' })).rejects.toThrow(/key is required/);
   await expect(start('a', { lisen: 'x' } as object)).rejects.toThrow(/listen/);
   await expect(start('a', { policies: { replica: 2 } as object })).rejects.toThrow(/replicas/);
   await expect(start('a', { join: '127.0.0.1:1' as never })).rejects.toThrow(/join/);
   await expect(start('a', { join: ['127.0.0.1'] })).rejects.toThrow(/join/);
-  await expect(start('a', { dataDirectory: undefined as never })).rejects.toThrow(/dataDirectory/);
+  await expect(start('a', { dataDirectory: undefined as never })).rejects.toThrow(/directory is required/);
   await expect(startClusterNode({ id: 'a', dataDirectory: join(root, 'a') }, {} as never)).rejects.toThrow(/apply/);
   const { node, options } = await start('a');
   await expect(startClusterNode(options, new PageViews())).rejects.toMatchObject({ code: 'data_directory_locked' });
@@ -285,7 +285,7 @@ test('keys that are replaced while a node starts are used for membership and rep
 test.each([
   [{ discovery: ['10.0.0.1:7946'] }, /discovery.*sources of @engram\/discovery/],
   [{ keyring: ['a key'] }, /keyring.*ClusterKeyring/],
-  [{ listen: '127.example.invalid:0' }, /keys.*can be reached from other machines/],
+  [{ listen: '127.example.invalid:0' }, /key .*can be reached from other machines/],
   [{ advertise: 7946 }, /advertise.*text/],
 ])('the options %j are refused', async (options, message) => {
   await expect(start('a', options)).rejects.toThrow(message);

@@ -16,8 +16,9 @@ import { storeFormat } from '../core/cluster-formats.js';
 import { abortable } from './calls/abortable.js';
 import { appendMethod, decodeAppend, encodeAppend, escapedAppendMethod } from './calls/append-request.js';
 import type { ClusterDriver } from './cluster-driver.js';
-import type { AppendOptions, ClusterNodeHandle, ClusterNodeMetrics, ReplicaView } from './cluster-node.js';
+import type { AppendOptions, ClusterNodeHandle, ClusterNodeMetrics, ListsShards, ReplicaView } from './cluster-node.js';
 import {
+  directoryOf,
   resolveClusterNodeOptions,
   storeBytesMaxOf,
   type ClusterNodeOptions,
@@ -67,7 +68,7 @@ import { RequestStreams } from './transport/request-streams.js';
 export async function startClusterNode(
   options: StartClusterNodeOptions | ClusterNodeOptions,
   state?: StateMachine,
-): Promise<ClusterNodeHandle> {
+): Promise<ClusterNodeHandle & ListsShards> {
   const host = hostOf(options?.host);
   if (host.swim && options.tls) throw new OptionsError('tls', 'must be left out on a simulated host, which has no TLS');
   return startClusterNodeOn(withLogThread(host), options, state);
@@ -79,7 +80,7 @@ export async function startClusterNodeOn(
   options: GivenNodeOptions,
   state: StateMachine | undefined,
   tuning: NodeTuning = {},
-): Promise<ClusterNodeHandle & { readonly driver: ClusterDriver }> {
+): Promise<ClusterNodeHandle & ListsShards & { readonly driver: ClusterDriver }> {
   const resolved = {
     ...resolveClusterNodeOptions(options, 'startClusterNode', {
       host: true,
@@ -97,7 +98,7 @@ export async function startClusterNodeOn(
   checkSignal(signal);
   const directory = await waitForDirectory(
     resolved.host,
-    () => machine.openDirectory(resolved.directory, resolved.id, tuning.formats),
+    () => machine.openDirectory(directoryOf(options), resolved.id, tuning.formats),
     options.waitForDirectoryMs,
     signal,
   ).catch(advice.rethrow);
@@ -129,7 +130,7 @@ type Options = ResolvedClusterNodeOptions & {
 };
 type Directory = Awaited<ReturnType<Host['openDirectory']>>;
 
-class StateMachineNode extends NodeHandle implements ClusterNodeHandle {
+class StateMachineNode extends NodeHandle implements ClusterNodeHandle, ListsShards {
   readonly swim: ClusterSwim;
   protected override readonly forgetsAbsentNodes = true;
   readonly #options: ResolvedClusterNodeOptions;

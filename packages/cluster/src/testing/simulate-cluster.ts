@@ -2,7 +2,7 @@ import { checkOptions, EngramError, OptionsError, type Instant } from '@engram/k
 import type { KillKind, LifeEvent, LinkOptions, SimEnv, SimWorld } from '@engram/kernel/sim';
 import type { ClusterNodeOptions } from '../node/cluster-node-options.js';
 import type { Durability } from '../node/replicas/replicated-log.js';
-import type { AppendOptions, ClusterNode, ClusterNodeHandle } from '../node/cluster-node.js';
+import type { AppendOptions, ClusterNode, ClusterNodeHandle, ListsShards } from '../node/cluster-node.js';
 import type { ClusterNodeEvents } from '../node/node-events.js';
 import type { NodeTuning } from '../node/node-tuning.js';
 import type { ValueOptions } from '../node/turns/replicated-value.js';
@@ -49,7 +49,7 @@ export interface SimulatedNodeHandle<State extends StateMachine>
   extends SimulatedNode<State>,
     TakesTurns,
     Pick<ClusterNodeHandle, 'read' | 'tryLock'> {
-  readonly node: ClusterNodeHandle | undefined;
+  readonly node: (ClusterNodeHandle & ListsShards) | undefined;
 }
 
 /** What `simulateCluster` returns. Later releases may add members, so do not implement it. */

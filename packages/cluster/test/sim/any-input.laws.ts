@@ -60,7 +60,7 @@ test('bytes that look like entries of the protocol come back unchanged from a pr
 
 test('any query is refused, or reaches every replica and comes back unchanged', async () => {
   const { on, expectEverywhere } = await formed();
-  const search = (node: ClusterNodeHandle, replica: number, query: unknown) =>
+  const search = (node, replica: number, query: unknown) =>
     node.shards()[0]!.replicas[replica]!(query, { limit: 1, deadlineMs: 5_000 });
   await fc.assert(
     fc.asyncProperty(fc.nat(2), fc.nat(2), fc.oneof(anyText, anyNumber, anyJson), async (at, replica, query) => {
