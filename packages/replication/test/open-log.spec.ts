@@ -131,7 +131,7 @@ test('wrong options and arguments are named', async () => {
   expect(settings({ replicas: { ...replicas, c: 'c.invalid:1' } })).toThrow('option key is needed');
   expect(settings({ key: 'short' })).toThrow('32 random bytes');
   expect(settings({ id: 'c' })).toThrow('must be one of a, b');
-  expect(settings({ replicas: undefined })).toThrow('needs the option replicas');
+  expect(settings({ replicas: undefined })).toThrow('needs the option peers');
   expect(settings({ replica: 1 })).toThrow('did you mean replicas?');
   expect(() => log.follow(NaN)).toThrow('follow takes a position');
   await expect(log.append({} as never)).rejects.toThrow('bytes or a string');
