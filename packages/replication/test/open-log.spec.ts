@@ -132,7 +132,7 @@ test('wrong options and arguments are named', async () => {
   expect(settings({ key: 'short' })).toThrow('32 random bytes');
   expect(settings({ id: 'c' })).toThrow('must be one of a, b');
   expect(settings({ replicas: undefined })).toThrow('needs the option peers');
-  expect(settings({ replica: 1 })).toThrow('did you mean replicas?');
+  expect(settings({ peer: 1 })).toThrow('did you mean peers?');
   expect(() => log.follow(NaN)).toThrow('follow takes a position');
   await expect(log.append({} as never)).rejects.toThrow('bytes or a string');
   await expect(log.append('x', { ack: 'most' as never })).rejects.toThrow('option ack');
