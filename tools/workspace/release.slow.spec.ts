@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { releaseChanges } from './release.mjs';
@@ -34,4 +35,16 @@ test('a dry run prints the next version of every package and application, and ch
   for (const file of manifests) expect(said).toContain(`New version 77.0.0 written to manifest: ${file}`);
   expect(said).toContain('This would be version 77.0.0. Nothing was changed.');
   expect(manifests.map((file) => readFileSync(join(root, file), 'utf8'))).toEqual(before);
+});
+
+test('`nx release --dry-run` needs no tag, and does not write the changelog', () => {
+  const nx = createRequire(import.meta.url).resolve('nx/bin/nx.js');
+  const said = execFileSync(process.execPath, [nx, 'release', '77.0.0', '--dry-run', '--skip-publish'], {
+    cwd: root,
+    encoding: 'utf8',
+    env: { ...process.env, NX_DAEMON: 'false', NO_COLOR: '1', FORCE_COLOR: '0' },
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
+  expect(said).toContain('New version 77.0.0');
+  expect(said).not.toContain('CHANGELOG.md');
 });
