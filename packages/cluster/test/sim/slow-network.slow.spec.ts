@@ -1,5 +1,6 @@
 /** Networks that are slow, silent or cut for a while. A majority that can talk must be able to write soon. */
-import { expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { seeds } from '../../../../tools/testing/test-tier.js';
 import { TestCluster } from './test-cluster.js';
 
 test.each(['power', 'pause'] as const)(
@@ -27,23 +28,48 @@ test('all partitions take writes a second after the network is back', async () =
   expect(await cluster.until(() => cluster.everyPartitionLeads, 1_000)).toBe(true);
 });
 
-test('a message that takes longer than the time-out of a connection arrives, and later writes follow it', async () => {
-  const cluster = await TestCluster.formed({ seed: 1, nodes: 3, partitions: 1, preset: 'lan' });
-  // Until the leases have their usual length.
-  await cluster.run(9_000);
-  for (const from of cluster.nodes)
-    for (const to of cluster.nodes) if (from !== to) cluster.sim.disturb({ bytesPerSecond: 1_000_000 }, from, to);
-  const primary = cluster.node(cluster.agreed.table[0]!.primary);
-  // At this rate it takes three seconds to each of the others.
-  void cluster.append(primary, 0, ['x'.repeat(3_000_000)], 'quorum');
-  let acknowledged = 0;
-  for (let at = 0; at < 40; at += 1) {
-    const now = cluster.node(cluster.agreed.table[0]!.primary);
-    void cluster
-      .append(now, 0, [`small ${at}`], 'quorum')
-      .then(({ kind }) => void (acknowledged += Number(kind === 'acknowledged')));
-    await cluster.run(250);
-  }
-  await cluster.run(5_000);
-  expect(acknowledged).toBeGreaterThan(30);
+describe.each(seeds(1, 3, 43))('a write that takes longer to send than a connection may be silent, seed %i', (seed) => {
+  const bytesPerSecond = 1_000_000;
+  const large = 'x'.repeat(3_000_000);
+  const transferMs = (1_000 * large.length) / bytesPerSecond;
+  let cluster;
+  /** When each small write behind it was sent, and its result. */
+  const smallWrites = [];
+
+  // The large write also holds up the primary's heartbeats, so another node may take over. That node then receives the write from its
+  // predecessor, and sends it to its own followers. So each primary keeps the links busy for two transfers at most.
+  const busyMs = () => cluster.agreed.table[0].epoch * 2 * transferMs;
+
+  beforeAll(async () => {
+    cluster = await TestCluster.formed({ seed, nodes: 3, partitions: 1, preset: 'lan' });
+    // Until the leases have their usual length.
+    await cluster.run(9_000);
+    for (const from of cluster.nodes)
+      for (const to of cluster.nodes) if (from !== to) cluster.sim.disturb({ bytesPerSecond }, from, to);
+    const append = (name) => cluster.append(cluster.node(cluster.agreed.table[0].primary), 0, [name], 'quorum');
+    void append(large);
+    // Long enough for every node to be the primary in turn, and for a quiet time after that.
+    const untilMs = (cluster.nodes.length + 1) * 2 * transferMs;
+    for (let sentMs = 0; sentMs < untilMs; sentMs += 250) {
+      const write = { sentMs, result: 'pending' };
+      smallWrites.push(write);
+      void append(`small ${sentMs}`).then(({ kind }) => {
+        write.result = kind;
+      });
+      await cluster.run(250);
+    }
+  });
+
+  test('reaches every replica', () => {
+    expect(cluster.isOnEveryReplica(0, large)).toBe(true);
+  });
+
+  test('does not make the nodes take over from each other without end', () => {
+    expect(cluster.agreed.table[0].epoch).toBeLessThanOrEqual(cluster.nodes.length);
+  });
+
+  test('holds up other writes only while the links carry it', () => {
+    const later = smallWrites.filter(({ sentMs }) => sentMs >= busyMs());
+    expect(new Set(later.map(({ result }) => result))).toEqual(new Set(['acknowledged']));
+  });
 });
