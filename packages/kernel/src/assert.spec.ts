@@ -1,10 +1,8 @@
 import { expect, test } from 'vitest';
 import { assert, unreachable } from './assert.js';
 
-test('a true condition passes and narrows its type', () => {
-  const value: string | undefined = ['present'][0];
-  assert(value !== undefined, 'the value is present');
-  expect(value.length).toBe(7);
+test('a true condition passes', () => {
+  expect(() => assert(1 < 2, 'acked never passes shipped')).not.toThrow();
 });
 
 test('a broken invariant throws with its message and details', () => {

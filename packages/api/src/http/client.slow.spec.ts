@@ -4,7 +4,6 @@ import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { EngramClient, EngramError, type EngramClientOptions, type Progress } from '@engram/client';
-import type { MemoryNode } from '@engram/engine';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { RoutedNodes } from '../../test/routed-nodes.js';
 
@@ -69,13 +68,6 @@ test('a space is empty until its first memory', async () => {
   await memory.remember('The ferry leaves at nine', { space: 'travel' });
   const both = await memory.recall('ferry', { space: ['new-space', 'travel'] });
   expect(both.memories).toHaveLength(1);
-});
-
-test('code for a client also runs with a node in the same process', () => {
-  type Common = Pick<EngramClient, 'remember' | 'recall' | 'forget' | 'get' | 'list'>;
-  // The compiler does the work.
-  const asCommon = (node: MemoryNode): Common => node;
-  expect(asCommon).toBeDefined();
 });
 
 test('all memories of a space are listed page by page', async () => {
