@@ -30,6 +30,7 @@ test('importing @engram/cluster loads the kernel, the cores that it exports and 
       ...['on-demand', 'runtime', 'cluster-node', 'cluster-keyring', 'advice', 'remedies', 'open-calls', 'call-watch'],
       ...['named-store', 'store-caller', 'store-codec', 'store-values', 'text-record', 'store-watches'],
       ...[
+        'abortable',
         'attempts',
         'chain',
         'call-window',

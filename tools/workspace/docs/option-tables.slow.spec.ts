@@ -18,10 +18,10 @@ test.each(withTables)('%s/%s has the options of its source', (name, page) => {
 });
 
 test('a stale table is replaced, with the choices of a type, nested options and those that are required', () => {
-  const page = withCurrentTables('<!-- options: ClusterNodeOptions -->\n| `gone` | |\n\nText.\n', 'cluster');
+  const page = withCurrentTables('<!-- options: StartClusterNodeOptions -->\n| `gone` | |\n\nText.\n', 'cluster');
 
   expect(page).not.toContain('`gone`');
-  expect(page).toContain('| `id` | `string` | required | ');
+  expect(page).toContain('| `name` | `string` | required | ');
   expect(page).toContain("| `policies.ack` | `'local' \\| 'replica' \\| 'quorum' \\| 'all'` | `'quorum'` | ");
   expect(page).toMatch(/\|\n\nText\.\n$/);
 });
