@@ -21,11 +21,28 @@ test('any key and count are refused, or give a partition and owners that exist',
     runs,
   ));
 
+test('any weight and zone are refused, or give each member with a weight once', () =>
+  fc.assert(
+    fc.asyncProperty(anyNumber, anyText, async (weight, zone) => {
+      const options = { weight: (name) => (name === 'ann' ? weight : 1), zone: () => zone };
+      const owners = await attempt(() => ownersOf('k', ['ann', 'bob'], 2, options));
+      if (owners !== refused) expect(owners.toSorted()).toEqual(weight === 0 ? ['bob'] : ['ann', 'bob']);
+    }),
+    runs,
+  ));
+
 test('any node and numbers are refused, or give a table of distinct nodes of the roster', () =>
   fc.assert(
     fc.asyncProperty(
       fc.record(
-        { name: anyText, zone: anyText, capacity: anyNumber, partitions: anyNumber, followersWanted: anyNumber },
+        {
+          name: anyText,
+          zone: anyText,
+          rack: anyText,
+          capacity: anyNumber,
+          partitions: anyNumber,
+          followersWanted: anyNumber,
+        },
         { requiredKeys: [] },
       ),
       async ({ name = 'node-3', partitions = 8, followersWanted = 1, ...more }) => {

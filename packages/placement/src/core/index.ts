@@ -8,7 +8,7 @@
 export { hash64 } from '@engram/kernel';
 export { DEFAULT_PARTITIONS, partitionOf } from './partition.js';
 export { jumpHash, jumpHashBucketsMax } from './jump-hash.js';
-export { ownersOf } from './owners.js';
+export { ownersOf, type OwnersOptions } from './owners.js';
 
 // The register: one value, agreed by a majority of voters.
 export { ballotZero, compareBallots, roundMax, type Ballot } from './ballot.js';

@@ -107,3 +107,108 @@ test('a view that is no list, and a negative count, are refused', () => {
   expect(() => ownersOf('k', { reachable: [] } as never)).toThrow('members are a list, such as');
   expect(() => ownersOf('k', ['ann'], -1)).toThrow('count is a number of owners');
 });
+
+const weight = (member) => member.weight;
+const zone = (member) => member.zone;
+const labelled = fc.uniqueArray(
+  fc.record({
+    name: fc.string({ maxLength: 8 }),
+    weight: fc.double({ min: 0.1, max: 10, noNaN: true }),
+    zone: fc.constantFrom('a', 'b', 'c'),
+  }),
+  { minLength: 1, maxLength: 12, selector: ({ name }) => name },
+);
+const runs = { numRuns: cases(300) };
+
+test('fields named weight and zone count only if the options read them', () => {
+  fc.assert(
+    fc.property(labelled, fc.string(), (all, key) => {
+      expect(ownersOf(key, all, 3)).toEqual(plainOwners(key, all, 3));
+    }),
+    runs,
+  );
+});
+
+test('equal weights and a single zone change no owner', () => {
+  const anyWeight = fc.constantFrom(undefined, 1, 0.3, Number.MIN_VALUE, Number.MAX_VALUE);
+  fc.assert(
+    fc.property(labelled, fc.string(), anyWeight, fc.constantFrom(undefined, '', 'a'), (all, key, same, only) => {
+      expect(ownersOf(key, all, 5, { weight: () => same, zone: () => only })).toEqual(ownersOf(key, all, 5));
+    }),
+    runs,
+  );
+});
+
+test('weighted owners depend neither on the order of the members nor on duplicates', () => {
+  fc.assert(
+    fc.property(labelled, fc.string(), (all, key) => {
+      const options = { weight, zone };
+      expect(ownersOf(key, [...all, ...all.toReversed()], 5, options)).toEqual(ownersOf(key, all, 5, options));
+    }),
+    runs,
+  );
+});
+
+test('a member is the first owner of keys in proportion to its weight', () => {
+  const all = [1, 2, 5].map((share) => ({ name: `n${share}`, weight: share }));
+  const owners = Array.from({ length: 8_000 }, (_, at) => ownersOf(`user:${at}`, all, 1, { weight })[0]);
+  for (const member of all) {
+    const owned = owners.filter((owner) => owner === member).length;
+    expect(owned / (1_000 * member.weight)).toBeCloseTo(1, 1);
+  }
+});
+
+test('a higher weight moves keys only to that member', () => {
+  fc.assert(
+    fc.property(labelled, fc.string(), ([first, ...others], key) => {
+      const [before] = ownersOf(key, [first, ...others], 1, { weight });
+      const [after] = ownersOf(key, [{ ...first, weight: 2 * first.weight }, ...others], 1, { weight });
+      expect([before.name, first.name]).toContain(after.name);
+    }),
+    runs,
+  );
+});
+
+test('a member of weight 0 owns nothing', () => {
+  expect(ownersOf('k', ['ann', 'bob'], 2, { weight: (name) => (name === 'ann' ? 0 : 1) })).toEqual(['bob']);
+});
+
+test('the owners are in as many zones as possible', () => {
+  fc.assert(
+    fc.property(labelled, fc.string(), fc.nat(5), (all, key, count) => {
+      const zones = new Set(ownersOf(key, all, count, { weight, zone }).map(zone));
+      expect(zones.size).toBe(Math.min(count, new Set(all.map(zone)).size));
+    }),
+    runs,
+  );
+});
+
+test('zones do not change the first owner', () => {
+  fc.assert(
+    fc.property(labelled, fc.string(), (all, key) => {
+      expect(ownersOf(key, all, 3, { weight, zone })[0]).toBe(ownersOf(key, all, 1, { weight })[0]);
+    }),
+    runs,
+  );
+});
+
+test('with zones, a member that leaves takes a key from no other owner', () => {
+  fc.assert(
+    fc.property(labelled, fc.string(), fc.nat(5), ([leaving, ...others], key, count) => {
+      const staying = ownersOf(key, [leaving, ...others], count, { weight, zone }).filter((each) => each !== leaving);
+      expect(ownersOf(key, others, count, { weight, zone })).toEqual(expect.arrayContaining(staying));
+    }),
+    runs,
+  );
+});
+
+test.each([
+  [{ weight: () => -1 }, /weight of .ann. must be a number from 0, not -1/],
+  [{ weight: () => Number.NaN }, /weight of .ann. must be a number from 0/],
+  [{ weight: () => '2' }, /weight of .ann. must be a number from 0/],
+  [{ zone: () => 1 }, /zone of .ann. must be text/],
+  [{ weight: { ann: 2 } }, /weight must be a function/],
+  [{ zones: zone }, /zones/],
+])('the options %o are refused', (options, message) => {
+  expect(() => ownersOf('k', ['ann'], 1, options)).toThrow(message);
+});
