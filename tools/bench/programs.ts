@@ -21,6 +21,7 @@ export const programs: ReadonlyMap<string, { readonly file: string; readonly mea
     owners: { file: 'owners.ts', measures: 'the owners of a key, beside hashring' },
     'query-replicas': { file: 'query/replicas.ts', measures: 'p99 of a search with one slow machine, in virtual time' },
     'query-streams': { file: 'query/streams.ts', measures: 'the CPU time of streamed hits, beside arrays' },
+    plans: { file: 'plans.ts', measures: 'plans for 1 000 nodes, beside rendezvous hashing' },
     'socket-io': {
       file: 'application/socket-io.ts',
       measures: 'Socket.IO between processes, beside its Redis adapter',

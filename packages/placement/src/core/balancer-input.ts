@@ -5,11 +5,15 @@ import { partitionsMax, type ClusterPolicies, type PlacementStrategy, type Roste
 
 /** How a plan spreads replicas, and how even the result must be. */
 export interface BalanceOptions {
-  /** The failure domain across which replicas are spread: nodes, racks or zones. @default 'zone_aware' */
+  /**
+   * The failure domains across which replicas are spread. `zone_aware`: zones, then racks. `rack_aware`: racks only.
+   * `random`: nodes only.
+   * @default 'zone_aware'
+   */
   readonly strategy?: PlacementStrategy;
   /**
    * What happens with fewer failure domains than wanted replicas. `preferred`: replicas share a domain. `hard`: no
-   * replica is added to a domain that has one.
+   * replica is added to a zone that has one, or with `rack_aware` to such a rack.
    * @default 'preferred'
    */
   readonly spread?: 'preferred' | 'hard';
@@ -45,7 +49,8 @@ export function checkRoster(roster: readonly RosterNode[], policies: Pick<Cluste
       hint: "Make nodes with rosterNode('api-1', { zone: 'east' }), which fills in the rest.",
     });
   }
-  const twice = roster.find(({ id }, at) => roster.findIndex((other) => other.id === id) !== at);
+  const lastIndex = new Map(roster.map(({ id }, at) => [id, at]));
+  const twice = roster.find(({ id }, at) => lastIndex.get(id) !== at);
   if (twice !== undefined)
     throw new EngramError('invalid_argument', `${describeValue(twice.id)} is listed twice in the roster`, {
       hint: 'List every node once.',

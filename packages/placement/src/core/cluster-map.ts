@@ -47,8 +47,8 @@ export function rosterNode(name: string, more: Partial<Omit<RosterNode, 'id' | '
 }
 
 /**
- * Which nodes are expected to fail together: each node alone, all nodes of a rack, or all nodes of a zone. A node
- * without the label is a failure domain of its own.
+ * Which nodes are expected to fail together: each node alone, all nodes of a rack, or all nodes of a zone and, after
+ * that, of a rack. A node without the label is a failure domain of its own.
  */
 export type PlacementStrategy = 'random' | 'rack_aware' | 'zone_aware';
 

@@ -25,10 +25,10 @@ export function planPlacement(
  * Plans a table for the nodes of a roster and moves as few replicas as possible. Replicas on removed or
  * decommissioning nodes move elsewhere, and missing replicas are added where the load is lowest. Other replicas move
  * only if a node deviates from its fair share by more than the tolerance. Draining nodes keep their replicas and are
- * primary of none.
+ * primary of none, unless only they have the data of a lost primary. After a loss, the new primary has the data.
  *
- * The same input gives the same plan. The current table is part of the input, so all plans must start from one shared
- * table, one after another. Nodes that plan from separate tables end up with different tables.
+ * The same input gives the same plan, in any order of the roster. The current table is part of the input, so all plans
+ * must start from one shared table, one after another. Nodes that plan from separate tables end up with different tables.
  *
  * @param current the current state; its table may consist of placements or come from an earlier plan
  * @param loads load of each partition, in any unit; without it, all partitions have the same weight

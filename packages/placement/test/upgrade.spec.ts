@@ -1,0 +1,52 @@
+import { describe, expect, test } from 'vitest';
+import { initialTable, planPlacement, previewMoves, rosterNode } from '../src/index.js';
+import { releasedTables } from './released-tables.js';
+
+const policies = { followersWanted: 2 };
+const tableOf = (rows) => rows.split(' ').map(([primary, ...followers]) => ({ primary, followers }));
+const rowsOf = (table) => table.map(({ primary, followers }) => primary + followers.join('')).join(' ');
+const rosterOf = (nodes) =>
+  nodes.split(' ').map((node) => {
+    const [name, zone, rack] = node.split('/');
+    return rosterNode(name, { zone, rack });
+  });
+
+describe.each(releasedTables)('a table of 0.6.0 for $name, $strategy', ({ nodes, strategy, first, grown }) => {
+  const roster = rosterOf(nodes);
+  const plan = (nextRoster, rows) =>
+    planPlacement({ roster: nextRoster, policies, table: tableOf(rows) }, undefined, { strategy }).table;
+
+  test('stays as it is while the nodes stay', () => {
+    expect(rowsOf(plan(roster, first))).toBe(first);
+    expect(rowsOf(plan(roster, grown))).toBe(grown);
+  });
+
+  test('moves no more than the share of a node that joins an existing rack', () => {
+    const { zone, rack } = roster[0];
+    const { replicas } = previewMoves(tableOf(first), plan([...roster, rosterNode('n', { zone, rack })], first));
+    expect(replicas.length).toBeGreaterThan(0);
+    expect(replicas.length).toBeLessThanOrEqual(Math.ceil(96 / (roster.length + 1)));
+  });
+
+  test('replaces only the replicas of a node that is lost', () => {
+    const { replicas } = previewMoves(tableOf(first), plan(roster.slice(1), first));
+    expect(new Set(replicas.map(({ from }) => from))).toEqual(new Set([roster[0].id]));
+  });
+});
+
+test.each(releasedTables.filter(({ nodes, strategy }) => strategy !== 'zone_aware' || !/\d/.test(nodes)))(
+  'the initial table for $name, $strategy is that of 0.6.0',
+  ({ nodes, strategy, first }) => {
+    expect(rowsOf(initialTable(rosterOf(nodes), 32, policies, { strategy }))).toBe(first);
+  },
+);
+
+test('one plan with rack_aware separates the replicas that share a rack, and default plans keep them apart', () => {
+  const { nodes, first } = releasedTables.find(({ name }) => name === 'racks of unequal size');
+  const roster = rosterOf(nodes);
+  const racksOf = (row) => new Set(roster.filter(({ id }) => row.includes(id)).map(({ rack }) => rack)).size;
+  const separated = planPlacement({ roster, policies, table: tableOf(first) }, undefined, { strategy: 'rack_aware' });
+  const { table } = planPlacement({ roster, policies, table: separated.table });
+  expect(first.split(' ').map(racksOf)).toContain(2);
+  expect(rowsOf(table).split(' ').map(racksOf)).toEqual(Array(32).fill(3));
+});
