@@ -5,8 +5,8 @@ import { useRef, useState } from 'preact/hooks';
 import { Button, counted, focused, LinkButton, Moment, Problem } from './common.js';
 import { Content } from './content.js';
 import { Correct } from './correct.js';
-import { EarlierVersions, Origin } from './origin.js';
-import { forgetWithTwins, isOverdue, togglePin } from './pins.js';
+import { EarlierVersions, Metadata, Origin } from './origin.js';
+import { forgetWithPins, isOverdue, togglePin } from './pins.js';
 import { labelOf, projectOf, type Project } from './projects.js';
 import { Section } from './section.js';
 import { errorOf } from './state.js';
@@ -34,6 +34,7 @@ export function Hit({
     <li class={context && 'context'}>
       {context && <p class="note">Context: shares nothing with your search, but is from the same time as a match</p>}
       <Content memory={memory} words={matched?.words ?? []} />
+      <Metadata memory={memory} />
       {cue !== '' && parts && <Why score={score} parts={parts} />}
       <div class="about">
         {project && (
@@ -84,7 +85,7 @@ function Forget({ memory, onForgotten }: { readonly memory: Memory; readonly onF
   const forget = async (): Promise<void> => {
     setStep('busy');
     try {
-      const exchanges = await forgetWithTwins(memory);
+      const exchanges = await forgetWithPins(memory);
       onForgotten(
         exchanges > 0 ? `Forgotten, with ${counted(exchanges, 'chat exchange')} that stored it.` : 'Forgotten.',
       );

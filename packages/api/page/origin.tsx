@@ -1,8 +1,10 @@
-/** Who wrote a memory, and what it has replaced. */
+/** Who wrote a memory, with which metadata, and what it has replaced. */
 import type { Memory } from '@engram/client';
+import { shorten } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
 import { useState } from 'preact/hooks';
-import { Moment, Problem, sentence } from './common.js';
+import { ownMetadataOf } from '../src/repeats/copies.js';
+import { LinkButton, Moment, Problem, sentence } from './common.js';
 import { memory as node } from './node.js';
 import { useLoaded } from './state.js';
 
@@ -15,6 +17,34 @@ export function Origin({ memory: { metadata = {} } }: { readonly memory: Memory 
       {typeof author === 'string' && <span class="origin">by {author}</span>}
       {typeof source === 'string' && <span class="origin">from {source}</span>}
     </>
+  );
+}
+
+/** A row of a wide table has hundreds of keys. */
+const keysShown = 8;
+const valueCharacters = 80;
+
+/** The writer's own metadata, which tells apart two records with the same text. */
+export function Metadata({ memory }: { readonly memory: Memory }) {
+  const [isOpen, setOpen] = useState(false);
+  const pairs = ownMetadataOf(memory).map(([key, value]) => ({
+    key,
+    text: typeof value === 'string' ? value : JSON.stringify(value),
+  }));
+  if (pairs.length === 0) return null;
+  const isLong = pairs.length > keysShown || pairs.some(({ text }) => text.length > valueCharacters);
+  return (
+    <div class="about">
+      <dl class="metadata" aria-label="Metadata">
+        {(isOpen ? pairs : pairs.slice(0, keysShown)).map(({ key, text }) => (
+          <div key={key}>
+            <dt>{key}</dt>
+            <dd>{isOpen ? text : shorten(text, valueCharacters)}</dd>
+          </div>
+        ))}
+      </dl>
+      {isLong && <LinkButton onClick={() => setOpen(!isOpen)}>{isOpen ? 'Less metadata' : 'All metadata'}</LinkButton>}
+    </div>
   );
 }
 
@@ -47,6 +77,7 @@ function Versions({ of: { id, space } }: { readonly of: Memory }) {
               <Moment ms={version.whenMs} />
               <Origin memory={version} />
             </div>
+            <Metadata memory={version} />
           </div>
         ))}
       {answer?.missing.map((reason) => (

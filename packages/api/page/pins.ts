@@ -2,7 +2,7 @@
 import { EngramError, type Memory } from '@engram/client';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { expiryOf } from '@engram/memory/core';
-import { earlierVersionsOf, inheritedMetadata } from '../src/corrections.js';
+import { differsOnlyInPin, earlierVersionsOf, inheritedMetadata, isSameApartFromPin } from '../src/corrections.js';
 import type { Wire } from '../src/http/types.js';
 import { optOutPrefix } from '../src/opt-outs.js';
 import { factsOf, laterValueOf, nextGenerationOf, originKeys, unpinnedIdOf } from '../src/origins.js';
@@ -69,14 +69,19 @@ export function isOverdue({ metadata = {} }: Memory): boolean {
   return (expiryOf({ metadata }) ?? Infinity) <= Date.now();
 }
 
-/** Also forgets the versions right before it that have the same text, which would take its place. Returns how many exchanges of chats went too. */
-export async function forgetWithTwins({ id, space, content, metadata }: Memory): Promise<number> {
+/** Also forgets the versions that Pin and Unpin have made it of, which would take its place. Returns how many exchanges of chats went too. */
+export async function forgetWithPins(memory: Memory): Promise<number> {
+  const { id, space, metadata } = memory;
   const going = [id];
+  let later: Memory | undefined = memory;
   for (const earlier of earlierVersionsOf(metadata)) {
     const version = await node.get(earlier, { space });
-    if (version === undefined) continue;
-    if (version.content !== content) break;
-    going.unshift(earlier);
+    if (version !== undefined) {
+      // Unpin may have forgotten the pinned version in between.
+      if (!(later === undefined ? isSameApartFromPin(version, memory) : differsOnlyInPin(version, later))) break;
+      going.unshift(earlier);
+    }
+    later = version;
   }
   const exchanges = await exchangesStating(node, going, { space });
   for (const each of going) await node.forget(each, { space });

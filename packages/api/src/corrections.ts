@@ -53,3 +53,20 @@ export function laterVersionFilters(id: string, metadata: Metadata = {}): Record
 export function inheritedTags(tags: readonly string[], expires: boolean): string[] {
   return tags.filter((tag) => !expires || tag !== pinnedTag);
 }
+
+interface Version {
+  readonly content: string;
+  readonly tags: readonly string[];
+  readonly whenMs: number;
+}
+
+/** Of two versions of one memory. A correction has its own time, and a pin keeps that of its memory. */
+export function isSameApartFromPin(a: Version, b: Version): boolean {
+  const otherTagsOf = ({ tags }: Version): string => JSON.stringify(tags.filter((tag) => tag !== pinnedTag).sort());
+  return otherTagsOf(a) === otherTagsOf(b) && a.whenMs === b.whenMs && a.content === b.content;
+}
+
+/** Of two versions, one of which supersedes the other. */
+export function differsOnlyInPin(a: Version, b: Version): boolean {
+  return a.tags.includes(pinnedTag) !== b.tags.includes(pinnedTag) && isSameApartFromPin(a, b);
+}

@@ -3,7 +3,8 @@
  * that its user knows, and a forget of either id takes it too. Equal text alone never leads here.
  */
 import { createHash } from 'node:crypto';
-import { metadataKeys, pinnedTag } from '@engram/memory/choices';
+import { metadataKeys } from '@engram/memory/choices';
+import { differsOnlyInPin } from './corrections.js';
 import { unpinnedIdOf } from './origins.js';
 import type { Copy } from './repeats/copies.js';
 import { correctionsOf, type Search } from './repeats/search.js';
@@ -59,15 +60,4 @@ async function pinsAround({ get, search }: MemoryReads, memory: Copy): Promise<C
   const older = typeof olderId === 'string' ? await get(olderId) : undefined;
   const newer = await correctionsOf(search, memory);
   return [...(older ? [older] : []), ...newer].filter((version) => differsOnlyInPin(version, memory));
-}
-
-/** Of two versions, one of which supersedes the other. A correction has its own time, and a pin keeps that of its memory. */
-function differsOnlyInPin(a: Copy, b: Copy): boolean {
-  const otherTagsOf = ({ tags }: Copy): string => JSON.stringify(tags.filter((tag) => tag !== pinnedTag).sort());
-  return (
-    a.tags.includes(pinnedTag) !== b.tags.includes(pinnedTag) &&
-    otherTagsOf(a) === otherTagsOf(b) &&
-    a.whenMs === b.whenMs &&
-    a.content === b.content
-  );
 }

@@ -52,7 +52,7 @@ async function storedByChat(space: string) {
 test('the exchange that stored a fact outlasts Unpin, and goes with Forget', async () => {
   await pins.togglePin(await storedByChat('chat'));
   expect(await idsIn('chat')).toEqual(['turn.a.1-0.1', 'unpinned-gate']);
-  expect([await pins.forgetWithTwins(await latest('chat')), await idsIn('chat')]).toEqual([1, []]);
+  expect([await pins.forgetWithPins(await latest('chat')), await idsIn('chat')]).toEqual([1, []]);
 });
 
 test('Unpin changes nothing if that exchange was corrected', async () => {
@@ -69,8 +69,24 @@ test('Unpin does not end the opt-out of a project', async () => {
   expect(await idsIn(space)).toContain(id);
 });
 
+test('Forget takes the versions that Pin and Unpin have made', async () => {
+  const space = 'toggled';
+  await client.remember('The gate is closed', { space, metadata: pinned.metadata });
+  for (let toggles = 0; toggles < 3; toggles++) await pins.togglePin(await latest(space));
+  await pins.forgetWithPins(await latest(space));
+  expect(await idsIn(space)).toEqual([]);
+});
+
+test('Forget leaves an earlier version that only has the same text', async () => {
+  const space = 'restated';
+  await client.remember('The gate is closed', { space, id: 'monday', whenMs: 1_000 });
+  await client.remember('The gate is closed', { space, id: 'friday', metadata: { 'engram.supersedes': 'monday' } });
+  await pins.forgetWithPins(await latest(space));
+  expect(await idsIn(space)).toEqual(['monday']);
+});
+
 test('Forget says when a key has got another value', async () => {
   const [first, second] = [await client.put('gate', 'open'), await client.put('gate', 'closed')];
-  await expect(pins.forgetWithTwins(first)).rejects.toThrow('was not forgotten');
-  expect([await pins.forgetWithTwins(second), await client.getByKey('gate')]).toEqual([0, undefined]);
+  await expect(pins.forgetWithPins(first)).rejects.toThrow('was not forgotten');
+  expect([await pins.forgetWithPins(second), await client.getByKey('gate')]).toEqual([0, undefined]);
 });
