@@ -36,12 +36,22 @@ const startServer: Cli['startServer'] = async (loaded, log) => {
     onServing: (ram) => argv[0] === 'start' && keepHeapSteady(argv, ram, log),
   });
 };
+
+function workingDirectory(): string | undefined {
+  try {
+    return process.cwd();
+  } catch {
+    return undefined;
+  }
+}
+
 const interruption = new AbortController();
 const cli: Cli = {
   stdin: process.stdin,
   stdout: process.stdout,
   stderr: process.stderr,
   env: process.env,
+  directory: workingDirectory(),
   // Found from both `src/` and `dist/`.
   programFile: fileURLToPath(new URL('../bin/engram.js', import.meta.url)),
   startServer,

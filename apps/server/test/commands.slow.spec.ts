@@ -498,7 +498,7 @@ describe('import and export', () => {
   test('reports every invalid line in order, stores the valid ones, and exits 1', async () => {
     const path = file(
       'bad.jsonl',
-      '{"content":"good"}\nnot json\n{"content":""}\n\n{"content":"x","colour":1}\n[]\n{"content":"good too"}',
+      '{"content":"good"}\nnot json\n{"content":""}\n\n{"content":"x","confidence":2}\n[]\n{"content":"good too"}',
     );
     const { code, out, err } = await engram(['import', path, '--space', 'mixed']);
     expect(code).toBe(1);
@@ -549,16 +549,15 @@ describe('import and export', () => {
     expect(await imported(expired)).toEqual({
       code: 0,
       out: '2 lines: 0 stored, 0 stored before, 2 expired, 0 failed\n',
-      err: '',
+      err: expect.stringMatching(/^(note: .*\n)*$/) as string,
     });
     expect(await imported(others)).toMatchObject({ code: 1, out: '2 lines: 0 stored, 0 stored before, 2 failed\n' });
   });
 
-  test('prints a limited number of invalid lines', async () => {
+  test('lists a limited number of lines that fail for one cause', async () => {
     const { code, err } = await engram(['import', '-', '--space', 'bad'], { stdin: '{}\n'.repeat(150) });
     expect(code).toBe(1);
-    expect(err.match(/^line /gm)).toHaveLength(100);
-    expect(err).toMatch(/… and 50 more lines that failed\n$/);
+    expect(err).toMatch(/^line 1: .*\n149 more failed like line 1: line 2; .*; line 21; …\n$/);
   });
 
   test('reads the graph of server-memory: each observation and each relation becomes a memory, once', async () => {
@@ -590,7 +589,10 @@ describe('import and export', () => {
       expect.arrayContaining([
         expect.objectContaining({ content: 'Ada: likes tea', tags: ['Ada', 'person'] }),
         expect.objectContaining({ content: 'Bergen (city)', tags: ['Bergen', 'city'] }),
-        expect.objectContaining({ content: 'Ada travels to Bergen', metadata: { relation: 'travels_to' } }),
+        expect.objectContaining({
+          content: 'Ada travels to Bergen',
+          metadata: expect.objectContaining({ relation: 'travels_to' }),
+        }),
       ]),
     );
   });

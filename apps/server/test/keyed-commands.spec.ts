@@ -123,8 +123,8 @@ test('a bad line with a key fails alone', async () => {
   const { importing, values, memory } = begin();
   const { id } = await memory.put('own', 'stays');
   const bad = [
-    ...['', 7, null, 'k'.repeat(1_025)].map((key) => ({ key })),
-    ...[{ id: 'mine' }, { id }, { metadata: [] }, { when: 'soon' }].map((more) => ({ key: 'k', ...more })),
+    ...['', 7, 'k'.repeat(1_025)].map((key) => ({ key })),
+    ...[{ id: 'mine' }, { id }, { metadata: [] }, { confidence: 2 }].map((more) => ({ key: 'k', ...more })),
     { id },
     { metadata: { 'engram.supersedes': id } },
   ];
@@ -144,4 +144,11 @@ test('the commands put, correct and show a key, and do not call a replaced versi
   expect(await engram(['forget', first.id])).toMatchObject({ code: 1, out: '', err: expect.stringContaining(id) });
   expect((await engram(['store', 'Rome', '--supersedes', id, '--id', 'rome'])).code).toBe(2);
   expect(await values()).toEqual({ 'ada/city': 'Graz' });
+});
+
+test('a correction names the other memories with the corrected text, which stay', async () => {
+  const { engram, memory } = begin();
+  for (const id of ['room-1', 'room-2']) await memory.remember('The heating is broken', { id });
+  const { err } = await engram(['store', 'The heating works', '--supersedes', 'room-1']);
+  expect(err).toMatch(/if you mean those too: engram forget .*room-2\n$/);
 });

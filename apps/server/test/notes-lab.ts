@@ -61,13 +61,16 @@ export async function startNotesLab(settings: Record<string, string> = {}) {
     engram: (argv: readonly string[], options: FakeCliOptions = {}) =>
       run(argv, { ...options, env: { ENGRAM_URL: url, HOME: home, USERPROFILE: home, ...options.env } }),
     /** An agent of the official SDK that works in a directory, and says so by a variable or by its roots. */
-    async agent(space: string, directory: string, by: 'variable' | 'roots' = 'variable') {
+    async agent(space: string, directory: string, by: 'variable' | 'roots' = 'variable', isLocked = false) {
       const env = {
         HOME: home,
         USERPROFILE: home,
         ...(by === 'variable' && { CLAUDE_PROJECT_DIR: join(home, directory) }),
       };
-      const tools = memoryTools(clientOf(space), { project: (roots) => projectOfAgent(env, roots) });
+      const tools = memoryTools(clientOf(space), {
+        ...(isLocked && { lockedSpace: space }),
+        project: (roots) => projectOfAgent(env, roots),
+      });
       const client = new Client({ name: by, version: '1' }, { capabilities: { roots: {} } });
       client.setRequestHandler('roots/list', () => ({ roots: [{ uri: pathToFileURL(join(home, directory)).href }] }));
       const [near, far] = InMemoryTransport.createLinkedPair();

@@ -27,6 +27,9 @@ afterAll(async () => {
 
 const engram = (...argv: string[]) => run(argv, { env: { ENGRAM_URL: `http://${server.httpAddress}` } });
 const lines = (...values: object[]) => values.map((value) => `${JSON.stringify(value)}\n`).join('');
+/** The lines of an export, which are stored exactly as they are. */
+const exported = (...values: object[]) =>
+  lines(...values.map((value) => ({ ...value, stored_at: '2025-01-01T00:00:00Z' })));
 
 /** Imports a file after a dry run, which must have counted the same. */
 async function imported(space: string, text: string, name = 'input') {
@@ -49,11 +52,13 @@ test('a dry run refuses what the node refuses, and counts repetitions as it does
     { id: 'one', content: 'b', embedding: [1, 0] },
     { id: 'one', content: 'c' },
     { content: 'd', embedding: [1, 0, 0] },
-    ...[{ content: '' }, { tags: [] }, { content: 'e', colour: 1 }, { content: 'e', id: '.x' }],
-    ...[{ confidence: 2 }, { when: 'today' }, { tags: ['t'.repeat(300)] }, { embedding: [0, 0] }].map((field) => ({
-      content: 'e',
-      ...field,
-    })),
+    ...[{ content: '' }, { tags: [] }, { content: 'e', metadata: { 'engram.colour': 1 } }, { content: 'e', id: '.x' }],
+    ...[{ confidence: 2 }, { when: '0000-01-01T00:00:00Z' }, { tags: ['t'.repeat(300)] }, { embedding: [0, 0] }].map(
+      (field) => ({
+        content: 'e',
+        ...field,
+      }),
+    ),
   );
   expect(await imported('checked', text)).toMatchObject({ stored: 2, already_stored: 1, failed: 10 });
   expect(await imported('checked', text)).toMatchObject({ stored: 0, already_stored: 3, failed: 10 });
@@ -92,7 +97,7 @@ describe('a second import stores nothing twice', () => {
   });
 
   test('when release 0.2.0 has stored a row without its other columns in the text', async () => {
-    await imported('rows', lines({ id: 'mailer', content: 'Sends mail', metadata: { owner: 'growth' } }));
+    await imported('rows', exported({ id: 'mailer', content: 'Sends mail', metadata: { owner: 'growth' } }));
     expect(await imported('rows', 'id,content,owner\nmailer,Sends mail,growth\n')).toMatchObject({ already_stored: 1 });
     expect(await imported('rows', 'id,content,owner\nmailer,Sends mail,media\n')).toMatchObject({ failed: 1 });
   });
@@ -112,7 +117,7 @@ describe('a second import stores nothing twice', () => {
     // As `engram import --dry-run` of 38f1757c printed them, with TZ=Asia/Tokyo.
     await imported(
       'released',
-      lines(
+      exported(
         { ...kiln, id: 'line-8b1bdab5bc949ff986c7a4556deff745' },
         { ...roof, id: 'line-ee891e22e7a9268400821b970eabdde8' },
         { content: 'Kai: bakes', tags: ['Kai', 'person'], id: 'line-96aa1d275345f3c9d531c5ba12fb9788' },

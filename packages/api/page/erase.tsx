@@ -1,5 +1,6 @@
 /** Delete a space, or forget those of its memories that have a tag. Both count first, and ask. */
 import { useState } from 'preact/hooks';
+import { optOutsIn } from '../src/opt-outs.js';
 import { Button, counted, focused, LinkButton, Problem } from './common.js';
 import { memory as node } from './node.js';
 import { errorOf } from './state.js';
@@ -19,6 +20,7 @@ export function Erase({
 }) {
   const [step, setStep] = useState<Step>({ kind: 'rest' });
   const [problem, setProblem] = useState<ReturnType<typeof errorOf>>();
+  const [optOuts, setOptOuts] = useState(0);
   const attempt = (work: () => Promise<void>): void => {
     setProblem(undefined);
     work().catch((error: unknown) => (setProblem(errorOf(error)), setStep({ kind: 'rest' })));
@@ -29,6 +31,8 @@ export function Erase({
       tag === undefined
         ? (await node.deleteSpace(space, { dryRun: true })).memories
         : (await node.forgetMatching({ tag }, { space })).matched;
+    if (tag === undefined)
+      setOptOuts((await optOutsIn((_space, after, limit) => node.list({ space, after, limit }), space)).length);
     setStep({ kind: 'sure', total, done: 0 });
   };
   const erase = async (total: number): Promise<void> => {
@@ -43,7 +47,7 @@ export function Erase({
       {step.kind === 'sure' ? (
         <>
           {tag === undefined
-            ? `Delete ${space} and its ${memories(step.total)} forever?`
+            ? `Delete ${space} and its ${memories(step.total)}${optOuts > 0 ? `, with the opt-out of ${counted(optOuts, 'project')},` : ''} forever?`
             : `Forget ${memories(step.total)} of ${space} with the tag ${tag} forever?`}
           <Button class="danger" onClick={() => attempt(() => erase(step.total))}>
             {tag === undefined ? 'Delete it' : 'Forget them'}

@@ -1,6 +1,6 @@
 /**
  * A project opts out by a memory in the space, so that it holds for every machine, covers what is stored already, and is in
- * exports and backups. The memory lists *marks*: the ids of projects and clones.
+ * exports and backups. The memory lists *marks*: the ids of projects and clones. It is a setting, so no forget by filter matches it.
  */
 import { originKeys, personal, type Project } from './origins.js';
 
@@ -27,4 +27,43 @@ export function marksOfProject(project: Project | undefined): string[] {
 
 export function marksOfMemory({ metadata = {} }: Described): unknown[] {
   return [originKeys.project, originKeys.clone, originKeys.within].flatMap((key) => metadata[key] ?? []);
+}
+
+/** Lists a space in the order of its ids. Undefined stands for the caller's usual space. */
+export type ListPage<Memory> = (
+  space: string | undefined,
+  after: string,
+  limit: number,
+) => Promise<{ readonly memories: readonly Memory[]; readonly next?: string | undefined }>;
+
+/** Its opt-outs hold in every space, including those that a project begins to use later. */
+export const spaceOfOptOuts = 'default';
+
+/** The opt-outs of some spaces, and those that hold everywhere. */
+export async function optOutsFor<Memory extends { readonly id: string }>(
+  list: ListPage<Memory>,
+  spaces: readonly (string | undefined)[],
+): Promise<Memory[]> {
+  const all = new Set([...spaces, spaceOfOptOuts]);
+  return (await Promise.all([...all].map((each) => optOutsIn(list, each)))).flat();
+}
+
+/** None if the space does not exist, or the caller may not read it. A space without any costs one seek. */
+export async function optOutsIn<Memory extends { readonly id: string }>(
+  list: ListPage<Memory>,
+  space: string | undefined,
+): Promise<Memory[]> {
+  const found: Memory[] = [];
+  try {
+    for (let after: string | undefined = optOutPrefix, limit = 2; after?.startsWith(optOutPrefix); limit = 32) {
+      const page = await list(space, after, limit);
+      found.push(...page.memories.filter(({ id }) => id.startsWith(optOutPrefix)));
+      after = page.next;
+    }
+  } catch (error) {
+    // The client has a class of errors of its own.
+    const { code } = error as { readonly code?: unknown };
+    if (code !== 'space_not_found' && code !== 'forbidden') throw error;
+  }
+  return found;
 }

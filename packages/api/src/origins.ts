@@ -19,10 +19,12 @@ export const originKeys = {
   checkout: 'engram_checkout',
   /** The id of the `Clone` in which it was stored. */
   clone: 'engram_clone',
-  /** See `Project.within`. */
+  /** See `Project.within`. On a memory without a project: the marks of where `engram store` or an import has found it. */
   within: 'engram_within',
   /** Of an opt-out: the ids of the projects and clones that it covers. */
   optedOut: 'engram_opted_out',
+  /** What an import has found in a field such as `Category`. These may be tags too, but assign the memory to no project. */
+  labels: 'engram_labels',
   /** How many steps of an exchange in a chat were read. A reading with fewer does not replace it. */
   steps: 'engram_steps',
   /** The ids of the facts that an exchange has stored by a call of `remember`. A node forgets it with any of them. */
@@ -76,6 +78,12 @@ export function projectMetadata(project: Project | undefined): Record<string, st
     ...(clone && { [originKeys.clone]: clone.id }),
     ...(within.length > 0 && { [originKeys.within]: [...within] }),
   };
+}
+
+/** The memory with only the tags that may assign it to a project. */
+export function withoutLabels<Memory extends Stored & { readonly tags: readonly string[] }>(memory: Memory): Memory {
+  const labels = memory.metadata?.[originKeys.labels];
+  return Array.isArray(labels) ? { ...memory, tags: memory.tags.filter((tag) => !labels.includes(tag)) } : memory;
 }
 
 /** Whether the recorded origin of a memory is this project. */

@@ -29,6 +29,7 @@ export interface FakeCliOptions {
   readonly stdin?: string | AsyncIterable<Buffer | string>;
   readonly isTTY?: boolean;
   readonly env?: Readonly<Record<string, string>>;
+  readonly directory?: string;
   readonly programFile?: string;
   readonly startServer?: Cli['startServer'];
   /** Called by each pause with the number of previous pauses. */
@@ -41,6 +42,7 @@ export function fakeCli({
   stdin = '',
   isTTY = false,
   env = {},
+  directory,
   programFile = 'engram.js',
   startServer = noServer,
   onPause,
@@ -53,6 +55,7 @@ export function fakeCli({
     stdout: { isTTY, columns: 100, write: (text) => ((printed.out += text), true), once: () => undefined },
     stderr: { isTTY, columns: 100, write: (text) => ((printed.err += text), true), once: () => undefined },
     env,
+    directory,
     programFile,
     startServer,
     now: () => nowMs,

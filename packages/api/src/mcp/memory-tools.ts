@@ -38,7 +38,7 @@ export function memoryTools(
   all: ToolMemories,
   { author, project: findProject, lockedSpace, keepsSecrets = false }: Caller = {},
 ): McpServer {
-  const allowed = lockedSpace === undefined ? all : lockedTo(lockedSpace, all);
+  const allowed = (memories: ToolMemories) => (lockedSpace === undefined ? memories : lockedTo(lockedSpace, memories));
   const server = new McpServer(
     { name: 'engram', title: 'Engram', version },
     {
@@ -61,8 +61,9 @@ export function memoryTools(
       const name = author ?? client.name;
       return answered(() =>
         work({
-          memories: withoutOptedOut(allowed, async () => project),
-          unfiltered: allowed,
+          // The opt-outs of other spaces hold also for a connection that is locked to one.
+          memories: allowed(withoutOptedOut(all, project)),
+          unfiltered: allowed(all),
           reader: { project, seesSecrets: keepsSecrets },
           writer: name && shorten(name, sourceMax),
           lacksRoots,

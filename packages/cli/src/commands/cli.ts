@@ -6,6 +6,8 @@ export interface Cli {
   readonly stdout: Stream;
   readonly stderr: Stream;
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** The working directory. Undefined if it has been deleted. */
+  readonly directory: string | undefined;
   /** The script that clients start to run this program. */
   readonly programFile: string;
   /** Starts a node in this process. */

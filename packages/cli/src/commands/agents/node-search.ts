@@ -1,6 +1,36 @@
+import { Hiding } from '@engram/api/hiding';
 import type { Wire } from '@engram/api/http/types';
+import { optOutsFor, type ListPage } from '@engram/api/opt-outs';
+import { withoutLabels, type Project } from '@engram/api/origins';
 import type { Copy, Search } from '@engram/api/repeats';
 import type { ApiClient } from '../connection/api-client.js';
+
+export function pagesOf(client: ApiClient): ListPage<Wire<'ListedMemory'>> {
+  return (space, cursor, limit) => client.list({ space, cursor, limit });
+}
+
+/** The opt-outs that hold in a space. */
+export function optOutsOf(client: ApiClient, space: string | undefined): Promise<Wire<'ListedMemory'>[]> {
+  return optOutsFor(pagesOf(client), [space ?? 'default']);
+}
+
+/** The recall of the hooks in a project. It leaves out other projects that have opted out, and no label assigns a memory to this one. */
+export function searchFor(
+  project: Project | undefined,
+  client: ApiClient,
+  space: string | undefined,
+  timeoutMs?: number,
+): Search {
+  const search = searchWith(client, space, timeoutMs);
+  const hiding = new Hiding(project, () => optOutsOf(client, space));
+  return async (cue, limit) => {
+    const found = await hiding.visible(
+      (exclusion) => search({ ...exclusion, ...cue }, limit),
+      ({ memory }) => memory,
+    );
+    return { ...found, memories: found.memories.map((hit) => ({ ...hit, memory: withoutLabels(hit.memory) })) };
+  };
+}
 
 /** The recall of a node in one space. */
 export function searchWith(client: ApiClient, space: string | undefined, timeoutMs?: number): Search {

@@ -2,9 +2,18 @@
 import { randomUUID } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { EngramError } from '@engram/kernel';
 import { pinnedTag } from '@engram/memory/choices';
 import type { Wire } from '@engram/api/http/types';
-import { covers, marksOfMemory, marksOfProject, optOutPrefix, ownMarksOf } from '@engram/api/opt-outs';
+import {
+  covers,
+  marksOfMemory,
+  marksOfProject,
+  optOutPrefix,
+  optOutsIn,
+  ownMarksOf,
+  spaceOfOptOuts,
+} from '@engram/api/opt-outs';
 import { originKeys, personal, projectMetadata, type Project } from '@engram/api/origins';
 import { folded } from '@engram/api/repeats';
 import { exitCodes, harmless, jsonText, print, type Cli } from '../cli.js';
@@ -15,6 +24,7 @@ import { withNode } from '../import/node.js';
 import { isAbsent } from '../import/tombstones.js';
 import { UsageError } from '../output/failures.js';
 import { eachMemory } from './each-memory.js';
+import { pagesOf } from './node-search.js';
 import { directoryOfClient, projectOf, type Repository } from './project.js';
 
 type Options = RemoteOptions & { readonly space?: string };
@@ -24,7 +34,7 @@ const foldersMax = 50_000;
 
 /** Like an import of chats, it goes to the node of the agents unless another is named or runs. Returns the exit code. */
 export async function setOptedOut(cli: Cli, options: Options, isOut: boolean): Promise<number> {
-  const directory = directoryOfClient(cli.env) ?? process.cwd();
+  const directory = directoryOfClient(cli.env) ?? cli.directory ?? '.';
   const project = await projectOf(directory, homeOf(cli.env));
   if (project === undefined)
     throw new UsageError('this directory is no project', 'Run this in the checkout or folder of the project.');
@@ -49,9 +59,17 @@ export async function setOptedOut(cli: Cli, options: Options, isOut: boolean): P
     const used = [...stored.marks].flatMap(([space, present]) =>
       marks.some((mark) => present.has(mark)) ? space : [],
     );
-    const spaces = [...new Set([options.space ?? 'default', ...used, ...own.map((optOut) => optOut.memory_space)])];
-    if (isOut) for (const space of spaces) await storeOptOut(node!, space, project, marks, own);
-    else for (const { id, memory_space: space } of own) await node!.forget(id, space);
+    const spaces = [
+      ...new Set([options.space ?? spaceOfOptOuts, ...used, ...own.map((optOut) => optOut.memory_space)]),
+    ];
+    if (isOut) {
+      for (const space of spaces) await storeOptOut(node!, space, project, marks, own);
+      if (!spaces.includes(spaceOfOptOuts))
+        await storeOptOut(node!, spaceOfOptOuts, project, marks, own).then(
+          () => spaces.push(spaceOfOptOuts),
+          (error: unknown) => noteIfForbidden(cli, error),
+        );
+    } else for (const { id, memory_space: space } of own) await node!.forget(id, space);
     const effect = isOut
       ? 'its chats are not captured, and agents in other projects do not see its memories'
       : 'its chats can be captured, and agents in other projects can recall its memories';
@@ -69,6 +87,14 @@ export async function setOptedOut(cli: Cli, options: Options, isOut: boolean): P
       );
     return stored.code;
   });
+}
+
+function noteIfForbidden(cli: Cli, error: unknown): void {
+  if (!(error instanceof EngramError) || error.code !== 'forbidden') throw error;
+  print(
+    cli.stderr,
+    `note: the key may not write to the space ${spaceOfOptOuts}, whose opt-outs hold in all spaces; run this again for each space that the project uses`,
+  );
 }
 
 async function storeOptOut(
@@ -91,11 +117,7 @@ async function survey(cli: Cli, node: ApiClient, space: string | undefined, proj
   let tagged = 0;
   const code = await eachMemory(cli, node, space, (memory) => {
     if (memory.id.startsWith(optOutPrefix)) optOuts.push(memory);
-    if (
-      memory.metadata?.[originKeys.project] === undefined &&
-      memory.tags.some((tag) => folded(tag) === folded(project.name))
-    )
-      tagged++;
+    if (marksOfMemory(memory).length === 0 && memory.tags.some((tag) => folded(tag) === folded(project.name))) tagged++;
     names.add(memory.metadata?.[originKeys.projectName]);
     for (const mark of marksOfMemory(memory))
       marks.set(memory.memory_space, (marks.get(memory.memory_space) ?? new Set()).add(mark));
@@ -103,6 +125,8 @@ async function survey(cli: Cli, node: ApiClient, space: string | undefined, proj
     if (isAbsent(error)) return exitCodes.ok;
     throw error;
   });
+  if (space !== undefined && space !== spaceOfOptOuts)
+    optOuts.push(...(await optOutsIn(pagesOf(node), spaceOfOptOuts)));
   return { optOuts, names, marks, tagged, code };
 }
 

@@ -10,7 +10,7 @@ import { clientNames, type ClientName } from '../../setup/client-names.js';
 import { jsonText, print, type Cli } from '../cli.js';
 import { homeOf, userDirectory } from '../home-paths.js';
 import { readHookInput, type HookInput } from './hook-input.js';
-import { searchWith } from './node-search.js';
+import { searchFor } from './node-search.js';
 import { factLeftBehind, notesAbout } from './project-notes.js';
 import { directoryOfClient, projectOf } from './project.js';
 import { withClient, type RemoteOptions } from '../connection/remote.js';
@@ -71,7 +71,7 @@ async function forSession(cli: Cli, name: string | undefined, options: RemindOpt
   await shown.clear();
   const isClaudeCode = options.for === 'claude-code';
   const [notes, leftBehind] =
-    (await memoriesOf(cli, options, (search) =>
+    (await memoriesOf(cli, options, project, (search) =>
       Promise.all([notesAbout(search, project), isClaudeCode ? factLeftBehind(search, project) : undefined]),
     )) ?? [];
   if (notes === undefined) return { notes: '' };
@@ -87,7 +87,7 @@ async function forPrompt(cli: Cli, name: string | undefined, options: RemindOpti
   const project = await projectNamed(cli, name, cwd);
   const shown = new ShownNotes(cli.env, conversation, project);
   const isShown = await shown.read();
-  const notes = (await memoriesOf(cli, options, (search) => notesFor(search, prompt, project, isShown))) ?? [];
+  const notes = (await memoriesOf(cli, options, project, (search) => notesFor(search, prompt, project, isShown))) ?? [];
   await shown.add(notes);
   return { notes: notes.length === 0 ? '' : (await import('./hook-text.js')).promptText(notes) };
 }
@@ -115,6 +115,7 @@ function hookAnswer({ for: client, on }: RemindOptions, { notes, notice }: Remin
 async function memoriesOf<Found>(
   cli: Cli,
   { url = cli.env['ENGRAM_URL'] || undefined, apiKeyFile, ca, dataDir, space, on }: RemindOptions,
+  project: Project | undefined,
   find: (search: Search) => Promise<Found>,
 ): Promise<Found | undefined> {
   const directory = dataDir ?? userDirectory(cli.env);
@@ -134,7 +135,7 @@ async function memoriesOf<Found>(
       ...(apiKeyFile !== undefined && { apiKeyFile }),
       ...(ca !== undefined && { ca }),
     },
-    (client) => find(remembering(searchWith(client, space, isPrompt ? promptRecallMs : undefined))),
+    (client) => find(remembering(searchFor(project, client, space, isPrompt ? promptRecallMs : undefined))),
   )
     .finally(() => clearTimeout(timer))
     .catch((error: unknown) => {

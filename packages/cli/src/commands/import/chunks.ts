@@ -7,6 +7,8 @@ import { failure, type Draft, type Entry, type Exchange, type Failure, type File
 export interface Line extends Draft {
   readonly space: string;
   readonly json: string;
+  /** The memory of an earlier reading of its row, which goes once the node has this one. */
+  readonly replaces?: { readonly id: string; readonly space: string };
 }
 
 export type Chunk = readonly (Line | Exclude<Entry, Draft | FileNote | Exchange>)[];

@@ -1,31 +1,12 @@
 /** Finds the separator and the header of a table, and splits it into rows. */
 import { CsvError, parse, type Options } from 'csv-parse/sync';
+import { rolesOf, rolesWithTitleOnly, type Roles } from './columns.js';
 
-/** What a column may be called, best first, in lower case and without punctuation. */
-const columnNames = {
-  content: 'content memory text note notes fact observation body message memo description contents memories',
-  title: 'title subject heading headline topic name',
-  tags: 'tags tag labels label categories category keywords',
-  when: 'when createdat created createdtime createdon createddate timestamp datetime date time',
-  id: 'id',
-  space: 'memoryspace',
-  confidence: 'confidence',
-  expires: 'expiresat engramexpiresat expirationdate expires expiry',
-  metadata: 'metadata',
-  embedding: 'embedding',
-};
-
-export type Role = keyof typeof columnNames;
-
-export interface CsvHeader {
+export interface CsvHeader extends Roles {
   readonly separator: string;
   /** Counts from 1. */
   readonly line: number;
   readonly names: readonly string[];
-  /** The index of the column with each role. */
-  readonly columns: Readonly<Partial<Record<Role, number>>>;
-  /** The indexes of the columns that the user has named for the text. The first is that of the content. */
-  readonly textColumns?: readonly number[];
 }
 
 /** `cells` is undefined for a row with a quote that is never closed. */
@@ -38,15 +19,25 @@ const separators = [',', ';', '\t', '|'];
 /** Titles and blank rows may come first. */
 const linesBeforeHeaderMax = 30;
 
-/** The first row with a column of content. One of a single cell, which may be a title, counts only if there is no other. */
+/** The first row with a column of content. */
 export function csvHeaderOf(text: string, textNames?: readonly string[]): CsvHeader | undefined {
+  return headerBy(text, (names) => rolesOf(names, textNames));
+}
+
+/** The first row with a column of titles. */
+export function titlesHeaderOf(text: string): CsvHeader | undefined {
+  return headerBy(text, rolesWithTitleOnly);
+}
+
+/** A row of a single cell, which may be the title of the table, counts only if there is no other. */
+function headerBy(text: string, findRoles: (names: readonly string[]) => Roles): CsvHeader | undefined {
   const lines = text.split('\n', linesBeforeHeaderMax);
   const declared = /^"?sep=(.)/i.exec(text)?.[1];
   const candidates = lines.flatMap((line, index) =>
     (declared === undefined ? separators : [declared])
       .map((separator) => {
         const names = (cellsOfLine(line, separator) ?? []).map((name) => name.trim());
-        return { separator, line: index + 1, names, ...rolesOf(names, textNames) };
+        return { separator, line: index + 1, names, ...findRoles(names) };
       })
       .filter(({ columns }) => columns.content !== undefined)
       .sort((a, b) => b.names.length - a.names.length),
@@ -91,30 +82,4 @@ function tryParse(input: Buffer | string, options: Options): string[][] | undefi
     if (error instanceof CsvError) return undefined;
     throw error;
   }
-}
-
-function rolesOf(names: readonly string[], textNames?: readonly string[]): Pick<CsvHeader, 'columns' | 'textColumns'> {
-  if (textNames === undefined) return { columns: columnsOf(names) };
-  const textColumns = textNames.map((wanted) =>
-    names.includes(wanted) ? names.indexOf(wanted) : names.map(plainName).indexOf(plainName(wanted)),
-  );
-  if (textColumns.includes(-1)) return { columns: {} };
-  const { title: _title, ...columns } = columnsOf(names);
-  return { columns: { ...columns, content: textColumns[0]! }, textColumns };
-}
-
-export function plainName(name: string): string {
-  return name
-    .normalize()
-    .toLowerCase()
-    .replace(/[^\p{L}\d]/gu, '');
-}
-
-function columnsOf(names: readonly string[]): CsvHeader['columns'] {
-  const plain = names.map(plainName);
-  const found = Object.entries(columnNames).flatMap(([role, spellings]) => {
-    const name = spellings.split(' ').find((spelling) => plain.includes(spelling));
-    return name === undefined ? [] : [[role, plain.indexOf(name)] as const];
-  });
-  return Object.fromEntries(found);
 }

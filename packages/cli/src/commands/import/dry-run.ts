@@ -10,7 +10,7 @@ import { requestValidators, validationError } from '@engram/api/http/validation'
 import type { Wire } from '@engram/api/http/types';
 import type { ApiClient, BatchLine } from '../connection/api-client.js';
 import { remark, type Remark } from './entries.js';
-import { defaultConfidence, recordIdOf } from './ids.js';
+import { defaultConfidence, recordIdOf, withoutRecorded } from './ids.js';
 import { saysForgotten } from './tombstones.js';
 
 /** A line that has passed the schema. */
@@ -161,7 +161,7 @@ export function isSame(given: Fingerprint, earlier: Fingerprint): boolean {
 
 export function fingerprintOf({ content, tags = [], confidence, metadata, when, embedding }: Body): Fingerprint {
   return {
-    rest: recordIdOf({ content, tags: [...new Set(tags)].sort(), confidence, metadata }),
+    rest: recordIdOf({ content, tags: [...new Set(tags)].sort(), confidence, metadata: withoutRecorded(metadata) }),
     whenMs: when === undefined ? undefined : parseTimestamp('when', when),
     vector: embedding && createHash('sha256').update(Float32Array.from(embedding)).digest('base64'),
   };

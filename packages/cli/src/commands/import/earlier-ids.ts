@@ -1,7 +1,7 @@
 /** Finds the memories that an earlier import has stored under another id than the one that they would get now. */
 import type { ApiClient } from '../connection/api-client.js';
 import type { Draft } from './entries.js';
-import { mem0IdOf, recordIdOf } from './ids.js';
+import { mem0IdOf, recordIdOf, withoutRecorded } from './ids.js';
 import { eachWithPrefix } from './prefix-list.js';
 
 /** The most memories that one import keeps track of. Beyond it, only a record with the same spelling is recognised. */
@@ -36,9 +36,10 @@ export class EarlierIds {
     const stored = new Map<unknown, string>();
     let hasLiteral = false;
     const mayRead = await eachWithPrefix(this.#client, { space, prefix: 'line-', memoriesMax }, (memory) => {
-      const { id, content, when, stored_at: storedAt, metadata } = memory;
-      const recordId = recordIdOf({ ...memory, when: when === storedAt ? undefined : when });
-      const mem0Id = metadata?.['mem0'] === undefined ? undefined : mem0IdOf(content, metadata);
+      const { id, content, when, stored_at: storedAt } = memory;
+      const metadata = withoutRecorded(memory.metadata);
+      const recordId = recordIdOf({ ...memory, metadata, when: when === storedAt ? undefined : when });
+      const mem0Id = metadata['mem0'] === undefined ? undefined : mem0IdOf(content, metadata);
       hasLiteral ||= recordId !== id || mem0Id !== undefined;
       for (const key of [recordId, mem0Id]) if (key !== undefined) stored.set(key, id);
     });

@@ -16,8 +16,16 @@ export interface Draft {
   readonly isDerived: boolean;
   /** The hash of the record as it is spelled, for records that can be spelled in several ways. See `ids.ts`. */
   readonly literalId?: string;
-  /** The body that release 0.2.0 sent under the same id, if that was another one. */
+  /** The body that an earlier release sent under the same id, if that was another one. */
   readonly earlierFields?: Fields;
+  /** The body without what the import has recorded of its origin. */
+  readonly bareFields?: Fields;
+  /** See `originKeys.labels`. */
+  readonly labels?: readonly string[];
+  /** Of a row: what an earlier import may have made of it. See `former-rows.ts`. */
+  readonly formers?: readonly Draft[];
+  /** Of a row: its hash, also if it has an id of its own. */
+  readonly derivedId?: string;
   /** When it was stored before it was exported. */
   readonly storedAt?: string;
 }
@@ -26,6 +34,8 @@ export interface Failure {
   readonly kind: 'failure';
   readonly place: string;
   readonly reason: string;
+  /** Failures with one cause get one message. @default the reason without its values */
+  readonly cause?: string;
 }
 
 /** Something that was left out or assumed. Equal texts are reported once. */
@@ -98,6 +108,14 @@ export function failure(place: string, reason: string): Failure {
 
 export function remark(text: string, place?: string): Remark {
   return { kind: 'remark', text, ...(place !== undefined && { place }) };
+}
+
+/** What a reader returns, without the remarks that it yields. */
+export function resultOf<Result>(reader: Generator<Entry, Result>): Result {
+  for (;;) {
+    const step = reader.next();
+    if (step.done === true) return step.value;
+  }
 }
 
 export function isObject(value: unknown): value is Fields {

@@ -43,3 +43,13 @@ export function formOf({ name, head }: Text): ImportForm {
     'With --from markdown, each paragraph becomes a memory. A table needs a column named content.',
   );
 }
+
+/** The form of a text whose columns the user has named. */
+export function formOfRows(text: Text): 'csv' | 'engram' {
+  try {
+    return ['csv', 'markdown'].includes(formOf(text)) ? 'csv' : 'engram';
+  } catch (error) {
+    if (error instanceof Unreadable) return 'csv';
+    throw error;
+  }
+}

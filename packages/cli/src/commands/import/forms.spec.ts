@@ -188,7 +188,52 @@ describe('JSON', () => {
   });
 
   test('a record without content is not taken for a document because of its metadata', async () => {
-    expect((await read(lines({ contnet: 'a', metadata: { items: [] } }))).fields).toHaveLength(1);
+    expect((await read(lines({ contnet: 'a', metadata: { items: [] } }))).failures).toEqual([
+      expect.stringMatching(/^line 1: has no text .* --text-columns \(its fields: contnet, metadata\)/),
+    ]);
+  });
+
+  test.each([
+    ['lines', (records: object[]) => lines(...records)],
+    ['an array', (records: object[]) => JSON.stringify(records, null, 1)],
+    ['a response', (issues: object[]) => JSON.stringify({ message: 'ok', issues, users: [{ login: 'bo' }] })],
+    ['GraphQL', (nodes: object[]) => JSON.stringify({ data: { issues: { nodes } } }, null, 1)],
+  ])('records without content, as %s, are read like rows', async (_form, write) => {
+    const issue = { title: 'Login fails', body: 'In Safari', number: 7, closed: null, labels: [{ name: 'bug' }] };
+    const comments = [{ body: 'Me too' }];
+    expect((await read(write([issue, { title: 'Slow', body: null, comments }]), 'issues.json')).fields).toMatchObject([
+      { content: 'Login fails: In Safari (number: 7)', tags: ['bug'], metadata: { number: 7 } },
+      { content: 'Slow', metadata: { comments } },
+    ]);
+  });
+
+  test('--text-columns names the fields of the text, also inner ones', async () => {
+    const path = file('jira.json', JSON.stringify({ issues: [{ key: 'AB-1', fields: { summary: 'Login fails' } }] }));
+    expect((await readPath(path, undefined, undefined, { textColumns: 'fields.summary,key' })).texts).toEqual([
+      'Login fails (key: AB-1)',
+    ]);
+  });
+
+  test('a null is an absent field', async () => {
+    const { ids } = await read(lines({ content: 'a' }));
+    expect((await read(lines({ content: 'a', tags: null, when: null, key: null, colour: null }))).ids).toEqual(ids);
+  });
+
+  test('an unknown field, and a value that is not meant as that of a memory, become metadata', async () => {
+    const record = { content: 'a', colour: 1, id: 7, confidence: 'high', when: 'today', 'engram.size': 2 };
+    expect((await read(lines(record))).fields).toEqual([
+      {
+        content: 'a (when: today)',
+        metadata: { colour: 1, id: 7, confidence: 'high', when: 'today', 'column engram.size': 2 },
+      },
+    ]);
+  });
+
+  test('a value that is too long for the metadata goes into the text', async () => {
+    const log = 'x'.repeat(70_000);
+    expect((await read(lines({ content: 'a', log, host: 'b' }))).fields).toEqual([
+      { content: `a (log: ${log})`, metadata: { host: 'b' } },
+    ]);
   });
 
   test('an integer that would be rounded is kept as a string, with a remark', async () => {
@@ -276,12 +321,12 @@ describe('mem0', () => {
     });
   });
 
-  test('keeps a memory until the end of its last day, and counts one whose day is over', async () => {
+  test('with --from, keeps a memory until the end of its last day, and counts one whose day is over', async () => {
     const memories = lines(
       { memory: 'a', expirationDate: '2099-01-31' },
       { memory: 'b', expiration_date: '2001-01-31' },
     );
-    expect(await read(memories)).toMatchObject({
+    expect(await read(memories, 'm.jsonl', 'mem0')).toMatchObject({
       fields: [{ metadata: { 'engram.expires_at': '2099-01-31T23:59:59.999Z' } }],
       expired: 1,
     });
@@ -510,7 +555,7 @@ describe('CSV', () => {
   });
 
   test('counts a row whose time is over as expired, unless it is pinned', async () => {
-    const rows = 'content,expires,tags\na,2001-01-01,\nb,2001-01-01,pinned\nc,2999-01-01,\n';
+    const rows = 'content,expires_at,tags\na,2001-01-01,\nb,2001-01-01,pinned\nc,2999-01-01,\n';
     expect(await read(rows)).toMatchObject({ texts: ['b', 'c'], expired: 1 });
   });
 
@@ -530,12 +575,15 @@ describe('CSV', () => {
     expect(fields[0]).toMatchObject({ when });
   });
 
-  test('does not guess a date', async () => {
-    expect((await read('content,date\na,01/02/2024\nb,45000\nc,2024-02-30\n')).failures).toEqual([
-      expect.stringMatching(/^line 2: date "01\/02\/2024" has no clear order .* 2024-01-31/),
-      expect.stringMatching(/^line 3: .* is not a date/),
-      expect.stringMatching(/^line 4: .* is not a date/),
-    ]);
+  test('keeps a date that it would have to guess as text', async () => {
+    expect(await read('content,date\na,01/02/2024\nb,45000\nc,2024-02-30\n')).toMatchObject({
+      texts: ['a (date: 01/02/2024)', 'b (date: 45000)', 'c (date: 2024-02-30)'],
+      failures: [],
+    });
+  });
+
+  test('without a column of content takes its titles', async () => {
+    expect((await read('Summary,Status\nLogin fails,Done\n', 't.csv')).texts).toEqual(['Login fails (Status: Done)']);
   });
 
   test('gives a row the same id in any order of columns, whenever it was updated', async () => {

@@ -11,6 +11,13 @@ import { isObject, type Fields } from './entries.js';
 
 export const defaultConfidence = 0.7;
 
+/** What an import adds to the metadata of a record. It is in no id, because a file may be imported again from elsewhere. */
+export const recordedKeys: readonly string[] = [originKeys.within, originKeys.labels];
+
+export function withoutRecorded(metadata: Fields = {}): Fields {
+  return Object.fromEntries(Object.entries(metadata).filter(([key]) => !recordedKeys.includes(key)));
+}
+
 /** The hash of a record as it is spelled. Engram 0.1 stored every record under it. */
 export function literalIdOf({ memory_space: _space, ...fields }: Fields): string {
   return hash('line', fields);
@@ -77,7 +84,11 @@ export function withGeneration(id: string, generation: number): string {
 export function noteDetailsOf({ content, tags, metadata }: Fields): string {
   const own = isObject(metadata) ? metadata : {};
   const shown = Object.entries(own).filter(([key]) => !placeKeys.includes(key));
-  const otherTags = Array.isArray(tags) ? tags.filter((tag) => tag !== own[originKeys.projectName]) : [];
+  // Release 0.6.0 made a tag of every label.
+  const allTags = new Set(
+    [tags, own[originKeys.labels]].flatMap((list): unknown[] => (Array.isArray(list) ? list : [])),
+  );
+  const otherTags = [...allTags].filter((tag) => tag !== own[originKeys.projectName]);
   return digest([String(content).normalize(), otherTags.toSorted(), sortKeys(Object.fromEntries(shown))], 20);
 }
 

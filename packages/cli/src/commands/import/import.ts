@@ -35,13 +35,13 @@ export interface GivenLines {
 export function importCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
   withRemoteOptions(program.command('import'))
     .description(
-      'store the memories of a file: an export, Markdown notes, CSV, a transcript, or the JSON of mem0 or server-memory',
+      'store the memories of a file: an export, Markdown notes, CSV, a transcript, or JSON, also that of mem0 or server-memory',
     )
     .argument('<file>', 'the file, or a directory of notes or transcripts; - reads standard input')
     .option('-s, --space <space>', 'store every memory in this space, whatever the file says')
     .addOption(new Option('--from <format>', 'file format (default: detected from its content)').choices(importForms))
     .option('--encoding <name>', 'of text that is not UTF-8, such as windows-1250 or shift_jis')
-    .option('--text-columns <names>', 'of a table: the columns that make the text, such as Title,Author')
+    .option('--text-columns <names>', 'of a table or JSON: the columns that make the text, such as Title,Author')
     .option('--no-ignore', 'also read the files of a directory that Git ignores')
     .option('--keep-secrets', 'store the passwords and tokens in a transcript, instead of masking them')
     .option('--sync', 'also remove the stored notes that the Markdown files have lost or changed')

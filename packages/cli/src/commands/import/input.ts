@@ -8,7 +8,7 @@ import { homeOf } from '../home-paths.js';
 import type { GivenLines, ImportForm, ReadOptions } from './import.js';
 import { encodingOf } from './encodings.js';
 import type { Entry } from './entries.js';
-import { formOf } from './form.js';
+import { formOf, formOfRows } from './form.js';
 import { foldersOf, originOfFile, type NotesTree } from './notes-tree.js';
 import { readJson } from './read-json.js';
 import type { ChatFolderOptions } from './read-chat-folder.js';
@@ -20,6 +20,8 @@ export interface Input {
   readonly entries: AsyncIterable<Entry> | Iterable<Entry>;
   /** The Markdown files. Their notes are not among the entries. */
   readonly trees: readonly NotesTree[];
+  /** That of the file. Undefined for a directory, and for lines that are in no file. */
+  readonly folder?: string | undefined;
   /** Undefined when it is not known. */
   readonly bytesTotal: number | undefined;
   bytesRead(): number;
@@ -38,8 +40,12 @@ export async function openInput(
     keepSecrets = false,
   }: ReadOptions = {},
 ): Promise<Input> {
-  if (textColumns !== undefined && (named ??= 'csv') !== 'csv')
-    throw new UsageError(`--text-columns is for tables, not for ${named}`, 'Leave out --text-columns or --from.');
+  if (textColumns !== undefined && named !== undefined && named !== 'csv' && named !== 'engram')
+    throw new UsageError(
+      `--text-columns is for tables and JSON, not for ${named}`,
+      'Leave out --text-columns or --from.',
+    );
+  const textNames = textColumns?.split(',').map((name) => name.trim());
   const encoding = encodingLabel === undefined ? undefined : encodingOf(encodingLabel);
   const home = await realpath(homeOf(cli.env)).catch(() => homeOf(cli.env));
   const path = typeof file === 'string' && file !== '-' ? file : undefined;
@@ -56,7 +62,8 @@ export async function openInput(
       keepsSecrets: keepSecrets,
       onRead,
     };
-    return { ...(await openDirectory(path, named, options)), bytesTotal: undefined, bytesRead: () => bytesRead };
+    const opened = await openDirectory(path, textNames === undefined ? named : 'csv', options);
+    return { ...opened, bytesTotal: undefined, bytesRead: () => bytesRead };
   }
   async function* counted(): AsyncGenerator<Buffer | string> {
     const given = typeof file === 'object' ? file.lines : cli.stdin;
@@ -67,17 +74,17 @@ export async function openInput(
     }
   }
   const text = await openText(path ?? 'the input', counted(), encoding);
-  const form = named ?? formOf(text);
-  const read = { form, bytesTotal: found?.isFile() ? found.size : undefined, bytesRead: () => bytesRead };
-  if (form === 'csv')
-    return { ...read, trees: [], entries: (await import('./read-csv.js')).readCsv(text, textColumns) };
+  const form = named ?? (textNames === undefined ? formOf(text) : formOfRows(text));
+  const folder = found?.isFile() ? dirname(resolve(path!)) : undefined;
+  const read = { form, folder, bytesTotal: found?.isFile() ? found.size : undefined, bytesRead: () => bytesRead };
+  if (form === 'csv') return { ...read, trees: [], entries: (await import('./read-csv.js')).readCsv(text, textNames) };
   if (form === 'transcript') {
     const { readTranscript } = await import('./read-transcript.js');
     const given = found?.isFile() && { file: { path: resolve(path!), modifiedMs: found.mtime.getTime() } };
     return { ...read, trees: [], entries: readTranscript(text, { home, keepsSecrets: keepSecrets, ...given }) };
   }
   if (form !== 'markdown')
-    return { ...read, trees: [], entries: readJson(text, { form, isNamed: named !== undefined }) };
+    return { ...read, trees: [], entries: readJson(text, { form, isNamed: named !== undefined, textNames }) };
   const { readMarkdown } = await import('./read-markdown.js');
   if (path === undefined || !found?.isFile()) return { ...read, trees: [], entries: readMarkdown(text, {}) };
   const origin = await originOfFile(path, home);

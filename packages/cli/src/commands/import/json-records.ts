@@ -3,6 +3,7 @@ import { failure, isObject, isText, remark, type Entry, type Fields } from './en
 import type { Parsed } from './json-values.js';
 import { isDatedRecord, readDated } from './read-dated.js';
 import { isEngramRecord, readEngram } from './read-engram.js';
+import { hasEngramForm, hasText, readAsRow, readWithOtherFields } from './read-foreign.js';
 import { isGraphRecord, readGraph } from './read-graph.js';
 import { isMem0Record, missingPages, noScope, readMem0, scopeOf, type Mem0Scope } from './read-mem0.js';
 
@@ -13,30 +14,41 @@ export interface Reading {
   readonly form: JsonForm;
   /** Whether the user has named the form, which then holds for every record. */
   readonly isNamed: boolean;
+  /** The fields that the user has named for the text. */
+  readonly textNames?: readonly string[] | undefined;
 }
 
 /** The keys under which documents list their records. */
 const memoryLists = ['results', 'memories', 'data', 'items'];
 const graphLists = ['entities', 'relations', 'relationships', 'nodes', 'edges'];
 export const listKeys = [...memoryLists, ...graphLists];
+/** The first items of a list show whether it has records. */
+const sampleSize = 20;
 
 /** The forms of the records in a value. Empty if it has no record of a known form. */
 export function formsIn(value: unknown): readonly JsonForm[] {
   if (Array.isArray(value)) return value.flatMap(formsIn);
   if (!isObject(value)) return [];
   const form = formOf(value);
-  return form === undefined ? listsOf(value).flatMap((key) => formsIn(value[key])) : [form];
+  return form === undefined ? knownListsOf(value).flatMap((key) => formsIn(value[key])) : [form];
 }
 
 /** Whether a value lists records, instead of being one. */
-export function isList(value: unknown): boolean {
-  if (Array.isArray(value)) return value.some((item) => isObject(item) || isList(item));
-  return isObject(value) && formOf(value) === undefined && listsOf(value).length > 0;
+export function isList(value: unknown, reading: Reading): boolean {
+  if (Array.isArray(value)) return value.some((item) => isObject(item) || isList(item, reading));
+  return isObject(value) && formOf(value) === undefined && listsOf(value, reading).length > 0;
+}
+
+/** Whether a value is a record that can be read, or has one. */
+export function hasRecords(value: unknown, reading: Reading): boolean {
+  if (Array.isArray(value)) return value.slice(0, sampleSize).some((item) => hasRecords(item, reading));
+  if (!isObject(value)) return false;
+  return formOf(value) !== undefined || hasText(value, reading.textNames) || readableListsOf(value, reading).length > 0;
 }
 
 /** @param place Of the value. Empty if it is the whole file. */
 export function* readValue(place: string, parsed: Parsed, reading: Reading): Generator<Entry> {
-  if (!isList(parsed.value)) return yield* readRecord(place, parsed, reading, noScope);
+  if (!isList(parsed.value, reading)) return yield* readRecord(place, parsed, reading, noScope);
   let count = 0;
   const nextPlace = (): string => `${place === '' ? '' : `${place}, `}record ${++count}`;
   function* readList({ value, rounded }: Parsed, how: Reading, scope: Mem0Scope): Generator<Entry> {
@@ -46,17 +58,17 @@ export function* readValue(place: string, parsed: Parsed, reading: Reading): Gen
     });
     if (Array.isArray(value)) {
       for (const index of value.keys())
-        yield* isList(value[index])
+        yield* isList(value[index], how)
           ? readList(child(index), how, scope)
           : readRecord(nextPlace(), child(index), how, scope);
       return;
     }
     const document = value as Fields;
-    const lists = listsOf(document);
+    const lists = listsOf(document, how);
     const inner = 'scope' in document || 'user' in document ? scopeOf(document) : scope;
     for (const key of lists) {
       const list = document[key];
-      const isGraph = graphLists.includes(key);
+      const isGraph = graphLists.includes(key) && how.textNames === undefined && !hasOnlyForeignRecords(list, how);
       yield* readList(child(key), isGraph ? { form: 'server-memory', isNamed: true } : how, inner);
       if (!isGraph && Array.isArray(list)) yield* missingPages(document, list.length);
     }
@@ -72,10 +84,14 @@ function* readRecord(place: string, { value, rounded }: Parsed, reading: Reading
   if (value !== rounded && JSON.stringify(value) !== JSON.stringify(rounded))
     yield remark('an integer that a JSON number would round is kept as a string', place);
   const form = reading.isNamed ? reading.form : (formOf(value) ?? reading.form);
-  if (form === 'engram' && !reading.isNamed && isDatedRecord(value)) yield* readDated(place, value);
-  else if (form === 'engram') yield readEngram(place, value, rounded as Fields);
-  else if (form === 'mem0') yield* readMem0(place, value, rounded as Fields, scope);
-  else yield* readGraph(place, value);
+  if (reading.textNames !== undefined) yield* readAsRow(place, value, reading.textNames);
+  else if (form === 'mem0') yield* readMem0(place, value, rounded as Fields, scope, reading.isNamed);
+  else if (form === 'server-memory') yield* readGraph(place, value);
+  else if (typeof value['content'] === 'string' && hasEngramForm(value))
+    yield readEngram(place, value, rounded as Fields);
+  else if (!isText(value['content'])) yield* readAsRow(place, value);
+  else if (!reading.isNamed && isDatedRecord(value)) yield* readDated(place, value);
+  else yield* readWithOtherFields(place, value);
 }
 
 function formOf(record: Fields): JsonForm | undefined {
@@ -85,13 +101,46 @@ function formOf(record: Fields): JsonForm | undefined {
   return isGraphRecord(record) ? 'server-memory' : undefined;
 }
 
+/** The keys of the lists of records in a document. None if it is a record itself. */
+function listsOf(document: Fields, reading: Reading): readonly string[] {
+  const known = knownListsOf(document);
+  if (reading.textNames === undefined && formsIn(document).length > 0) return known;
+  // The message of a response is no text.
+  const { message: _message, ...own } = document;
+  if (hasText(reading.textNames === undefined ? own : document, reading.textNames)) return [];
+  const readable = readableListsOf(document, reading);
+  if (readable.length > 0) return readable;
+  if (hasText(document, reading.textNames) && known.length === 0) return [];
+  // Their records fail with the advice to name the fields of their text.
+  return known.length > 0 ? known : Object.keys(document).filter((key) => isListOfObjects(document[key]));
+}
+
 /** A list may be wrapped once more, as in `{"data": {"results": []}}`. */
-function listsOf(document: Fields): readonly string[] {
+function knownListsOf(document: Fields): readonly string[] {
   return Object.keys(document).filter((key) => {
     const list = document[key];
     if (key === 'metadata') return false;
-    return Array.isArray(list) ? listKeys.includes(key) || formsIn(list.slice(0, 1)).length > 0 : isList(list);
+    if (Array.isArray(list)) return listKeys.includes(key) || formsIn(list.slice(0, 1)).length > 0;
+    return isObject(list) && formOf(list) === undefined && knownListsOf(list).length > 0;
   });
+}
+
+function readableListsOf(document: Fields, reading: Reading): readonly string[] {
+  return Object.keys(document).filter((key) => {
+    const list = document[key];
+    if (key === 'metadata') return false;
+    if (Array.isArray(list)) return hasRecords(list, reading);
+    return isObject(list) && !hasText(list, reading.textNames) && readableListsOf(list, reading).length > 0;
+  });
+}
+
+function isListOfObjects(value: unknown): boolean {
+  return Array.isArray(value) && isObject(value[0]);
+}
+
+/** A response of GraphQL also has `nodes`. */
+function hasOnlyForeignRecords(list: unknown, reading: Reading): boolean {
+  return reading.form === 'engram' && formsIn(list).length === 0 && hasRecords(list, reading);
 }
 
 function isUsedAsScope(key: string, document: Fields): boolean {

@@ -71,7 +71,7 @@ function endOfObject(text: string, start: number): { end: number; isClosed: bool
   return { end: text.length, isClosed: false };
 }
 
-function isDeeper(value: unknown, levels: number): boolean {
+export function isDeeper(value: unknown, levels: number): boolean {
   if (typeof value !== 'object' || value === null) return false;
   return levels === 0 || Object.values(value).some((child) => isDeeper(child, levels - 1));
 }

@@ -1,8 +1,11 @@
 /** Records of no known product, with `content` and `created_at`, as the table of an application has them. */
-import { failure, isObject, isText, remark, type Entry, type Fields } from './entries.js';
+import { describeValue } from '@engram/kernel';
+import { tagsEffect } from './effects.js';
+import { isObject, remark, resultOf, type Draft, type Entry, type Fields } from './entries.js';
+import { fittingFields, keyOfColumn } from './fitting-fields.js';
 import { rowIdOf } from './ids.js';
-import { fittingTags, splitTags } from './tags.js';
-import { readTime, zoneAssumed } from './times.js';
+import { fittingTags, splitTags, withoutEffects } from './tags.js';
+import { readReleasedTime, readTime, zoneAssumed } from './times.js';
 
 /** Whether a record has a field that Engram's format lacks, and none that only Engram's has. */
 export function isDatedRecord(record: Fields): boolean {
@@ -10,22 +13,39 @@ export function isDatedRecord(record: Fields): boolean {
   return has('created_at', 'createdAt', 'categories') && !has('when', 'memory_space', 'confidence', 'embedding');
 }
 
+/** @param record Has a text in `content`. */
 export function* readDated(place: string, record: Fields): Generator<Entry> {
-  const { content, tags: ownTags, categories, ...others }: Record<string, unknown> = record;
-  if (!isText(content)) return yield failure(place, 'has no text in `content`');
+  const draft = yield* draftOf(place, record, false);
+  const former = resultOf(draftOf(place, record, true));
+  yield { ...draft, ...(former.id !== draft.id && { formers: [former] }) };
+}
+
+/** @param isReleased Whether the record is read as release 0.6.0 read it, in order to find what that has stored. */
+function* draftOf(place: string, record: Fields, isReleased: boolean): Generator<Entry, Draft> {
+  const { content, tags: ownTags, categories, ...rest } = record;
+  const others = Object.fromEntries(Object.entries(rest).map(([name, value]) => [keyOfColumn(name), value]));
   yield remark("a record is not in Engram's format: created_at became its time, and other fields its metadata", place);
   const timeKey = 'created_at' in record ? 'created_at' : 'createdAt';
-  const time = readTime(record[timeKey]);
+  const time = (isReleased ? readReleasedTime : readTime)(record[timeKey]);
   if (time.kind === 'time') {
     delete others[timeKey];
     if (time.has === 'clock') yield remark(zoneAssumed, place);
-  } else if (record[timeKey]) yield remark(`${timeKey} is not a clear time, so it is only kept in the metadata`, place);
+  } else if (record[timeKey])
+    yield remark(
+      `${timeKey} is not a clear time, so it is only kept in the metadata`,
+      `${place}: ${describeValue(record[timeKey])}`,
+    );
   const given = isObject(others['metadata']) ? others['metadata'] : undefined;
   if (given !== undefined && Object.keys(given).every((key) => !(key in others))) {
     delete others['metadata'];
     Object.assign(others, given);
   }
-  const tags = yield* fittingTags(place, [...splitTags(ownTags), ...splitTags(categories)]);
+  const own = splitTags(ownTags);
+  const all = yield* fittingTags(place, [...own, ...splitTags(categories)]);
+  const { tags, labels } = yield* withoutEffects(place, all, isReleased ? all : own);
+  if (own.length > 0) yield remark(tagsEffect, place);
   const fields = { content, tags, ...(time.kind === 'time' && { when: time.iso }), metadata: others };
-  yield { kind: 'draft', place, fields, id: rowIdOf(fields), isDerived: true };
+  // A label that is no tag still tells two records apart.
+  const id = rowIdOf(tags.length === all.length ? fields : { ...fields, metadata: { ...others, categories } });
+  return { kind: 'draft', place, fields: yield* fittingFields(place, fields), id, isDerived: true, labels };
 }

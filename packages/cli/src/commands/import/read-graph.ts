@@ -1,7 +1,7 @@
 /** Knowledge graphs of the MCP server `server-memory` and its forks: entities with observations, and relations. */
-import { failure, isObject, isText, remark, type Draft, type Entry, type Fields } from './entries.js';
+import { failure, isObject, isText, remark, type Entry, type Fields } from './entries.js';
 import { literalIdOf } from './ids.js';
-import { fittingTags } from './tags.js';
+import { fittingTags, withoutEffects } from './tags.js';
 
 const entityKeys = {
   name: ['name', 'entityName'],
@@ -49,11 +49,11 @@ function* readEntity(place: string, record: Fields): Generator<Entry> {
     return yield failure(place, 'is an entity without a name, or without both a type and observations');
   const tags = yield* fittingTags(place, [name, type]);
   if (observations.length < listed.length) yield remark('an empty observation was left out', place);
-  if (observations.length === 0) yield draft(place, { content: `${name} (${type as string})`, tags });
+  if (observations.length === 0) yield* draft(place, { content: `${name} (${type as string})`, tags });
   for (const observation of observations) {
     const textKey = ['content', 'text', 'observation'].find((key) => isObject(observation) && isText(observation[key]));
     const value: unknown = textKey === undefined ? observation : (observation as Fields)[textKey];
-    yield draft(place, { content: `${name}: ${typeof value === 'string' ? value : JSON.stringify(value)}`, tags });
+    yield* draft(place, { content: `${name}: ${typeof value === 'string' ? value : JSON.stringify(value)}`, tags });
     if (textKey !== undefined) yield* otherFields(place, 'an observation', observation as Fields, [textKey]);
   }
   yield* otherFields(place, 'an entity', record, Object.values(entityKeys).flat());
@@ -69,7 +69,7 @@ function* readRelation(place: string, record: Fields): Generator<Entry> {
   if (typeof from !== 'string' || typeof to !== 'string' || typeof type !== 'string')
     return yield failure(place, 'is a relation without its two ends or its type');
   const tags = yield* fittingTags(place, [from, to]);
-  yield draft(place, { content: `${from} ${type.replaceAll('_', ' ')} ${to}`, tags, metadata: { relation: type } });
+  yield* draft(place, { content: `${from} ${type.replaceAll('_', ' ')} ${to}`, tags, metadata: { relation: type } });
   yield* otherFields(place, 'a relation', record, Object.values(relationKeys).flat());
 }
 
@@ -80,8 +80,18 @@ function* otherFields(place: string, what: string, record: Fields, read: readonl
 }
 
 /** The fields are built here in one order, so the literal id is the same for any spelling of the file. */
-function draft(place: string, fields: Fields): Draft {
-  return { kind: 'draft', place, fields, id: literalIdOf(fields), isDerived: true };
+function* draft(place: string, fields: Fields & { readonly tags: readonly string[] }): Generator<Entry> {
+  const { tags, labels } = yield* withoutEffects(place, fields.tags, []);
+  const earlier = tags.length < fields.tags.length && { earlierFields: fields };
+  yield {
+    kind: 'draft',
+    place,
+    fields: { ...fields, tags },
+    id: literalIdOf(fields),
+    isDerived: true,
+    labels,
+    ...earlier,
+  };
 }
 
 function pick(record: Fields, keys: readonly string[]): unknown {

@@ -2,7 +2,7 @@
 import { textStart } from '@engram/kernel';
 import { UsageError } from '../output/failures.js';
 import { failure, isText, remark, type Entry } from './entries.js';
-import { formsIn, isList, listKeys, readValue, type JsonForm, type Reading } from './json-records.js';
+import { formsIn, hasRecords, isList, listKeys, readValue, type JsonForm, type Reading } from './json-records.js';
 import { parseJson, salvage, type Parsed, type Piece } from './json-values.js';
 import { encodingEntries } from './line-faults.js';
 import type { Text, TextLine } from './text.js';
@@ -36,8 +36,10 @@ export async function* readJson(text: Text, reading: Reading): AsyncGenerator<En
   const whole = lines.map(({ text: line, fault }) => (fault === undefined ? line : `(${fault})`)).join('\n');
   const parsed = parseJson(whole);
   if (!(parsed instanceof SyntaxError)) return yield* readDocument(text.name, parsed, reading);
-  const pieces = [...salvage(whole, isKnown)];
-  if (!pieces.some((piece) => 'parsed' in piece && isKnown(piece.parsed.value)))
+  const known = [...salvage(whole, isKnown)];
+  const hasKnown = known.some((piece) => 'parsed' in piece && isKnown(piece.parsed.value));
+  const pieces = hasKnown ? known : [...salvage(whole, (value) => hasRecords(value, reading))];
+  if (!pieces.some((piece) => 'parsed' in piece && hasRecords(piece.parsed.value, reading)))
     throw notJson(text.name, whole, parsed);
   yield* readPieces(whole, 1, pieces, reading);
 }
@@ -72,12 +74,12 @@ function* readDocument(name: string, parsed: Parsed, reading: Reading): Generato
   if (Array.isArray(value) && value.every(isText)) {
     const records = value.map((content) => ({ content }));
     if (records.length > 0) yield* readValue('', { value: records, rounded: records }, reading);
-  } else if (isList(value)) yield* readValue('', parsed, reading);
-  else if (isKnown(value)) yield* readValue('record 1', parsed, reading);
+  } else if (isList(value, reading)) yield* readValue('', parsed, reading);
+  else if (hasRecords(value, reading)) yield* readValue('record 1', parsed, reading);
   else
     throw new UsageError(
       `${name} has no list of memories`,
-      'It should be a list of objects with `content`, or an object with such a list in `results` or `memories`.',
+      'It should be a list of objects, or an object with such a list. --text-columns names the fields that have their text.',
     );
 }
 

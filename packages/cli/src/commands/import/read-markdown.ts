@@ -2,7 +2,9 @@
 import { textStart } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
 import { originKeys } from '@engram/api/origins';
+import { lastingEffectsOf } from './effects.js';
 import { isText, remark, type Entry, type Fields } from './entries.js';
+import { keyOfColumn } from './fitting-fields.js';
 import { partsOf, type MarkdownPart } from './front-matter.js';
 import { noteIdOf, noteKeyOf } from './ids.js';
 import { joinLines } from './line-faults.js';
@@ -18,7 +20,7 @@ import {
   withoutBookkeeping,
 } from './note-properties.js';
 import { split } from './split-text.js';
-import { fittingTags, splitTags } from './tags.js';
+import { fittingTags, splitTags, withoutEffects } from './tags.js';
 import type { Text } from './text.js';
 import { readTime, zoneAssumed } from './times.js';
 
@@ -66,7 +68,9 @@ function* readPart(
   const lineOf = (line: number): number => lines?.[line - 1] ?? line;
   const placeOf = (line: number): string => `${prefix}line ${linesBefore + lineOf(line)}`;
   const { description, tags: ownTags, categories, ...others } = matter;
-  const tags = yield* fittingTags(placeOf(0), [project, ...splitTags(ownTags), ...splitTags(categories)]);
+  const own = [...(project === undefined ? [] : [project]), ...splitTags(ownTags)];
+  const all = yield* fittingTags(placeOf(0), [...own, ...splitTags(categories)]);
+  const { tags, labels } = yield* withoutEffects(placeOf(0), all, own);
   const stem = source === undefined ? undefined : stemOf(source);
   const date = [matter['date'], matter['created'], matter['created_at']].find(isText);
   const when =
@@ -75,7 +79,12 @@ function* readPart(
     (yield* timeOf(statedDateIn(body), unclearLine, placeOf(1)));
   const kept = Object.entries({ ...others, ...(!isText(description) && { description }) })
     .filter(([, value]) => value !== '' && value !== undefined && value !== null)
-    .map(([key, value]) => [ownKeys.includes(key) ? `front_matter_${key}` : key, value]);
+    .map(([key, value]) => [ownKeys.includes(key) ? `front_matter_${key}` : keyOfColumn(key), value]);
+  // The tags of a note from standard input could assign it to a project, and those of a file's note could not.
+  if (tags.length < all.length || (source === undefined && labels.length > 0)) kept.push([originKeys.labels, labels]);
+  if (source !== undefined)
+    for (const effect of lastingEffectsOf({ tags: splitTags(ownTags), metadata: Object.fromEntries(kept) }))
+      yield remark(effect, placeOf(1));
 
   const notes: Note[] = [];
   for (const note of notesOf(body))

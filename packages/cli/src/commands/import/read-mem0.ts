@@ -1,11 +1,12 @@
 /** Memories of mem0: from its Python and TypeScript clients, its command line, and OpenMemory. */
 import { describeValue } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
+import { expiredEffect, tagsEffect } from './effects.js';
 import { failure, isObject, isText, remark, type Entry, type Fields } from './entries.js';
 import { literalIdOf, mem0IdOf } from './ids.js';
 import { hasExpired } from './lifetimes.js';
 import { isDatedRecord } from './read-dated.js';
-import { fittingTags, splitTags } from './tags.js';
+import { fittingTags, splitTags, withoutEffects } from './tags.js';
 import { readTime, zoneAssumed } from './times.js';
 
 /** What a response says about all of its memories. */
@@ -48,8 +49,17 @@ export function* missingPages(response: Fields, listed: number): Generator<Entry
     yield remark('get_all() of mem0 returns 20 memories unless top_k is given; there may be more');
 }
 
-/** @param rounded The record as `JSON.parse` reads it, which is what its literal id is made of. */
-export function* readMem0(place: string, record: Fields, rounded: Fields, scope: Mem0Scope): Generator<Entry> {
+/**
+ * @param rounded The record as `JSON.parse` reads it, which is what its literal id is made of.
+ * @param isNamed Whether the user has said that the file is of mem0. Only then is its `expiration_date` an expiry.
+ */
+export function* readMem0(
+  place: string,
+  record: Fields,
+  rounded: Fields,
+  scope: Mem0Scope,
+  isNamed: boolean,
+): Generator<Entry> {
   const content = textOf(record);
   if (content === undefined) return yield failure(place, 'has no text in `memory`');
   const given = { ...scope.owners, ...snakeCased(record) };
@@ -59,7 +69,7 @@ export function* readMem0(place: string, record: Fields, rounded: Fields, scope:
   const { metadata: ownMetadata = openMetadata, memory: _text, hash: _hash, score: _score, ...mem0 } = rest;
   for (const key of ['content', 'data']) if (mem0[key] === content) delete mem0[key];
   for (const key of ['user_id', 'app_id']) if (scope.names.has(mem0[key])) mem0[key] = scope.names.get(mem0[key]);
-  const tags = yield* fittingTags(place, [
+  const all = yield* fittingTags(place, [
     ...[mem0['user_id'], mem0['agent_id']].map((id) => (typeof id === 'number' ? String(id) : id)),
     ...(Array.isArray(categories)
       ? categories.map((one) => (isObject(one) ? one['name'] : one))
@@ -67,22 +77,38 @@ export function* readMem0(place: string, record: Fields, rounded: Fields, scope:
     ...splitTags(categoryIds).map((id) => scope.names.get(id)),
     ...splitTags(ownTags),
   ]);
+  const { tags, labels } = yield* withoutEffects(place, all, splitTags(ownTags));
+  if (splitTags(ownTags).length > 0) yield remark(tagsEffect, place);
   const when = yield* timeOf(place, mem0, 'created_at');
   if (when !== undefined) delete mem0['created_at'];
   const expiry = yield* timeOf(place, mem0, 'expiration_date');
   // mem0 keeps a memory until the end of that day in UTC.
   const expiresAt = expiry?.has === 'date' ? `${expiry.iso.slice(0, 10)}T23:59:59.999Z` : expiry?.iso;
-  if (hasExpired(expiresAt, tags)) return yield { kind: 'expired' };
+  if (isNamed && hasExpired(expiresAt, tags)) {
+    yield remark(expiredEffect, place);
+    return yield { kind: 'expired' };
+  }
+  if (!isNamed && expiresAt !== undefined)
+    yield remark(
+      'expiration_date is only kept in the metadata; with --from mem0, a memory expires at that time',
+      place,
+    );
   if (ownMetadata !== undefined && !isObject(ownMetadata)) mem0['metadata'] = ownMetadata;
-  const metadata = {
-    ...(isObject(ownMetadata) && ownMetadata),
-    ...(expiresAt !== undefined && { [metadataKeys.expiresAt]: expiresAt }),
-    mem0,
+  const metadata = { ...(isObject(ownMetadata) && ownMetadata), mem0 };
+  const expiring = { ...metadata, ...(expiresAt !== undefined && { [metadataKeys.expiresAt]: expiresAt }) };
+  const fields = {
+    content,
+    tags,
+    ...(when !== undefined && { when: when.iso }),
+    metadata: isNamed ? expiring : metadata,
   };
+  const hadEffects = tags.length < all.length || (!isNamed && expiresAt !== undefined);
   yield {
     kind: 'draft',
     place,
-    fields: { content, tags, ...(when !== undefined && { when: when.iso }), metadata },
+    fields,
+    labels,
+    ...(hadEffects && { earlierFields: { ...fields, tags: all, metadata: expiring } }),
     id: mem0IdOf(content, metadata),
     isDerived: true,
     literalId: literalIdOf(literalFields(rounded)),

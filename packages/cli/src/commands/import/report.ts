@@ -22,7 +22,8 @@ export interface KeyResult extends BatchLine {
 }
 
 /** Further ones are only counted. */
-const failuresShown = 100;
+const causesShown = 100;
+const placesShown = 20;
 const keysShown = 100;
 const remarksShown = 30;
 const emptyFilesShown = 10;
@@ -52,6 +53,9 @@ export class Report {
   readonly #keptKeys: object[] = [];
   readonly #replacedKeys: object[] = [];
   #remarksNotShown = 0;
+  /** By cause: the first places that have failed for it, and how many have. */
+  readonly #failures = new Map<string, { readonly places: string[]; count: number }>();
+  #failuresNotShown = 0;
   readonly #remarks = new Map<string, { readonly place: string | undefined; count: number }>();
   readonly #emptyFiles: string[] = [];
   readonly #cli: Cli;
@@ -100,7 +104,9 @@ export class Report {
         remark('a memory that is stored with other headings, tags, times or metadata keeps them', line.place),
       );
     } else {
-      this.#fail(failure(line.place, `${error?.message ?? 'was refused'} (${error?.code ?? 'internal'})`));
+      const refused = failure(line.place, `${error?.message ?? 'was refused'} (${error?.code ?? 'internal'})`);
+      // These messages differ in their ids.
+      this.#fail(error?.code.startsWith('id_') ? { ...refused, cause: error.code } : refused);
       return false;
     }
     return true;
@@ -131,6 +137,7 @@ export class Report {
 
   /** Says how far an import has come that cannot go on. */
   stop(unconfirmed: number): void {
+    this.#printFurtherFailures();
     const doubt = unconfirmed > 0 ? `, ${unconfirmed} possibly stored` : '';
     if (this.lines > 0 && !this.#isDryRun)
       print(this.#cli.stderr, `stopped after ${this.counts()}${doubt}; run the command again to continue`);
@@ -139,7 +146,7 @@ export class Report {
   /** Prints the remarks and the summary, and returns the exit code. */
   finish(): number {
     const { stdout, stderr } = this.#cli;
-    if (this.#failed > failuresShown) print(stderr, `… and ${this.#failed - failuresShown} more lines that failed`);
+    this.#printFurtherFailures();
     const notes = [...this.#remarks].map(([text, { place, count }]) => {
       const where = place === undefined ? '' : ` (${place}${count > 1 ? ` and ${count - 1} more` : ''})`;
       return oneLine(text + where, 600);
@@ -183,8 +190,26 @@ export class Report {
     if (!this.#asJson) print(this.#cli.stderr, `${place}: the key ${oneLine(key, 200)} of ${space} ${fate}`);
   }
 
-  #fail({ place, reason }: Failure): void {
-    if (++this.#failed <= failuresShown) print(this.#cli.stderr, `${oneLine(place, 300)}: ${oneLine(reason, 300)}`);
+  #fail({ place, reason, cause = causeOf(reason) }: Failure): void {
+    this.#failed += 1;
+    const known = this.#failures.get(cause);
+    if (known !== undefined) {
+      known.count += 1;
+      if (known.places.length <= placesShown) known.places.push(place);
+    } else if (this.#failures.size < causesShown) {
+      this.#failures.set(cause, { places: [place], count: 1 });
+      print(this.#cli.stderr, `${oneLine(place, 300)}: ${oneLine(reason, 300)}`);
+    } else this.#failuresNotShown += 1;
+  }
+
+  #printFurtherFailures(): void {
+    const { stderr } = this.#cli;
+    for (const { places, count } of this.#failures.values()) {
+      if (count === 1) continue;
+      const others = `${places.slice(1).join('; ')}${count > places.length ? '; …' : ''}`;
+      print(stderr, oneLine(`${count - 1} more failed like ${places[0]}: ${others}`, 2_000));
+    }
+    if (this.#failuresNotShown > 0) print(stderr, `… and ${this.#failuresNotShown} more lines that failed`);
   }
 
   #remark({ text, place }: Remark): void {
@@ -202,4 +227,9 @@ export class Report {
 /** The id of a put is not known beforehand. */
 function previewOf({ fields, json }: Line): string {
   return keyIn(fields) === undefined ? json : JSON.stringify({ ...(JSON.parse(json) as object), id: undefined });
+}
+
+/** A reason without the values that it quotes or counts. */
+function causeOf(reason: string): string {
+  return reason.replace(/(?<=^is not JSON).*|"(?:[^"\\]|\\.)*"|\d+/gs, '');
 }

@@ -6,8 +6,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { EngramError } from '@engram/kernel';
 import type { Wire } from '@engram/api/http/types';
 import { inBatches } from '@engram/api/in-batches';
-import { covers, marksOfMemory, marksOfProject, optOutPrefix } from '@engram/api/opt-outs';
+import { covers, marksOfMemory, marksOfProject } from '@engram/api/opt-outs';
 import { factsOf, filePrefixIn, originKeys } from '@engram/api/origins';
+import { optOutsOf } from '../agents/node-search.js';
 import type { BatchLine } from '../connection/api-client.js';
 import { forgetCommandFor } from '../memories/mentions.js';
 import { Chunker, lineOf, type Line } from './chunks.js';
@@ -75,9 +76,8 @@ class ChatImport {
   }
 
   async run(entries: AsyncIterable<Entry> | Iterable<Entry>): Promise<void> {
-    const { report, onStep } = this.#import;
-    const optOuts: Stored[] = [];
-    await this.#each(optOutPrefix, (optOut) => optOuts.push(optOut));
+    const { cli, node, report, onStep } = this.#import;
+    const optOuts = node === undefined ? [] : await withRetries(cli, () => optOutsOf(node, this.#space));
     for await (const entry of entries) {
       if (entry.kind === 'failure' || entry.kind === 'remark') report.add(entry);
       if (entry.kind !== 'exchange') continue;

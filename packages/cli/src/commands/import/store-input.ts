@@ -1,10 +1,14 @@
 /** Sends an input to a node, chunk by chunk. A dry run takes the same path, so that it counts the same. */
 import type { ApiClient, BatchLine } from '../connection/api-client.js';
 import type { Cli } from '../cli.js';
+import { marksOfPlace } from '../agents/place-marks.js';
+import { announced } from './announced.js';
 import type { ImportOptions } from './import.js';
-import { chunksOf, lineOf, type Chunk, type Line } from './chunks.js';
+import { chunksOf, type Chunk, type Line } from './chunks.js';
+import { settleConflicts } from './conflicts.js';
 import { EarlierIds } from './earlier-ids.js';
 import { remark, writesKey } from './entries.js';
+import type { FormerRows } from './former-rows.js';
 import { showProgress } from './import-progress.js';
 import type { Input } from './input.js';
 import { Lifetimes } from './lifetimes.js';
@@ -13,6 +17,9 @@ import { withRetries } from './retry.js';
 import { Sender } from './send.js';
 import type { KeyImport } from './store-keys.js';
 import { requestsAtOnce } from './tombstones.js';
+
+const replacedRemark =
+  'a row replaces the memory that an earlier release made of it, which a column had set to expire or to show in sessions';
 
 /**
  * Returns 0, or 1 when a memory could not be stored. Rejects when the remaining ones could not be tried.
@@ -34,6 +41,7 @@ export async function storeInput(
   const sender = new Sender(cli, rehearsal ?? node!);
   const wide = node?.with({ connections: requestsAtOnce });
   let keys: KeyImport | undefined;
+  let formerRows: FormerRows | undefined;
   const earlier = new EarlierIds({
     list: async (request) => (node === undefined ? { memories: [] } : withRetries(cli, () => node.list(request))),
   });
@@ -41,24 +49,20 @@ export async function storeInput(
 
   async function count(line: Line, result: KeyResult): Promise<void> {
     const isForgotten = result.error?.code === 'id_forgotten' || result.kept === 'forgotten';
-    if (isForgotten && (await lifetimes?.hasExpired(line, line.space, Date.now()))) report.expired += 1;
+    const asStored = { ...line, fields: line.earlierFields ?? line.fields };
+    if (isForgotten && (await lifetimes?.hasExpired(asStored, line.space, Date.now()))) report.expired += 1;
     else if (isForgotten && input.form === 'markdown') report.forgotten += 1;
-    else report.count(line, result);
+    else if (report.count(line, result) && line.replaces !== undefined) {
+      if (!dryRun) await formerRows!.forgetReplaced(line);
+      report.replaced += 1;
+      report.add(remark(replacedRemark, `${line.place}: ${line.replaces.id}`));
+    }
   }
 
-  /** The id of such a line is taken, so this stores nothing. It finds out whether the memory is that of the same row. */
-  async function compareEarlier(results: Map<Line, BatchLine>): Promise<void> {
-    const pairs = [...results].flatMap(([line, { error }]) => {
-      if (error?.code !== 'id_conflict' || line.earlierFields === undefined) return [];
-      const before = lineOf({ ...line, fields: line.earlierFields }, space);
-      return before.kind === 'draft' ? [{ line, before }] : [];
-    });
-    const answers = new Map<Line, BatchLine>();
-    await sender.send(
-      pairs.map(({ before }) => before),
-      answers,
-    );
-    for (const { line, before } of pairs) results.set(line, answers.get(before)!);
+  async function withFormerRows(chunk: Chunk): Promise<Chunk> {
+    if (wide === undefined || !chunk.some((entry) => 'formers' in entry)) return chunk;
+    formerRows ??= new (await import('./former-rows.js')).FormerRows(cli, wide, space);
+    return formerRows.resolve(chunk);
   }
 
   async function send(lines: readonly Line[], results: Map<Line, KeyResult>): Promise<void> {
@@ -66,7 +70,7 @@ export async function storeInput(
       lines.filter(({ fields }) => !writesKey(fields)),
       results,
     );
-    await compareEarlier(results);
+    if (wide !== undefined) await settleConflicts({ cli, node: wide, sender, space }, results);
     const keyed = lines.filter((line) => !results.has(line));
     if (keyed.length === 0) return;
     const parts = { cli, node: wide, sender, dryRun: rehearsal, overwrites: options.overwrite === true };
@@ -95,11 +99,13 @@ export async function storeInput(
   const compared = { cli, node: wide, sender, report, options, onStep };
   try {
     if (input.form === 'transcript') await (await import('./store-chats.js')).storeChats(compared, input.entries);
-    else
-      for await (const chunk of chunksOf(input.entries, space, earlier)) {
-        await store(chunk);
+    else {
+      const entries = announced(input.entries, await marksOfPlace(cli, input.folder), space);
+      for await (const chunk of chunksOf(entries, space, earlier)) {
+        await store(await withFormerRows(chunk));
         onStep();
       }
+    }
     if (input.trees.length > 0) await (await import('./store-notes.js')).storeNotes(compared, input.trees);
   } catch (error) {
     progress?.stop();

@@ -2,11 +2,13 @@
  * Stores the notes of Markdown files, and in a sync removes the outdated ones. All notes are stored before any is
  * removed, and nothing but the node is trusted, so a sync that stops anywhere loses nothing and the next one completes it.
  */
+import { dirname } from 'node:path';
 import { EngramError } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
 import { inBatches } from '@engram/api/in-batches';
 import { filePrefixIn, originKeys } from '@engram/api/origins';
 import type { ApiClient, BatchLine } from '../connection/api-client.js';
+import { marksOfPlace, placeMetadata } from '../agents/place-marks.js';
 import type { Cli } from '../cli.js';
 import type { ImportOptions } from './import.js';
 import { forgetCommandFor } from '../memories/mentions.js';
@@ -65,6 +67,8 @@ class TreeImport {
   #deletions: Deletions | undefined;
   /** By the name of each file that was read. */
   readonly #counts = new Map<string, { notes: number; forgotten: number; newIds: string[] }>();
+  /** By folder. */
+  readonly #marks = new Map<string, readonly string[]>();
   /** How this import has changed the counts of the space. */
   readonly #changes = { stored: 0, forgotten: 0 };
 
@@ -155,6 +159,7 @@ class TreeImport {
     const overruled = predecessor?.isCorrected ? hides : predecessor?.overrules;
     const metadata = {
       ...(fields['metadata'] as Fields),
+      ...(await this.#placeOf(note)),
       [originKeys.changed]: changedMs,
       ...(this.#tree.checkout && { [originKeys.checkout]: this.#tree.checkout.id }),
       ...(overruled !== undefined && { [metadataKeys.supersedes]: overruled }),
@@ -164,6 +169,14 @@ class TreeImport {
       ...(hides !== undefined && { hides }),
       fields: { when: new Date(whenMs).toISOString(), ...fields, metadata },
     };
+  }
+
+  /** A note outside of a repository has no project, so it records its place. */
+  async #placeOf({ name, fields }: NewNote): Promise<Fields> {
+    if (this.#tree.project !== undefined) return {};
+    const folder = dirname(sourceOf(this.#tree, name));
+    if (!this.#marks.has(folder)) this.#marks.set(folder, await marksOfPlace(this.#import.cli, folder));
+    return placeMetadata(this.#marks.get(folder)!, fields['tags']);
   }
 
   /** The id of the correction that holds for a note, unless it is later than the edit. A commit has whole seconds. */

@@ -1,4 +1,5 @@
-import { memoryLimits } from '@engram/memory/core';
+import { memoryLimits, pinnedTag } from '@engram/memory/core';
+import { personal } from '@engram/api/origins';
 import { isText, remark, type Entry } from './entries.js';
 
 /** The tags that a memory can have. One that it cannot have is reported, and does not cost the memory. */
@@ -9,6 +10,23 @@ export function* fittingTags(place: string, candidates: readonly unknown[]): Gen
   if (tags.length < all.length)
     yield remark(`tags were left out: a memory has up to ${tagsMax}, of up to ${tagBytesMax} bytes each`, place);
   return tags;
+}
+
+/**
+ * Tags that are not from a field named exactly `tags` are another product's labels. Filters find them, but they have no effect.
+ *
+ * @param own Those of `all` that are from that field.
+ */
+export function* withoutEffects(
+  place: string,
+  all: readonly string[],
+  own: readonly string[],
+): Generator<Entry, { readonly tags: readonly string[]; readonly labels: readonly string[] }> {
+  const labels = all.filter((tag) => !own.includes(tag));
+  const withheld: readonly string[] = labels.filter((label) => label === pinnedTag || label === personal);
+  for (const label of withheld)
+    yield remark(`the label ${label} is kept, but not as a tag; only a field named tags gives it its effect`, place);
+  return { tags: all.filter((tag) => !withheld.includes(tag)), labels };
 }
 
 /** A list, or one text such as `a, b`, `a|b`, `#a #b` or `['a', 'b']`. */

@@ -16,8 +16,63 @@ const clockPattern =
   /(?:T|,? (?:at )?)(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(?:([ap])\.?m\.?)? ?(Z|UTC|GMT|(?:UTC|GMT)?([+-]\d\d):?(\d\d)?)?$/i;
 const numericDate = /^(\d\d?)([/.-]) ?(\d\d?)\2 ?(\d{4}|\d\d)$/;
 
+/** The abbreviations that mean one offset only. CST, IST and BST do not. */
+const zones: Readonly<Record<string, string>> = {
+  UT: '+0000',
+  EST: '-0500',
+  EDT: '-0400',
+  CDT: '-0500',
+  MST: '-0700',
+  MDT: '-0600',
+  PST: '-0800',
+  PDT: '-0700',
+  CET: '+0100',
+  CEST: '+0200',
+  JST: '+0900',
+};
+
+/** Applied in this order, these turn further spellings into those of `readReleasedTime`. */
+const respellings: readonly (readonly [RegExp, string])[] = [
+  // The name of a zone after its offset: mail, JavaScript, Go and Java.
+  [/([+-]\d\d:?\d\d|Z)(?: \([^()]*\)| [A-Z]{2,5}|\[[\w/+-]+\])$/, '$1'],
+  // GMT+2
+  [/(?<name>UTC|GMT)(?<sign>[+-])(?<hours>\d)(?=$|:\d\d$)/, '$<name>$<sign>0$<hours>'],
+  // 20250922T092600Z
+  [/^(\d{8})T(\d\d)(\d\d)(\d\d)/, '$1T$2:$3:$4'],
+  // /Date(1758533160000)/, and microseconds.
+  [/^\/Date\((\d{13})(?:[+-]\d{4})?\)\/$|^(\d{13})\d{3}$/, '$1$2'],
+  // 22/Sep/25 of Jira, and 22/Sep/2025:09:26:00 of web servers.
+  [/^(\d\d?)\/([a-z]{3,})\/(\d{4}|\d\d)(?::(?=\d)|\b)/i, '$1-$2-$3 '],
+  // Sep-22-2025 and 2025-Sep-22
+  [/^([a-z]{3,})[/-](\d\d?)[/-](\d{4})/i, '$2-$1-$3'],
+  [/^(\d{4})[/-]([a-z]{3,})[/-](\d\d?)/i, '$3-$2-$1'],
+  // Mon Sep 22 09:26:00 2025 +0200 of Git, and Mon Sep 22 09:26:00 UTC 2025 of `date`.
+  [/^((?:[a-z]{3} )?[a-z]{3} \d\d?) (\d\d?:\d\d(?::\d\d)?)( [a-z]+| [+-]\d{4})? (\d{4})/i, '$1 $4 $2$3'],
+  // 09.26.00.000000 AM of Oracle
+  [/ (\d\d?)\.(\d\d)\.(\d\d)(?=$|[. ])/, ' $1:$2:$3'],
+  // 9 AM
+  [/ (\d\d?) ?([ap]\.?m\b)/i, ' $1:00 $2'],
+  [/ {2,}/, ' '],
+];
+
+export function unclearTime(field: string): string {
+  return `a time in ${field} is not clear, so it stays text; write it like 2024-01-31`;
+}
+
 /** @param order How dates such as 01/02/2024 are meant, if that is known. */
 export function readTime(value: unknown, order?: DateOrder): TimeReading {
+  const reading = readReleasedTime(value, order);
+  if (reading.kind !== 'unknown' || (typeof value !== 'string' && typeof value !== 'number')) return reading;
+  let text = String(value).slice(0, 128).trim().replace(/\s+/g, ' ');
+  for (const [pattern, replacement] of respellings) text = text.replace(pattern, replacement);
+  return readReleasedTime(
+    text.replace(/(?<= )[A-Z]{2,4}$/, (zone) => zones[zone] ?? zone),
+    order,
+  );
+}
+
+/** The spellings that release 0.6.0 read. They find the rows that it has stored, so they must stay as they are. */
+export function readReleasedTime(value: unknown, order?: DateOrder): TimeReading {
   if (typeof value !== 'string' && typeof value !== 'number') return { kind: 'unknown' };
   const text = String(value).trim().replace(/\s+/g, ' ');
   if (text.length > 64) return { kind: 'unknown' };

@@ -1,7 +1,10 @@
 /** The commands that remove many memories at once. Each counts first, and asks. */
 import type { Wire } from '@engram/api/http/types';
 import { parseMatch, parseMetadataFilter, refuseComparisons } from '@engram/api/metadata-filter';
+import { optOutsIn } from '@engram/api/opt-outs';
+import { originKeys } from '@engram/api/origins';
 import { unlessBug } from '@engram/api/repeats';
+import { pagesOf } from '../agents/node-search.js';
 import type { ApiClient } from '../connection/api-client.js';
 import { ask, exitCodes, harmless, jsonText, print, type Cli } from '../cli.js';
 import { UsageError } from '../output/failures.js';
@@ -74,6 +77,13 @@ export async function deleteSpace(cli: Cli, client: ApiClient, space: string, op
   const { dryRun, json } = options;
   let answer = await withRetries(cli, () => client.deleteSpace(space, { dry_run: true }));
   const what = `space ${space} with ${memories(answer.memories)}`;
+  for (const { metadata } of await optOutsIn(pagesOf(client), space))
+    print(
+      cli.stderr,
+      harmless(
+        `note: the opt-out of ${JSON.stringify(metadata?.[originKeys.projectName])} goes with the space; afterwards, run \`engram projects opt-out\` there again`,
+      ),
+    );
   if (dryRun !== true) {
     if (!(await isConfirmed(cli, options, `Delete ${what} permanently?`))) return declined(cli);
     const { generation, memories: counted } = answer;

@@ -1,10 +1,12 @@
 import { isUtf8 } from 'node:buffer';
+import { EngramError } from '@engram/kernel';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import type { Command } from 'commander';
 import { inheritedMetadata, inheritedTags } from '@engram/api/corrections';
 import { refuseRoundedIntegers } from '@engram/api/exact-json';
 import { dateAsTimestamp } from '@engram/api/http/rfc3339';
 import type { Wire } from '@engram/api/http/types';
+import { marksOfMemory } from '@engram/api/opt-outs';
 import type { ApiClient } from '../connection/api-client.js';
 import { jsonText, print, type Cli } from '../cli.js';
 import { UsageError } from '../output/failures.js';
@@ -53,14 +55,19 @@ export async function store(cli: Cli, client: ApiClient, content: string, option
   const draft = older === undefined ? given : correctionOf(older, given);
   if (draft.id !== undefined && (draft.key !== undefined || (older && shownKey(older))))
     throw new UsageError('a memory with a key cannot have an --id', 'Leave it out: the id is the version of the key.');
-  const stored = await client.store(draft, { idempotencyKey: options.idempotencyKey });
-  if (options.json === true) return print(cli.stdout, jsonText(stored));
+  // A correction stays where the earlier version was stored.
+  const stored = await (older === undefined
+    ? storeFromHere(cli, client, draft, options.idempotencyKey)
+    : client.store(draft, { idempotencyKey: options.idempotencyKey }));
+  const copies = older === undefined ? undefined : await copiesLeftBy(client, older, stored);
+  if (options.json === true) return print(cli.stdout, jsonText({ ...stored, ...copies?.fields }));
   const { id, memory_space, durability } = stored;
   const key = shownKey(stored);
   print(
     cli.stdout,
     `stored ${id} in ${memory_space}${key && ` under the key ${key}`} (${durability.reached}, ${durability.copies} ${durability.copies === 1 ? 'copy' : 'copies'})`,
   );
+  copies?.print(cli, options);
   if (older?.tags.includes(pinnedTag) && !stored.tags.includes(pinnedTag))
     print(cli.stderr, `note: it is no longer pinned; to pin it, supersede it with --tag ${pinnedTag} and no expiry`);
   if (stored.searchable_characters !== undefined)
@@ -68,6 +75,45 @@ export async function store(cli: Cli, client: ApiClient, content: string, option
       cli.stderr,
       `note: only the first ${stored.searchable_characters} of ${stored.content.length} characters are searchable; store the rest as separate memories`,
     );
+}
+
+/** Records the place of the command. A repetition with an id may run elsewhere, and an earlier release has recorded no place. */
+async function storeFromHere(
+  cli: Cli,
+  client: ApiClient,
+  draft: Wire<'MemoryDraft'>,
+  idempotencyKey: string | undefined,
+): ReturnType<ApiClient['store']> {
+  const { marksOfPlace, placeMetadata } = await import('../agents/place-marks.js');
+  const storeWith = (marks: readonly string[]) => {
+    const added = placeMetadata(marks, draft.tags, draft.metadata);
+    const metadata = { ...draft.metadata, ...added };
+    return client.store(Object.keys(added).length === 0 ? draft : { ...draft, metadata }, { idempotencyKey });
+  };
+  const marks = await marksOfPlace(cli);
+  try {
+    return await storeWith(marks);
+  } catch (error) {
+    if (!(error instanceof EngramError) || !['id_conflict', 'idempotency_conflict'].includes(error.code)) throw error;
+    const { id, memory_space: space } = draft;
+    const first = id === undefined ? undefined : await client.get(id, space).catch(() => undefined);
+    const firstMarks = marksOfMemory(first ?? {}).map(String);
+    if (firstMarks.join() === marks.join()) throw error;
+    return storeWith(firstMarks);
+  }
+}
+
+/** The memories that have the text of a corrected one, and stay. */
+async function copiesLeftBy(client: ApiClient, older: Wire<'Memory'>, newer: Wire<'StoredMemory'>) {
+  const [{ currentCopiesOf, textKey, unlessBug }, { searchWith }, { lookalikeFields, printLookalikes }] =
+    await Promise.all([import('@engram/api/repeats'), import('../agents/node-search.js'), import('./mentions.js')]);
+  if (textKey(older.content) === textKey(newer.content)) return undefined;
+  const found = await currentCopiesOf(searchWith(client, older.memory_space), older.content).catch(unlessBug);
+  const copies = (found ?? []).filter(({ id }) => id !== older.id);
+  return {
+    fields: lookalikeFields(copies),
+    print: (cli: Cli, options: StoreOptions) => printLookalikes(cli, copies, options),
+  };
 }
 
 function draftOf(content: string, options: StoreOptions): Wire<'MemoryDraft'> {

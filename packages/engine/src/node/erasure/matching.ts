@@ -3,9 +3,12 @@ import type { ListOptions } from '@engram/memory';
 import { memoryDamaged } from '@engram/memory/internal/node';
 import type { CompleteStore } from '@engram/memory/internal/store';
 
+/** The ids of the settings by which projects opt out. They are stored data, which `opt-outs.ts` of `@engram/api` describes. */
+const optOutPrefix = 'engram-opt-out.';
+
 /**
  * The next ids to forget for a filter. Unlike a list, it has the stores that readers do not see yet, which would appear later, and the
- * version tombstones of memories that lost a conflict.
+ * version tombstones of memories that lost a conflict. It never has an opt-out, which only a forget of its id ends.
  *
  * @throws EngramError `unavailable` if a memory among them is damaged, so that nobody can tell whether it matches
  */
@@ -30,7 +33,7 @@ export function nextMatching(
     if (!whole.has(loser.id))
       tombstones.set(loser.id, [...(tombstones.get(loser.id) ?? []), store.versionTombstones.idOf(loser)]);
   }
-  const found = [...tombstones.keys()].sort();
+  const found = [...tombstones.keys()].filter((id) => !id.startsWith(optOutPrefix)).sort();
   const ids = found.slice(0, limit).flatMap((id) => tombstones.get(id)!);
   return { ids: [...new Set(ids)], next: found.length > limit ? found[limit - 1] : next };
 }

@@ -1,0 +1,154 @@
+/** The files of other products are data: only Engram's exact names of fields have effects. */
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { startNotesLab, type NotesLab } from './notes-lab.js';
+
+let lab: NotesLab;
+let spaces = 0;
+beforeAll(async () => {
+  lab = await startNotesLab();
+  lab.repository('shop', 'git@git.example:acme/shop');
+});
+afterAll(() => lab.close());
+
+function newSpace() {
+  const space = `foreign-${spaces++}`;
+  const engram = (argv: string[], stdin = '') =>
+    lab.engram([...argv, '--space', space], { stdin, env: { CLAUDE_PROJECT_DIR: `${lab.home}/shop` } });
+  return {
+    space,
+    engram,
+    client: lab.client(space),
+    importing: async (text: string, ...flags: string[]) =>
+      JSON.parse((await engram(['import', '-', '--json', ...flags], text)).out),
+    session: async () => (await engram(['remind'])).out,
+    stored: () => lab.list(space),
+  };
+}
+
+const expiry = 'engram.expires_at';
+
+test.each(['Expiration Date', 'Expiry', 'expires', 'Expires At'])('a column %s deletes no row', async (name) => {
+  const { importing, stored } = newSpace();
+  await importing(`note,${name}\nshop.example,2001-01-01\n`);
+  const [row] = await stored();
+  expect(row.content).toBe(`shop.example (${name}: 2001-01-01)`);
+  expect(row.metadata).not.toHaveProperty([expiry]);
+});
+
+test('a record that only looks like one of mem0 does not expire', async () => {
+  const { importing, stored } = newSpace();
+  await importing('{"memory":"16 GB","expiration_date":"2001-01-01"}');
+  expect((await stored())[0].metadata).not.toHaveProperty([expiry]);
+});
+
+test('columns such as ID, Memory Space and Metadata are ordinary ones', async () => {
+  const { importing, stored } = newSpace();
+  await importing(`ID,note,Memory Space,Metadata\nAB-1,a,attic,"{""${expiry}"":""2999-01-01T00:00:00Z""}"\n`);
+  const [row] = await stored();
+  expect(row).toMatchObject({ id: expect.stringMatching(/^row-/), metadata: { ID: 'AB-1', 'Memory Space': 'attic' } });
+  expect(row.metadata).not.toHaveProperty([expiry]);
+});
+
+test.each([
+  ['a table', (label: string) => `note,Category\nRepay the loan,${label}\n`],
+  ['JSON', (label: string) => JSON.stringify({ text: 'Repay the loan', labels: [label] })],
+  ['dated JSON', (label: string) => JSON.stringify({ content: 'Repay the loan', categories: [label] })],
+  ['mem0', (label: string) => JSON.stringify({ memory: 'Repay the loan', user_id: label })],
+  ['a graph', (label: string) => JSON.stringify({ name: 'Loan', entityType: label, observations: ['Repay'] })],
+  ['front matter', (label: string) => `---\ncategories: [${label}]\n---\n- Repay the loan\n`],
+])('a label of %s opens no session', async (_form, write) => {
+  const { importing, session } = newSpace();
+  for (const label of ['personal', 'pinned', 'shop']) expect((await importing(write(label))).failed).toBe(0);
+  expect(await session()).toBe('');
+});
+
+test('a column named tags does', async () => {
+  const { importing, session } = newSpace();
+  await importing('note,tags\nAnswer in Welsh,personal\n');
+  expect(await session()).toContain('Welsh');
+});
+
+test.each([
+  ['note,expires_at\na,2999-01-01\n', 'is deleted at that time'],
+  ['note,expires_at\na,2001-01-01\n', 'has passed is not stored'],
+  ['note,tags\na,pinned\n', 'the tag pinned'],
+  ['note,tags\na,personal\n', 'the tag personal'],
+  ['note,tags\na,shop\n', 'the name of a project'],
+  ['note,id\na,b\n', 'sets the id'],
+  ['note,engram.supersedes\na,b\n', 'hides the memory'],
+  ['note,engram_project\na,b\n', 'assigns a memory to a project'],
+  ['{"content":"a","key":"b"}', 'has a key'],
+])('the import of %j announces its effect', async (text, effect) => {
+  expect((await newSpace().importing(text)).notes).toContainEqual(expect.stringContaining(effect));
+});
+
+test('times that cannot be read get one warning', async () => {
+  expect(await newSpace().importing('note,Created\na,01/02/2024\nb,soon\nc,45000\n')).toMatchObject({
+    stored: 3,
+    notes: [expect.stringMatching(/Created is not clear.*line 2: "01\/02\/2024" and 2 more/)],
+  });
+});
+
+test('one cause gets one message, and a list of its lines', async () => {
+  const { err } = await newSpace().engram(['import', '-'], '{"quote":"a"}\n'.repeat(3));
+  expect(err).toMatch(/^line 1: .*--text-columns.*\n2 more failed like line 1: line 2; line 3\n$/);
+});
+
+test('a row that repeats another is reported', async () => {
+  expect((await newSpace().importing('note,n\na,1\na,1\n')).notes).toEqual([expect.stringContaining('repeats')]);
+});
+
+test('a row stays one memory when a longer file shows the order of its day and month', async () => {
+  const { importing } = newSpace();
+  await importing('note,date\na,01/02/2024\n');
+  expect(await importing('note,date\na,01/02/2024\nb,13/02/2024\n')).toMatchObject({ stored: 1, already_stored: 1 });
+});
+
+describe('a row that release 0.6.0 has stored', () => {
+  // The memories are as `engram import --dry-run` of c714e0d3 printed them.
+  const ticket = {
+    table: 'Summary,ID,Description\nLogin fails,AB-1,In Safari\n',
+    id: 'AB-1',
+    content: 'In Safari (Summary: Login fails)',
+    metadata: { Summary: 'Login fails' },
+  };
+  const domain = {
+    table: 'note,Expiry\nshop.example,2999-01-01\n',
+    id: 'row-ed63412f95e90c943064f958f83f8a55',
+    content: 'shop.example',
+    metadata: { [expiry]: '2999-01-01T00:00:00.000Z' },
+  };
+  const named = { ...domain, table: 'id,note,Expiry\nshop,shop.example,2999-01-01\n', id: 'shop' };
+
+  async function withReleased({ table, id, content, metadata }: typeof domain | typeof ticket) {
+    const lab = newSpace();
+    await lab.client.remember(content, { id, metadata });
+    return { ...lab, again: (...flags: string[]) => lab.importing(table, ...flags) };
+  }
+
+  test('is not stored twice', async () => {
+    const { again } = await withReleased(ticket);
+    expect(await again()).toMatchObject({ stored: 0, already_stored: 1 });
+  });
+
+  test.each([ticket, domain])('stays away once it is forgotten ($id)', async (row) => {
+    const { again, client, stored } = await withReleased(row);
+    await client.forget(row.id);
+    await again();
+    expect(await stored()).toEqual([]);
+  });
+
+  test.each([domain, named])('is replaced, once, if a column has set it to expire ($id)', async (row) => {
+    const { again, stored } = await withReleased(row);
+    expect(await again('--dry-run')).toMatchObject({ to_store: 1, to_replace: 1 });
+    expect(await again()).toMatchObject({ stored: 1, replaced: 1 });
+    expect(await again()).toMatchObject({ stored: 0, already_stored: 1, failed: 0 });
+    expect(await stored()).toMatchObject([{ content: 'shop.example (Expiry: 2999-01-01)' }]);
+  });
+
+  test('returns if that column has deleted it', async () => {
+    const { again, client } = await withReleased({ ...named, table: named.table.replace('2999', '2001') });
+    await client.forget(named.id);
+    expect(await again()).toMatchObject({ stored: 1, failed: 0 });
+  });
+});

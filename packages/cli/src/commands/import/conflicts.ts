@@ -1,0 +1,60 @@
+/** A line whose id is taken may be stored already, by an earlier release or by an import from another place. */
+import { EngramError } from '@engram/kernel';
+import { inBatches } from '@engram/api/in-batches';
+import type { Cli } from '../cli.js';
+import type { ApiClient, BatchLine } from '../connection/api-client.js';
+import { lineOf, type Line } from './chunks.js';
+import { isObject, type Fields } from './entries.js';
+import { recordedKeys } from './ids.js';
+import { withRetries } from './retry.js';
+import type { Sender } from './send.js';
+import { requestsAtOnce } from './tombstones.js';
+
+interface Parts {
+  readonly cli: Cli;
+  readonly node: ApiClient;
+  readonly sender: Sender;
+  /** Where every memory goes, whatever it says. */
+  readonly space: string | undefined;
+}
+
+/** Sends the other bodies that a line may have been stored with. Its id is taken, so that stores nothing. */
+export async function settleConflicts(parts: Parts, results: Map<Line, BatchLine>): Promise<void> {
+  await sendAgain(parts, results, async ({ bareFields }) => bareFields);
+  await sendAgain(parts, results, async ({ earlierFields }) => earlierFields);
+  await sendAgain(parts, results, (line) => withStoredOrigin(parts, line));
+}
+
+async function sendAgain(
+  { sender, space }: Parts,
+  results: Map<Line, BatchLine>,
+  fieldsOf: (line: Line) => Promise<Fields | undefined>,
+): Promise<void> {
+  const conflicts = [...results].flatMap(([line, { error }]) => (error?.code === 'id_conflict' ? line : []));
+  const others = new Map<Line, Line>();
+  await inBatches(conflicts, requestsAtOnce, async (line) => {
+    const fields = await fieldsOf(line);
+    // An earlier import may have given the line another id than its draft has.
+    const other = fields && lineOf({ ...line, fields }, space, idIn(line));
+    if (other?.kind === 'draft') others.set(other, line);
+  });
+  const answers = new Map<Line, BatchLine>();
+  await sender.send([...others.keys()], answers);
+  for (const [other, line] of others) results.set(line, answers.get(other)!);
+}
+
+/** The body of a line with the origin that the memory under its id has. Undefined if that has none, or cannot be read. */
+async function withStoredOrigin({ cli, node }: Parts, line: Line): Promise<Fields | undefined> {
+  const stored = await withRetries(cli, () => node.get(idIn(line), line.space)).catch((error: unknown) => {
+    if (error instanceof EngramError && !error.retryable) return undefined;
+    throw error;
+  });
+  const origin = Object.entries(stored?.metadata ?? {}).filter(([key]) => recordedKeys.includes(key));
+  const fields = line.bareFields ?? line.fields;
+  const own = isObject(fields['metadata']) ? fields['metadata'] : {};
+  return origin.length === 0 ? undefined : { ...fields, metadata: { ...own, ...Object.fromEntries(origin) } };
+}
+
+function idIn({ json }: Line): string {
+  return (JSON.parse(json) as { readonly id: string }).id;
+}

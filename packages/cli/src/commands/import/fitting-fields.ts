@@ -1,0 +1,67 @@
+/** The columns of another product's record become metadata. A name or a size that a node refuses does not cost the record. */
+import { metadataKeys } from '@engram/memory/choices';
+import { memoryLimits } from '@engram/memory/core';
+import { isObject, remark, type Entry, type Fields } from './entries.js';
+import { isDeeper } from './json-values.js';
+
+type Pair = readonly [string, unknown];
+
+/** Leaves room for what the import records of the origin. */
+const metadataBytesMax = memoryLimits.metadataBytesMax - 1_024;
+
+/** The key of a column in the metadata. A node refuses unknown keys that begin with `engram.`. */
+export function keyOfColumn(name: string): string {
+  const known: readonly string[] = Object.values(metadataKeys);
+  return name.startsWith('engram.') && !known.includes(name) ? `column ${name}` : name;
+}
+
+/**
+ * Moves the longest values out of metadata that is too large, and into the text.
+ *
+ * @param inText The keys whose values the text has already.
+ */
+export function* fittingFields(
+  place: string,
+  fields: Fields,
+  inText: readonly (string | undefined)[] = [],
+): Generator<Entry, Fields> {
+  const { content, metadata } = fields;
+  if (!isObject(metadata)) return fields;
+  const pairs = Object.entries(metadata).map(
+    ([key, value]): Pair => [key, isDeeper(value, memoryLimits.metadataDepthMax - 1) ? JSON.stringify(value) : value],
+  );
+  let bytes = bytesOf(Object.fromEntries(pairs));
+  const moved = new Set<Pair>();
+  for (const pair of bytes > metadataBytesMax ? pairs.toSorted((a, b) => bytesOf(b) - bytesOf(a)) : []) {
+    if (bytes <= metadataBytesMax) break;
+    moved.add(pair);
+    bytes -= bytesOf(pair) - 2;
+  }
+  if (moved.size > 0) yield remark('a value that is too long for the metadata is only kept in the text', place);
+  const details = detailsText([...moved].filter(([key]) => !inText.includes(key)));
+  return {
+    ...fields,
+    content: details === '' ? content : `${String(content)} (${details})`,
+    metadata: Object.fromEntries(pairs.filter((pair) => !moved.has(pair))),
+  };
+}
+
+/** Such as `owner: growth; region: Dublin`. */
+export function detailsText(pairs: readonly Pair[]): string {
+  const texts = pairs.map(([key, value]) => [key, textOf(value)] as const);
+  return texts.flatMap(([key, text]) => (text.trim() === '' ? [] : `${key}: ${text}`)).join('; ');
+}
+
+/** Whether it is an object, or a list that has objects or lists. */
+export function isNested(value: unknown): boolean {
+  return isObject(value) || isDeeper(value, 1);
+}
+
+function textOf(value: unknown): string {
+  if (isNested(value)) return JSON.stringify(value);
+  return Array.isArray(value) ? value.join(', ') : String(value);
+}
+
+function bytesOf(value: unknown): number {
+  return Buffer.byteLength(JSON.stringify(value));
+}
