@@ -21,6 +21,7 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }));
 beforeAll(async () => {
   const resolve = { conditions: ['@engram/source'] };
   await build({
+    root: netsim,
     configFile: false,
     logLevel: 'error',
     resolve,
