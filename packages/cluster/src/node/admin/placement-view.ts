@@ -108,11 +108,10 @@ export function balanceOf(map: ClusterMap, isAlive: (node: NodeId) => boolean): 
     count(primary, 'primaries');
     for (const node of [primary, ...replicas]) count(node, 'copies');
   }
-  const imbalance = (what: 'copies' | 'primaries', copies: number): number =>
-    imbalanceOf(
-      roster.map(({ id }) => loads.get(id)![what]),
-      nodeShares(roster, map.policies.strategy ?? 'random', table.length, copies),
-    );
+  const imbalance = (what: 'copies' | 'primaries', copies: number): number => {
+    const held = roster.map(({ id }) => loads.get(id)![what]);
+    return imbalanceOf(held, nodeShares(roster, map.policies.strategy ?? 'random', table.length, copies, held));
+  };
   return {
     imbalance: imbalance('copies', copiesWantedOf(map)),
     primaryImbalance: imbalance('primaries', 1),
