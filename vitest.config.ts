@@ -105,10 +105,6 @@ export default defineConfig({
           '--no-flush-bytecode',
           // Node.js 20 has only the costly one of V8's optimizers, and uses it for much code that a test is nearly done with.
           ...(process.version.startsWith('v20.') ? ['--interrupt-budget=400000'] : []),
-          // Short tests do not earn back its costliest steps.
-          ...(process.version.startsWith('v20.') && tier === 'quick'
-            ? ['--max-inlined-bytecode-size-cumulative=100', '--no-turbo-loop-peeling', '--no-turbo-escape']
-            : []),
           // To optimize all of the ONNX runtime would cost more than the tests of models.
           '--wasm-tiering-budget=100000000',
           '--conditions=@engram/source',
