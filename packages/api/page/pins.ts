@@ -2,7 +2,7 @@
 import { EngramError, type Memory } from '@engram/client';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { expiryOf } from '@engram/memory/core';
-import { differsOnlyInPin, earlierVersionsOf, inheritedMetadata, isSameApartFromPin } from '../src/corrections.js';
+import { earlierVersionsOf, inheritedMetadata, isPinOf } from '../src/corrections.js';
 import type { Wire } from '../src/http/types.js';
 import { optOutPrefix } from '../src/opt-outs.js';
 import { factsOf, laterValueOf, nextGenerationOf, originKeys, unpinnedIdOf } from '../src/origins.js';
@@ -73,14 +73,12 @@ export function isOverdue({ metadata = {} }: Memory): boolean {
 export async function forgetWithPins(memory: Memory): Promise<number> {
   const { id, space, metadata } = memory;
   const going = [id];
-  let later: Memory | undefined = memory;
+  let later = memory;
   for (const earlier of earlierVersionsOf(metadata)) {
     const version = await node.get(earlier, { space });
-    if (version !== undefined) {
-      // Unpin may have forgotten the pinned version in between.
-      if (!(later === undefined ? isSameApartFromPin(version, memory) : differsOnlyInPin(version, later))) break;
-      going.unshift(earlier);
-    }
+    if (version === undefined) continue;
+    if (!isPinOf(later, version)) break;
+    going.unshift(earlier);
     later = version;
   }
   const exchanges = await exchangesStating(node, going, { space });

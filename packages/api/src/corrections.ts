@@ -55,18 +55,25 @@ export function inheritedTags(tags: readonly string[], expires: boolean): string
 }
 
 interface Version {
+  readonly id: string;
   readonly content: string;
   readonly tags: readonly string[];
   readonly whenMs: number;
+  readonly metadata?: Metadata | undefined;
 }
 
-/** Of two versions of one memory. A correction has its own time, and a pin keeps that of its memory. */
-export function isSameApartFromPin(a: Version, b: Version): boolean {
+/**
+ * Whether pinning or unpinning has made `newer` of its earlier version `older`. A correction has its own time, and a pin keeps that
+ * of its memory. Unpinning may have forgotten the pinned version between the two.
+ */
+export function isPinOf(newer: Version, older: Version): boolean {
   const otherTagsOf = ({ tags }: Version): string => JSON.stringify(tags.filter((tag) => tag !== pinnedTag).sort());
-  return otherTagsOf(a) === otherTagsOf(b) && a.whenMs === b.whenMs && a.content === b.content;
-}
-
-/** Of two versions, one of which supersedes the other. */
-export function differsOnlyInPin(a: Version, b: Version): boolean {
-  return a.tags.includes(pinnedTag) !== b.tags.includes(pinnedTag) && isSameApartFromPin(a, b);
+  const isAdjacent = earlierVersionsOf(newer.metadata)[0] === older.id;
+  const changesPin = newer.tags.includes(pinnedTag) !== older.tags.includes(pinnedTag);
+  return (
+    (changesPin || !isAdjacent) &&
+    otherTagsOf(newer) === otherTagsOf(older) &&
+    newer.whenMs === older.whenMs &&
+    newer.content === older.content
+  );
 }

@@ -4,10 +4,10 @@
  */
 import { createHash } from 'node:crypto';
 import { metadataKeys } from '@engram/memory/choices';
-import { differsOnlyInPin } from './corrections.js';
+import { earlierVersionsOf, isPinOf } from './corrections.js';
 import { unpinnedIdOf } from './origins.js';
 import type { Copy } from './repeats/copies.js';
-import { correctionsOf, type Search } from './repeats/search.js';
+import { nextVersionsOf, type Search } from './repeats/search.js';
 
 export interface MemoryReads {
   readonly get: (id: string) => Promise<Copy | undefined>;
@@ -56,8 +56,18 @@ async function presentMemoryOf({ get }: MemoryReads, id: string): Promise<Copy |
 async function pinsAround({ get, search }: MemoryReads, memory: Copy): Promise<Copy[]> {
   // Pinning a version of a key is a put, which leaves no earlier version.
   if (memory.metadata?.[metadataKeys.key] !== undefined) return [];
-  const olderId = memory.metadata?.[metadataKeys.supersedes];
-  const older = typeof olderId === 'string' ? await get(olderId) : undefined;
-  const newer = await correctionsOf(search, memory);
-  return [...(older ? [older] : []), ...newer].filter((version) => differsOnlyInPin(version, memory));
+  const [older, newer] = await Promise.all([previousVersionOf(get, memory), nextVersionsOf(search, memory)]);
+  return [
+    ...(older !== undefined && isPinOf(memory, older) ? [older] : []),
+    ...newer.filter((version) => isPinOf(version, memory)),
+  ];
+}
+
+/** The latest earlier version that is still stored. */
+export async function previousVersionOf(get: MemoryReads['get'], { metadata }: Copy): Promise<Copy | undefined> {
+  for (const id of earlierVersionsOf(metadata)) {
+    const version = await get(id);
+    if (version !== undefined) return version;
+  }
+  return undefined;
 }

@@ -1,7 +1,6 @@
 /** The tool `forget`. It deletes the ids that it is given and what Engram has derived from them, and names what resembles them. */
 import { z } from 'zod';
-import { earlierVersionsOf } from '../corrections.js';
-import { withDerivedMemories } from '../derived-memories.js';
+import { previousVersionOf, withDerivedMemories } from '../derived-memories.js';
 import { inBatches } from '../in-batches.js';
 import { laterValueOf } from '../origins.js';
 import { areOfTwoProjects, isPersonal, type Copy } from '../repeats/copies.js';
@@ -132,9 +131,6 @@ async function returnedVersion(
   search: Search,
   forgotten: Copy,
 ): Promise<Copy | undefined> {
-  for (const id of earlierVersionsOf(forgotten.metadata)) {
-    const older = await get(id);
-    if (older !== undefined) return (await latestVersionOf(search, older)) === older ? older : undefined;
-  }
-  return undefined;
+  const older = await previousVersionOf(get, forgotten);
+  return older !== undefined && (await latestVersionOf(search, older)) === older ? older : undefined;
 }

@@ -36,16 +36,20 @@ export const cueCharactersMax = 8_000;
 export async function latestVersionOf(search: Search, memory: Copy): Promise<Copy> {
   const seen = new Set([memory.id]);
   for (let version = memory; ; ) {
-    const direct = await correctionsOf(search, version);
-    const newers = direct.length > 0 ? direct : await versionsAfterGap(search, version);
+    const newers = await nextVersionsOf(search, version);
     const [newer] = newers.filter(({ id }) => !seen.has(id)).sort((a, b) => b.storedAtMs - a.storedAtMs);
     if (newer === undefined || seen.size === versionsFollowedMax) return version;
     seen.add((version = newer).id);
   }
 }
 
-/** The memories that supersede this one directly. */
-export async function correctionsOf(search: Search, { id }: Copy): Promise<Copy[]> {
+/** The memories that supersede this one, or else the later versions behind one that is gone. */
+export async function nextVersionsOf(search: Search, memory: Copy): Promise<Copy[]> {
+  const direct = await correctionsOf(search, memory);
+  return direct.length > 0 ? direct : versionsAfterGap(search, memory);
+}
+
+async function correctionsOf(search: Search, { id }: Copy): Promise<Copy[]> {
   const found = await search({ metadata: { [metadataKeys.supersedes]: id }, superseded: true }, 5);
   return found.memories.map(({ memory }) => memory);
 }

@@ -77,6 +77,14 @@ test.each(['plain', 'pin'])('forget of the version "%s" takes a memory together 
   expect(await ids()).toEqual(new Set(['other']));
 });
 
+test.each(['plain', 'unpinned'])('forget of the version "%s" reaches across a pin that is gone', async (id) => {
+  await store({ id: 'plain', whenMs: 1_001 });
+  const chain = { 'engram.supersedes': 'pin', engram_earlier_versions: ['plain'], engram_first_version: 'plain' };
+  await store({ id: 'unpinned', whenMs: 1_001, metadata: chain });
+  await call('forget', { id });
+  expect(await ids()).toEqual(new Set());
+});
+
 test('forget leaves a correction that only repeats the text', async () => {
   const id = await store({ whenMs: 1_001 });
   const correction = await remember({ tags: ['pinned'], supersedes: id });
