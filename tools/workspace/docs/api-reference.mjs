@@ -36,7 +36,13 @@ function entriesOf(directory) {
 
 /** Helpers of exported types. Readers do not need their names. */
 const unnamed = {
-  '@engram/cluster': ['DeprecatedClusterEvent', 'DeprecatedReplicationInput', 'Holders', 'OldEffect'],
+  '@engram/cluster': [
+    'DeprecatedClusterEvent',
+    'DeprecatedReplicationInput',
+    'GivenNodeOptions',
+    'Holders',
+    'OldEffect',
+  ],
   '@engram/discovery': ['Failure'],
   '@engram/kernel': ['Id', 'RingKey'],
   '@engram/memory': ['Database'],
