@@ -26,6 +26,7 @@ export async function startSearch({ peers, ...settings }: Settings) {
   await node.swim.joined();
   const counters = await openSharedMap(Counter, { swim: node.swim, directory: `${settings.directory}/counters` });
   return {
+    node,
     add: (text: string) => node.append(text, Buffer.from(text)),
     find(word: string, limit = 10) {
       counters.update('searches', (count) => count.increment(counters.actorFor('searches')));

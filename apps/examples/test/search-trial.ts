@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { simulateService, type ServiceTest, type SimulateServiceOptions } from '@engram/netsim';
 import { partitionOf } from '@engram/placement';
 import type { SpaceId } from '@engram/kernel';
+import type { ServiceHost } from '@engram/kernel/node';
 import { startSearch } from '../src/search.js';
 
 type Service = Awaited<ReturnType<typeof startSearch>>;
@@ -11,6 +12,8 @@ type Service = Awaited<ReturnType<typeof startSearch>>;
 export interface SearchCounts {
   complete: number;
   partial: number;
+  /** How often an operator had to act, because a majority was lost. */
+  interventions: number;
 }
 
 /** Only the pods of a Deployment lose their disks. */
@@ -27,7 +30,7 @@ const partitions = 8;
 const limit = 10_000;
 
 export async function runSearchTrial(scenario: Scenario, options: SimulateServiceOptions): Promise<SearchCounts> {
-  const counts = { complete: 0, partial: 0 };
+  const counts = { complete: 0, partial: 0, interventions: 0 };
   let runs = 0;
   const setUp = (): ServiceTest<Service> => {
     // The first seed runs twice, and counts once.
@@ -43,6 +46,15 @@ function searchTest(losesDisks: boolean, counts: SearchCounts): ServiceTest<Serv
   const acknowledged: string[] = [];
   let documents = 0;
   let searches = 0;
+  let hasRecovered = false;
+
+  /** A Deployment may shrink to two copies and then lose a disk. Both copies had every document, so none is excused. */
+  async function recoverLostMajority({ node }: Service): Promise<void> {
+    if (!losesDisks || hasRecovered || node.lostMajority === undefined) return;
+    hasRecovered = true;
+    counts.interventions++;
+    await node.recover();
+  }
 
   async function checkedSearch(service: Service): Promise<boolean> {
     const expected = [...acknowledged];
@@ -57,12 +69,23 @@ function searchTest(losesDisks: boolean, counts: SearchCounts): ServiceTest<Serv
     return coverage === 1;
   }
 
+  /**
+   * An `OrderedReady` StatefulSet that has lost most pods waits for the first one, which waits for the others. The operator
+   * then lets it go on, as a change to `Parallel` would.
+   */
+  async function readyOrReleased({ node }: Service, host: ServiceHost): Promise<void> {
+    while (node.waitsFor !== undefined && node.lostMajority === undefined) await host.sleep(100);
+    if (node.waitsFor !== undefined) counts.interventions++;
+  }
+
   return {
-    async start({ name, address, peers }) {
+    async start({ name, address, peers, host }) {
       const service = await startSearch({ name, listen: address, peers, key, directory: 'data' });
-      return { ...service, close: () => service.close({ permanent: losesDisks }) };
+      const ready = losesDisks ? service.ready : () => readyOrReleased(service, host);
+      return { ...service, ready, close: () => service.close({ permanent: losesDisks }) };
     },
     async workload(service, { host }) {
+      await recoverLostMajority(service);
       // A process whose writes fail must search too, since its replicas are the stale ones.
       if (host.random() < 0.5) {
         const text = `tea ${++documents}`;

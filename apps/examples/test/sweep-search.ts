@@ -14,9 +14,9 @@ for (const scenario of names) {
   const seeds = allSeeds.filter((seed) => names[seed % names.length] === scenario);
   if (seeds.length === 0) continue;
   try {
-    const { complete, partial } = await runSearchTrial(scenario, { seeds });
+    const { complete, partial, interventions } = await runSearchTrial(scenario, { seeds });
     console.log(
-      `${scenario}: ${seeds.length} seeds pass, with ${complete} complete searches and ${partial} partial ones`,
+      `${scenario}: ${seeds.length} seeds pass, with ${complete} complete searches, ${partial} partial ones and ${interventions} interventions`,
     );
   } catch (error) {
     process.exitCode = 1;
