@@ -4,7 +4,10 @@ export const programs: ReadonlyMap<string, { readonly file: string; readonly mea
     against: { file: 'peers/against.ts', measures: 'this build beside that of another checkout' },
     'agent-commands': { file: 'agents/main.ts', measures: 'imports, syncs and the hook for a prompt' },
     broadcasts: { file: 'broadcasts/main.ts', measures: 'broadcasts among ten members, beside Serf' },
-    converges: { file: 'converges.ts', measures: 'a default run of converges on Yjs, beside the timeout of a test' },
+    converges: {
+      file: 'converges/main.ts',
+      measures: 'the bugs that converges finds, and its time beside the timeout of a test',
+    },
     deltas: { file: 'gossip/deltas.ts', measures: 'one change of a large shared value, beside Yjs' },
     gossip: { file: 'gossip/main.ts', measures: 'the time until ten shared maps have a change' },
     growth: {

@@ -13,6 +13,7 @@ export const versions = {
   'apache-arrow': '18.1.0',
   hashring: '3.2.0',
   yjs: '13.6.27',
+  '@automerge/automerge': '3.5.0',
 };
 
 export const requirePackage = createRequire(join(packagesDirectory, 'package.json'));

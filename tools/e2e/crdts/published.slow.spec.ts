@@ -80,6 +80,33 @@ const automerge = {
   receive: (replica, changes) => ([replica.doc] = Automerge.applyChanges(replica.doc, changes)),
 };
 
+function nextSyncMessage(replica, to: number) {
+  const [state, message] = Automerge.generateSyncMessage(replica.doc, replica.peers[to]);
+  replica.peers[to] = state;
+  return message;
+}
+
+const automergeSync = {
+  ...automerge,
+  replies: true,
+  order: 'fifo',
+  delivery: 'exactly-once',
+  create: (_actor, index, count) => ({
+    index,
+    doc: Automerge.init(`a${index}`),
+    peers: Array.from({ length: count }, () => Automerge.initSyncState()),
+  }),
+  // The protocol's Bloom filters depend on the hashes of changes, and those on their time.
+  apply(replica, [method, ...args]) {
+    replica.doc = Automerge.change(replica.doc, { time: 0 }, (draft) => Reflect[method](draft, ...args));
+  },
+  send: (replica, to) => nextSyncMessage(replica, to.index),
+  receive(replica, message, from) {
+    [replica.doc, replica.peers[from]] = Automerge.receiveSyncMessage(replica.doc, replica.peers[from], message);
+    return [{ to: from, message: nextSyncMessage(replica, from) }];
+  },
+};
+
 const tinybase = {
   create: (actor) => createMergeableStore(actor),
   read: (store) => store.getTables(),
@@ -170,6 +197,26 @@ test.each([
 ])('the bug in %s is found', async (name, message) => {
   for (let seed = 1; seed <= Number(process.env['LAW_SEEDS'] ?? 3); seed++)
     await expect(converges(wrong[name], { seed }), `seed ${seed}`).rejects.toThrow(message);
+});
+
+test('the sync protocol of Automerge converges', async () => {
+  await expect(converges(automergeSync, { seed: 1 })).resolves.toBeUndefined();
+});
+
+test('it fails if a replica discards the document that a message gives it', async () => {
+  function receive(replica, message, from) {
+    const target = replica.index === 2 ? { ...replica, doc: Automerge.clone(replica.doc) } : replica;
+    return automergeSync.receive(target, message, from);
+  }
+  await expect(converges({ ...automergeSync, receive }, { seed: 1 })).rejects.toThrow(
+    /^Replicas (diverge|do not come)/,
+  );
+});
+
+test('it fails if every 50th message is lost', async () => {
+  let count = 0;
+  const receive = (...args) => (++count % 50 === 0 ? undefined : automergeSync.receive(...args));
+  await expect(converges({ ...automergeSync, receive }, { seed: 1 })).rejects.toThrow(/^Replicas diverge/);
 });
 
 test('a document of Automerge that is read directly shows a deleted value after a merge', async () => {

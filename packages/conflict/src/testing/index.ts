@@ -9,6 +9,6 @@
  * @packageDocumentation
  */
 export { converges, type ConvergesOptions } from './replicas/converges.js';
-export type { Replicas } from './replicas/replicas.js';
+export type { Protocol, Replicas, Replies } from './replicas/replicas.js';
 export { histories, type Histories, type ReplicatedType } from './histories.js';
 export { mergeLaws, type MergeLawsOptions } from './merge-laws.js';

@@ -113,7 +113,8 @@ export class Running<Query, Hit, Summary> {
   #perform(effect: SearchEffect<Hit, Summary>): void {
     switch (effect.kind) {
       case 'ask':
-        return void this.#ask(effect.replica, effect.leftMs);
+        void this.#ask(effect.replica, effect.leftMs);
+        return;
       case 'cancel':
         this.#asked.get(effect.replica)?.abort(notNeeded);
         return;

@@ -258,6 +258,8 @@ test.each([
     },
     'the contents of the Generator',
   ],
+  [{ replies: 'yes' }, 'replies must be true or false'],
+  [{ replicaCount: 1 }, 'replicaCount must be a whole number from 2 to 16'],
   [{ order: 'total' }, 'must be one of any, fifo, causal'],
   [{ operations: () => [1] }, 'must be an arbitrary'],
   [{ create: () => shared }, 'must return a new replica'],

@@ -22,8 +22,8 @@ export class Network<Content> {
   readonly #rules: Pick<AnyReplicas, 'order' | 'delivery'>;
   readonly #sent: Envelope<Content>[] = [];
   /** Invariant: the past of a replica includes what it has received. */
-  readonly #received: Changes[] = [0n, 0n, 0n];
-  readonly #pasts: Changes[] = [0n, 0n, 0n];
+  readonly #received: Changes[] = [];
+  readonly #pasts: Changes[] = [];
   #all: Changes = 0n;
 
   constructor(rules: Pick<AnyReplicas, 'order' | 'delivery'>) {
@@ -31,7 +31,7 @@ export class Network<Content> {
   }
 
   receivedBy(replica: number): Changes {
-    return this.#received[replica]!;
+    return this.#received[replica] ?? 0n;
   }
 
   hasAll(replica: number, changes = this.#all): boolean {
@@ -40,22 +40,30 @@ export class Network<Content> {
 
   /** Whether the replica has received a change before one that it may build on. */
   hasGap(replica: number): boolean {
-    return !this.hasAll(replica, this.#pasts[replica]);
+    return !this.hasAll(replica, this.#pasts[replica] ?? 0n);
   }
 
   /** Returns the new change. */
   change(replica: number): Changes {
     const change = this.#all + 1n;
     this.#all |= change;
-    this.#received[replica]! |= change;
-    this.#pasts[replica]! |= change;
+    this.#learn(replica, change, change);
     return change;
   }
 
   /** Without `change`, the message has all that its sender has. */
   send(id: number, from: number, to: number, content: Content, change?: Changes): void {
-    const [changes, past] = [change ?? this.receivedBy(from), this.#pasts[from]!];
+    const changes = change ?? this.receivedBy(from);
+    const past = this.#pasts[from] ?? 0n;
     this.#sent.push({ id, from, to, content, changes, past, isChange: change !== undefined, hasArrived: false });
+  }
+
+  inFlight(): Envelope<Content>[] {
+    return this.#sent.filter(({ hasArrived }) => !hasArrived);
+  }
+
+  arrived(): Envelope<Content>[] {
+    return this.#sent.filter(({ hasArrived }) => hasArrived);
   }
 
   inFlightTo(replica: number): Envelope<Content>[] {
@@ -72,9 +80,13 @@ export class Network<Content> {
     const isRepeat = envelope.hasArrived || (envelope.isChange && this.hasAll(to, envelope.changes));
     envelope.hasArrived = true;
     if (isRepeat && this.#rules.delivery === 'exactly-once') return;
-    this.#received[to]! |= envelope.changes;
-    this.#pasts[to]! |= envelope.past;
+    this.#learn(to, envelope.changes, envelope.past);
     yield { envelope, isRepeat };
+  }
+
+  #learn(replica: number, changes: Changes, past: Changes): void {
+    this.#received[replica] = this.receivedBy(replica) | changes;
+    this.#pasts[replica] = (this.#pasts[replica] ?? 0n) | past;
   }
 
   #mustPrecede(earlier: Envelope<Content>, later: Envelope<Content>): boolean {

@@ -4,7 +4,7 @@ import { checkFunctions, checkOperations } from '../arguments.js';
 
 /** How to use a type whose replicas change in place, for `converges`. Each function may be async. */
 export interface Replicas<Replica, Operation, Message, Value, Change = unknown, Saved = unknown> {
-  /** Returns a new replica. `actor` is its name, and `index` is 0, 1 or 2. */
+  /** Returns a new replica. `actor` is its name, and `index` counts from 0. */
   readonly create: (actor: string, index: number) => Replica | Promise<Replica>;
   /** Returns what a user sees of the replica, as plain data. Nothing else is compared. */
   readonly read: (replica: Replica) => Value | Promise<Value>;
@@ -21,7 +21,7 @@ export interface Replicas<Replica, Operation, Message, Value, Change = unknown, 
    * returned.
    */
   readonly sendChange?: (replica: Replica, change: Change) => Message | undefined | Promise<Message | undefined>;
-  /** Takes a message into the replica. */
+  /** Takes a message into the replica. Its result is ignored. */
   readonly receive: (replica: Replica, message: Message) => unknown;
   /**
    * The order in which messages first arrive. `fifo` keeps the order of each sender. With `causal`, a message also waits for all
@@ -39,12 +39,37 @@ export interface Replicas<Replica, Operation, Message, Value, Change = unknown, 
   readonly succeeded?: (after: Value, operation: Operation, before: Value) => unknown;
   /** Returns false or throws if the final value is wrong. It gets the operations of all replicas, in the order of their calls. */
   readonly expect?: (value: Value, operations: readonly Operation[]) => unknown;
-  /** Maximum number of operations and exchanges of a history, before all that is left is delivered. @default 16 */
+  /**
+   * Maximum number of operations and exchanges of a history, before all that is left is delivered.
+   * @default 16, and up to 320 in a few histories
+   */
   readonly stepsMax?: number;
+  /** The number of replicas in every history, from 2 to 16. @default 3, and 4 in some histories */
+  readonly replicaCount?: number;
 }
 
+/** A type with a handshake or a server. Its replicas are compared once all messages and replies have arrived. */
+export interface Protocol<Replica, Operation, Message, Value, Change = unknown, Saved = unknown>
+  extends Omit<Replicas<Replica, Operation, Message, Value, Change, Saved>, 'create' | 'send' | 'receive' | 'load'> {
+  /** Must be true. Without it, the result of `receive` is ignored. */
+  readonly replies: boolean;
+  /** Returns a new replica. `count` is the number of replicas in this history. */
+  readonly create: (actor: string, index: number, count: number) => Replica | Promise<Replica>;
+  /** Returns the next message for the replica `to`, or null if there is none. */
+  readonly send?: (replica: Replica, to: Replica) => Message | null | undefined | Promise<Message | null | undefined>;
+  /** Takes a message from the replica with the index `from`, and returns its replies, if any. */
+  readonly receive: (replica: Replica, message: Message, from: number) => Replies<Message> | Promise<Replies<Message>>;
+  /** Returns a new replica from what `save` returned. */
+  readonly load?: (saved: Saved, actor: string, index: number, count: number) => Replica | Promise<Replica>;
+}
+
+/** What `receive` of a `Protocol` returns. `to` is the index of a replica. A reply whose message is null is left out. */
+export type Replies<Message> = readonly { readonly to: number; readonly message: Message | null | undefined }[] | void;
+
 /** The check only passes the user's values from one of these functions to another. */
-export type AnyReplicas = Replicas<unknown, unknown, unknown, unknown>;
+export type AnyReplicas = Omit<Protocol<unknown, unknown, unknown, unknown>, 'replies'> & {
+  readonly replies?: boolean;
+};
 
 export const replicasKeys = {
   create: true,
@@ -61,6 +86,8 @@ export const replicasKeys = {
   succeeded: true,
   expect: true,
   stepsMax: true,
+  replies: true,
+  replicaCount: true,
 } as const;
 
 export function checkReplicas(type: AnyReplicas): void {
@@ -71,6 +98,11 @@ export function checkReplicas(type: AnyReplicas): void {
   if (typeof type.operations !== 'function') checkOperations(type.operations);
   checkChoice('order', type.order, ['any', 'fifo', 'causal']);
   checkChoice('delivery', type.delivery, ['at-least-once', 'exactly-once']);
+  const { replies = false, replicaCount = 3 } = type;
+  if (typeof replies !== 'boolean')
+    throw new OptionsError('replies', `must be true or false, not ${describeValue(replies)}`);
+  if (!Number.isInteger(replicaCount) || replicaCount < 2 || replicaCount > 16)
+    throw new OptionsError('replicaCount', `must be a whole number from 2 to 16, not ${describeValue(replicaCount)}`);
 }
 
 function checkChoice(name: string, given: string | undefined, choices: readonly string[]): void {

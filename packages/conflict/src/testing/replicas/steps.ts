@@ -2,11 +2,16 @@
 import * as fc from 'fast-check';
 import { tied } from '../ties.js';
 
-export const indexes = [0, 1, 2] as const;
+export interface History {
+  /** Those of the replicas that take part, in ascending order. */
+  readonly indexes: readonly number[];
+  readonly steps: readonly Step[];
+}
 
 /** A message has the `id` of the step that sent it, so a step keeps its meaning when others are removed. */
 export type Step =
   | ApplyStep
+  | DeliverStep
   | { readonly kind: 'send'; readonly replica: number; readonly id: number; readonly to: number }
   | { readonly kind: 'receive'; readonly replica: number; readonly id: number }
   | { readonly kind: 'restart'; readonly replica: number };
@@ -21,6 +26,16 @@ export interface ApplyStep {
   readonly isTied: boolean;
   /** The operation of the last time that this step was played. */
   readonly drawn?: Drawn;
+}
+
+/** For types with replies, whose messages cannot be named before the history is played. */
+export interface DeliverStep {
+  readonly kind: 'deliver';
+  readonly replica?: undefined;
+  /** Selects one of the messages in flight, or with `isRepeat` one of those that have arrived. */
+  readonly pick: number;
+  readonly count: number;
+  readonly isRepeat: boolean;
 }
 
 export interface Drawn {
@@ -59,11 +74,23 @@ export function* withFewerSteps(steps: readonly Step[]): Iterable<readonly Step[
   for (const [index, step] of steps.entries()) {
     if (step.kind !== 'apply') continue;
     for (let later = index + 1; later < steps.length; later++) {
-      const [{ kind, replica }, rest] = [steps[later]!, steps.toSpliced(later, 1)];
+      const { kind, replica } = steps[later]!;
+      const rest = steps.toSpliced(later, 1);
       if (kind === 'apply') yield rest.toSpliced(index, 1);
       if (kind === 'receive' && replica !== step.replica) yield rest.with(index, { ...step, replica });
     }
   }
+}
+
+/** The same history with other indexes. It must have no step of a type with replies. */
+export function renumbered({ indexes: old, steps }: History, indexes: readonly number[]): History {
+  const newOf = (index: number): number => indexes[old.indexOf(index)]!;
+  const renumber = (step: Step): Step => {
+    if (step.kind === 'deliver') return step;
+    const replica = newOf(step.replica);
+    return step.kind === 'send' ? { ...step, replica, to: newOf(step.to) } : { ...step, replica };
+  };
+  return { indexes, steps: steps.map(renumber) };
 }
 
 /** Histories with a simpler operation at one step. */
