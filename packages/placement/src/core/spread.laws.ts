@@ -198,3 +198,19 @@ test('with uneven loads, the primaries come to rest', () => {
     runs,
   );
 });
+
+const sized = (...nodes) => rosterOf(nodes.map(([rack, capacity]) => ({ rack, capacity })));
+const tableOf = (...rows) =>
+  rows.map((row) => row.split(' ')).map(([primary, ...followers]) => ({ primary, followers }));
+
+test('a rack that is unused because there are few partitions is no reason to move', () => {
+  const roster = sized(['a', 4], ['a', 4], ['b', 1], ['c', 1], ['a', 2]);
+  const table = tableOf('n0 n4', 'n1 n0');
+  expect(planPlacement({ roster, policies: { followersWanted: 1 }, table }).table).toEqual(table);
+});
+
+test('primaries are not passed in a circle through a node that would become the fullest', () => {
+  const roster = sized(['c', 4], ['a', 2], ['b', 2], ['b', 4], ['c', 1]);
+  const table = tableOf('n4 n1', 'n0 n3', 'n1 n2', 'n3 n0', 'n2 n4');
+  expect(planPlacement({ roster, policies: { followersWanted: 1 }, table }, [1, 2, 3, 6, 0]).table).toEqual(table);
+});
