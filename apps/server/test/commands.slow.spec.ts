@@ -281,7 +281,7 @@ describe('remind', () => {
     });
   });
 
-  test('prints a text once, however many copies it has, and no copy of what was corrected', async () => {
+  test('prints a text once, however many copies it has, and leaves out only the memory that was corrected', async () => {
     const store = (content: string, ...options: string[]) =>
       engram(['store', content, '--space', 'copied', '--tag', 'mill', ...options]);
     await store('Ask Noor on weekends');
@@ -293,18 +293,15 @@ describe('remind', () => {
     expect(out.match(/(?<=^- .{12}).*/gm)).toEqual([
       'Tests run with vitest.',
       'Deploys are green',
+      'deploys are blue.',
       'Ask Noor on weekends',
     ]);
   });
 
-  test('marks a text that was corrected under other tags, and shows a long one where it names the project', async () => {
+  test('shows a long text where it names the project', async () => {
     const store = (content: string, ...options: string[]) => engram(['store', content, '--space', 'far', ...options]);
-    await store('Staging port is 8080', '--id', 'old');
-    await store('Staging port is 8080', '--tag', 'okapi');
-    await store('Staging port is 9090', '--id', 'new', '--supersedes', 'old');
     await store(`${'Filler text about nothing much. '.repeat(300)}The okapi token is 77.`);
     const { out } = await engram(['remind', 'okapi', '--space', 'far']);
-    expect(out).toContain(' (may be outdated: corrected by new): Staging port is 8080\n');
     expect(out).toMatch(/: ….+The okapi token is 77\.\n$/);
   });
 
