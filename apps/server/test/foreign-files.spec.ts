@@ -29,7 +29,8 @@ const expiry = 'engram.expires_at';
 
 test.each(['Expiration Date', 'Expiry', 'expires', 'Expires At'])('a column %s deletes no row', async (name) => {
   const { importing, stored } = newSpace();
-  await importing(`note,${name}\nshop.example,2001-01-01\n`);
+  const { notes } = await importing(`note,${name}\nshop.example,2001-01-01\n`);
+  expect(notes).toEqual([expect.stringContaining('only one named expires_at')]);
   const [row] = await stored();
   expect(row.content).toBe(`shop.example (${name}: 2001-01-01)`);
   expect(row.metadata).not.toHaveProperty([expiry]);

@@ -119,6 +119,12 @@ test('the rows of an import in the checkout take no places in recalls elsewhere'
   expect(await seenBy('shop')).toEqual([expect.stringContaining('wooden')]);
 });
 
+test('an opt-out says that it cannot cover the rows of an earlier release', async () => {
+  const { space, optOut } = newProjects();
+  await lab.client(space).remember('A zebra row', { id: 'row-1' });
+  expect((await optOut()).err).toContain('whose place is not recorded (1 in all)');
+});
+
 test('an export keeps the opt-out, and is restored unchanged in any directory', async () => {
   const { space, engram, seenBy, optOut } = newProjects();
   await lab.client(space).remember('A zebra is striped');

@@ -31,6 +31,7 @@ type Options = RemoteOptions & { readonly space?: string };
 
 const content = 'This project has opted out: its chats are not captured, and other projects do not see its memories.';
 const foldersMax = 50_000;
+const importedId = /^(row-|line-|vector-|mem0-|note[-.])/;
 
 /** Like an import of chats, it goes to the node of the agents unless another is named or runs. Returns the exit code. */
 export async function setOptedOut(cli: Cli, options: Options, isOut: boolean): Promise<number> {
@@ -85,6 +86,11 @@ export async function setOptedOut(cli: Cli, options: Options, isOut: boolean): P
           `note: agents elsewhere still see what has the tag ${project.name} but no recorded project (${stored.tagged} in all), because a tag may name a topic`,
         ),
       );
+    if (isOut && stored.unplaced > 0)
+      print(
+        cli.stderr,
+        `note: agents elsewhere still see imported memories whose place is not recorded (${stored.unplaced} in all); forget those that are of this project`,
+      );
     return stored.code;
   });
 }
@@ -110,14 +116,16 @@ async function storeOptOut(
   await node.store({ id: optOutPrefix + randomUUID(), memory_space: space, content, tags: [pinnedTag], metadata }, {});
 }
 
-/** The opt-outs, the names of all projects, the marks that each space has, and how many memories only a tag assigns to this project. */
+/** The opt-outs, the names of all projects, the marks that each space has, and how many memories an opt-out cannot cover. */
 async function survey(cli: Cli, node: ApiClient, space: string | undefined, project: Project) {
   const optOuts: Wire<'Memory'>[] = [];
   const [names, marks] = [new Set<unknown>(), new Map<string, Set<unknown>>()];
   let tagged = 0;
+  let unplaced = 0;
   const code = await eachMemory(cli, node, space, (memory) => {
     if (memory.id.startsWith(optOutPrefix)) optOuts.push(memory);
     if (marksOfMemory(memory).length === 0 && memory.tags.some((tag) => folded(tag) === folded(project.name))) tagged++;
+    if (marksOfMemory(memory).length === 0 && importedId.test(memory.id)) unplaced++;
     names.add(memory.metadata?.[originKeys.projectName]);
     for (const mark of marksOfMemory(memory))
       marks.set(memory.memory_space, (marks.get(memory.memory_space) ?? new Set()).add(mark));
@@ -127,7 +135,7 @@ async function survey(cli: Cli, node: ApiClient, space: string | undefined, proj
   });
   if (space !== undefined && space !== spaceOfOptOuts)
     optOuts.push(...(await optOutsIn(pagesOf(node), spaceOfOptOuts)));
-  return { optOuts, names, marks, tagged, code };
+  return { optOuts, names, marks, tagged, unplaced, code };
 }
 
 /** The marks of the projects inside a folder. Their memories from before release 0.6.0 do not say what is around them. */

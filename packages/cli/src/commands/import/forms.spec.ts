@@ -183,6 +183,7 @@ describe('JSON', () => {
     for (const text of [
       '{"results":[{"memory":"a"},\n{"memory":"b"}]}',
       '```json\n{"memory":"a"}\n{"memory":"b"}\n```',
+      '```json\n[\n{"text":"a"},\n{"text":"b"}\n]\n```',
     ])
       expect(await read(text, 'm.json')).toMatchObject({ texts: ['a', 'b'], failures: [], remarks: [] });
   });

@@ -36,6 +36,8 @@ export async function* readCsv(text: Text, textNames?: readonly string[]): Async
   const { names } = header;
   const released = releasedRolesOf(names, textNames);
   const { when = -1, expires = -1 } = released.columns;
+  if (expires !== -1 && header.columns.expires === undefined)
+    yield remark(`the column ${names[expires]} is kept as text; only one named expires_at lets rows expire`);
   const dateOrder = dateOrderOf(rows.flatMap(({ cells }) => [cells?.[when] ?? '', cells?.[expires] ?? '']));
   const table = { ...header, keys: keysOf(names, describingKeys).map(keyOfColumn), dateOrder };
   const formerTables: Table[] = [];

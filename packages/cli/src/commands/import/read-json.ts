@@ -98,7 +98,7 @@ function* readPieces(text: string, firstLine: number, pieces: readonly Piece[], 
 
 /** What a crash leaves behind, or the code fence that was copied with the text. */
 function isPadding(text: string): boolean {
-  return /^([\s\0\x1a]*|```\w*)$/.test(text);
+  return /^([\s\0\x1a]*|```\w*\s*\[?)$/.test(text);
 }
 
 function notJson(name: string, text: string, error: SyntaxError): Error {
