@@ -36,6 +36,16 @@ test.each(['Expiration Date', 'Expiry', 'expires', 'Expires At'])('a column %s d
   expect(row.metadata).not.toHaveProperty([expiry]);
 });
 
+test.each([
+  'note,Updated Price\nPrice change,5\nPrice change,6\n',
+  'note,Modified By\nApproved,ann\nApproved,bo\n',
+  '{"text":"Pump is running","updated_at":"2024-01-01"}\n{"text":"Pump is running","updated_at":"2024-01-02"}\n',
+])('rows that differ only in a column of their last change are all stored, once: %j', async (file) => {
+  const { importing } = newSpace();
+  expect(await importing(file)).toMatchObject({ stored: 2 });
+  expect(await importing(file)).toMatchObject({ stored: 0, already_stored: 2 });
+});
+
 test('a record that only looks like one of mem0 does not expire', async () => {
   const { importing, stored } = newSpace();
   await importing('{"memory":"16 GB","expiration_date":"2001-01-01"}');

@@ -3,9 +3,7 @@ import { originKeys } from '@engram/api/origins';
 import { placeMetadata } from '../agents/place-marks.js';
 import { idEffect, lastingEffectsOf, spaceEffect } from './effects.js';
 import { isObject, keyIn, remark, type Draft, type Entry } from './entries.js';
-
-/** Repetitions are reported among this many records. */
-const trackedMax = 250_000;
+import { RepeatedRecords } from './repeated-records.js';
 
 /**
  * @param marks See `marksOfPlace`.
@@ -16,25 +14,21 @@ export async function* announced(
   marks: readonly string[],
   space: string | undefined,
 ): AsyncGenerator<Entry> {
-  const seen = new Set<string>();
+  const repeated = new RepeatedRecords();
   for await (const entry of entries) {
     // An export is Engram's own, and is restored as it was.
     if (entry.kind !== 'draft' || entry.storedAt !== undefined) {
       yield entry;
       continue;
     }
-    const { place, fields, id, isDerived } = entry;
+    const { place, fields, isDerived } = entry;
     const ownSpace = space === undefined ? fields['memory_space'] : undefined;
     for (const effect of lastingEffectsOf(fields)) yield remark(effect, place);
     if (!isDerived) yield remark(idEffect, place);
     if (ownSpace !== undefined) yield remark(spaceEffect, place);
-    if (isDerived && keyIn(fields) === undefined) {
-      const name = `${String(ownSpace)} ${String(id)}`;
-      if (seen.has(name))
-        yield remark('a record that repeats an earlier one is stored once; an id of its own keeps it apart', place);
-      else if (seen.size < trackedMax) seen.add(name);
-    }
-    yield withOrigin(entry, marks);
+    const hasHashAsId = isDerived && keyIn(fields) === undefined;
+    const draft = hasHashAsId ? yield* repeated.distinct(entry, ownSpace) : entry;
+    yield withOrigin(draft, marks);
   }
 }
 
