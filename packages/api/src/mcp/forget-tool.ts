@@ -69,10 +69,14 @@ async function forget(call: ToolCall, given: Given): Promise<Forgotten> {
   // The exchanges that the agent may not read go too, so they count.
   const exchanges = await exchangesStating(unfiltered, [...going], where);
   const target = found[0]![0];
+  const absent = ids.filter((_, at) => at > 0 && found[at]!.length === 0);
+  const missed = await inBatches([...new Set(absent)], callsAtOnce, (each) => aboutAbsent(each, reads.get));
 
   if (given.dry_run === true) {
     const advice = target && (await adviceAbout(call, target, going, where));
-    return { forgotten: false, would_forget: [...going, ...exchanges], ...advice };
+    const present = target === undefined ? await laterValueOf(id, reads.get) : undefined;
+    const warning = sentences(present && aboutPresentVersion(present), ...missed, advice?.warning);
+    return { forgotten: false, would_forget: [...going, ...exchanges], ...advice, ...textsOf({ warning }) };
   }
 
   const others = [...going].filter((each) => each !== (target?.id ?? id));
@@ -84,10 +88,18 @@ async function forget(call: ToolCall, given: Given): Promise<Forgotten> {
     ...(exchanges.length > 0 && { exchanges: exchanges.length }),
   };
   const present = await laterValueOf(id, reads.get);
-  if (present === undefined)
-    return { forgotten, ...counts, ...(target && (await adviceAbout(call, target, going, where))) };
+  if (present === undefined) {
+    const advice = target && (await adviceAbout(call, target, going, where));
+    return { forgotten, ...counts, ...advice, ...textsOf({ warning: sentences(...missed, advice?.warning) }) };
+  }
   const outcome = others.length === 0 ? 'Nothing was deleted.' : `${id} was not deleted.`;
-  return { forgotten: false, ...counts, warning: `${outcome} ${aboutPresentVersion(present)}` };
+  return { forgotten: false, ...counts, warning: sentences(outcome, aboutPresentVersion(present), ...missed) };
+}
+
+/** Says why a further id deletes nothing, because the result would otherwise read as if all of them were gone. */
+async function aboutAbsent(id: string, get: (id: string) => Promise<Copy | undefined>): Promise<string> {
+  const present = await laterValueOf(id, get);
+  return present === undefined ? `There is no memory ${id}.` : `${id} was replaced. ${aboutPresentVersion(present)}`;
 }
 
 /** What stays of a forgotten memory. The forget holds whatever becomes of these searches. */

@@ -59,7 +59,21 @@ test('forget names a similar memory, and leaves it', async () => {
 
 test('forget counts the further ids that it is given', async () => {
   const [id, ...also] = [await store(), await store(), await store()];
-  expect(await call('forget', { id, also: [...also, 'unknown'] })).toEqual({ forgotten: true, copies: 2 });
+  expect(await call('forget', { id, also: [...also, 'unknown'] })).toMatchObject({ forgotten: true, copies: 2 });
+});
+
+test.each([false, true])('forget names a further id that has no memory (dry run: %s)', async (dry_run) => {
+  const { warning } = await call('forget', { id: await store(), also: ['mistyped'], dry_run });
+  expect(warning).toBe('There is no memory mistyped.');
+});
+
+test.each(['id', 'also'])('a dry run of forget says that the key of its %s has a later value', async (argument) => {
+  const metadata = { 'engram.key': 'city' };
+  const replaced = await store({ content: 'Porto', metadata });
+  const present = await store({ content: 'Lisbon', metadata });
+  const given = argument === 'id' ? { id: replaced } : { id: await store(), also: [replaced] };
+  const { warning } = await call('forget', { ...given, dry_run: true });
+  expect(warning).toContain(`Its key has a later value, ${present}`);
 });
 
 test.each([true, 'true'])('forget with dry_run %j deletes nothing', async (dry_run) => {
