@@ -80,6 +80,26 @@ test('an opt-out covers `engram store` in the checkout, also from before', async
   expect(await seenBy('clinic')).toHaveLength(1);
 });
 
+test('`engram store` says when its correction is seen in spite of the opt-out', async () => {
+  const { space, engram, optOut } = newProjects();
+  await lab.client(space).remember('The zebra is out', { id: 'shared' });
+  await engram('clinic', ['store', 'The zebra is ill', '--id', 'own']);
+  await optOut();
+  const correct = async (id: string) => (await engram('clinic', ['store', 'It is well', '--supersedes', id])).err;
+  expect(await correct('shared')).toContain('other projects see this correction');
+  expect(await correct('own')).not.toContain('other projects');
+});
+
+test('an agent is told when its correction is seen in spite of the opt-out', async () => {
+  const { space, agent, optOut } = newProjects();
+  await lab.client(space).remember('The zebra is out', { id: 'shared' });
+  await optOut();
+  const correct = async (path: string) =>
+    (await agent(path)).call('remember', { content: `The zebra is in the ${path}`, supersedes: 'shared' });
+  expect((await correct('clinic')).warning).toContain('other projects see this correction');
+  expect((await correct('shop')).warning).not.toContain('other projects');
+});
+
 test('sessions elsewhere begin without what is pinned there, but with what is tagged personal', async () => {
   const { space, at, engram, optOut } = newProjects();
   await optOut();

@@ -29,6 +29,23 @@ export function marksOfMemory({ metadata = {} }: Described): unknown[] {
   return [originKeys.project, originKeys.clone, originKeys.within].flatMap((key) => metadata[key] ?? []);
 }
 
+/**
+ * Whether a correction that is written in an opted-out place is seen elsewhere. It keeps the origin of the memory that it corrects,
+ * because hiding it would take both versions from the other projects.
+ *
+ * @param marks Those of the writer's place.
+ */
+export async function escapesOptOut(
+  correction: Described,
+  marks: readonly string[],
+  loadOptOuts: () => Promise<readonly Described[]>,
+): Promise<boolean> {
+  const recorded = marksOfMemory(correction);
+  if (marks.every((mark) => recorded.includes(mark))) return false;
+  const optOuts = await loadOptOuts();
+  return optOuts.some((optOut) => covers(optOut, marks)) && !optOuts.some((optOut) => covers(optOut, recorded));
+}
+
 /** Lists a space in the order of its ids. Undefined stands for the caller's usual space. */
 export type ListPage<Memory> = (
   space: string | undefined,

@@ -3,10 +3,11 @@ import { describeValue, EngramError } from '@engram/kernel';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { z } from 'zod';
 import { inheritedMetadata } from '../corrections.js';
+import { escapesOptOut, marksOfProject, optOutsFor, type ListPage } from '../opt-outs.js';
 import { originKeys, withoutVersion } from '../origins.js';
 import { textKey, type Copy } from '../repeats/copies.js';
 import { relationOf } from '../repeats/projects.js';
-import { remembering } from '../repeats/search.js';
+import { remembering, unlessBug } from '../repeats/search.js';
 import { taskWordsLabel } from '../repeats/task-words.js';
 import { correctionTags, tagsMax } from './correction-tags.js';
 import { correctionOrigin, newOrigin } from './new-origin.js';
@@ -143,8 +144,10 @@ async function remember(call: ToolCall, given: Given): Promise<z.infer<typeof ou
   const stored = repeated ?? (await memories.remember(content, { ...details, ...where }));
 
   const onlySimilar = similar.filter(({ id }) => !sameText.some((copy) => copy.id === id));
+  const isShared = older !== undefined && (await isSeenElsewhere(call, stored, where).catch(unlessBug));
   const warning = sentences(
     isForeign && foreignWarning,
+    isShared && sharedWarning,
     call.lacksRoots && noProjectWarning,
     warningAbout(stored, asked, known, target, secrets, core),
     warningOfLookalikes('the corrected text', sameText, where),
@@ -159,6 +162,14 @@ async function remember(call: ToolCall, given: Given): Promise<z.infer<typeof ou
     ...(onlySimilar.length > 0 && { similar: named(onlySimilar, reader) }),
     ...textsOf({ expires, warning }),
   };
+}
+
+const sharedWarning =
+  'This project has opted out, but the corrected memory is shared, so other projects see this correction. Forget it if it is private.';
+
+function isSeenElsewhere({ unfiltered, reader }: ToolCall, correction: Copy, where: Where): Promise<boolean> {
+  const list: ListPage<Copy> = (space, after, limit) => unfiltered.list({ after, limit, ...whereOf(space) });
+  return escapesOptOut(correction, marksOfProject(reader.project), () => optOutsFor(list, [where.space, undefined]));
 }
 
 /** An id that is mistyped would leave the old memory in place without a word. */

@@ -6,7 +6,7 @@ import { inheritedMetadata, inheritedTags } from '@engram/api/corrections';
 import { refuseRoundedIntegers } from '@engram/api/exact-json';
 import { dateAsTimestamp } from '@engram/api/http/rfc3339';
 import type { Wire } from '@engram/api/http/types';
-import { marksOfMemory } from '@engram/api/opt-outs';
+import { escapesOptOut, marksOfMemory } from '@engram/api/opt-outs';
 import type { ApiClient } from '../connection/api-client.js';
 import { jsonText, print, type Cli } from '../cli.js';
 import { UsageError } from '../output/failures.js';
@@ -60,6 +60,11 @@ export async function store(cli: Cli, client: ApiClient, content: string, option
     ? storeFromHere(cli, client, draft, options.idempotencyKey)
     : client.store(draft, { idempotencyKey: options.idempotencyKey }));
   const copies = older === undefined ? undefined : await copiesLeftBy(client, older, stored);
+  if (older !== undefined && (await isSeenElsewhere(cli, client, stored)))
+    print(
+      cli.stderr,
+      'note: this project has opted out, but the corrected memory is shared, so other projects see this correction; forget it if it is private',
+    );
   if (options.json === true) return print(cli.stdout, jsonText({ ...stored, ...copies?.fields }));
   const { id, memory_space, durability } = stored;
   const key = shownKey(stored);
@@ -101,6 +106,18 @@ async function storeFromHere(
     if (firstMarks.join() === marks.join()) throw error;
     return storeWith(firstMarks);
   }
+}
+
+/** False if the opt-outs cannot be read, because the correction is stored by then. */
+async function isSeenElsewhere(cli: Cli, client: ApiClient, correction: Wire<'StoredMemory'>): Promise<boolean> {
+  const [{ marksOfPlace }, { optOutsOf }, { unlessBug }] = await Promise.all([
+    import('../agents/place-marks.js'),
+    import('../agents/node-search.js'),
+    import('@engram/api/repeats'),
+  ]);
+  const marks = await marksOfPlace(cli);
+  const loadOptOuts = () => optOutsOf(client, correction.memory_space);
+  return (await escapesOptOut(correction, marks, loadOptOuts).catch(unlessBug)) ?? false;
 }
 
 /** The memories that have the text of a corrected one, and stay. */
