@@ -24,7 +24,7 @@ test('a start that does not fit its directory names the option to change @slow',
   await first.close();
   await expect(start({ id: 'b' })).rejects.toMatchObject({
     code: 'invalid_config',
-    message: expect.stringMatching(/^id is b, but/),
+    message: expect.stringMatching(/^name is b, but/),
     hint: 'Set name to a, or choose another data directory for b.',
   });
   await expect(start({ cluster: 'other' })).rejects.toMatchObject({
