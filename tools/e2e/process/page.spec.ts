@@ -399,7 +399,7 @@ inBrowser(
       await hitOf(user).getByRole('textbox').fill('Graz');
       await button(user, 'Store the correction').click();
     }
-    expect(await hitOf('u2').locator('.metadata dd').allTextContents()).toEqual(['u2']);
+    expect(await hitOf('u2').locator('.metadata dd').textContent()).toBe('u2');
     await correct('u1');
     await hitOf('u1').locator('.content', { hasText: 'Graz' }).waitFor();
     await button('u1', 'Pin').click();
