@@ -60,6 +60,18 @@ export class EtcdServer implements AsyncDisposable {
     );
   }
 
+  /** Adds a learner to the cluster of this single member. */
+  async addLearner(): Promise<EtcdServer> {
+    const peerPort = await closedPort();
+    const peer = `http://127.0.0.1:${peerPort}`;
+    await this.ask('cluster/member/add', { peerURLs: [peer], isLearner: true });
+    const cluster = `test=http://127.0.0.1:${this.#peerPort},learner=${peer}`;
+    const flags = ['--name', 'learner', '--initial-cluster', cluster, '--initial-cluster-state', 'existing'];
+    const learner = new EtcdServer(await closedPort(), peerPort, 'http', flags);
+    await learner.up();
+    return learner;
+  }
+
   /** Stops the process. Its connections stay open, and it accepts new ones. */
   hang(): void {
     this.#process?.kill('SIGSTOP');

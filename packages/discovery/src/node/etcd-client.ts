@@ -43,6 +43,8 @@ export interface EtcdClientOptions {
 /** Errors of etcd if the token is missing, expired, or older than a restart. */
 const staleToken = /invalid auth token|revision of auth store is old/;
 const tokenMissing = /user name is empty|user name not found/;
+/** Errors with a status below 500 that concern only the member that was asked. */
+const refusedByMember = /not supported for learner|not leader|too many requests/;
 
 /**
  * Sends requests to etcd, through the JSON gateway (`/v3/…`, since etcd 3.4). The client tries the
@@ -272,6 +274,8 @@ function hintFor(reason: string, hasCredentials: boolean): string | undefined {
   if (tokenMissing.test(reason) && !hasCredentials)
     return 'This etcd requires a user name and a password: give the source credentials.';
   if (/invalid user ID or password/.test(reason)) return 'Check the user name and the password of the source.';
+  if (/not supported for learner/.test(reason))
+    return 'This member is a learner: add a voting member to the endpoints.';
   if (/permission denied/.test(reason)) return 'Grant the user a role with readwrite permission on the prefix.';
   return undefined;
 }
@@ -279,7 +283,12 @@ function hintFor(reason: string, hasCredentials: boolean): string | undefined {
 /** Returns true if the error was caused by the request and not by the member. */
 function isFinal(error: EngramError): boolean {
   const { status } = error.details;
-  return typeof status === 'number' && status >= 400 && status < 500;
+  if (typeof status !== 'number' || status < 400 || status >= 500) return false;
+  // Any other 404 comes from a member whose gateway is switched off.
+  if (status === 404) return error.message.includes('lease not found');
+  // A member that shuts down cancels its requests, which the gateway reports as 408 or 499, depending on its version.
+  if (status === 408 || status === 499) return false;
+  return !refusedByMember.test(error.message);
 }
 
 function together(source: string, failures: readonly EngramError[]): EngramError {

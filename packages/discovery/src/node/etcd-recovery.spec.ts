@@ -52,6 +52,27 @@ test('a look-up passes a member that is down, and replaces a token that has expi
   expect(server.asked.at(-1)!.headers.authorization).toBe('second');
 });
 
+async function lookUpAfterRefusal(status, message) {
+  await using first = await ScriptedServer.start((_, response) => sendJson(response, { message }, status));
+  await using second = await ScriptedServer.start((_, response) => sendJson(response, { header: { revision: '7' } }));
+  return await etcdSource({ endpoints: [first.address, second.address], timeoutMs }).lookUp(forever);
+}
+
+test.each([
+  [400, 'etcdserver: rpc not supported for learner'],
+  [400, 'etcdserver: not leader'],
+  [404, 'Not Found'],
+  [408, 'context canceled'],
+  [429, 'etcdserver: too many requests'],
+  [499, 'context canceled'],
+])('a look-up passes a member that answers %i, %s', async (status, message) => {
+  await expect(lookUpAfterRefusal(status, message)).resolves.toEqual({ endpoints: [] });
+});
+
+test('a refusal that every member would repeat ends the look-up', async () => {
+  await expect(lookUpAfterRefusal(403, 'etcdserver: permission denied')).rejects.toThrow('permission denied');
+});
+
 test('a watch whose history is compacted lists again, and goes on after the new revision', async () => {
   const stop = new AbortController();
   const starts: string[] = [];

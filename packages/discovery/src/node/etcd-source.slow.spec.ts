@@ -52,6 +52,22 @@ describe.skipIf(etcdMissing !== undefined)(
       await two.close?.();
     });
 
+    test('a learner that is listed first is passed over', async () => {
+      await using voter = await EtcdServer.start();
+      await using learner = await voter.addLearner();
+      const sourceAt = (...members) =>
+        etcdSource({ endpoints: members.map(({ address }) => address), timeoutMs: 20_000 });
+      await expect(sourceAt(learner).lookUp(forever)).rejects.toMatchObject({
+        hint: expect.stringContaining('learner'),
+      });
+      const node = sourceAt(learner, voter);
+      await node.register?.(self('n1'), forever);
+      await using watch = following(sourceAt(learner, voter));
+      await expect.poll(watch.last, soon).toEqual(['10.0.0.1:7946']);
+      await node.deregister?.(forever);
+      await expect.poll(watch.last, soon).toEqual([]);
+    });
+
     test('another registration replaces the previous one under the same key', async () => {
       await using etcd = await EtcdServer.start();
       const source = etcdSource({ endpoints: [etcd.address] });
