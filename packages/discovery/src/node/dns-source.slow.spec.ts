@@ -54,6 +54,13 @@ describe.skipIf(!has('dnsmasq', '--version'))('dnsmasq', { meta: { skipReason: '
     ]);
   });
 
+  test('a headless Service that declares only its HTTP port gives the SWIM port', async () => {
+    const name = 'orders.shop.svc.test';
+    const records = [`srv-host=${name},pod.${name},8080`, `srv-host=_http._tcp.${name},pod.${name},8080`];
+    const { address: resolver } = await started(startDnsmasq(records, `10.0.0.1 ${name} pod.${name}\n`));
+    expect((await ask({ name, resolver })).endpoints).toEqual(['10.0.0.1:7946']);
+  });
+
   test('an unresolvable target does not affect the others; the look-up fails if no target can be resolved', async () => {
     const { address: resolver } = await started(startDnsmasq(lines));
     const { endpoints, notes } = await ask({ name: '_half._tcp.test', resolver });

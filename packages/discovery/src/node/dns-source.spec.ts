@@ -59,6 +59,46 @@ describe('SRV records of a scripted server', () => {
   });
 });
 
+test.each([
+  [{ http: 80 }, ['10.0.0.1:7946']],
+  [{ http: 80, https: 443 }, ['10.0.0.1:7946']],
+  [{ web: 80, swim: 7946 }, ['10.0.0.1:7946']],
+  [{ http: 80, gossip: 7000 }, ['10.0.0.1:7946', '10.0.0.1:7000']],
+])('a headless Service with the ports %j gives %j', async (ports, expected) => {
+  const target = Buffer.from('\x03pod\x06orders\x04test\0');
+  const serviceRecord = (port) =>
+    Buffer.from([
+      0xc0,
+      12,
+      0,
+      33,
+      0,
+      1,
+      0,
+      0,
+      0,
+      5,
+      0,
+      6 + target.length,
+      0,
+      0,
+      0,
+      0,
+      port >> 8,
+      port & 255,
+      ...target,
+    ]);
+  const server = await started(
+    startBogusDnsServer((question) => {
+      const label = question.toString('latin1', 13, 13 + question[12]).toLowerCase();
+      const declared = Object.keys(ports).filter((name) => label === 'orders' || label === `_${name}`);
+      const byType = { 1: [addressRecord(5, [10, 0, 0, 1])], 33: declared.map((name) => serviceRecord(ports[name])) };
+      return answerTo(question, byType[typeOf(question)] ?? []);
+    }),
+  );
+  expect((await ask({ name: 'orders.test', resolver: server.address, timeoutMs: 60_000 })).endpoints).toEqual(expected);
+});
+
 describe('servers that misbehave', () => {
   test('a server that never answers is given up before the timeout, and its sockets are released', async () => {
     const silent = await started(startBogusDnsServer(() => undefined));

@@ -19,7 +19,7 @@ export interface DnsSourceOptions extends Omit<SourceTiming, 'name'> {
   readonly port?: number;
   /**
    * Which records to look up. `auto` uses SRV if the name starts with an underscore, and A and AAAA if `port` is set.
-   * For any other name it tries SRV first, then A and AAAA.
+   * For any other name it tries SRV first, then A and AAAA, but it leaves out the HTTP port of a headless Service.
    * @default 'auto'
    */
   readonly records?: 'auto' | 'srv' | 'address';
@@ -165,9 +165,42 @@ async function askAddresses(questions: Questions, settings: Settings): Promise<S
 
 async function askEither(questions: Questions, settings: Settings): Promise<SourceAnswer> {
   const services = await questions.services(settings.name);
-  return services.ok && services.records.length > 0
-    ? resolveServices(services.records, questions, settings)
-    : askAddresses(questions, settings);
+  if (!services.ok || services.records.length === 0) return askAddresses(questions, settings);
+  // Kubernetes names each pod of a headless Service `<pod>.<name of the Service>`.
+  const domain = `.${settings.name.toLowerCase().replace(/\.$/, '')}`;
+  const mayBeHeadless = services.records.every(({ name }) => name.toLowerCase().endsWith(domain));
+  return mayBeHeadless
+    ? askHeadlessService(services.records, questions, settings)
+    : resolveServices(services.records, questions, settings);
+}
+
+/**
+ * The SRV records of a headless Service list every port that it declares, and the SWIM port need not be among them.
+ * The name of a port shows only in the records of `_<port name>._tcp.<name>` (Kubernetes DNS specification, 2.4.2).
+ */
+async function askHeadlessService(
+  records: readonly ServiceRecord[],
+  questions: Questions,
+  settings: Settings,
+): Promise<SourceAnswer> {
+  const { name, port: swimPort } = settings;
+  const pods = await questions.addresses(name);
+  // A name without addresses is no Service, so its SRV records were written for this purpose.
+  if (pods.addresses.length === 0) return resolveServices(records, questions, settings);
+  const atSwimPort = pods.addresses.map((host) => formatEndpoint({ host, port: swimPort }));
+  const ofSwim = records.filter(({ port }) => port === swimPort);
+  // If some target lacks the SWIM port, the records give each node its own port.
+  const swimTargets = new Set(ofSwim.map((record) => record.name));
+  if (records.every((record) => swimTargets.has(record.name))) return resolveServices(ofSwim, questions, settings);
+
+  const named = await Promise.all(['http', 'https'].map((port) => questions.services(`_${port}._tcp.${name}`)));
+  const httpPorts = new Set(named.flatMap((outcome) => (outcome.ok ? outcome.records.map(({ port }) => port) : [])));
+  const candidates = records.filter(({ port }) => !httpPorts.has(port));
+  if (candidates.length === 0) return answerOf(atSwimPort, [pods], []);
+
+  const declared = await resolveServices(candidates, questions, settings);
+  const note = `${name} does not declare the port ${swimPort} for every target, so its other ports are listed too; set the option port or records`;
+  return answerOf([...new Set([...atSwimPort, ...declared.endpoints])], [pods], [...(declared.notes ?? []), note]);
 }
 
 function answerOf(
