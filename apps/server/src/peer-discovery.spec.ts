@@ -1,4 +1,9 @@
-import { expect, test } from 'vitest';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { resolveConfig } from '@engram/cli/config';
 import { discoverySources } from './peer-discovery.js';
 
@@ -43,6 +48,34 @@ test('each source accepts all of its keys at once', () => {
     Object.entries(settings).map(([key, value]) => [`ENGRAM_CLUSTER_DISCOVERY_${key}`, value]),
   );
   expect(discoveryFrom(env)).toEqual(settings.SOURCES.split(','));
+});
+
+test('Consul gets the token that its file holds now, or the last one while the file is missing', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'engram-token-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, 'token');
+  writeFileSync(file, 'first\n');
+  const tokens = [];
+  await using consul = createServer((request, response) => {
+    tokens.push(request.headers['x-consul-token']);
+    response.end('[]');
+  });
+  await once(consul.listen(0, '127.0.0.1'), 'listening');
+  const env = {
+    ENGRAM_CLUSTER_ENABLED: 'true',
+    ENGRAM_CLUSTER_DISCOVERY_SOURCES: 'consul',
+    ENGRAM_CLUSTER_DISCOVERY_CONSUL_ADDRESS: `127.0.0.1:${consul.address().port}`,
+    ENGRAM_CLUSTER_DISCOVERY_CONSUL_TOKEN_FILE: file,
+  };
+  const [source] = discoverySources(resolveConfig({ env, flags: {} }).config.cluster);
+  const lookUp = () => source.lookUp({ signal: new AbortController().signal });
+
+  await lookUp();
+  writeFileSync(file, 'second\n');
+  await lookUp();
+  rmSync(file);
+  await lookUp();
+  expect(tokens).toEqual(['first', 'second', 'second']);
 });
 
 test('a source that does not work on this machine is refused, and the error names its configuration key', () => {

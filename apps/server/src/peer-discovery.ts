@@ -1,4 +1,5 @@
 /** Creates the sources of discovery from the configuration. They return the first peers of a node. */
+import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import {
   awsSource,
@@ -68,7 +69,7 @@ const makers = {
         ...given({
           address: consul.address && formatAddress(consul.address),
           tag: consul.tag,
-          token: consul.token,
+          token: consulToken(consul),
           datacenter: consul.datacenter,
         }),
         ...timing(consul),
@@ -119,6 +120,17 @@ const makers = {
   Discoveries['sources'][number],
   (discovery: Discoveries, cluster: string, clock: Clock | undefined) => DiscoverySource
 >;
+
+/** A token from a file is read for each request, so that it can rotate. While the file is missing or empty, the last one is used. */
+function consulToken({ token, token_file: file }: Discoveries['consul']): string | (() => Promise<string>) | undefined {
+  if (token === undefined || !file) return token;
+  let latest = token;
+  return async () => {
+    const text = await readFile(file, 'utf8').catch(() => '');
+    latest = text.trim() || latest;
+    return latest;
+  };
+}
 
 function timing({ refresh_ms, timeout_ms }: { readonly refresh_ms: number; readonly timeout_ms: number }): {
   refreshMs: number;

@@ -49,7 +49,9 @@ export const subjects = {
   backup: [
     'backup/src/{backups,backup-shelf,log-archive,restore-fence,restore-plan,restores,s3-place,take-snapshot}.ts',
   ],
-  discovery: ['discovery/src/node/{consul-source,etcd-client,etcd-registration,etcd-source,kubernetes-source}.ts'],
+  discovery: [
+    'discovery/src/node/{consul-registration,consul-source,etcd-client,etcd-registration,etcd-source,kubernetes-source}.ts',
+  ],
   access: [
     'api/src/access/{access,api-key,client,guarded-operations,key-admin,local-access,roles,space-pattern}.ts',
     'api/src/http/{authorize,cross-origin,known-hosts}.ts',

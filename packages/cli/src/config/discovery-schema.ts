@@ -65,7 +65,7 @@ export const discovery = z.object({
     service: text({ default: 'engram', description: 'The service whose instances are peers.' }),
     tag: optionalText({ description: 'Only instances with this tag.' }),
     token: optionalText({ secret: true, description: 'ACL token sent to Consul.' }),
-    token_file: secretFile({ of: 'token' }),
+    token_file: secretFile({ of: 'token', isReloaded: true }),
     passing_only: boolean({
       default: false,
       description: 'Only instances with passing checks, which a new node lacks at first.',

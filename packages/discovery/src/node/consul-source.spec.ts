@@ -172,28 +172,38 @@ describe('a watch', () => {
 });
 
 describe('a registration', () => {
-  test('contains the SWIM address, and an HTTP check that removes a failed node', async () => {
+  test('contains the SWIM address, a TTL check, and a check of the HTTP address', async () => {
     await using server = await ScriptedServer.start((_, response) => void response.end());
     const source = consulSource({ address: server.address, tag: 'primary', token });
     await source.register?.(self, forever);
+    await source.close?.();
     const [asked] = server.asked;
     expect(`${asked?.method} ${asked?.path}`).toBe('PUT /v1/agent/service/register');
     expect(asked?.headers['x-consul-token']).toBe(token);
     expect(JSON.parse(asked?.body ?? '')).toEqual({
-      ID: 'engram:production:n1',
+      ID: expect.stringMatching(/^engram:production:n1:[\w-]{36}$/),
       Name: 'engram',
       Address: '10.1.10.12',
       Port: 7946,
       Tags: ['primary'],
       Meta: { engram_cluster: 'production', engram_node_id: 'n1', engram_cluster_id: 'c-1' },
-      Check: {
-        Name: 'Engram is alive',
-        HTTP: 'http://10.1.10.12:7947/livez',
-        Method: 'GET',
-        Interval: '10s',
-        Timeout: '5s',
-        DeregisterCriticalServiceAfter: '10m',
-      },
+      Checks: [
+        {
+          CheckID: expect.any(String),
+          Name: 'Engram renews its registration',
+          TTL: '30000ms',
+          Status: 'passing',
+          DeregisterCriticalServiceAfter: '1m',
+        },
+        {
+          Name: 'Engram is alive',
+          HTTP: 'http://10.1.10.12:7947/livez',
+          Method: 'GET',
+          Interval: '10s',
+          Timeout: '5s',
+          DeregisterCriticalServiceAfter: '10m',
+        },
+      ],
     });
   });
 
@@ -206,39 +216,27 @@ describe('a registration', () => {
     await source.register?.(self, forever);
     await source.deregister?.(forever);
     await source.deregister?.(forever);
-    expect(server.asked.map(({ method, path }) => `${method} ${path}`)).toEqual([
-      'PUT /v1/agent/service/register',
-      'GET /v1/agent/service/engram-n1',
-      'PUT /v1/agent/service/deregister/engram%3Aproduction%3An1',
-    ]);
+    expect(server.asked.filter(({ path }) => path.includes('deregister'))).toHaveLength(1);
   });
 
-  test('is repeated if a restarted agent has lost it', async () => {
-    await using server = await ScriptedServer.start(({ method, path }, response) => {
-      if (path.startsWith('/v1/health')) return sendJson(response, [healthEntry('', '10.0.0.1', 7946)]);
-      response.writeHead(method === 'GET' ? 404 : 200).end();
-    });
+  test('has another id than that of a predecessor with the same name', async () => {
+    await using server = await ScriptedServer.start((_, response) => void response.end());
+    for (const source of [consulSource({ address: server.address }), consulSource({ address: server.address })]) {
+      await source.register?.(self, forever);
+      await source.close?.();
+    }
+    const [predecessor, successor] = server.asked.filter(({ body }) => body).map(({ body }) => JSON.parse(body).ID);
+    expect(successor).not.toBe(predecessor);
+  });
+
+  test('under a new name removes the previous one', async () => {
+    await using server = await ScriptedServer.start((_, response) => void response.end());
     const source = consulSource({ address: server.address });
     await source.register?.(self, forever);
-    expect(await source.lookUp(forever)).toEqual({
-      endpoints: ['10.0.0.1:7946'],
-      notes: ['the agent had forgotten this node; it is registered again'],
-    });
-    expect(server.asked.filter(({ path }) => path.endsWith('/register'))).toHaveLength(2);
-  });
-
-  test('that cannot be checked is reported as a note, and the look-up succeeds', async () => {
-    await using server = await ScriptedServer.start(({ method, path }, response) => {
-      if (path.startsWith('/v1/health')) return sendJson(response, [healthEntry('', '10.0.0.1', 7946)]);
-      if (method === 'GET') response.socket?.destroy();
-      else response.end();
-    });
-    const source = consulSource({ address: server.address, token });
-    await source.register?.(self, forever);
-    const answer = await source.lookUp(forever);
-    expect(answer.endpoints).toEqual(['10.0.0.1:7946']);
-    expect(answer.notes?.join()).toContain('the registration of this node could not be checked');
-    expect(answer.notes?.join()).not.toContain(token);
+    await source.register?.({ ...self, nodeId: 'n2' }, forever);
+    await source.close?.();
+    const removals = server.asked.map(({ path }) => path).filter((path) => path.includes('deregister'));
+    expect(removals).toEqual([expect.stringContaining('%3An1%3A')]);
   });
 
   test('that the agent refuses is reported with the missing permission', async () => {
@@ -259,7 +257,29 @@ test('a registration is removed even if its answer was lost', async () => {
   const source = consulSource({ address: server.address });
   await expect(source.register?.(self, forever)).rejects.toMatchObject({ code: 'discovery_failed' });
   await source.deregister?.(forever);
-  expect(server.asked.at(-1)?.path).toBe('/v1/agent/service/deregister/engram%3Aproduction%3An1');
+  expect(server.asked.at(-1)?.path).toContain('/v1/agent/service/deregister/engram%3Aproduction%3An1');
+});
+
+describe('a function for the token', () => {
+  test('is called for each request, and may return a line of a file', async () => {
+    await using server = await ScriptedServer.start((_, response) => sendJson(response, []));
+    const lines = ['first\n', 'second\n'];
+    const source = consulSource({ address: server.address, token: async () => lines.shift() });
+    await source.lookUp(forever);
+    await source.lookUp(forever);
+    expect(server.asked.map(({ headers }) => headers['x-consul-token'])).toEqual(['first', 'second']);
+  });
+
+  test.each([
+    ['rejects', () => Promise.reject(new Error('no such file'))],
+    ['hangs', () => new Promise(() => undefined)],
+    ['returns nothing', () => undefined],
+    ['returns two lines', () => `${token}\nmore`],
+  ])('fails the look-up if it %s', async (_, read) => {
+    await using server = await ScriptedServer.start((_, response) => sendJson(response, []));
+    const source = consulSource({ address: server.address, token: read, timeoutMs: 10 });
+    await expect(source.lookUp(forever)).rejects.toThrow('consul: the function in the option token');
+  });
 });
 
 describe('options', () => {

@@ -1,25 +1,14 @@
+import { randomUUID } from 'node:crypto';
 import { checkOptions, OptionsError } from '@engram/kernel';
 import { sleep, systemClock } from '@engram/kernel/node';
 import type { DiscoverySource, SelfRegistration, SourceAnswer, SourceCallOptions } from '../source.js';
-import { apiAddress, childUrl, isPathPart } from './api-address.js';
-import {
-  callHttp,
-  failed,
-  parseJson,
-  refused,
-  type HttpAnswer,
-  type HttpCall,
-  type TlsOptions,
-} from './bounded-http.js';
+import { apiAddress, isPathPart } from './api-address.js';
+import { callHttp, failed, parseJson, type HttpAnswer, type HttpCall, type TlsOptions } from './bounded-http.js';
 import { ClusterScope } from './cluster-scope.js';
-import {
-  endpointsOfCatalogue,
-  endpointsOfHealth,
-  isRegistrationOf,
-  nextIndex,
-  type ConsulIndex,
-} from './consul-answer.js';
-import { serviceDefinition, type ConsulServiceDefinition } from './consul-registration.js';
+import { ConsulAgent } from './consul-agent.js';
+import { endpointsOfCatalogue, endpointsOfHealth, nextIndex, type ConsulIndex } from './consul-answer.js';
+import { ConsulRegistration } from './consul-registration.js';
+import { serviceDefinition } from './consul-service.js';
 import { quietSecondsMax, SilentAddresses } from './silence.js';
 import { checkTls, checkWhole, type SourceTiming } from './source-options.js';
 
@@ -42,9 +31,9 @@ export interface ConsulSourceOptions extends SourceTiming {
   readonly tag?: string;
   /**
    * ACL token. It needs `service:read`, `node:read` and, to register the node, `service:write`. It never appears in
-   * messages.
+   * messages. For a token that rotates, give a function such as `() => readFile(path, 'utf8')`, which is called before each request.
    */
-  readonly token?: string;
+  readonly token?: string | (() => string | Promise<string>);
   /**
    * Use only services whose checks all pass. With `false`, the source reads the catalogue, which includes nodes with
    * failing checks. This helps when a whole cluster starts at once and no check has run yet.
@@ -76,13 +65,15 @@ const watchPauseMs = 200;
 const watchPauseMsMax = 10_000;
 /** A server that has not heard from the leader for longer than this is cut off, or there is no leader. */
 const lastContactMsMax = 10_000;
+/** How long a registration passes its check without a renewal. */
+const ttlMs = 30_000;
 
 /**
  * A source that finds peers as services in Consul. It reads `/v1/health/service/:service` for services with passing
  * checks, or the catalogue, and watches both with blocking queries. It registers this node with the agent, including
- * an HTTP check. It uses the HTTP API directly and needs no client library.
+ * a TTL check that it keeps renewing. It uses the HTTP API directly and needs no client library.
  *
- * Sources: Consul API, "Health", "Catalog", "Agent: Service", "Blocking Queries".
+ * Sources: Consul API, "Health", "Catalog", "Agent: Service", "Agent: Check", "Blocking Queries".
  */
 export function consulSource(options: ConsulSourceOptions = {}): DiscoverySource {
   return new ConsulSource(options);
@@ -93,14 +84,14 @@ class ConsulSource implements DiscoverySource {
   readonly refreshMs: number;
   readonly timeoutMs: number;
   readonly #options: ConsulSourceOptions;
-  readonly #base: URL;
+  readonly #agent: ConsulAgent;
   readonly #service: string;
   readonly #passingOnly: boolean;
   readonly #waitMs: number;
   readonly #scope: ClusterScope;
   readonly #silent = new SilentAddresses();
-  /** The registration of this node. It is repeated if the agent restarts and has lost it. */
-  #registered: ConsulServiceDefinition | undefined;
+  readonly #instance = randomUUID();
+  #registration: ConsulRegistration | undefined;
 
   constructor(options: ConsulSourceOptions) {
     checkOptions<ConsulSourceOptions>('consulSource', options, {
@@ -121,7 +112,7 @@ class ConsulSource implements DiscoverySource {
     checkTls(options.tls);
     this.#options = options;
     const scheme = options.scheme ?? (options.tls === undefined ? 'http' : 'https');
-    this.#base = apiAddress('address', options.address ?? '127.0.0.1', {
+    const base = apiAddress('address', options.address ?? '127.0.0.1', {
       scheme,
       port: scheme === 'https' ? 8_501 : 8_500,
     });
@@ -135,15 +126,13 @@ class ConsulSource implements DiscoverySource {
     checkWhole('timeoutMs', this.timeoutMs, 10, 600_000);
     if (!isPathPart(this.#service)) throw new OptionsError('service', 'must be the name of a service');
     if (options.waitMs !== undefined) checkWhole('waitMs', this.#waitMs, 1_000, 600_000);
-    if (options.token !== undefined && !/^[\x21-\x7e]+$/.test(options.token))
-      throw new OptionsError('token', 'must be printable ASCII without spaces; check for a line break at its end');
+    const { token, tls } = options;
+    this.#agent = new ConsulAgent({ source: this.name, base, token, tls, timeoutMs: this.timeoutMs });
   }
 
   async lookUp({ signal }: SourceCallOptions): Promise<SourceAnswer> {
-    const call = this.#query(signal, this.timeoutMs);
-    const [answer, notes] = await Promise.all([this.#ask(call), this.#keepRegistered(signal)]);
-    const { endpoints, notes: told = [] } = this.#read(call, answer);
-    return { endpoints, notes: [...told, ...notes] };
+    const call = await this.#query(signal, this.timeoutMs);
+    return this.#read(call, await this.#ask(call));
   }
 
   async watch(emit: (answer: SourceAnswer) => void, { signal }: SourceCallOptions): Promise<void> {
@@ -151,7 +140,7 @@ class ConsulSource implements DiscoverySource {
     let pauseMs = watchPauseMs;
     while (!signal.aborted) {
       // Consul extends the wait by up to a sixteenth. A connection without data for longer than that has failed.
-      const call = this.#query(signal, this.#waitMs + this.#waitMs / 16 + this.timeoutMs, index);
+      const call = await this.#query(signal, this.#waitMs + this.#waitMs / 16 + this.timeoutMs, index);
       const askedAt = performance.now();
       const answer = await this.#ask(call).catch((error: unknown) => {
         if (signal.aborted) return undefined;
@@ -170,34 +159,26 @@ class ConsulSource implements DiscoverySource {
 
   async register(given: SelfRegistration, { signal }: SourceCallOptions): Promise<void> {
     const self = this.#scope.enter(given);
-    const definition = serviceDefinition(this.#service, this.#options.tag, self);
-    const before = this.#registered;
-    if (before !== undefined && before.ID !== definition.ID) await this.deregister({ signal });
+    const settings = { service: this.#service, tag: this.#options.tag, instance: this.#instance, ttlMs };
+    const registration = new ConsulRegistration(this.#agent, serviceDefinition(settings, self), ttlMs);
+    const before = this.#registration;
     // Stored before the request succeeds: if the answer is lost, `deregister` must still remove the registration.
-    this.#registered = definition;
-    await this.#tellAgent(definition, signal);
+    this.#registration = registration;
+    if (before?.id === registration.id) await before.abandon();
+    else await before?.remove(signal);
+    await registration.start(signal);
     // The node can be found now, whether or not this succeeds.
-    await this.#removeOldRegistration(self, signal).catch(() => undefined);
+    await registration.removeEarlierEntries(self, signal).catch(() => undefined);
   }
 
   async deregister({ signal }: SourceCallOptions): Promise<void> {
-    const registered = this.#registered;
-    if (registered === undefined) return;
-    const call = this.#call(signal, 'PUT', ['v1', 'agent', 'service', 'deregister', registered.ID]);
-    const answer = await callHttp(call);
-    // If the agent does not know the service, there is nothing to remove.
-    if (answer.status !== 200 && answer.status !== 404)
-      throw refused(call, answer.status, answer.text, this.#hints('service:write'));
-    this.#registered = undefined;
+    const registration = this.#registration;
+    await registration?.remove(signal);
+    if (this.#registration === registration) this.#registration = undefined;
   }
 
-  /** Releases up to 0.5.0 use an id without the cluster. Such an entry outlives a killed node, whose successor passes its check. */
-  async #removeOldRegistration(self: SelfRegistration, signal: AbortSignal): Promise<void> {
-    const id = `${this.#service}-${self.nodeId}`;
-    const call = this.#call(signal, 'GET', ['v1', 'agent', 'service', id]);
-    const { status, text } = await callHttp(call);
-    if (status === 200 && isRegistrationOf(parseJson(call, text), self))
-      await callHttp(this.#call(signal, 'PUT', ['v1', 'agent', 'service', 'deregister', id]));
+  async close(): Promise<void> {
+    await this.#registration?.abandon();
   }
 
   /** A server that is cut off keeps answering with what it has. Then the leader is asked, if there is one. */
@@ -205,7 +186,7 @@ class ConsulSource implements DiscoverySource {
     const answer = await callHttp({ ...call, silent: this.#silent });
     const lastContactMs = Number(answer.headers['x-consul-lastcontact']);
     if (!(lastContactMs > lastContactMsMax)) return answer;
-    const again = this.#query(call.signal, this.timeoutMs / 2);
+    const again = await this.#query(call.signal, this.timeoutMs / 2);
     again.url.searchParams.delete('stale');
     const fresh = await callHttp({ ...again, silent: this.#silent }).catch(() => undefined);
     const note = `a server of Consul has had no contact with the leader for ${Math.round(lastContactMs / 1_000)} s`;
@@ -214,7 +195,7 @@ class ConsulSource implements DiscoverySource {
       : { ...answer, note: `${note}, so this list may be out of date` };
   }
 
-  #query(signal: AbortSignal, silenceMsMax: number, index: ConsulIndex = 0): HttpCall {
+  #query(signal: AbortSignal, silenceMsMax: number, index: ConsulIndex = 0): Promise<HttpCall> {
     const query = {
       ...(this.#passingOnly ? { passing: '1' } : {}),
       // Any server may answer, so that discovery works while Consul elects a leader.
@@ -223,15 +204,14 @@ class ConsulSource implements DiscoverySource {
       dc: this.#options.datacenter,
       ...(index > 0 ? { index: String(index), wait: `${Math.round(this.#waitMs / 1_000)}s` } : {}),
     };
-    return this.#call(signal, 'GET', ['v1', this.#passingOnly ? 'health' : 'catalog', 'service', this.#service], {
+    return this.#agent.prepare(signal, 'GET', [this.#passingOnly ? 'health' : 'catalog', 'service', this.#service], {
       query,
       silenceMsMax,
     });
   }
 
   #read(call: HttpCall, answer: Listing): SourceAnswer {
-    if (answer.status !== 200)
-      throw refused(call, answer.status, answer.text, this.#hints('service:read and node:read'));
+    if (answer.status !== 200) throw this.#agent.refusal(call, answer, 'service:read and node:read');
     const parsed = parseJson(call, answer.text);
     const endpoints = (this.#passingOnly ? endpointsOfHealth : endpointsOfCatalogue)(parsed, this.#scope.name);
     if (endpoints === undefined)
@@ -240,63 +220,10 @@ class ConsulSource implements DiscoverySource {
         'returned JSON that is not a list of services',
         'Check that the address is that of a Consul agent.',
       );
-    return { ...endpoints, notes: [...(endpoints.notes ?? []), ...aclNotes(answer, parsed)].concat(answer.note ?? []) };
-  }
-
-  async #tellAgent(definition: ConsulServiceDefinition, signal: AbortSignal): Promise<void> {
-    const call = this.#call(signal, 'PUT', ['v1', 'agent', 'service', 'register'], {
-      query: { 'replace-existing-checks': 'true' },
-      body: JSON.stringify(definition),
-    });
-    const answer = await callHttp(call);
-    if (answer.status !== 200) throw refused(call, answer.status, answer.text, this.#hints('service:write'));
-  }
-
-  /**
-   * Registers the node again if the agent has lost it. Returns notes instead of throwing, so that a failure does not
-   * hide the result of the look-up.
-   */
-  async #keepRegistered(signal: AbortSignal): Promise<readonly string[]> {
-    const registered = this.#registered;
-    if (registered === undefined) return [];
-    try {
-      const answer = await callHttp(
-        this.#call(signal, 'GET', ['v1', 'agent', 'service', registered.ID], { silenceMsMax: this.timeoutMs / 2 }),
-      );
-      if (answer.status !== 404 || this.#registered !== registered) return [];
-      await this.#tellAgent(registered, signal);
-      return ['the agent had forgotten this node; it is registered again'];
-    } catch (error) {
-      return [`the registration of this node could not be checked: ${(error as Error).message}`];
-    }
-  }
-
-  #call(
-    signal: AbortSignal,
-    method: 'GET' | 'PUT',
-    path: readonly string[],
-    more: { query?: Record<string, string | undefined>; body?: string; silenceMsMax?: number } = {},
-  ): HttpCall {
-    const { token, tls } = this.#options;
-    return {
-      source: this.name,
-      method,
-      url: childUrl(this.#base, path, more.query),
-      headers: token === undefined ? {} : { 'x-consul-token': token },
-      ...(more.body === undefined ? {} : { body: more.body }),
-      ...(tls === undefined ? {} : { tls }),
-      signal,
-      silenceMsMax: more.silenceMsMax ?? this.timeoutMs,
-      secrets: token === undefined ? [] : [token],
-    };
-  }
-
-  #hints(rights: string): Readonly<Record<number, string>> {
-    const hint =
-      this.#options.token === undefined
-        ? `Give the source a token that has ${rights}.`
-        : `Check that the token is the right one and that its policy has ${rights}.`;
-    return { 401: hint, 403: hint, 404: 'Check that the address is that of a Consul agent.' };
+    const notes = [...(endpoints.notes ?? []), ...aclNotes(answer, parsed)].concat(answer.note ?? []);
+    const trouble = this.#registration?.lastError;
+    if (trouble !== undefined) notes.push(`the registration of this node could not be renewed: ${trouble}`);
+    return { ...endpoints, notes };
   }
 }
 

@@ -409,7 +409,7 @@ export class DiscoveryDriver implements Discovery {
     const late = {
       source: source.name,
       reason: `${source.name} did not remove the registration within ${source.timeoutMs} ms`,
-      hint: 'Remove it there, unless it expires. In Consul, one without an http address never does.',
+      hint: 'Remove it there, or wait until it expires.',
     };
     const done = Promise.resolve()
       .then(() => source.deregister?.({ signal: abort.signal }))
