@@ -1,9 +1,10 @@
 /** The tool `forget`. It deletes the ids that it is given and what Engram has derived from them, and names what resembles them. */
 import { z } from 'zod';
 import { previousVersionOf, withDerivedMemories } from '../derived-memories.js';
+import { groupBy } from '../group-by.js';
 import { inBatches } from '../in-batches.js';
 import { laterValueOf } from '../origins.js';
-import { areOfTwoProjects, isPersonal, type Copy } from '../repeats/copies.js';
+import { areOfTwoProjects, isPersonal, textKey, type Copy } from '../repeats/copies.js';
 import { lookalikesOf } from '../repeats/lookalikes.js';
 import { callsAtOnce, latestVersionOf, unlessBug, type Search } from '../repeats/search.js';
 import { exchangesStating } from '../stating-exchanges.js';
@@ -69,13 +70,14 @@ async function forget(call: ToolCall, given: Given): Promise<Forgotten> {
   // The exchanges that the agent may not read go too, so they count.
   const exchanges = await exchangesStating(unfiltered, [...going], where);
   const target = found[0]![0];
+  const targets = found.flatMap((memories) => memories.slice(0, 1));
   const absent = ids.filter((_, at) => at > 0 && found[at]!.length === 0);
   const missed = await inBatches([...new Set(absent)], callsAtOnce, (each) => aboutAbsent(each, reads.get));
 
   if (given.dry_run === true) {
-    const advice = target && (await adviceAbout(call, target, going, where));
+    const advice = await adviceAbout(call, targets, going, where);
     const present = target === undefined ? await laterValueOf(id, reads.get) : undefined;
-    const warning = sentences(present && aboutPresentVersion(present), ...missed, advice?.warning);
+    const warning = sentences(present && aboutPresentVersion(present), ...missed, advice.warning);
     return { forgotten: false, would_forget: [...going, ...exchanges], ...advice, ...textsOf({ warning }) };
   }
 
@@ -89,8 +91,8 @@ async function forget(call: ToolCall, given: Given): Promise<Forgotten> {
   };
   const present = await laterValueOf(id, reads.get);
   if (present === undefined) {
-    const advice = target && (await adviceAbout(call, target, going, where));
-    return { forgotten, ...counts, ...advice, ...textsOf({ warning: sentences(...missed, advice?.warning) }) };
+    const advice = await adviceAbout(call, targets, going, where);
+    return { forgotten, ...counts, ...advice, ...textsOf({ warning: sentences(...missed, advice.warning) }) };
   }
   const outcome = others.length === 0 ? 'Nothing was deleted.' : `${id} was not deleted.`;
   return { forgotten: false, ...counts, warning: sentences(outcome, aboutPresentVersion(present), ...missed) };
@@ -102,10 +104,10 @@ async function aboutAbsent(id: string, get: (id: string) => Promise<Copy | undef
   return present === undefined ? `There is no memory ${id}.` : `${id} was replaced. ${aboutPresentVersion(present)}`;
 }
 
-/** What stays of a forgotten memory. The forget holds whatever becomes of these searches. */
+/** What stays of the forgotten memories. The forget holds whatever becomes of these searches. */
 async function adviceAbout(
   { memories, reader }: ToolCall,
-  target: Copy,
+  targets: readonly Copy[],
   going: ReadonlySet<string>,
   where: Where,
 ): Promise<Pick<Forgotten, 'same_text' | 'similar' | 'warning'>> {
@@ -116,19 +118,27 @@ async function adviceAbout(
     return { ...answer, memories: answer.memories.filter((hit) => !going.has(hit.memory.id)) };
   };
   const get = async (id: string): Promise<Copy | undefined> => (going.has(id) ? undefined : memories.get(id, where));
-  const [returned, found] = await Promise.all([
+  const versions = await inBatches(targets, callsAtOnce, (target) =>
     returnedVersion(get, remaining, target).catch(unlessBug),
-    lookalikesOf(search, target, going, (text) => core.analyse(text).terms).catch(unlessBug),
-  ]);
-  const isInReach = (other: Copy): boolean => isPersonal(target) || !areOfTwoProjects(other, target, reader.project);
-  const sameText = found?.sameText ?? [];
-  const similar = found?.similar.filter((other) => isInReach(other) && other.id !== returned?.id) ?? [];
+  );
+  const returned = distinct(versions.filter((version) => version !== undefined));
+  const texts = groupBy(targets, ({ content }) => textKey(content)).map(([first]) => first!);
+  const found = await inBatches(texts, callsAtOnce, async (target) => {
+    const lookalikes = await lookalikesOf(search, target, going, (text) => core.analyse(text).terms).catch(unlessBug);
+    const isInReach = (other: Copy): boolean => isPersonal(target) || !areOfTwoProjects(other, target, reader.project);
+    const { sameText = [], similar = [], chats = [], isComplete = false } = lookalikes ?? {};
+    return { sameText, similar: similar.filter(isInReach), chats: chats.filter(isInReach), isComplete };
+  });
+  const sameText = found.flatMap((each) => each.sameText);
+  const isNamed = ({ id }: Copy): boolean => [...sameText, ...returned].some((other) => other.id === id);
+  const similar = distinct(found.flatMap((each) => each.similar)).filter((other) => !isNamed(other));
   const warning = sentences(
-    warningOfReturned(returned),
+    ...returned.map(warningOfReturned),
     warningOfLookalikes('the same text', sameText, where),
     warningOfLookalikes('a similar text', similar, where),
-    warningOfMentions(found?.chats.filter(isInReach) ?? [], where),
-    found?.isComplete !== true && 'Not all memories could be searched for its text. Recall it to check.',
+    warningOfMentions(distinct(found.flatMap((each) => each.chats)), where),
+    found.some(({ isComplete }) => !isComplete) &&
+      'Not all memories could be searched for its text. Recall it to check.',
   );
   return {
     ...(sameText.length > 0 && { same_text: named(sameText, reader) }),
@@ -145,4 +155,8 @@ async function returnedVersion(
 ): Promise<Copy | undefined> {
   const older = await previousVersionOf(get, forgotten);
   return older !== undefined && (await latestVersionOf(search, older)) === older ? older : undefined;
+}
+
+function distinct(memories: readonly Copy[]): Copy[] {
+  return groupBy(memories, ({ id }) => id).map(([first]) => first!);
 }

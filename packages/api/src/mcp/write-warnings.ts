@@ -48,11 +48,8 @@ function aboutPin({ tags }: Copy, askedTags: readonly string[]): string | false 
 }
 
 /** @param returned The earlier version that counts again. */
-export function warningOfReturned(returned: Copy | undefined): string | false {
-  return (
-    returned !== undefined &&
-    `Its earlier version ${returned.id} counts again: ${quoted(returned)}. Correct or forget that if it is outdated.`
-  );
+export function warningOfReturned(returned: Copy): string {
+  return `Its earlier version ${returned.id} counts again: ${quoted(returned)}. Correct or forget that if it is outdated.`;
 }
 
 /** @param what What the memories have, such as "the same text". */

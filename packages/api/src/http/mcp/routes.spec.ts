@@ -76,6 +76,13 @@ test.each(['id', 'also'])('a dry run of forget says that the key of its %s has a
   expect(warning).toContain(`Its key has a later value, ${present}`);
 });
 
+test('forget also names the copies of its further ids', async () => {
+  const id = await store({ content: 'Tea is at five' });
+  const also = [await store()];
+  const copy = await store();
+  expect((await call('forget', { id, also })).same_text).toMatchObject([{ id: copy }]);
+});
+
 test.each([true, 'true'])('forget with dry_run %j deletes nothing', async (dry_run) => {
   const id = await store();
   await store({ id: 'turn.1', content: 'User: Note it', metadata: { [originKeys.facts]: [id] } });

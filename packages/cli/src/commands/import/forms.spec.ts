@@ -215,6 +215,11 @@ describe('JSON', () => {
     ]);
   });
 
+  test('a record with content is stored although its type is that of a graph', async () => {
+    const { fields } = await read(lines({ content: 'Acme Ltd', type: 'entity' }));
+    expect(fields).toMatchObject([{ content: 'Acme Ltd', metadata: { type: 'entity' } }]);
+  });
+
   test('a null is an absent field', async () => {
     const { ids } = await read(lines({ content: 'a' }));
     expect((await read(lines({ content: 'a', tags: null, when: null, key: null, colour: null }))).ids).toEqual(ids);

@@ -95,7 +95,9 @@ function* readRecord(place: string, { value, rounded }: Parsed, reading: Reading
 }
 
 function formOf(record: Fields): JsonForm | undefined {
-  if (record['type'] === 'entity' || record['type'] === 'relation') return 'server-memory';
+  // Other products also have these types. The text of a graph is in its observations.
+  const hasGraphType = record['type'] === 'entity' || record['type'] === 'relation';
+  if (hasGraphType) return isText(record['content']) && !('observations' in record) ? 'engram' : 'server-memory';
   if (isMem0Record(record) && !isObject(record['memory'])) return 'mem0';
   if (isEngramRecord(record)) return 'engram';
   return isGraphRecord(record) ? 'server-memory' : undefined;
