@@ -42,7 +42,8 @@ export function balancedShares(
   total: number,
   copies: number,
 ): [number[], ...number[][]] {
-  const capacities = roster.map(({ state, capacity }) => (state === 'active' ? capacity : 0));
+  // A capacity from an environment variable is text, and a sum of those would be a concatenation.
+  const capacities = roster.map(({ state, capacity }) => (state === 'active' ? Number(capacity) : 0));
   const placed = Math.min(copies, roster.filter(({ state }) => state === 'active').length);
   const overDomains = fairShares(capacities, domainsOf(roster, strategy), total, placed);
   if (strategy !== 'zone_aware' || roster.every(({ rack }) => rack === '')) return [overDomains];

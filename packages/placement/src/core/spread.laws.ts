@@ -214,3 +214,11 @@ test('primaries are not passed in a circle through a node that would become the 
   const table = tableOf('n4 n1', 'n0 n3', 'n1 n2', 'n3 n0', 'n2 n4');
   expect(planPlacement({ roster, policies: { followersWanted: 1 }, table }, [1, 2, 3, 6, 0]).table).toEqual(table);
 });
+
+test('a capacity that is text, as from an environment variable, counts as its number', () => {
+  function planWith(...capacities) {
+    const roster = rosterOf(capacities.map((capacity) => ({ capacity })));
+    return planPlacement({ roster, policies: { followersWanted: 1 }, table: initialTable(roster, 24, three) });
+  }
+  expect(planWith('2', '2', '1', '1')).toEqual(planWith(2, 2, 1, 1));
+});
