@@ -19,7 +19,7 @@ export function compare<Hit>(order: HitOrder<Hit>['order'], a: Hit, b: Hit): num
   if (Number.isNaN(difference))
     throw new OptionsError(
       'order',
-      'must return a number, but gave NaN; check that all hits have the numbers that it compares',
+      'must return a number, but gave NaN; check that all hits have finite numbers where it compares them',
     );
   // An order such as `a.price > b.price` never says that `a` comes first.
   if (result === true && !(order(b, a) < 0))

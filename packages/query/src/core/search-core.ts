@@ -324,6 +324,8 @@ export class SearchCore<Hit, Summary = never> implements Core<SearchEvent<Hit, S
     this.#summary = this.#summary === undefined ? summary : mergeSummaries(this.#summary, summary);
     if (this.#summary === undefined)
       throw new OptionsError('mergeSummaries', 'must return the merged summary, but returned nothing');
+    if (typeof Object(this.#summary).then === 'function')
+      throw new OptionsError('mergeSummaries', 'must return the merged summary, and cannot be async');
   }
 
   /** Cancels the open questions to a shard, except one that has just been answered. */

@@ -36,10 +36,25 @@ export function checkOptions<Query, Hit, Summary>(options: SearchOptions<Query, 
       throw new OptionsError(`shards.${name}.replicas`, 'must be a list of functions, with at least one');
     if (machines.length !== replicas.length)
       throw new OptionsError(`shards.${name}.machines`, 'must name the machine of each replica');
-    // The sum of all weights must be finite too.
-    if (weight !== undefined && !(Number.isFinite(weight) && weight >= 0 && weight <= 1e300))
+    if (weight !== undefined && !isWeight(weight))
       throw new OptionsError(`shards.${name}.weight`, `must be a number from 0 to 1e300, not ${describeValue(weight)}`);
   }
+}
+
+/** The sum of all weights must be finite too. */
+const isWeight = (weight: number): boolean => Number.isFinite(weight) && weight >= 0 && weight <= 1e300;
+
+/**
+ * Reads the weight of a shard that was chosen for one query. Databases return counts as text or bigints. A weight that is no number
+ * does not fail the search, because only `coverage` depends on it.
+ */
+export function weightOf(name: string, given: unknown): number | undefined {
+  if (given === undefined) return undefined;
+  const isConvertible = typeof given === 'bigint' || (typeof given === 'string' && given.trim() !== '');
+  const weight = isConvertible ? Number(given) : given;
+  if (typeof weight === 'number' && isWeight(weight)) return weight;
+  warnIgnored('search', `the weight of the shard ${name}, which is not a number from 0 to 1e300`);
+  return undefined;
 }
 
 /** A promise and a `Map` have no entries, so the search would claim that nothing matches. */

@@ -8,7 +8,7 @@ import {
   type SearchEffect,
   type SearchEvent,
 } from '../core/index.js';
-import { checkRequest, shardsIn } from './checks.js';
+import { checkRequest, shardsIn, weightOf } from './checks.js';
 import { readStream } from './read-stream.js';
 import type { Replica, SearchOptions, SearchRequest } from './search.js';
 
@@ -55,7 +55,7 @@ export class Running<Query, Hit, Summary> {
     const shards = shardsIn(chosen);
     const planned = shards.map(([name, { replicas, machines, weight }]) => ({
       name,
-      weight,
+      weight: weightOf(name, weight),
       machines,
       replicas: replicas.map((replica, index) => {
         const id = `${name} ${index}`;
@@ -184,6 +184,11 @@ function contentsOf<Hit, Summary>(
 ): { readonly hits: readonly Hit[] | AsyncIterable<Hit>; readonly summary?: Summary } {
   const { hits, summary } = hasSummaries ? Object(response) : { hits: response, summary: undefined };
   const hasHits = Array.isArray(hits) || isStream<Hit>(hits);
+  if (typeof summary?.then === 'function') {
+    // Nobody else would handle its rejection.
+    Promise.resolve(summary).catch(() => undefined);
+    throw new TypeError('a replica must await its summary, but answered with a promise of it');
+  }
   if (hasHits && (!hasSummaries || summary !== undefined)) return { hits, summary };
   const given = describeValue(response);
   if (hasSummaries) throw new TypeError(`with mergeSummaries, a replica answers with { hits, summary }, not ${given}`);

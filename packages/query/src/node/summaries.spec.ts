@@ -79,3 +79,17 @@ test('a mergeSummaries that returns nothing is an error', async () => {
   const search = searchOf({ a: [responds(1)], b: [responds(2)] }, { mergeSummaries() {} });
   await expect(search('', { limit: 1 })).rejects.toThrow('mergeSummaries must return');
 });
+
+test('an async mergeSummaries is an error, because its promise would be merged', async () => {
+  const search = searchOf({ a: [responds(1)], b: [responds(2)] }, { mergeSummaries: async (a, b) => a + b });
+  await expect(search('', { limit: 1 })).rejects.toThrow('cannot be async');
+});
+
+test.each([
+  ['resolves', async () => 2],
+  ['rejects', () => Promise.reject(new Error('reset'))],
+])('a summary that is a promise, which %s, makes its shard missing', async (_name, count) => {
+  const forgetsToAwait = async () => ({ hits: [], summary: count() });
+  const { missing } = await searchOf({ a: [responds(1)], b: [forgetsToAwait] })('', { limit: 1 });
+  expect(missing[0].cause.message).toContain('must await its summary');
+});
