@@ -30,7 +30,13 @@ export interface ConvergesOptions<Value> {
 
 const optionsKeys = { equals: true, runs: true, seed: true } as const;
 
-const indexProbes = 30;
+const indexProbes = 300;
+/** The index 3 may be mistaken for any of the others, as in `index % 3` or `Math.min(index, 2)`. */
+const probedIndexes = [
+  [0, 1, 3],
+  [0, 2, 3],
+  [1, 2, 3],
+];
 const onlyThreeWarning =
   'converges has used only three replicas, because the type fails with the index 3. Support that index, or pass replicaCount: 3.';
 const fourReplicasRemark = ' This history has four replicas. If the type is meant for three, pass replicaCount: 3.';
@@ -87,8 +93,9 @@ export async function converges<Value>(replicas: object, options: ConvergesOptio
         continue;
       }
     }
-    const { history, error, ...outcome } = await playing;
-    if (error) throw await reported({ history, error }, play, seed, isFourthOptional ? fourReplicasRemark : '');
+    const { history, error, lineCount, ...outcome } = await playing;
+    if (error)
+      throw await reported({ history, error, lineCount }, play, seed, isFourthOptional ? fourReplicasRemark : '');
     hasChanged ||= outcome.hasChanged;
   }
   if (!hasChanged)
@@ -107,7 +114,8 @@ function refuseMisplaced(given: object | undefined, keysOfOther: object, other: 
 async function failsByIndexAlone(drawOfThree: () => History, play: Play): Promise<boolean> {
   for (let count = 0; count < indexProbes; count++) {
     const history = drawOfThree();
-    if (!(await passes(play(renumbered(history, [0, 1, 3]))))) return passes(play(history));
+    const indexes = probedIndexes[count % probedIndexes.length]!;
+    if (!(await passes(play(renumbered(history, indexes))))) return passes(play(history));
   }
   return false;
 }

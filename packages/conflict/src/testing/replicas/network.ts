@@ -20,7 +20,7 @@ const includes = (all: Changes, some: Changes): boolean => (some & ~all) === 0n;
 
 export class Network<Content> {
   readonly #rules: Pick<AnyReplicas, 'order' | 'delivery'>;
-  readonly #sent: Envelope<Content>[] = [];
+  #sent: Envelope<Content>[] = [];
   /** Invariant: the past of a replica includes what it has received. */
   readonly #received: Changes[] = [];
   readonly #pasts: Changes[] = [];
@@ -64,6 +64,11 @@ export class Network<Content> {
 
   arrived(): Envelope<Content>[] {
     return this.#sent.filter(({ hasArrived }) => hasArrived);
+  }
+
+  /** After this, no earlier message can arrive again. */
+  forgetArrived(): void {
+    this.#sent = this.inFlight();
   }
 
   inFlightTo(replica: number): Envelope<Content>[] {

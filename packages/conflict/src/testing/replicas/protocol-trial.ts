@@ -5,13 +5,19 @@
 import { describeValue, OptionsError } from '@engram/kernel';
 import { actorOf } from '../histories.js';
 import { BrokenLaw } from '../laws.js';
+import { snapshot } from '../states.js';
 import { Network, type Envelope } from './network.js';
 import { ReplicaGroup, type Message, type Outcome, type Reading, type TrialOptions } from './replica-group.js';
 import type { AnyReplicas } from './replicas.js';
 import type { DeliverStep, History, Step } from './steps.js';
 
-/** So many rounds of `send` may change no reading before replicas that differ count as stuck. */
-const idleRoundsMax = 8;
+/**
+ * So many rounds of `send` may change no reading before the replicas count as stuck. A sender may work through its backlog one
+ * operation at a time, and an operation need not show in a reading.
+ */
+const idleRoundsMaxFor = (operationCount: number): number => 8 + 4 * operationCount;
+/** So many rounds in a row may also repeat the messages of the round before, as heartbeats do. */
+const repeatedRoundsMax = 32;
 /** More messages than this are an endless exchange. */
 const messagesMaxFor = (stepCount: number): number => 500 + 50 * stepCount;
 
@@ -23,6 +29,8 @@ export class ProtocolTrial {
   /** Each message counts as a change of its own, which gives `order` its meaning. */
   readonly #network: Network<Message>;
   #messageCount = 0;
+  /** The messages of idle rounds, which have a limit of their own. */
+  #idleMessageCount = 0;
 
   constructor(type: AnyReplicas, history: History, options: TrialOptions) {
     this.#type = type;
@@ -66,7 +74,7 @@ export class ProtocolTrial {
 
   #post(from: number, to: number, message: Message): void {
     const messagesMax = messagesMaxFor(this.#history.steps.length);
-    if (this.#messageCount === messagesMax)
+    if (this.#messageCount - this.#idleMessageCount === messagesMax)
       throw new BrokenLaw(
         `Replicas do not come to rest: they still have something to send after ${messagesMax} messages.`,
       );
@@ -110,16 +118,37 @@ export class ProtocolTrial {
   async #settle(): Promise<void> {
     await this.#deliverAll();
     if (!this.#type.send) return;
-    for (let idleRounds = 0; idleRounds < idleRoundsMax; ) {
+    let idleRoundsLeft = idleRoundsMaxFor(this.#history.steps.filter(({ kind }) => kind === 'apply').length);
+    let repeatedRounds = 0;
+    let lastSent: string | undefined;
+    while (idleRoundsLeft > 0 && repeatedRounds < repeatedRoundsMax) {
       const before = this.#readings();
       const countBefore = this.#messageCount;
+      this.#network.forgetArrived();
       await this.#sendRound();
-      if (this.#messageCount === countBefore) return;
-      const after = this.#readings();
-      const isIdle = await this.#all(after, (at) => before[at]!);
-      if (isIdle && (await this.#all(after, () => after[0]!))) return;
-      idleRounds = isIdle ? idleRounds + 1 : 0;
+      const isIdle = await this.#all(this.#readings(), (at) => before[at]!);
+      if (!isIdle) {
+        lastSent = undefined;
+        continue;
+      }
+      if (await this.#isRight()) return;
+      const sent = snapshot(this.#network.arrived().map(({ content }) => content.body));
+      repeatedRounds = sent === lastSent ? repeatedRounds + 1 : 0;
+      lastSent = sent;
+      idleRoundsLeft -= 1;
+      this.#idleMessageCount += this.#messageCount - countBefore;
     }
+  }
+
+  async #isRight(): Promise<boolean> {
+    const readings = this.#readings();
+    const first = readings[0]!;
+    if (!(await this.#all(readings, () => first))) return false;
+    // `expect` may be written as an assertion. The check after the last round reports its error.
+    return this.#group.checkResult(first.replica).then(
+      () => true,
+      () => false,
+    );
   }
 
   async #sendRound(): Promise<void> {

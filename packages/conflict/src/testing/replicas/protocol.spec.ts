@@ -52,6 +52,49 @@ test('clients of a server pass', async () => {
   expect(await verdictOn(sequencer)).toBe('passes');
 });
 
+/** A sender passes on one edit at each call. Only the last edit of its outbox shows. */
+const backlog = {
+  replies: true,
+  replicaCount: 2,
+  order: 'fifo',
+  delivery: 'exactly-once',
+  create: (_actor, index) => ({ index, isDone: false, outbox: [] }),
+  read: ({ isDone }) => isDone,
+  operations: fc.constant('edit'),
+  apply(replica) {
+    fc.pre(replica.index === 0);
+    replica.outbox = [...replica.outbox.map(() => 'draft'), 'done'];
+    replica.isDone = true;
+  },
+  send: ({ outbox }) => outbox.shift() ?? null,
+  receive(replica, edit) {
+    replica.isDone ||= edit === 'done';
+  },
+};
+
+test('a sender may work through a backlog that shows in no reading', async () => {
+  expect(await verdictOn({ ...backlog, stepsMax: 40 })).toBe('passes');
+});
+
+test('expect waits for a backlog, although the replicas agree', async () => {
+  const send = ({ outbox }, to) => (to.index === 0 && outbox.length > 0 ? [outbox.shift()] : null);
+  const read = ({ items }) => new Set(items);
+  const hasAll = (items, all) => all.every((item) => items.has(item));
+  expect(await verdictOn({ ...sequencer, operations: fc.nat(2), send, read, expect: hasAll }, 30)).toBe('passes');
+});
+
+test('a sender may wait for several calls, as with a timer', async () => {
+  function send(client, to) {
+    client.ticks = (client.ticks ?? 0) + 1;
+    return client.ticks > 6 ? sequencer.send(client, to) : null;
+  }
+  expect(await verdictOn({ ...sequencer, send })).toBe('passes');
+});
+
+test('sendChange may return null for no message', async () => {
+  expect(await verdictOn({ ...handshake, sendChange: () => null })).toBe('passes');
+});
+
 test('a server that forgets its last client fails, with its replies in the story', async () => {
   const receive = (...args) => sequencer.receive(...args)?.slice(0, -1);
   expect(await verdictOn({ ...sequencer, receive, replicaCount: 3 })).toMatch(
@@ -83,6 +126,16 @@ test('replies without end are a failure @slow', async () => {
   expect(await verdictOn({ ...handshake, receive, stepsMax: 2 })).toMatch(
     /^Replicas do not come to rest[^]*more steps/,
   );
+});
+
+test('a short history with endless messages is not replayed for each of its steps @slow', async () => {
+  let messageCount = 0;
+  function receive(ids, message, from) {
+    messageCount += 1;
+    return ids.size >= 20 ? [{ to: from, message }] : handshake.receive(ids, message, from);
+  }
+  expect(await verdictOn({ ...handshake, receive, stepsMax: 48 })).toMatch(/^Replicas do not come to rest/);
+  expect(messageCount).toBeLessThan(30_000);
 });
 
 test('a protocol gets long histories too @slow', async () => {

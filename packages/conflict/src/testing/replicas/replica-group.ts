@@ -110,7 +110,8 @@ export class ReplicaGroup {
     }
     this.#operations.push(asGiven);
     const body = await call('sendChange', () => type.sendChange?.(replica, result));
-    const message = body === undefined ? undefined : this.message(body);
+    const hasBody = body !== undefined && !(type.replies && body === null);
+    const message = hasBody ? this.message(body) : undefined;
     if (type.sendChange) this.remark(message ? `sends it as ${message.name}` : 'has no change to send');
     onApplied(message);
     const reading = await this.read(index);

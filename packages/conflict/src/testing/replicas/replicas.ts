@@ -50,13 +50,21 @@ export interface Replicas<Replica, Operation, Message, Value, Change = unknown, 
 
 /** A type with a handshake or a server. Its replicas are compared once all messages and replies have arrived. */
 export interface Protocol<Replica, Operation, Message, Value, Change = unknown, Saved = unknown>
-  extends Omit<Replicas<Replica, Operation, Message, Value, Change, Saved>, 'create' | 'send' | 'receive' | 'load'> {
+  extends Omit<
+    Replicas<Replica, Operation, Message, Value, Change, Saved>,
+    'create' | 'send' | 'sendChange' | 'receive' | 'load'
+  > {
   /** Must be true. Without it, the result of `receive` is ignored. */
   readonly replies: boolean;
   /** Returns a new replica. `count` is the number of replicas in this history. */
   readonly create: (actor: string, index: number, count: number) => Replica | Promise<Replica>;
   /** Returns the next message for the replica `to`, or null if there is none. */
   readonly send?: (replica: Replica, to: Replica) => Message | null | undefined | Promise<Message | null | undefined>;
+  /** Returns a message for all others with the change that `apply` has just made, or null if there is none. */
+  readonly sendChange?: (
+    replica: Replica,
+    change: Change,
+  ) => Message | null | undefined | Promise<Message | null | undefined>;
   /** Takes a message from the replica with the index `from`, and returns its replies, if any. */
   readonly receive: (replica: Replica, message: Message, from: number) => Replies<Message> | Promise<Replies<Message>>;
   /** Returns a new replica from what `save` returned. */

@@ -10,6 +10,8 @@ export type Play = (history: History, options?: Partial<TrialOptions>) => Promis
 interface Failure {
   readonly history: History;
   readonly error: BrokenLaw;
+  /** The work of one replay. In a protocol, a few steps can cause many messages. */
+  readonly lineCount: number;
 }
 
 /** A story that depends on the toss of a coin goes the same way this many times once in 256. */
@@ -52,7 +54,7 @@ class Replayer {
       ...options,
     });
     this.#stepCount += lineCount;
-    return error && { history, error };
+    return error && { history, error, lineCount };
   }
 }
 
@@ -80,14 +82,14 @@ async function shrunk(first: Failure, replayer: Replayer): Promise<Failure> {
       while (await takeFirst(withSimplerOperation(smallest.history.steps, index), 0));
   }
   // Exchanges that the bug does not need would come back as long as histories settle.
-  const mayDropSteps = !replayer.isExhausted || smallest.history.steps.length <= replayedStepsMax / replaysMax;
+  const mayDropSteps = !replayer.isExhausted || smallest.lineCount <= replayedStepsMax / replaysMax;
   for (let index = smallest.history.steps.length - 1; mayDropSteps && index >= 0; index--)
     smallest = (await replayer.replay(smallest.history.steps.toSpliced(index, 1))) ?? smallest;
   return smallest;
 }
 
-async function isRepeatable({ history: { steps }, error }: Failure, replayer: Replayer): Promise<boolean> {
-  const replays = Math.min(replaysMax, Math.ceil(replayedStepsMax / steps.length));
+async function isRepeatable({ history: { steps }, error, lineCount }: Failure, replayer: Replayer): Promise<boolean> {
+  const replays = Math.min(replaysMax, Math.ceil(replayedStepsMax / lineCount));
   for (let count = 0; count < replays; count++) {
     const again = await replayer.replay(steps, count === 0 ? { beforeStep: letClockTick } : {});
     if (again?.error.message !== error.message) return false;

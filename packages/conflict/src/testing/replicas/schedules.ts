@@ -98,7 +98,12 @@ export function drawHistory(
   /** Every replica writes before any hears of another, which shows a limit on the number of concurrent values or actors. */
   function allAtOnce(): void {
     for (const replica of indexes) apply(replica);
-    online(random.nextInt(0, Math.max(0, length - replicaCount)));
+    // Through a hub, a single message carries the changes of all to replicas that lack most of them.
+    const hub = oneOf(indexes);
+    const spokes = type.send && length >= 3 * replicaCount - 2 && chance(60) ? othersOf(hub) : [];
+    for (const spoke of spokes) send(spoke, hub, false);
+    for (const spoke of spokes) send(hub, spoke, false);
+    online(random.nextInt(0, Math.max(0, length - replicaCount - 2 * spokes.length)));
   }
 
   /** Applies an operation, whose message reaches `to` at once if the type sends changes. */
@@ -186,7 +191,7 @@ export function drawHistory(
   else if (long === 'apart') apart();
   else if (long === 'feed') feed();
   else if (long === 'online') online(length);
-  else if (replicaCount > 3 && length >= replicaCount && chance(30)) allAtOnce();
+  else if (replicaCount > 3 && length >= replicaCount && chance(40)) allAtOnce();
   else if (type.send && chance(40)) offline();
   else if (type.send && chance(50)) relay();
   else online(length);

@@ -51,6 +51,11 @@ test('a bug that needs four replicas is found', async () => {
   expect(await verdictOn(vectorOf(3), { runs: 30 })).toContain('This history has four replicas.');
 });
 
+test('a message that has room for three actors is found', async () => {
+  const send = (counts) => [...counts].slice(0, 3);
+  expect(await verdictOn({ ...vectorOf(9), send }, { runs: 60 })).toContain('This history has four replicas.');
+});
+
 test('replicaCount sets the number of replicas', async () => {
   expect(await verdictOn({ ...vectorOf(3), replicaCount: 3 }, { runs: 30 })).toBe('passes');
   expect(await verdictOn({ ...vectorOf(4), replicaCount: 5 }, { runs: 30 })).toContain('replica-4');
@@ -64,4 +69,22 @@ test.each([
   onTestFinished(() => warn.mockRestore());
   expect(await verdictOn({ ...vectorOf(9), ...change }, { runs: 30 })).toBe('passes');
   expect(warn.mock.calls).toEqual([[expect.stringContaining('has used only three replicas')]]);
+});
+
+test.each([0, 1, 2])('a register that gives the index 3 the id of %i passes with a warning @slow', async (twin) => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  const register = {
+    create: (_actor, index) => ({ id: index === 3 ? twin : index, write: { time: 0, id: 0, value: 0 } }),
+    read: ({ write }) => write.value,
+    operations: fc.nat(),
+    apply: (replica, value) => (replica.write = { time: replica.write.time + 1, id: replica.id, value }),
+    send: ({ write }) => write,
+    receive(replica, write) {
+      if ((write.time - replica.write.time || write.id - replica.write.id) > 0) replica.write = write;
+    },
+    stepsMax: 16,
+  };
+  expect(await verdictOn(register, { runs: 600 })).toBe('passes');
+  expect(warn).toHaveBeenCalledOnce();
 });
