@@ -29,10 +29,13 @@ export function levelReplicas(layout: Layout, isRepair: boolean): void {
     if (move === undefined) return;
     leveller.apply(move);
     if (isBalanced(layout, tolerance / 2 - epsilon)) return;
-    // A free replica can go back and forth between two equal choices. All further pairs of moves would cancel out.
-    if (move.partition === previous?.partition && move.from === previous.to && move.to === previous.from)
-      movesLeft %= 2;
+    // A free replica can go back and forth between two equal choices, such as a large one between two empty nodes.
+    const isReturn = move.partition === previous?.partition && move.from === previous.to && move.to === previous.from;
     previous = move;
+    if (!isReturn) continue;
+    // With equal sizes the plan ends instead, so that a new table is the same in every release. Further pairs of moves cancel out.
+    if (layout.lightest === layout.heaviest) movesLeft %= 2;
+    else leveller.requireGains();
   }
 }
 
@@ -68,6 +71,7 @@ class Leveller {
   /** For each node, the length of `#changed` when it last found no node to take from, or to give to. Else -1. */
   readonly #noDonorAt: Int32Array;
   readonly #noReceiverAt: Int32Array;
+  #requiresGains = false;
 
   constructor(layout: Layout, share: readonly number[], isRepair: boolean) {
     this.#layout = layout;
@@ -83,6 +87,11 @@ class Leveller {
     this.#freeReplicas = movable.map((partitions, node) => partitions.filter((at) => !layout.hasData(at, node)).length);
     this.#domainExits = new Exits(layout, layout.domain, this.#movable);
     this.#rackExits = new Exits(layout, layout.rack, this.#movable);
+  }
+
+  /** From now on, even a free replica moves only if that improves the balance. No state can then come back. */
+  requireGains(): void {
+    this.#requiresGains = true;
   }
 
   nextMove(): Move | undefined {
@@ -179,6 +188,7 @@ class Leveller {
         (load[to]! + weight[partition]!) / share[to]!,
       );
       if (worse - bonusMax >= least || layout.replicas[partition]!.includes(to)) continue;
+      if (this.#requiresGains && worse >= gap - epsilon) continue;
       const score = layout.hasData(partition, from) ? worse : worse - freeMoveBonus;
       if (score >= least || !layout.keepsSpread(partition, from, to)) continue;
       chosen = partition;

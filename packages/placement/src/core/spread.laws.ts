@@ -222,3 +222,12 @@ test('a capacity that is text, as from an environment variable, counts as its nu
   }
   expect(planWith('2', '2', '1', '1')).toEqual(planWith(2, 2, 1, 1));
 });
+
+test('one plan fills new nodes, although a partition is larger than the share of a node', () => {
+  const roster = rosterOf(Array.from({ length: 55 }, (_, at) => ({ zone: `z${at % 3}`, capacity: 1 + (at % 3) })));
+  const before = initialTable(roster.slice(0, 50), 512, three);
+  const loads = before.map((_, partition) => 1 / (1 + ((partition * 7919) % 512)));
+  const { table } = planPlacement({ roster, policies: three, table: before }, loads);
+  const next = planPlacement({ roster, policies: three, table }, loads);
+  expect(previewMoves(table, next.table).replicas).toEqual([]);
+});
