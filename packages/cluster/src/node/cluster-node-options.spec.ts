@@ -66,6 +66,10 @@ test.each([
   expect(resolved(options).expect).toBe(2);
 });
 
+test.each(['fd00::5', '::1', '2001:db8::1:5'])('the peer %s is a whole IPv6 address, with the default port', (host) => {
+  expect(resolved({ join: [host] }).join).toEqual([`[${host}]:7946`]);
+});
+
 test.each(['warn', 'error'])('without a log, %s goes to the console', (level) => {
   const printed = vi.spyOn(console, level).mockReturnValue();
   onTestFinished(() => printed.mockRestore());

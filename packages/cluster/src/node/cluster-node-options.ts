@@ -8,11 +8,12 @@ import {
   OptionsError,
   parseClusterId,
   parseNodeId,
+  type Address,
   type Log,
   type SpaceId,
 } from '@engram/kernel';
 import { addressOption, type Keyring } from '@engram/kernel/internal/node';
-import { deprecatedOption, givenName, readAddress } from '@engram/kernel/internal/options';
+import { canonicalHost, deprecatedOption, givenName, readAddress } from '@engram/kernel/internal/options';
 import type { ServiceHost } from '@engram/kernel/node';
 import { followersMax, labelLengthMax, partitionOf } from '@engram/placement';
 import { cachedPartitions } from './storage/cached-partitions.js';
@@ -299,7 +300,13 @@ function keysOf(option: string, given: unknown): readonly string[] {
 function addressesOf(option: string, given: unknown = []): readonly string[] {
   if (!Array.isArray(given))
     throw new OptionsError(option, `must be an array of addresses, not ${describeValue(given)}`);
-  return given.map((address) => formatAddress(addressOption(option, address)));
+  return given.map((address) => formatAddress(bareIpv6Of(address) ?? addressOption(option, address)));
+}
+
+/** Released programs may list a peer as `fd00::5`. Its last group is no port, so membership uses its default port. */
+function bareIpv6Of(given: unknown): Address | undefined {
+  const host = typeof given === 'string' && given.includes(':') ? canonicalHost(given.trim()) : undefined;
+  return host === undefined ? undefined : { host, port: 7_946 };
 }
 
 /** A whole address is compared with `peers`, so it gets their notation. Membership checks a bare host. */
