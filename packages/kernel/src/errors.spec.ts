@@ -112,3 +112,15 @@ test('an options error names the option and says what is wrong with it', () => {
     details: { option: 'suspicionPeriods' },
   });
 });
+
+test('an error with an invented code says what to use instead', () => {
+  expect(() => new EngramError('out_of_stock', 'no tea')).toThrow('no code "out_of_stock"; use a key of errorCodes');
+});
+
+test('the JSON of an error keeps the dates and sets of its details', () => {
+  const details = { at: new Date(0), ids: new Set(['a']) };
+  expect(new EngramError('overloaded', 'later', { details }).toJSON().details).toEqual({
+    at: '1970-01-01T00:00:00.000Z',
+    ids: ['a'],
+  });
+});

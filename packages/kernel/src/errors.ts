@@ -235,6 +235,10 @@ export class EngramError extends Error {
   constructor(code: ErrorCode, message: string, options: EngramErrorOptions = {}) {
     // An absent cause must stay absent: `cause: undefined` would still show up as a property.
     super(message, 'cause' in options ? { cause: options.cause } : undefined);
+    if (errorCodes[code] === undefined)
+      throw new TypeError(
+        `EngramError has no code "${String(code)}"; use a key of errorCodes of @engram/kernel, and put your own reason into details`,
+      );
     this.code = code;
     this.hint = options.hint ?? errorCodes[code].hint;
     this.retryable = errorCodes[code].retryable;

@@ -1,4 +1,4 @@
-import { isError, isMap } from './realms.js';
+import { isDate, isError, isMap, isSet } from './realms.js';
 
 /** Values that are nested deeper are replaced. Error details are for reading, and a cycle must end somewhere. */
 const depthMax = 6;
@@ -28,6 +28,8 @@ export function jsonSafe(value: unknown, depth = 0): unknown {
 function jsonSafeObject(value: object, depth: number): unknown {
   if (isError(value)) return `${value.name}: ${value.message}`;
   if (ArrayBuffer.isView(value)) return `[${value.byteLength} bytes]`;
+  if (isDate(value)) return value.toJSON();
+  if (isSet(value)) return jsonSafeObject([...value], depth);
   if (Array.isArray(value)) {
     const items = value.slice(0, entriesMax).map((item) => jsonSafe(item, depth));
     return value.length > entriesMax ? [...items, '…'] : items;

@@ -198,6 +198,24 @@ test('an EngramError with too many details keeps its code', async () => {
   expect(await errorFromHandler(thrown)).toMatchObject({ code: 'overloaded', details: { detailsOmitted: true } });
 });
 
+test.each([
+  ['a long list', range(150), range(150)],
+  ['a deep record', [[[[[[[{ id: 7 }]]]]]]], [[[[[[[{ id: 7 }]]]]]]]],
+  ['a date', new Date(0), '1970-01-01T00:00:00.000Z'],
+  ['a set', new Set(range(150)), range(150)],
+  ['a bigint', 7n, '7'],
+])('%s in the details of an EngramError arrives whole', async (_, sent, received) => {
+  const thrown = new EngramError('overloaded', 'later', { details: { sent } });
+  expect((await errorFromHandler(thrown)).details.sent).toEqual(received);
+});
+
+test('an EngramError whose details contain themselves keeps its code', async () => {
+  const details = {};
+  details.self = details;
+  const thrown = new EngramError('overloaded', 'later', { details });
+  expect(await errorFromHandler(thrown)).toMatchObject({ code: 'overloaded', details: { detailsOmitted: true } });
+});
+
 test('a code of a later release arrives as internal', async () => {
   const thrown = Object.assign(new EngramError('overloaded', 'later'), { code: 'not_invented_yet' });
   expect((await errorFromHandler(thrown)).code).toBe('internal');

@@ -1,6 +1,7 @@
 /** Carries the code, the hint and the details of an `EngramError` from a handler to its caller, as JSON. */
 import { EngramError, errorCodes, type ErrorCode } from '@engram/kernel';
-import { isPlainObject } from '@engram/kernel/internal/realms';
+import { jsonSafe } from '@engram/kernel/internal/node';
+import { isMap, isPlainObject, isSet } from '@engram/kernel/internal/realms';
 
 /** What an `EngramError` has besides its message. */
 export interface ErrorParts {
@@ -16,7 +17,7 @@ export function encodeErrorParts(error: unknown): Uint8Array | undefined {
   if (!(error instanceof EngramError)) return undefined;
   const { code } = error;
   return (
-    encode(() => ({ code, hint: error.hint, details: error.toJSON().details })) ??
+    encode(() => ({ code, hint: error.hint, details: error.details })) ??
     encode(() => ({ code, details: { detailsOmitted: true } }))
   );
 }
@@ -41,11 +42,19 @@ export function decodeErrorParts(bytes: Uint8Array): ErrorParts | undefined {
 
 function encode(partsOf: () => Partial<ErrorParts>): Uint8Array | undefined {
   try {
-    const bytes = new TextEncoder().encode(JSON.stringify(partsOf()));
+    const bytes = new TextEncoder().encode(JSON.stringify(partsOf(), uncut));
     return bytes.length <= bytesMax ? bytes : undefined;
   } catch {
     return undefined;
   }
+}
+
+/** `jsonSafe` alone would shorten long lists and deep records, and the caller would take the rest for the whole. */
+function uncut(this: Record<string, unknown>, key: string): unknown {
+  const value = this[key];
+  if (isSet(value)) return [...value];
+  if (isMap(value)) return Object.fromEntries(value);
+  return Array.isArray(value) || isPlainObject(value) ? value : jsonSafe(value);
 }
 
 function isErrorCode(code: unknown): code is ErrorCode {
