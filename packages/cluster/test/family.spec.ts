@@ -99,6 +99,12 @@ describe.each(Object.keys(libraries))('%s', (library) => {
     await expect(open({ ...options, signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
   });
 
+  test('takes null for no signal', async () => {
+    const [options] = await commonOptions();
+    await using opened = await open({ ...options, signal: null });
+    expect(opened).toBeDefined();
+  });
+
   test.each([
     ['key', 'too short'],
     ['signal', new AbortController()],
@@ -181,6 +187,37 @@ test.each([
   await expect(open()).rejects.toThrow(
     `option ${deprecated} is the deprecated name of ${current}, which has another value`,
   );
+});
+
+describe('a swim node that has stopped', () => {
+  async function members(signal?: AbortSignal) {
+    const options = { cluster: 'shop', listen: '127.0.0.1:0' };
+    const a = await createSwim({ ...options, name: 'a' });
+    onTestFinished(() => a.close());
+    const b = await createSwim({ ...options, name: 'b', peers: [a.address], signal });
+    onTestFinished(() => b.close());
+    await a.join();
+    await b.join();
+    return { a, b };
+  }
+
+  test('says so if its signal has closed it', async () => {
+    const controller = new AbortController();
+    const { b } = await members(controller.signal);
+    controller.abort();
+    await expect(b.request('a', '')).rejects.toThrow('b was closed by the signal that createSwim was given');
+  });
+
+  test.each(['leave', 'close'])('is reported by a map that is written after its %s', async (stop) => {
+    const { a, b } = await members();
+    const maps = await Promise.all([a, b].map((swim) => openSharedMap(Math.max, { swim })));
+    await using _ = maps[0];
+    await using map = maps[1];
+    const reported = new Promise((resolve) => map.on('peer-reported', resolve));
+    await b[stop]();
+    map.set('late', 1);
+    expect(await reported).toEqual({ peer: 'a', reason: expect.stringContaining('node of this map has stopped') });
+  });
 });
 
 describe('bytes that arrive print as text', () => {

@@ -38,6 +38,11 @@ describe('a node of startClusterNode', () => {
   )('ends the wait of %s', (_name, call) =>
     expectAborted(cluster, (signal) => cluster.nodes[0].within((node) => call(node, signal))),
   );
+
+  test('does not finalize an upgrade if the signal has aborted', async () => {
+    const finalized = cluster.nodes[0].within((node) => node.finalizeUpgrade({ signal: AbortSignal.abort(reason) }));
+    await expect(cluster.settle(finalized, 20)).rejects.toBe(reason);
+  });
 });
 
 test.each(

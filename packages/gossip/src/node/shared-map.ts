@@ -13,7 +13,7 @@ export interface SharedMapOptions extends GossipOptions {
   /** `host:port` of other processes. It may contain the own address. A name stands for up to 16 of its addresses, and is looked up every 10 s. Two processes that reach each other indirectly are kept equal, too. @default [] */
   readonly peers?: readonly string[];
   /** 32 random bytes in base64. Messages are encrypted with it, and those without it are refused. @default none */
-  readonly key?: string;
+  readonly key?: string | undefined;
   /** In place of `key`, to rotate it while the map is open. */
   readonly keyring?: Keyring;
   /** Allows listening beyond loopback without a key. Every process that reaches the port can then write. @default false */

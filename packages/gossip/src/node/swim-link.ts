@@ -121,8 +121,14 @@ export class SwimLink implements Link {
       }
       return true;
     } catch (error) {
-      const { code, message: reason } = error as EngramError;
+      const { code, message: reason, details } = error as EngramError;
       if (code === 'payload_too_large') this.#listener?.refused(to, reason);
+      // If no handler has run, these codes are those of this map's own node.
+      if ((code === 'shutting_down' || code === 'not_ready') && details?.['mayHaveRun'] === false)
+        this.#listener?.refused(
+          to,
+          `it gets no more changes, because the swim node of this map has stopped: ${reason}`,
+        );
       return false;
     }
   }

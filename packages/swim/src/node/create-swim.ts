@@ -115,7 +115,7 @@ export interface CreateSwimOptions<M = Uint8Array> {
   /** How many changes a consumer of `changes` may be behind. @default 1_024 */
   readonly changesBufferMax?: number;
   /** Aborts the start. After the start it closes the node, as `close` does. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** Resolves host names. @default the machine's resolver */
   readonly lookup?: Lookup;
   /** The machine to run on. `simulateService` of `@engram/netsim` passes a simulated one. @default the real one */
@@ -212,7 +212,8 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
   const peers = options[peersName] ?? [];
   const directory = options[directoryName];
   const parts = partsOf<{ swim: SwimMachine; lookup: Lookup }>(options.host);
-  const { signal, lookup = parts.lookup ?? machineLookup, resolveTimeoutMs = 5_000, machine = parts.swim } = options;
+  const signal = options.signal ?? undefined;
+  const { lookup = parts.lookup ?? machineLookup, resolveTimeoutMs = 5_000, machine = parts.swim } = options;
   const clock = withSoon(options.clock ?? parts.clock);
   for (const option of ['cluster', 'name', listenName] as const) {
     if (options[option] === undefined)

@@ -42,7 +42,7 @@ export class GenerationFile {
       if (error instanceof EngramError) throw error;
       throw new EngramError('invalid_argument', `the generation cannot be kept in ${this.#path}: ${codeOf(error)}`, {
         cause: error,
-        hint: 'Give a dataDirectory that this process may write to.',
+        hint: 'Give a directory that this process may write to.',
       });
     }
   }

@@ -141,7 +141,11 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
   #savedVersion = 0;
   #leaving: Promise<{ readonly confirmed: number }> | undefined;
   #closing: Promise<void> | undefined;
-  readonly #onAbort = (): void => void this.close();
+  #isClosedBySignal = false;
+  readonly #onAbort = (): void => {
+    this.#isClosedBySignal = true;
+    void this.close();
+  };
 
   /** Called by `createSwim`. */
   constructor(parts: SwimParts<M>) {
@@ -615,7 +619,8 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
   #checkOpen(signal: AbortSignal | undefined, details?: EngramError['details']): void {
     checkSignal(signal);
     signal?.throwIfAborted();
-    if (this.#closing) throw closedError(this.name, details);
+    if (!this.#closing) return;
+    throw this.#isClosedBySignal ? closedBySignalError(this.name, details) : closedError(this.name, details);
   }
 
   /** Sends a request to the core. The promise settles when the core answers or the node is closed. */
@@ -696,4 +701,12 @@ function catching(clock: Clock, onError: (error: unknown) => void): Clock {
 
 function closedError(name: NodeId, details: EngramError['details'] = {}): EngramError {
   return new EngramError('shutting_down', `${name} was closed`, { hint: 'Make a new node with createSwim.', details });
+}
+
+/** The signal of the other libraries only aborts their opening, so this cause is easy to overlook. */
+function closedBySignalError(name: NodeId, details: EngramError['details'] = {}): EngramError {
+  return new EngramError('shutting_down', `${name} was closed by the signal that createSwim was given`, {
+    hint: 'To limit only the wait for the cluster, pass the signal to join.',
+    details,
+  });
 }

@@ -20,3 +20,11 @@ test('an application hears every event but the messages of the node', () => {
   expect(() => swim.on('message', listener)).toThrow('belong to the cluster node');
   expect(on.mock.calls).toEqual([['change', listener]]);
 });
+
+test('a signal ends the wait of joined', async () => {
+  const swim = clusterSwim({}, hostOn(new SteppedClock()), () => new Promise(() => {}));
+  const controller = new AbortController();
+  const joined = swim.joined({ signal: controller.signal });
+  controller.abort('no longer needed');
+  await expect(joined).rejects.toBe('no longer needed');
+});
