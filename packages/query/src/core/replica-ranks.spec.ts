@@ -89,6 +89,20 @@ test('a probe is hedged after the usual time of the best replica, even without a
   expect(core.handle({ kind: 'wake' }, at(2_010))).toMatchObject([{ kind: 'ask', replica: 'a' }]);
 });
 
+test('a request that goes to a slow replica because the fast one is busy is hedged early, even without a budget', () => {
+  const times = new ReplicaTimes();
+  times.answered('a', 10);
+  times.answered('b', 30);
+  while (times.takeExtra());
+  const { core, asked } = begun(ranksOf({ a: 10, b: 30 }, { a: 20 }), times, 0);
+  expect(asked).toBe('b');
+  expect(core.handle({ kind: 'wake' }, at(10))).toMatchObject([{ kind: 'ask', replica: 'a' }]);
+});
+
+test('a replica that has never responded does not count as faster', () => {
+  expect(ranksOf({ a: 200 }).muchFasterThan(machines, 0)).toBeUndefined();
+});
+
 test('a search counts as an open request until it is abandoned', () => {
   const ranks = ranksOf({ a: 10, b: 10 });
   const { core } = begun(ranks, new ReplicaTimes(), 0);

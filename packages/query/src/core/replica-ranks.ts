@@ -46,6 +46,15 @@ export class ReplicaRanks {
     return costs.indexOf(Math.min(...costs));
   }
 
+  /** The index of the fastest machine that has been measured, if the one at `index` is much slower. */
+  muchFasterThan(machines: readonly string[], index: number): number | undefined {
+    const { averageMs } = this.#of(machines[index]!);
+    if (averageMs === undefined) return undefined;
+    const averages = machines.map((machine) => this.#of(machine).averageMs ?? Infinity);
+    const fastestMs = Math.min(...averages);
+    return averageMs + noiseMs > slownessMax * (fastestMs + noiseMs) ? averages.indexOf(fastestMs) : undefined;
+  }
+
   /**
    * The index of a machine that should be asked in place of the one at `best`, because what is known of it is out of date.
    * Without such probes, a machine that has recovered would never be chosen again.

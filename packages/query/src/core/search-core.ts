@@ -207,11 +207,14 @@ export class SearchCore<Hit, Summary = never> implements Core<SearchEvent<Hit, S
     }
     const best = this.#ranks.best(machines);
     const probe = this.#ranks.takeProbe(machines, best, now);
-    this.#ask(shard, probe ?? best, now, effects);
-    if (probe === undefined || shard.hedgeAt === undefined) return;
-    // A probe may well be slow. It is hedged when the best replica would have been, and outside the budget.
-    shard.hedgeAt = plusMs(now, this.#times.expectedMs(machines[best]!));
-    this.#slow.add(machines[probe]!);
+    const asked = probe ?? best;
+    this.#ask(shard, asked, now, effects);
+    // A probe may well be slow, and so is a slow machine that is chosen because the others are busy. Such a request is hedged
+    // when one to the better replica would have been, and outside the budget.
+    const better = probe === undefined ? this.#ranks.muchFasterThan(machines, asked) : best;
+    if (better === undefined || shard.hedgeAt === undefined) return;
+    shard.hedgeAt = plusMs(now, this.#times.expectedMs(machines[better]!));
+    this.#slow.add(machines[asked]!);
   }
 
   #wake(now: Instant, effects: SearchEffect<Hit, Summary>[]): void {
