@@ -31,8 +31,39 @@ export function readAddress(text: unknown, defaultPort?: number): Address | unde
   return host !== undefined && port !== undefined && port <= 65_535 ? { host, port } : undefined;
 }
 
+/** A host with the ports from `port` to `lastPort`. */
+export interface AddressRange extends Address {
+  readonly lastPort: number;
+}
+
+/** Others may have to try every port of a range. */
+export const rangePortsMax = 256;
+const portRange = /^(.*:(\d{1,5}))-(\d{1,5})$/;
+
+/** Whether the value is written as an address with a range of ports. The range may be invalid. */
+export function hasPortRange(value: unknown): boolean {
+  return typeof value === 'string' && portRange.test(value.trim());
+}
+
+/**
+ * Like {@link readAddress}, and also reads a range of ports, as in `10.0.0.5:7946-7961`. A single port is a range of one.
+ * Returns undefined for a range that descends, includes port 0 or has more than {@link rangePortsMax} ports.
+ */
+export function readAddressRange(text: unknown, defaultPort?: number): AddressRange | undefined {
+  const single = readAddress(text, defaultPort);
+  if (single) return { ...single, lastPort: single.port };
+  const match = typeof text === 'string' ? portRange.exec(text.trim()) : null;
+  const first = readAddress(match?.[1]);
+  if (!match || !first || first.port === 0) return undefined;
+  const lastPort = Number(match[3]);
+  const count = lastPort - first.port + 1;
+  return count >= 1 && count <= rangePortsMax && lastPort <= 65_535 ? { ...first, lastPort } : undefined;
+}
+
 /** What to say of a value that {@link readAddress} refuses. It continues a sentence that begins with the option's name. */
 export function addressComplaint(value: unknown): string {
+  if (hasPortRange(value))
+    return `takes one port, not a range as listen and peers of createSwim do; got ${describeValue(value)}`;
   return `must be "host:port", "1.2.3.4:port" or "[v6]:port"; got ${describeValue(value)}`;
 }
 

@@ -1,4 +1,13 @@
 /** How our own libraries read their options, so that all take the same input. Cores may use it. It may change in any release. */
 
-export { addressComplaint, canonicalHost, familyOf, readAddress } from './address.js';
+export {
+  addressComplaint,
+  canonicalHost,
+  familyOf,
+  hasPortRange,
+  rangePortsMax,
+  readAddress,
+  readAddressRange,
+  type AddressRange,
+} from './address.js';
 export { deprecatedOption, givenName } from './renamed-options.js';

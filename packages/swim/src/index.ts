@@ -18,6 +18,7 @@
 export { createSwim, type CreateSwimOptions, type SwimHandle, type SwimMachine } from './node/create-swim.js';
 export type { Joined, Payload, SwimNode, Waiting } from './node/swim-node.js';
 export type {
+  QueryOptions,
   QueryResult,
   RequestContext,
   RequestHandler,

@@ -234,3 +234,22 @@ test('the code of one failure is not given to the next', async () => {
   const codes = ['ours', 'other'].map((name) => nodes.a.request('b', name, { topic: 'put' }).catch(({ code }) => code));
   expect(await settled(Promise.all(codes))).toEqual(['overloaded', 'internal']);
 });
+
+test('a query asks only the members that its filter selects', async () => {
+  const { a, nodes, runs, run, settled } = await simulate(['a', 'b', 'c']);
+  await nodes['c']!.setMetadata(Buffer.from('worker'));
+  await run(1_000);
+  const { answers } = await settled(a.query('', { filter: ({ metadata }) => `${metadata}` === 'worker' }));
+  expect([...answers.keys()]).toEqual(['c']);
+  expect(runs).toHaveLength(1);
+});
+
+test('a query that selects nobody has no answers', async () => {
+  const { a, settled } = await simulate(['a']);
+  expect((await settled(a.query('', { filter: () => false }))).answers.size).toBe(0);
+});
+
+test.each([{ role: 'worker' }, async () => false])('the filter %s is refused', async (filter) => {
+  const { a, failure } = await simulate(['a']);
+  expect(await failure(a.query('', { filter }))).toMatchObject({ code: 'invalid_options' });
+});

@@ -65,3 +65,23 @@ test('members that discovery introduces meet under faults @slow', async () => {
 test('members that DNS introduces meet through deploys @slow', async () => {
   await discoveredMembers(() => dnsSource({ name: 'shop.internal' }), { seeds: 5, orchestrator: {} });
 });
+
+function membersWithRanges(ports: string, options: SimulateServiceOptions) {
+  const service = {
+    async start() {
+      const node = await createSwim({ cluster: 'shop', listen: `0.0.0.0:${ports}`, peers: [`shop.internal:${ports}`] });
+      await node.join();
+      return node;
+    },
+    invariant: (nodes) => nodes.every(({ members }) => members.reachable.length === nodes.length),
+  };
+  return simulateService(() => service, options);
+}
+
+test.each(['7946-7961', '7940-7950'])('members without names meet on the ports %s', async (ports) => {
+  await membersWithRanges(ports, brief);
+});
+
+test('members with a range of ports meet through faults and deploys @slow', async () => {
+  await membersWithRanges('7946-7961', { seeds: 5, orchestrator: {} });
+});

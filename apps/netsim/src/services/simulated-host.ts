@@ -63,7 +63,8 @@ function portsOf(
       ...swim,
       outwardHost: ip,
       async bind(options) {
-        if (options.port !== 0 && options.port !== swimPort) refuse(options.host, options.port);
+        const { port, lastPort = port } = options;
+        if (port !== 0 && (swimPort < port || swimPort > lastPort)) refuse(options.host, options.port);
         take(options.host, swimPort);
         const { udp, tcp } = await swim.bind({
           ...options,

@@ -10,7 +10,7 @@ import {
   type NodeId,
 } from '@engram/kernel';
 import { checkSignal, tryAddressOption } from '@engram/kernel/internal/node';
-import { readAddress } from '@engram/kernel/internal/options';
+import { addressComplaint, hasPortRange, readAddress } from '@engram/kernel/internal/options';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { ClusterNodeLog } from '../node/cluster-node-options.js';
 import { keysMax } from './protocol/handshake.js';
@@ -147,6 +147,7 @@ export function addressOf(option: string, text: string): Address {
   const written = parseAddress(text.toLowerCase()) ?? parseAddress(`${text.toLowerCase()}:${defaultPort}`);
   const address = written ? tryAddressOption(option, formatAddress(written)) : readAddress(text, defaultPort);
   if (address?.port) return written ?? address;
+  if (hasPortRange(text) && !text.includes('://')) throw new OptionsError(option, addressComplaint(text));
   // A URL of Redis may have a password.
   const given = text.includes('://') ? 'a URL' : describeValue(text);
   throw new OptionsError(option, `must have the form host, host:port or [IPv6]:port, not ${given}`);

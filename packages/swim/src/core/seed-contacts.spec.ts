@@ -32,7 +32,10 @@ test('a new address is contacted at once', () => {
 });
 
 test('many missing seeds take turns', () => {
-  expect(rounds(contactsOf('stuvwxyz'), 2).flat().sort()).toEqual(at('stuvwxyz'));
+  const hosts = Array.from({ length: 8 }, (_, index) => `10.9.0.${index + 1}:7946`);
+  const contacts = contactsOf('');
+  contacts.replace(hosts, start);
+  expect(rounds(contacts, 2).flat().sort()).toEqual(hosts);
 });
 
 test('addresses that led to a member or to the node itself are not missing, and one is checked per round', () => {
@@ -65,4 +68,11 @@ test('rounds begin within 1.5 s, and then come every 5 to 15 s', () => {
     contacts.nextRound(now);
     expect(Math.abs(msBetween(now, contacts.roundAt!) - 10_000)).toBeLessThanOrEqual(5_000);
   }
+});
+
+test('the ports of one host share a turn', () => {
+  const ports = Array.from({ length: 8 }, (_, offset) => `10.9.0.1:${7_946 + offset}`);
+  const contacts = contactsOf('');
+  contacts.replace(ports, start);
+  expect(rounds(contacts, 1).flat().sort()).toEqual(ports);
 });

@@ -7,7 +7,7 @@ import { contactsPerInterval } from './reconnect-targets.js';
 
 /** How many seeds one join contacts, chosen at random. The later rounds reach the rest of a long list. */
 export const seedsPerJoin = 16;
-const missingPerRound = 4;
+const hostsPerRound = 4;
 
 type Options = Pick<ResolvedSwimOptions, 'addressesMax' | 'periodMs' | 'reconnectMs'>;
 
@@ -87,7 +87,7 @@ export class SeedContacts {
   /** In a large cluster each node tries rarely, so that a thousand nodes do not flood one address. */
   #takeTurns(seeds: readonly Address[]): readonly Address[] {
     const share = Math.min(1, contactsPerInterval / Math.max(1, this.#table.reachable.size));
-    const chosen = seeds.filter(() => this.#random.chance(share)).slice(0, missingPerRound);
+    const chosen = ofFirstHosts(seeds.filter(() => this.#random.chance(share)));
     for (const seed of chosen) {
       const answerer = this.#seeds.get(seed);
       this.#seeds.delete(seed);
@@ -110,4 +110,11 @@ export class SeedContacts {
     const member = answerer && this.#table.get(answerer.id)?.member;
     return member !== undefined && isReachable(member) && member.generation === answerer?.generation;
   }
+}
+
+/** A round counts hosts, because most ports of a range are unused and would delay the turn of the used ones. */
+function ofFirstHosts(seeds: readonly Address[]): readonly Address[] {
+  const hostOf = (seed: Address): string => seed.slice(0, seed.lastIndexOf(':'));
+  const hosts = [...new Set(seeds.map(hostOf))].slice(0, hostsPerRound);
+  return seeds.filter((seed) => hosts.includes(hostOf(seed))).slice(0, seedsPerJoin);
 }

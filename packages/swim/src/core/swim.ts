@@ -9,7 +9,7 @@ import {
   type Random,
   type Wake,
 } from '@engram/kernel';
-import { isReachable } from './claims.js';
+import { ageMs, isReachable } from './claims.js';
 import { ClusterIdentity } from './cluster-identity.js';
 import { clusterTagOf, decodePacket, encodeMessage, type DecodeLimits } from './codec.js';
 import { withEpoch, withGeneration, withOldName, type ByEpoch } from './deprecated.js';
@@ -166,6 +166,11 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
   /** All members as of the last change event. Returns the same object until the next change. */
   view(): MembershipView {
     return this.#roster.view();
+  }
+  /** For how long a member has been in its state, as far as this node knows. @internal */
+  stateAgeMs(id: NodeId, now: Instant): number {
+    const record = this.#roster.get(id);
+    return record ? ageMs(record, now) : 0;
   }
   /** A member of the current view; undefined if the id is unknown. */
   member(id: NodeId): Member | undefined {

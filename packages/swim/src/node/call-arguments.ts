@@ -11,8 +11,9 @@ import {
 import { isBytes } from '@engram/kernel/internal/realms';
 import { timeoutMsMax } from '../core/calls/frames.js';
 import { isTopic, topicBytesMax } from '../core/codec.js';
+import type { SwimMember } from './member-view.js';
 import type { Payload } from './swim-node.js';
-import type { RequestOptions } from './swim-requests.js';
+import type { QueryOptions, RequestOptions } from './swim-requests.js';
 
 export const defaultTimeoutMs = 10_000;
 
@@ -58,10 +59,33 @@ export function topicOf(topic: unknown): string {
 
 export function callOptionsOf(method: string, options: RequestOptions): CallOptions {
   checkOptions<RequestOptions>(method, options, { topic: true, timeoutMs: true, signal: true });
+  return checkedCall(options);
+}
+
+function checkedCall(options: RequestOptions): CallOptions {
   const { topic, timeoutMs = defaultTimeoutMs, signal } = options;
   if (typeof timeoutMs !== 'number' || !(timeoutMs > 0 && timeoutMs <= timeoutMsMax))
     throw new OptionsError('timeoutMs', `must be above 0 and at most ${timeoutMsMax}, not ${describeValue(timeoutMs)}`);
   if (signal !== undefined && typeof signal?.throwIfAborted !== 'function')
     throw new OptionsError('signal', 'must be an AbortSignal; that of a controller is controller.signal');
   return { topic: topicOf(topic), timeoutMs, signal };
+}
+
+export function queryOptionsOf<M>(options: QueryOptions<M>): CallOptions {
+  checkOptions<QueryOptions<M>>('query', options, { topic: true, timeoutMs: true, signal: true, filter: true });
+  const { filter } = options;
+  if (filter !== undefined && typeof filter !== 'function')
+    throw new OptionsError(
+      'filter',
+      `must be a function such as ({ metadata }) => metadata?.role === 'worker', not ${describeValue(filter)}`,
+    );
+  return checkedCall(options);
+}
+
+export function isSelected<M>(member: SwimMember<M>, { filter }: QueryOptions<M>): boolean {
+  const verdict: unknown = filter === undefined || filter(member);
+  // A promise would select every member.
+  if (typeof (verdict as Partial<PromiseLike<unknown>> | undefined)?.then === 'function')
+    throw new OptionsError('filter', 'must return true or false, not a promise');
+  return Boolean(verdict);
 }

@@ -13,7 +13,7 @@ import {
   type Random,
   type TimerClock,
 } from '@engram/kernel';
-import { deprecatedOption, familyOf, givenName } from '@engram/kernel/internal/options';
+import { deprecatedOption, familyOf, givenName, type AddressRange } from '@engram/kernel/internal/options';
 import { withDefaults } from '@engram/kernel/internal/defaults';
 import { keyringOf, partsOf, resolveHost, type Keyring } from '@engram/kernel/internal/node';
 import { systemRandom, wallClockMs, type ServiceHost } from '@engram/kernel/node';
@@ -30,8 +30,9 @@ import { bytesOf } from './call-arguments.js';
 import { bindTransports, type TransportOptions, type Transports } from './bind-transports.js';
 import { plainFrames, sealedFrames, type FrameGuards } from './frame-guard.js';
 import { plainDatagrams, sealedDatagrams, type DatagramGuard } from './datagram-guard.js';
+import { defaultName } from './default-name.js';
 import { withSoon, type DeprecatedNodeMethods } from './deprecated.js';
-import { addressOf, parseEndpoint, type Endpoint } from './endpoint.js';
+import { addressOf, parseEndpoint, parseRange, type Endpoint } from './endpoint.js';
 import { GenerationFile } from './generation-file.js';
 import type { StallOptions } from './event-loop-stalls.js';
 import { HostResolver } from './host-resolver.js';
@@ -60,11 +61,12 @@ export interface CreateSwimOptions<M = Uint8Array> {
   /**
    * The name of this node: 1 to 64 characters of `A-Z a-z 0-9 . _ -`, with no leading dot. It must be unique in the
    * cluster.
+   * @default the advertised address, as in `10.0.0.5-7946`
    */
-  readonly name: string;
+  readonly name?: string;
   /**
    * `host:port` to listen on, for UDP and TCP. `0.0.0.0` and `[::]` listen everywhere; port 0 lets the system
-   * choose.
+   * choose. Of a range such as `0.0.0.0:7946-7961`, the node takes the first free port.
    * @default required
    */
   readonly listen?: string;
@@ -77,7 +79,7 @@ export interface CreateSwimOptions<M = Uint8Array> {
   readonly advertise?: string;
   /**
    * The seeds: addresses or host names of nodes to contact first, or a function or async iterable that gives such lists. A
-   * list may contain this node.
+   * list may contain this node, and ranges of ports.
    * @default []
    */
   readonly peers?: SeedSource;
@@ -161,7 +163,7 @@ export interface SwimMachine {
 /** What `createSwim` returns. Later releases may add members, so do not implement it. */
 export interface SwimHandle<M = Uint8Array>
   extends Omit<SwimNode<M>, keyof DeprecatedNodeMethods>,
-    SwimRequests,
+    SwimRequests<M>,
     Required<DeprecatedNodeMethods> {
   /** The machine that this node runs on. A shared map over the node uses it too. */
   readonly host: ServiceHost;
@@ -215,12 +217,9 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
   const signal = options.signal ?? undefined;
   const { lookup = parts.lookup ?? machineLookup, resolveTimeoutMs = 5_000, machine = parts.swim } = options;
   const clock = withSoon(options.clock ?? parts.clock);
-  for (const option of ['cluster', 'name', listenName] as const) {
+  for (const option of ['cluster', listenName] as const) {
     if (options[option] === undefined)
-      throw new OptionsError(
-        option,
-        "is missing; write createSwim({ cluster: 'orders', name: 'api-1', listen: '0.0.0.0:7946' })",
-      );
+      throw new OptionsError(option, "is missing; write createSwim({ cluster: 'orders', listen: '0.0.0.0:7946' })");
   }
   if (signal !== undefined && typeof signal.throwIfAborted !== 'function')
     throw new OptionsError('signal', 'must be an AbortSignal; that of a controller is controller.signal');
@@ -231,7 +230,7 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
     checkCount(option, options[option]);
   const cluster = parseClusterId(options.cluster);
   const clusterId = options.clusterId === undefined ? undefined : parseClusterId(options.clusterId);
-  const name = parseNodeId(options.name);
+  const name = options.name === undefined ? undefined : parseNodeId(options.name);
   const keyring = keyringOf(options);
   const protocol = protocolOf(options, keyring);
   const resolved = resolveSwimOptions(protocol);
@@ -245,7 +244,8 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
   checkMetadata(metadata, resolved);
   checkSeeds(peers, peersName);
   if (options.advertise !== undefined) parseEndpoint(options.advertise, 'advertise', 0);
-  const listen = parseEndpoint(options[listenName]!, listenName);
+  const listen = parseRange(options[listenName]!, listenName);
+  checkSharedOptions(options, listen, directoryName);
   checkKeyIsSet(options, listen);
   const bind = await literalOf(listenName, listen, (host) =>
     lookupWithin(lookup, host, resolveTimeoutMs, signal, parts.clock),
@@ -258,14 +258,20 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
   const peersFile = options.isClusterNode === true ? undefined : peersFileOf(directory, machine, clock);
   const knownPeers = ((await peersFile?.read()) ?? []) as readonly Address[];
   const advertise = options.advertise ?? machine?.outwardHost;
-  const ownHost = advertise === undefined && isUnspecified(bind.host) ? await outwardHost(bind.host) : bind.host;
+  const isWildcard = advertise === undefined && isUnspecified(bind.host);
+  // A cluster node advertises its other ports at the same host, and they listen only in the given family.
+  const ownHost = isWildcard ? await outwardHost(options.isClusterNode === true ? bind.host : '::') : bind.host;
+  // On a host with only IPv6, `0.0.0.0` is out of every other machine's reach. `::` accepts both families.
+  const boundHost = bind.host === '0.0.0.0' && familyOf(ownHost) === 6 ? '::' : bind.host;
 
   const guards = guardsOf(keyring, cluster, machine?.randomBytes);
   // The sockets are bound first, because the node needs to know its port. Input that arrives before the node exists
   // is dropped.
   let node: SwimDriver<M> | undefined;
   const transports = await (machine?.bind ?? bindTransports)({
-    ...bind,
+    host: boundHost,
+    port: listen.port,
+    lastPort: listen.lastPort,
     receiveBufferBytes: options.receiveBufferBytes ?? 1_048_576,
     frameBytesMax: resolved.streamBytesMax,
     lifetimeMs: lifetimeMs(resolved),
@@ -294,7 +300,7 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
       host: resolveHost(options.host),
       cluster,
       clusterId,
-      name,
+      name: name ?? defaultName(address),
       address,
       generation,
       metadata,
@@ -352,6 +358,22 @@ function checkKeyIsSet(options: Pick<CreateSwimOptions, 'key' | 'keyring' | 'sec
     'key',
     `is undefined, and ${addressOf(listen.host, listen.port)} can be reached from other machines; give a key, or security: 'none'`,
   );
+}
+
+/** Several processes run with the same range, so no other option may describe just one of them. */
+function checkSharedOptions(
+  options: Pick<CreateSwimOptions, 'advertise' | 'directory' | 'dataDirectory'>,
+  listen: AddressRange,
+  directoryName: 'directory' | 'dataDirectory',
+): void {
+  if (listen.lastPort === listen.port) return;
+  if (options.advertise !== undefined && parseEndpoint(options.advertise, 'advertise', 0).port !== 0)
+    throw new OptionsError('advertise', 'must be a host without a port, because the node listens on a range of ports');
+  if (options[directoryName] !== undefined)
+    throw new OptionsError(
+      directoryName,
+      'belongs to one process, but a range of ports is for several; leave it out, or listen on one port',
+    );
 }
 
 function checkCount(option: string, value: number | undefined): void {

@@ -1,5 +1,13 @@
-import { EngramError, formatAddress } from '@engram/kernel';
-import { addressComplaint, canonicalHost, readAddress } from '@engram/kernel/internal/options';
+import { describeValue, EngramError, formatAddress } from '@engram/kernel';
+import {
+  addressComplaint,
+  canonicalHost,
+  hasPortRange,
+  rangePortsMax,
+  readAddress,
+  readAddressRange,
+  type AddressRange,
+} from '@engram/kernel/internal/options';
 import type { Address } from '../core/index.js';
 
 /** The registered port of Serf and memberlist, used for seeds without a port. */
@@ -20,6 +28,21 @@ export function parseEndpoint(text: string, what: string, defaultPort: number = 
   if (endpoint) return endpoint;
   throw new EngramError('invalid_argument', `${what} ${addressComplaint(text)}`, {
     hint: `Write ${what} like "10.0.0.5:7946" or "[fd00::5]:7946".`,
+  });
+}
+
+/**
+ * Like `parseEndpoint`, and also takes a range of ports.
+ * @throws EngramError `invalid_argument` that names `what`
+ */
+export function parseRange(text: string, what: string): AddressRange {
+  const range = readAddressRange(text, defaultSwimPort);
+  if (range) return range;
+  const complaint = hasPortRange(text)
+    ? `must be a host with an ascending range of at most ${rangePortsMax} ports from 1 to 65535; got ${describeValue(text)}`
+    : addressComplaint(text);
+  throw new EngramError('invalid_argument', `${what} ${complaint}`, {
+    hint: `Write ${what} like "10.0.0.5:7946", "[fd00::5]:7946" or "10.0.0.5:7946-7961".`,
   });
 }
 

@@ -58,6 +58,7 @@ export class SwimMembers<M = Uint8Array> implements Iterable<SwimMember<M>> {
   /** In the order in which they became known. */
   readonly all: readonly SwimMember<M>[];
   #byName: ReadonlyMap<string, SwimMember<M>> | undefined;
+  #reachable: readonly SwimMember<M>[] | undefined;
 
   constructor(version: number, all: readonly SwimMember<M>[]) {
     this.version = version;
@@ -77,7 +78,9 @@ export class SwimMembers<M = Uint8Array> implements Iterable<SwimMember<M>> {
 
   /** Alive and suspect members. A suspect has not answered lately and may have failed. */
   get reachable(): readonly SwimMember<M>[] {
-    return this.all.filter(({ state }) => state === 'alive' || state === 'suspect');
+    this.#reachable ??= this.all.filter(({ state }) => state === 'alive' || state === 'suspect');
+    // A copy, because callers may sort or shuffle it.
+    return [...this.#reachable];
   }
 
   /** All members, as in `all`. */

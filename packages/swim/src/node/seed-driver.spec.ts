@@ -144,3 +144,19 @@ test.each([
   const node = await start('a', ofNode);
   await expect(node.join([node.address, waiting.address])).rejects.toThrow(`${waiting.address} (${reason})`);
 });
+
+test('a newcomer gets no events for members that left before it came', async () => {
+  const seed = await joined('seed', { preset: 'fast' });
+  const former = await joined('former', { preset: 'fast', peers: [seed.address] });
+  // A member that has never answered a probe leaves only a rumour, which is not passed on.
+  await expect.poll(() => seed.rttMs('former'), { timeout: 20_000 }).toBeDefined();
+  await former.leave();
+  await expect.poll(() => seed.members.get('former')?.state).toBe('left');
+  const newcomer = await start('newcomer', { preset: 'fast', peers: [seed.address] });
+  const changed = new Set<string>();
+  newcomer.on('change', ({ member }) => changed.add(member.name));
+  await newcomer.join();
+  await expect.poll(() => newcomer.members.get('former')?.state).toBe('left');
+  await expect.poll(() => changed.has('seed')).toBe(true);
+  expect(changed).not.toContain('former');
+});

@@ -34,6 +34,8 @@ const pending = 'no response yet';
 const unresolved = /cannot be resolved|was not resolved within/;
 /** Errors of a seed that is not running, or has not joined yet. Any other error comes from a process that refuses this node. */
 const notThere = /^(ECONNREFUSED|EHOSTUNREACH|EHOSTDOWN|ENETUNREACH|ETIMEDOUT|not-joined)$|^no response within/;
+/** Errors that the other ports of the host would probably have too, each after a long wait. */
+const silence = /^(EHOSTUNREACH|EHOSTDOWN|ENETUNREACH|ETIMEDOUT)$|^no response within/;
 
 /** Resolves the seeds for the core, and joins through each as soon as its address is known. */
 export class SeedDriver {
@@ -104,7 +106,7 @@ export class SeedDriver {
 
   async #askSeeds(findings: Findings, contact: (address: Address) => Promise<JoinFinished>): Promise<void> {
     const { failed } = findings;
-    const contacts = new Map<Address, Promise<void>>();
+    const contacts = new Map<string, Promise<unknown>>();
     const ask = async (address: Address): Promise<void> => {
       failed.set(address, pending);
       const answer = await contact(address);
@@ -116,14 +118,15 @@ export class SeedDriver {
       order: (items) => this.#parts.random.shuffle(items),
       lookingUp: (seed) => failed.set(seed, pending),
       failed: ({ seed, reason }) => failed.set(seed, reason),
-      found(seed, addresses) {
-        if (!contacts.has(seed as Address)) failed.delete(seed);
-        for (const address of addresses) {
-          if (contacts.has(address) || contacts.size >= seedsPerJoin) continue;
-          const asking = ask(address);
+      found(seed, hosts) {
+        if (!contacts.has(seed)) failed.delete(seed);
+        for (const addresses of hosts) {
+          const key = addresses.join();
+          if (contacts.has(key) || contacts.size >= seedsPerJoin) continue;
+          const asking = addresses.length === 1 ? ask(addresses[0]!) : askRange(addresses, findings, ask);
           // It is awaited only after the last lookup.
           asking.catch(() => undefined);
-          contacts.set(address, asking);
+          contacts.set(key, asking);
         }
       },
     });
@@ -153,6 +156,23 @@ export class SeedDriver {
       },
     );
   }
+}
+
+/** Asks the ports of one host in turn until a member answers. It asks two at a time, so that one hung process hides no other. */
+function askRange(
+  addresses: readonly Address[],
+  { contacted, failed }: Findings,
+  ask: (address: Address) => Promise<void>,
+): Promise<unknown> {
+  const unasked = [...addresses];
+  const askInTurn = async (): Promise<void> => {
+    while (unasked.length > 0 && !addresses.some((address) => contacted.has(address))) {
+      const address = unasked.shift()!;
+      await ask(address);
+      if (silence.test(failed.get(address) ?? '')) return;
+    }
+  };
+  return Promise.all([askInTurn(), askInTurn()]);
 }
 
 /**

@@ -3,12 +3,12 @@ import { familyOf } from '@engram/kernel/internal/options';
 import { withAnySignal } from '@engram/kernel/internal/node';
 import { isError } from '@engram/kernel/internal/realms';
 import type { Address } from '../core/index.js';
-import { addressOf, canonicalIp, parseEndpoint, type Endpoint } from './endpoint.js';
+import { addressOf, canonicalIp, parseRange } from './endpoint.js';
 import type { Lookup } from './lookup.js';
 import { PatientLookups } from './patient-lookups.js';
 
 /**
- * The first peers to contact: `host:port` each, with 7946 as default port. Names are looked up, and a function is called,
+ * The first peers to contact: `host:port` or `host:first-last` each, with 7946 as default port. Names are looked up, and a function is called,
  * at each join and then about once per `reconnectMs`. An async iterable replaces the previous set with each new one.
  */
 export type SeedSource =
@@ -33,8 +33,8 @@ export interface SeedProgress {
   /** The order in which seeds, and the addresses of each, are taken. */
   order<Item>(items: readonly Item[]): readonly Item[];
   lookingUp(seed: string): void;
-  /** `addresses` does not contain this node's own. */
-  found(seed: string, addresses: readonly Address[]): void;
+  /** `hosts` has the addresses of each IP address, by ascending port and without this node's own. */
+  found(seed: string, hosts: readonly (readonly Address[])[]): void;
   failed(failure: FailedSeed): void;
 }
 
@@ -72,7 +72,7 @@ export function checkSeeds(source: SeedSource, option = 'peers'): void {
       `must be a list of "host:port", a function that gives one, or an async iterable of them; got ${describeValue(source)}`,
     );
   }
-  source.forEach((seed, i) => parseEndpoint(seed, `${option}[${i}]`));
+  source.forEach((seed, i) => parseRange(seed, `${option}[${i}]`));
 }
 
 /**
@@ -100,7 +100,7 @@ export class Seeds {
   }
 
   async resolve(signal?: AbortSignal, progress?: SeedProgress): Promise<ResolvedSeeds> {
-    const addresses = new Set<Address>();
+    const ranges: (readonly Address[])[] = [];
     const failed: FailedSeed[] = [];
     const fail = (seed: string, error: unknown): void => {
       signal?.throwIfAborted();
@@ -110,11 +110,13 @@ export class Seeds {
     };
     const resolveSeed = async (seed: string): Promise<void> => {
       try {
-        const endpoint = parseEndpoint(seed, 'seed');
-        if (familyOf(endpoint.host) === 0) progress?.lookingUp(seed);
-        const found = await this.#resolveOne(endpoint, signal);
-        for (const address of found) addresses.add(address);
-        progress?.found(seed, progress.order(found.filter((address) => address !== this.#options.self)));
+        const { host, port, lastPort } = parseRange(seed, 'seed');
+        if (familyOf(host) === 0) progress?.lookingUp(seed);
+        const literals = await this.#resolveHost(host, signal);
+        const found = literals.map((literal) => addressesOf(literal, port, lastPort));
+        for (const range of found) ranges.push(range);
+        const others = found.map((range) => range.filter((address) => address !== this.#options.self));
+        progress?.found(seed, progress.order(others.filter((range) => range.length > 0)));
       } catch (error) {
         fail(seed, error);
       }
@@ -125,6 +127,7 @@ export class Seeds {
       resolveList(this.#further),
       this.#ask(signal).then(resolveList, (error: unknown) => fail(sourceName, error)),
     ]);
+    const addresses = new Set(lowestPortsFirst(ranges));
     const isSeed = addresses.delete(this.#options.self);
     return { addresses: [...addresses], failed, isSeed };
   }
@@ -146,7 +149,7 @@ export class Seeds {
     );
   }
 
-  async #resolveOne({ host, port }: Endpoint, signal: AbortSignal | undefined): Promise<readonly Address[]> {
+  async #resolveHost(host: string, signal: AbortSignal | undefined): Promise<readonly string[]> {
     const { lookup, reaches } = this.#options;
     const literals =
       familyOf(host) === 0
@@ -154,7 +157,7 @@ export class Seeds {
         : [host];
     if (literals.length === 0) throw new EngramError('unavailable', `${host} cannot be resolved: it has no address`);
     const reachable = literals.map(canonicalIp).filter((literal) => reaches(familyOf(literal) as 4 | 6));
-    if (reachable.length > 0) return reachable.map((literal) => addressOf(literal, port));
+    if (reachable.length > 0) return reachable;
     throw new EngramError('unavailable', `${host} has no address of the family that this node is bound to`, {
       hint: 'Listen on "[::]:port" to reach IPv4 and IPv6.',
     });
@@ -186,6 +189,18 @@ export class Seeds {
       else this.#replace(Promise.resolve(value));
     }
   }
+}
+
+function addressesOf(host: string, port: number, lastPort: number): readonly Address[] {
+  return Array.from({ length: lastPort - port + 1 }, (_, offset) => addressOf(host, port + offset));
+}
+
+/** The core keeps only the start of a long list, and nodes take the lowest free port of their range. */
+function lowestPortsFirst(ranges: readonly (readonly Address[])[]): readonly Address[] {
+  return ranges
+    .flatMap((range) => range.map((address, offset) => ({ address, offset })))
+    .sort((a, b) => a.offset - b.offset)
+    .map(({ address }) => address);
 }
 
 function isList(source: SeedSource): source is readonly string[] {

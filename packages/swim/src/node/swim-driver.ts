@@ -30,7 +30,7 @@ import {
   type SwimOptions,
 } from '../core/index.js';
 import { BroadcastDriver } from './broadcast-driver.js';
-import { bytesOf, callOptionsOf, nameOf, wellFormed } from './call-arguments.js';
+import { bytesOf, callOptionsOf, isSelected, nameOf, queryOptionsOf, wellFormed } from './call-arguments.js';
 import { CallDriver } from './call-driver.js';
 import { ChangeFeed } from './change-feed.js';
 import type { DatagramGuard } from './datagram-guard.js';
@@ -41,6 +41,7 @@ import type { HostResolver } from './host-resolver.js';
 import type { KnownPeersFile } from './known-peers-file.js';
 import { MemberViews, type MetadataCodec, type SwimMember, type SwimMembers } from './member-view.js';
 import { callIsolated, EventDispatcher } from './event-dispatcher.js';
+import { FormerMembers } from './former-members.js';
 import { OutgoingMessages } from './outgoing-messages.js';
 import { RejectionLog, type RejectionReason } from './rejection-log.js';
 import { RoundTrips } from './round-trips.js';
@@ -58,7 +59,7 @@ import {
 } from './swim-events.js';
 import { rttBoundsSeconds, swimMetrics, type SwimMetrics } from './swim-metrics.js';
 import type { Joined, Payload, SwimNode, Waiting } from './swim-node.js';
-import type { QueryResult, RequestHandler, RequestOptions, SwimRequests } from './swim-requests.js';
+import type { QueryOptions, QueryResult, RequestHandler, RequestOptions, SwimRequests } from './swim-requests.js';
 import type { TcpTransport } from './tcp-transport.js';
 import type { UdpTransport } from './udp-transport.js';
 
@@ -109,7 +110,7 @@ interface Request {
 /**
  * Runs a core on real sockets. In addition to `SwimNode`, it has the methods that the transports and the seeds call.
  */
-export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
+export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
   readonly cluster: ClusterId;
   readonly name: NodeId;
   readonly address: Address;
@@ -122,6 +123,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
   readonly #broadcasts: BroadcastDriver;
   readonly #stallWarnings = new StallWarnings();
   readonly #roundTrips = new RoundTrips();
+  readonly #formerMembers = new FormerMembers();
   readonly #stalls: EventLoopStalls;
   readonly #views: MemberViews<M>;
   readonly #outbox: EventDispatcher<SwimEvents<M>>;
@@ -383,10 +385,10 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
     return this.#calls.handlers.add(handler, options);
   }
 
-  async query(payload: Payload, options: RequestOptions = {}): Promise<QueryResult> {
-    const checked = callOptionsOf('query', options);
+  async query(payload: Payload, options: QueryOptions<M> = {}): Promise<QueryResult> {
+    const checked = queryOptionsOf(options);
     this.#checkOpen(checked.signal, { mayHaveRun: false });
-    const names = this.members.reachable.map(({ name }) => name);
+    const names = this.members.reachable.filter((member) => isSelected(member, options)).map(({ name }) => name);
     const result = await this.#calls.query(names, bytesOf(payload), checked);
     this.#checkOpen(checked.signal, { mayHaveRun: true });
     return result;
@@ -546,8 +548,16 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests {
     // The calls of a node that is leaving end once it has left.
     if (member.id !== this.name) this.#calls.memberChanged(member);
     this.#broadcasts.memberChanged(change);
+    if (this.#isOfFormerMember(change)) return;
     const type = kind.slice('member-'.length) as MemberChangeType;
     this.#outbox.put('change', { type, member: this.#views.member(member), version });
+  }
+
+  /** A cluster node gets every change, because its roster may name a member that left while the node was down. */
+  #isOfFormerMember(change: CoreMemberChange): boolean {
+    if (this.#parts.isClusterNode || change.member.id === this.name) return false;
+    const now = this.#parts.clock.now();
+    return this.#formerMembers.concerns(change, this.#core.stateAgeMs(change.member.id, now), now);
   }
 
   #deliver<T extends SwimEventType>(type: T, event: SwimEvents<M>[T]): void {

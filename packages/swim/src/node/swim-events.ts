@@ -16,6 +16,7 @@ type WithoutMember<Kind extends string> = Kind extends `member-${infer Type}` ? 
  *                            +--left--> left
  *
  * `restarted`: alive again after a restart, without having been seen dead. `updated`: a new address or new metadata.
+ * A member that left before this node came causes no event.
  */
 export type MemberChangeType = WithoutMember<CoreMemberChange['kind']>;
 
@@ -23,7 +24,7 @@ export type MemberChangeType = WithoutMember<CoreMemberChange['kind']>;
 export interface MemberChange<M = Uint8Array> {
   readonly type: MemberChangeType;
   readonly member: SwimMember<M>;
-  /** Version of the view after this change. Each change raises it by one. */
+  /** Version of the view after this change. Each change raises it by one, also one that causes no event. */
   readonly version: number;
 }
 

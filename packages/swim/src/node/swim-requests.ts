@@ -1,4 +1,5 @@
 import type { EngramError, NodeId } from '@engram/kernel';
+import type { SwimMember } from './member-view.js';
 import type { Payload } from './swim-node.js';
 
 /** Options of `request` and `query`. */
@@ -9,6 +10,12 @@ export interface RequestOptions {
   readonly timeoutMs?: number;
   /** Rejects with the signal's reason, and aborts the signal of the handler. */
   readonly signal?: AbortSignal;
+}
+
+/** Options of `query`. */
+export interface QueryOptions<M = Uint8Array> extends RequestOptions {
+  /** Selects the members to ask, for example by their metadata. It runs on this node. @default all reachable members */
+  readonly filter?: (member: SwimMember<M>) => boolean | undefined;
 }
 
 /** What a handler knows about a request. */
@@ -36,7 +43,7 @@ export interface QueryResult {
 }
 
 /** Requests between members. The result of `createSwim` has these methods in addition to those of `SwimNode`. */
-export interface SwimRequests {
+export interface SwimRequests<M = unknown> {
   /**
    * Sends a request to a member, which may be this node, and resolves with the answer of its handler. The request is
    * delivered at most once. `details.mayHaveRun` of an error is false if it is certain that no handler has seen it.
@@ -55,8 +62,11 @@ export interface SwimRequests {
    */
   handle(handler: RequestHandler, options?: { readonly topic?: string }): () => void;
 
-  /** Sends a request to every reachable member, including this node. Resolves when each has answered or failed. */
-  query(bytes: Payload, options?: RequestOptions): Promise<QueryResult>;
+  /**
+   * Sends a request to every reachable member that `filter` selects, including this node. Resolves when each has answered or
+   * failed.
+   */
+  query(bytes: Payload, options?: QueryOptions<M>): Promise<QueryResult>;
 
   /**
    * The smoothed round-trip time of this node's probes to a member, in milliseconds; 0 for this node. Undefined until

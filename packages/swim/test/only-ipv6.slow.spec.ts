@@ -1,0 +1,34 @@
+import { execFile, spawnSync } from 'node:child_process';
+import { promisify } from 'node:util';
+import { expect, test } from 'vitest';
+
+const urlOf = (path: string): string => new URL(path, import.meta.url).href;
+const namespace = ['--map-root-user', '--net', 'sh', '-ec'];
+const network = `PATH=$PATH:/usr/sbin:/sbin
+ip link set lo up
+ip link add name eth0 type veth peer name eth1
+ip address add fd00::5/64 dev eth0 nodad
+ip link set eth0 up
+ip link set eth1 up
+until ip link show eth0 | grep -q 'state UP'; do sleep 0.1; done`;
+const needsNamespace = {
+  skip: spawnSync('unshare', [...namespace, network], { timeout: 60_000 }).status !== 0,
+  meta: { skipReason: 'no network namespace with IPv6 can be created' },
+};
+
+const program = `
+const { createSwim } = await import(${JSON.stringify(urlOf('../src/index.ts'))});
+const options = { cluster: 'shop', listen: '0.0.0.0:7946-7947', peers: ['[fd00::5]:7946-7947'] };
+const nodes = [await createSwim(options), await createSwim(options)];
+nodes[0].handle(() => nodes[0].address);
+for (const node of nodes) await node.join();
+console.log(String(await nodes[1].request(nodes[0].name, '')));
+for (const node of nodes) await node.close();
+`;
+
+test('on a host with only IPv6, a node that listens on 0.0.0.0 is reached over IPv6', needsNamespace, async () => {
+  const hooks = `--import=${urlOf('../../../tools/workspace/typescript.mjs')}`;
+  const node = [process.execPath, hooks, '--input-type=module', '--eval', program];
+  const { stdout } = await promisify(execFile)('unshare', [...namespace, `${network}\nexec "$@"`, 'sh', ...node]);
+  expect(stdout).toBe('[fd00::5]:7946\n');
+});
