@@ -173,8 +173,8 @@ describe.concurrent('leaving and failing', () => {
     await until(() => expect(a.members.get('b')).toBeUndefined());
   });
 
-  // Unlike memberlist: `members` lists the dead and those that left, and `changes()` must lead to the same view.
-  test('a newcomer hears of the end of members that it never saw, but not that they joined', async (context) => {
+  // A dead member may return, or an operator may want to forget it.
+  test('of members that it never saw, a newcomer hears only a death', async (context) => {
     const { group, start } = kitOf(context);
     const [a, b, c] = await group('abc');
     // A full sync leaves out a member that never answered a probe.
@@ -183,9 +183,7 @@ describe.concurrent('leaving and failing', () => {
     await c.close();
     await sees(a, 'c', { state: 'dead' });
     const late = await start('late', { seeds: [a.address] });
-    await until(() =>
-      expect([...'abc'].map((name) => historyOf(late, name))).toEqual([['joined'], ['left'], ['dead']]),
-    );
+    await until(() => expect([...'abc'].map((name) => historyOf(late, name))).toEqual([['joined'], [], ['dead']]));
   });
 });
 

@@ -253,3 +253,32 @@ test.each([{ role: 'worker' }, async () => false])('the filter %s is refused', a
   const { a, failure } = await simulate(['a']);
   expect(await failure(a.query('', { filter }))).toMatchObject({ code: 'invalid_options' });
 });
+
+/** `b` receives nothing, and publishes the number of the step four times a second. */
+async function withDeafPublisher(steps: number) {
+  const simulation = await simulate([...'abcdefgh']);
+  const { world, nodes, run } = simulation;
+  world.network.block([...'acdefgh'], ['b']);
+  const states: string[] = [];
+  for (let step = 1; step <= steps; step++) {
+    await nodes['b']!.setMetadata(Buffer.from(`${step}`));
+    await run(250);
+    states.push(simulation.a.members.get('b')!.state);
+  }
+  return { ...simulation, states };
+}
+
+test('a member that receives nothing dies in the usual time and stays dead, although it publishes metadata', async () => {
+  const { states } = await withDeafPublisher(80);
+  expect(new Set(states.slice(16))).toEqual(new Set(['dead']));
+});
+
+test.each([3, 40])(
+  'the last of %i values that a deaf member published arrives once it receives again',
+  async (steps) => {
+    const { world, a, run } = await withDeafPublisher(steps);
+    world.network.heal();
+    await run(steps === 3 ? 1_000 : 15_000);
+    expect(`${a.members.get('b')!.metadata}`).toBe(`${steps}`);
+  },
+);

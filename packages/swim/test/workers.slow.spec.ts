@@ -11,7 +11,7 @@ import { freeRange } from './free-range.js';
 
 const run = promisify(execFile);
 const urlOf = (path: string): string => JSON.stringify(new URL(path, import.meta.url).href);
-const options = { skip: process.platform === 'win32', timeout: 600_000 };
+const options = { skip: process.platform === 'win32', meta: { skipReason: 'needs POSIX signals' }, timeout: 600_000 };
 
 /** Each worker keeps writing which processes answer its query. */
 const program = `

@@ -2,7 +2,7 @@ import { instant, plusMs, type Instant } from '@engram/kernel';
 import { admissionOf, nextIdentity } from './claims.js';
 import { compareClaims } from './digest.js';
 import { generationStepMax, isSameIdentity, metadataVersionMax, type Identity, type Member } from './member.js';
-import type { RequestId } from './messages.js';
+import type { SwimEvent } from './messages.js';
 import { isRepeated, metadataHash, ownMetadata, tooLarge, type HeldMetadata } from './metadata.js';
 import type { GossipQueue } from './gossip-queue.js';
 import type { OpenStreams } from './open-streams.js';
@@ -23,6 +23,10 @@ export class LocalMember {
   #refuteAt = instant(0);
   /** The longest recent stall, and until when a suspicion may stem from it. */
   #stall = { ms: 0, until: instant(0) };
+  #hasReceivedInPeriod = false;
+  /** A probe has failed, and nothing has arrived since it was sent. */
+  #isDeaf = false;
+  #hasUnannouncedMetadata = false;
 
   constructor(
     context: SwimContext,
@@ -120,16 +124,34 @@ export class LocalMember {
     this.#become(nextIdentity(this.#self), now);
   }
 
-  setMetadata(request: RequestId, bytes: Uint8Array, now: Instant): void {
+  periodEnded(hasProbeFailed: boolean): void {
+    this.#isDeaf ||= hasProbeFailed && !this.#hasReceivedInPeriod;
+    this.#hasReceivedInPeriod = false;
+  }
+
+  /** A datagram or a frame has arrived. */
+  received(now: Instant): void {
+    this.#hasReceivedInPeriod = true;
+    this.#isDeaf = false;
+    if (this.#hasUnannouncedMetadata && this.#context.phase === 'joined') this.announce(now);
+  }
+
+  /**
+   * New metadata has a new incarnation, which refutes every suspicion, also one that this node has not heard. So a deaf node
+   * announces none: it would stay listed although it answers nobody.
+   */
+  setMetadata({ request, bytes, isUrgent }: Extract<SwimEvent, { kind: 'set-metadata' }>, now: Instant): void {
     const { metadataBytesMax } = this.#context.options;
     if (bytes.length > metadataBytesMax)
       return this.#context.refuse(request, 'payload_too_large', tooLarge('metadata', bytes.length, metadataBytesMax));
     this.#say(bytes, this.#self, this.#self.metadata.version, now);
-    if (this.#context.phase === 'joined') this.announce(now);
+    this.#hasUnannouncedMetadata = true;
+    if (this.#context.phase === 'joined' && (!this.#isDeaf || isUrgent === true)) this.announce(now);
     this.#context.complete(request);
   }
 
   announce(now: Instant): void {
+    this.#hasUnannouncedMetadata = false;
     this.#news.enqueue(this.#self.id, now);
   }
 

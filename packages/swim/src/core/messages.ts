@@ -47,7 +47,14 @@ export type SwimEvent =
   | { readonly kind: 'supersede'; readonly request: RequestId; readonly generation: number }
   /** The current addresses of the configured seeds. Replaces the previous ones. */
   | { readonly kind: 'seeds-resolved'; readonly addresses: readonly Address[] }
-  | { readonly kind: 'set-metadata'; readonly request: RequestId; readonly bytes: Uint8Array }
+  /** A node that has received nothing since its last, failed probe spreads the new value once it receives again. */
+  | {
+      readonly kind: 'set-metadata';
+      readonly request: RequestId;
+      readonly bytes: Uint8Array;
+      /** Spreads the value even if this node receives nothing. @internal */
+      readonly isUrgent?: boolean;
+    }
   /**
    * Sent to all members. Each member receives it with high probability, and each application at most once. Small
    * payloads. `isCopy` marks what `createSwim` has also sent over its connections; other drivers leave it out, and

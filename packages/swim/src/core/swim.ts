@@ -247,8 +247,10 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
       case 'wake':
         return this.#onWake(now);
       case 'datagram-received':
+        this.#own.received(now);
         return this.#onDatagram(event.from, event.bytes, now);
       case 'stream-received':
+        this.#own.received(now);
         return this.#onFrame(event.stream, event.from, event.bytes, now);
       case 'stream-closed':
         return this.#streamOver(event.stream, event.reason, now);
@@ -264,7 +266,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
       case 'seeds-resolved':
         return this.#contactSeeds(this.#seeds.replace(event.addresses, now), now);
       case 'set-metadata':
-        return this.#own.setMetadata(event.request, event.bytes, now);
+        return this.#own.setMetadata(event, now);
       case 'broadcast':
         return this.#userMessages.broadcast(event, now);
       case 'send-message':
@@ -308,6 +310,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
 
   #nextPeriod(now: Instant): void {
     const unanswered = this.#prober.endPeriod(now);
+    this.#own.periodEnded(unanswered !== undefined);
     if (unanswered) this.#judgement.suspectUnanswered(unanswered.id, unanswered.since, now);
     this.#prober.beginPeriod(now);
   }

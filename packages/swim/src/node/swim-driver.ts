@@ -346,7 +346,9 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
   async setMetadata(metadata: M, { signal }: Waiting = {}): Promise<void> {
     this.#checkOpen(signal);
     const bytes = bytesOf(this.#parts.codec.encode(metadata));
-    return this.#request((request) => ({ kind: 'set-metadata', request, bytes }), signal);
+    // A cluster node publishes only changes of its condition, which the others need most when it is in trouble.
+    const isUrgent = this.#parts.isClusterNode;
+    return this.#request((request) => ({ kind: 'set-metadata', request, bytes, isUrgent }), signal);
   }
 
   async setClusterId(clusterId: string, { signal }: Waiting = {}): Promise<void> {
