@@ -393,7 +393,7 @@ describe('registering', () => {
       {
         source: 'etcd',
         reason: 'etcd did not remove the registration within 1000 ms',
-        hint: 'Remove it there, unless it expires. In Consul, one without an http address never does.',
+        hint: 'Remove it there, or wait until it expires.',
       },
     ]);
     expect(good.calls).toEqual(['register 10.0.0.9:7946', 'deregister']);
