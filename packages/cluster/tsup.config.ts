@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { gzipSync } from 'node:zlib';
+import { brotliCompressSync, constants, gzipSync } from 'node:zlib';
 import { copyLicense, library } from '../../tools/workspace/tsup.library.mjs';
 
 const config = library(
@@ -42,9 +42,11 @@ function embeddedAddOns(): string {
 function threadCode(): string {
   const print = "process.stdout.write((await import('./src/open/thread/thread-code.ts')).threadCode())";
   const flags = ['--import=../../tools/workspace/typescript.mjs', '--input-type=module', '--eval', print];
-  const packed = gzipSync(execFileSync(process.execPath, flags, { maxBuffer: 2 ** 24 })).toString('base64');
-  return `import { gunzipSync } from 'node:zlib';
-    export const threadCode = () => gunzipSync(Buffer.from('${packed}', 'base64')).toString();`;
+  const code = execFileSync(process.execPath, flags, { maxBuffer: 2 ** 24 });
+  // The highest quality would add seconds to each build.
+  const packed = brotliCompressSync(code, { params: { [constants.BROTLI_PARAM_QUALITY]: 10 } }).toString('base64');
+  return `import { brotliDecompressSync } from 'node:zlib';
+    export const threadCode = () => brotliDecompressSync(Buffer.from('${packed}', 'base64')).toString();`;
 }
 
 export default {

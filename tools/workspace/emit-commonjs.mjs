@@ -38,7 +38,10 @@ export async function emitCommonJs(inlined, programs = []) {
   for (const file of files.filter((each) => each.endsWith('.d.ts'))) {
     const declarations = readFileSync(join('dist', file), 'utf8');
     mkdirSync(join('dist/cjs', file, '..'), { recursive: true });
-    writeFileSync(join('dist/cjs', file), declarations.replace(/^\/\/# sourceMappingURL=.*/m, ''));
+    const withoutMap = declarations.replace(/^\/\/# sourceMappingURL=.*/m, '');
+    // No map refers to the columns of this copy, so a tab can replace each four spaces of indentation.
+    const compact = withoutMap.replace(/^(?: {4})+/gm, (spaces) => '\t'.repeat(spaces.length / 4));
+    writeFileSync(join('dist/cjs', file), compact);
   }
   writeFileSync('dist/cjs/package.json', '{ "type": "commonjs", "sideEffects": false }\n');
 }
