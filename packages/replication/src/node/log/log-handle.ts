@@ -1,10 +1,9 @@
-import { checkOptions, describeValue, EngramError, isWellFormed, OptionsError, wrongArgument } from '@engram/kernel';
+import { checkOptions, describeValue, EngramError, wrongArgument } from '@engram/kernel';
 import { checkSignal, signalOf } from '@engram/kernel/internal/node';
-import { isBytes } from '@engram/kernel/internal/realms';
 import { CloseStack, unlessAborted } from '@engram/kernel/node';
-import { ackLevels, readPayload, type AckLevel } from '../../core/index.js';
+import { readPayload, type AckLevel } from '../../core/index.js';
 import type { PrimaryState } from '../../core/shipping/primary-state.js';
-import { notPrimary } from './appends.js';
+import { Appender, needsAll } from './appender.js';
 import type { CommittedEntry, DurableLog, DurableLogStatus, Waiting } from './durable-log.js';
 import { closedError, withOwnHint } from './errors.js';
 import { LogStorage, positionOf, seqOf } from './log-storage.js';
@@ -13,10 +12,8 @@ import { ReplicaLinks } from './replica-links.js';
 import { settingsOf, type DurableLogOptions, type LogSettings } from './settings.js';
 import { ShippingDriver } from './shipping-driver.js';
 
-const entryBytesMax = 1024 * 1024;
 const cursorsMax = 1_024;
 const cursorNameMax = 256;
-const foundingWaitMs = 5_000;
 
 /** Opens or creates a log. With `peers`, it resolves once this replica listens, and finds the others in the background. */
 export async function openLog(options: DurableLogOptions): Promise<DurableLog> {
@@ -33,6 +30,7 @@ export class LogHandle implements DurableLog {
   readonly #links: ReplicaLinks;
   readonly #driver: ShippingDriver;
   readonly #promotions: Promotions;
+  readonly #appender: Appender;
   #isClosed = false;
 
   static open(settings: LogSettings, signal?: AbortSignal): Promise<DurableLog> {
@@ -60,6 +58,7 @@ export class LogHandle implements DurableLog {
     );
     const driver = (this.#driver = new ShippingDriver(settings, storage, this.#links));
     this.#promotions = new Promotions(settings, storage, this.#links, driver);
+    this.#appender = new Appender(settings, storage, this.#links, driver, this.#promotions);
     stack.defer(async () => {
       await driver.changes.until(() => driver.appends.size === 0);
       driver.dispatch({ kind: 'closing' });
@@ -69,17 +68,7 @@ export class LogHandle implements DurableLog {
 
   async append(bytes: Uint8Array | string, options?: { readonly ack?: AckLevel } & Waiting): Promise<number> {
     this.#checkOpen();
-    if (options !== undefined) checkOptions('append', options, { ack: true, signal: true });
-    const signal = signalOf(options);
-    const ack = options?.ack ?? 'quorum';
-    if (!ackLevels.includes(ack))
-      throw new OptionsError('ack', `must be one of ${ackLevels.join(', ')}, not ${describeValue(ack)}`);
-    if (ack === 'replica' && this.#settings.replicas.ids.length === 1)
-      throw new OptionsError('ack', 'cannot be replica in a log without replicas');
-    const payload = payloadOf(bytes);
-    const { appends } = this.#driver;
-    if (!appends.hasGathered) this.#settings.clock.soon(() => void this.#handOver());
-    return unlessAborted(appends.add(payload, ack), signal);
+    return this.#appender.append(bytes, options);
   }
 
   follow(from?: number, options: Waiting = {}): AsyncIterableIterator<CommittedEntry> {
@@ -139,7 +128,7 @@ export class LogHandle implements DurableLog {
     this.#driver.dispatch({ kind: 'announce' });
     const reports = await this.#links.askEach({ kind: 'report' });
     this.#checkOpen();
-    if (!this.#settings.replicas.areAll(reports)) throw this.#needsAll('trim');
+    if (!this.#settings.replicas.areAll(reports)) throw needsAll('trim', this.#links);
     const passed = seqOf(Math.min(position, ...this.#storage.cursors.values()));
     await this.#storage.trim(Math.min(passed, ...reports.map(({ committed }) => committed)));
     return this.#first;
@@ -196,27 +185,6 @@ export class LogHandle implements DurableLog {
     this.#driver.assign(1);
   }
 
-  async #handOver(): Promise<void> {
-    const driver = this.#driver;
-    const { appends, changes } = driver;
-    const isFounded = (): boolean => !this.#promotions.isFounding;
-    if (!isFounded()) await changes.until(isFounded, foundingWaitMs);
-    if (driver.isResuming && !(await changes.until(() => !driver.isResuming, foundingWaitMs))) {
-      appends.refuseGathered(this.#unconfirmed());
-      return changes.notify();
-    }
-    const isPrimary = driver.primary === this.#settings.id;
-    if (isPrimary && this.#storage.replica.reign)
-      return driver.dispatch({ kind: 'appends', appends: appends.takeGathered() });
-    const { state, reason } = this.#storage.wal.status();
-    // A primary without a reign waits for its disk to take the first entry of an epoch.
-    if (isPrimary) appends.refuseGathered(appends.diskError!);
-    else if (state === 'full' && driver.primary === undefined)
-      appends.refuseGathered(new EngramError('disk_full', reason!));
-    else appends.refuseGathered(isFounded() ? notPrimary(driver.primary) : this.#needsAll('a new log'));
-    changes.notify();
-  }
-
   async *#follow(
     from: number | undefined,
     signal: AbortSignal | undefined,
@@ -252,22 +220,6 @@ export class LogHandle implements DurableLog {
     if (this.#isClosed) throw closedError();
     if (this.#driver.changes.ended) throw this.#driver.changes.ended;
   }
-
-  #unconfirmed(): EngramError {
-    const { state, reason } = this.#storage.wal.status();
-    if (state === 'full') return new EngramError('disk_full', reason!);
-    const why = [this.#driver.loss ?? [], this.#links.describeProblems()].flat().join('; ') || 'it is catching up';
-    return new EngramError('unavailable', `a majority has yet to confirm the log of this restarted primary: ${why}`, {
-      hint: 'Start the other replicas.',
-    });
-  }
-
-  #needsAll(what: string): EngramError {
-    const why = this.#links.describeProblems().join('; ') || 'not all of them have reached each other';
-    return new EngramError('unavailable', `${what} needs all replicas: ${why}`, {
-      hint: 'Start every replica. One whose disk is lost starts with an empty directory.',
-    });
-  }
 }
 
 function disputeOf(seq: number | undefined): string | undefined {
@@ -279,20 +231,6 @@ function differenceIn(reign: PrimaryState | undefined): string | undefined {
   const cursor = [...(reign?.cursors.values() ?? [])].find(({ differsAt }) => differsAt !== undefined);
   if (cursor === undefined) return undefined;
   return `${cursor.node} has other entries up to position ${positionOf(cursor.differsAt!)} and gets no more, because a replica ran on an older copy of its directory; save them with follow(), then start it with an empty directory, or promote it to keep its entries instead`;
-}
-
-/** A copy after a zero byte, so that no entry looks like one of the protocol. */
-function payloadOf(given: unknown): Uint8Array {
-  if (typeof given === 'string' && !isWellFormed(given))
-    throw wrongArgument('the text contains half of a surrogate pair, which UTF-8 cannot express; use toWellFormed()');
-  const bytes = typeof given === 'string' ? Buffer.from(given) : given;
-  if (!isBytes(bytes)) throw wrongArgument(`append takes bytes or a string, not ${describeValue(given)}`);
-  if (bytes.length > entryBytesMax)
-    throw new EngramError('payload_too_large', `an entry has at most ${entryBytesMax} bytes, not ${bytes.length}`);
-  // Not from the pool of Buffer, because each cached entry could keep a whole slab alive.
-  const payload = new Uint8Array(1 + bytes.length);
-  payload.set(bytes, 1);
-  return payload;
 }
 
 function checkPosition(method: string, position: number): void {
