@@ -2,8 +2,8 @@ import { plusMs, type Instant, type Random, type Wake } from '@engram/kernel';
 import type { DeltaPeers } from './delta-peers.js';
 import { encodeMessage, encodePart, type Part } from './gossip-messages.js';
 import { GossipCore, type GossipEffect, type GossipEvent, type GossipOptions } from './gossip.js';
-import type { MapRecords } from './map-records.js';
 import { collectedTree, mapTrees, textOf, type Change, type MapTree } from './map-trees.js';
+import type { Records } from './records.js';
 
 /** Bounds the turn that handles a message of a comparison: a few hundred small records. */
 const comparisonBytesMax = 8_000;
@@ -33,11 +33,11 @@ export class MapComparison {
   #hashAt: Instant | undefined;
   #now!: Instant;
 
-  constructor(records: MapRecords<unknown>, peers: DeltaPeers, random: Random, options: GossipOptions) {
+  constructor(records: Records, peers: DeltaPeers, random: Random, options: GossipOptions) {
     this.#peers = peers;
     this.#hasDeltas = records.hasDeltas;
-    this.#preferred = records.hasDeltas ? [collectedTree, ...digestTrees] : mapTrees;
-    this.#stale = new Map([...this.#preferred, ...valueTrees].map((tree) => [tree, new Set()]));
+    this.#preferred = records.hasDeltas ? [collectedTree, ...digestTrees] : records.trees;
+    this.#stale = new Map([...this.#preferred, ...records.trees].map((tree) => [tree, new Set()]));
     this.#core = new GossipCore(
       [...this.#stale.keys()],
       {
@@ -49,10 +49,12 @@ export class MapComparison {
     );
     this.#core.hooks = {
       contentOf(tree, key) {
-        const record = records.get(baseOf(tree), key, tree.endsWith('#') ? 'digestOf' : 'jsonOf');
+        if (!tree.endsWith('#')) return records.textOf(tree, key);
+        const record = records.get(baseOf(tree), key, 'digestOf');
         return record === undefined ? undefined : textOf(record);
       },
-      beginning: (peer) => this.#hash(peers.takesDeltas(peer) === false ? mapTrees : this.#preferred, hashesPerTurn),
+      beginning: (peer) =>
+        this.#hash(peers.takesDeltas(peer) === false ? records.trees : this.#preferred, hashesPerTurn),
       withholds: (peer, tree, key) => peers.withholds(peer, { tree: baseOf(tree), key }, this.#now),
     };
   }

@@ -5,11 +5,11 @@ import { EarlyDeltas } from './early-deltas.js';
 import { decodeMessage, type Part } from './gossip-messages.js';
 import type { GossipEffect, GossipOptions } from './gossip.js';
 import { earlier, MapComparison } from './map-comparison.js';
-import type { MapRecords } from './map-records.js';
-import { creationsTree, plainTree, textOf, type Change, type RecordId } from './map-trees.js';
+import { creationsTree, plainTree, type Change, type RecordId } from './map-trees.js';
 import { PeerClocks, readClockMessage } from './peer-clocks.js';
 import { encodeNotices, noticeOf, readTree, routeOf, type Notice, type Route } from './push-messages.js';
 import { PushQueue } from './push-queue.js';
+import type { Records } from './records.js';
 
 export type MapEvent =
   /** Records were written by this process or have expired, or were read from its disk. */
@@ -54,7 +54,7 @@ const burstMaxMs = 5_000;
 
 /** Keeps a shared map equal to those of its peers: pushes changes at once, and repairs the rest by comparisons. */
 export class MapCore implements Core<MapEvent, MapEffect> {
-  readonly #records: MapRecords<unknown>;
+  readonly #records: Records;
   readonly #comparison: MapComparison;
   readonly #deltaPeers = new DeltaPeers();
   readonly #early = new EarlyDeltas();
@@ -77,13 +77,14 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   #effects: MapEffect[] = [];
 
   /** @param self The name of this process in the peer lists of others. */
-  constructor(self: string, records: MapRecords<unknown>, random: Random, options: GossipOptions = {}) {
+  constructor(self: string, records: Records, random: Random, options: GossipOptions = {}) {
     this.#records = records;
     this.#comparison = new MapComparison(records, this.#deltaPeers, random, options);
     this.#queue = new PushQueue(
       self,
+      records.trees,
       options.messageBytesMax ?? 60_000,
-      ({ tree, key }) => this.#jsonOf(tree, key),
+      ({ tree, key }) => this.#records.textOf(tree, key),
       (peer) => this.#deltaPeers.takesDeltas(peer) === true,
     );
   }
@@ -114,7 +115,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
         for (const name of event.peers) if (!this.#listed.has(name)) this.#notify(name, ['hello']);
         this.#listed = new Set(event.peers);
         // A stored actor waits for an `equal`, which a comparison that only hands records over does not reach by itself.
-        if (this.#records.actor.isInDoubt)
+        if (this.#records.actor?.isInDoubt)
           for (const name of event.compared) if (!this.#compared.includes(name)) this.#mayFollowUp.add(name);
         this.#compared = event.compared;
         for (const name of event.peers) this.#callers.delete(name);
@@ -223,11 +224,11 @@ export class MapCore implements Core<MapEvent, MapEffect> {
 
   /** Acts on what the records of a peer have shown about its clock, and about the file of this process. */
   #checkMerges(peer: string, now: Instant): void {
-    const lifetimeMs = this.#records.takeMissed();
+    const lifetimeMs = this.#records.takeMissed?.();
     const bytes =
       lifetimeMs === undefined ? undefined : this.#clocks.question(peer, this.#records.nowMs, lifetimeMs, now);
     if (bytes) this.#effects.push({ kind: 'send', to: peer, bytes });
-    const key = this.#records.takeRegained();
+    const key = this.#records.takeRegained?.();
     if (key === undefined) return;
     const reason = `it has writes to ${key} that this process made and its file lacks, so the file seems to be an older copy or to have lost its end. The map takes them back, and goes on with a new actor`;
     this.#effects.push({ kind: 'peer-reported', peer, reason });
@@ -262,7 +263,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   #receivedNotices(from: string, parts: readonly Part[]): void {
     this.#deltaPeers.learn(from, true);
     for (const notice of parts.map(noticeOf)) {
-      if (typeof notice === 'object') this.#queue.resend(notice, from);
+      if (typeof notice === 'object' && this.#records.trees.includes(notice.tree)) this.#queue.resend(notice, from);
       if (notice !== 'hello') continue;
       this.#deltaPeers.setInStep(from, false);
       this.#notify(from, ['welcome']);
@@ -302,7 +303,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     for (const part of parts) {
       route = routeOf(part) ?? route;
       const { tree, isDelta = false } = readTree(part.tree) ?? {};
-      if (part.kind !== 'records' || tree === undefined) continue;
+      if (part.kind !== 'records' || tree === undefined || !this.#records.trees.includes(tree)) continue;
       for (const [key, json] of part.records)
         if (!this.#merge(from, tree, key, json, isDelta)) this.#early.add({ tree, key, json, from, route }, now);
       for (const change of this.#passOn(from, route, isBurst, now)) {
@@ -327,7 +328,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
 
   /** Returns false for a delta that comes too early. */
   #merge(from: string, tree: string, key: string, json: string, isDelta: boolean): boolean {
-    if (!isDelta && this.#jsonOf(tree, key) === json) return true;
+    if (!isDelta && this.#records.textOf(tree, key) === json) return true;
     try {
       return this.#records.merge(tree, key, JSON.parse(json), isDelta);
     } catch (error) {
@@ -357,11 +358,6 @@ export class MapCore implements Core<MapEvent, MapEffect> {
       this.#comparison.changed(change, now);
       if (change.delta !== undefined) this.#deltaPeers.sawDelta(change, now);
     }
-  }
-
-  #jsonOf(tree: string, key: string): string | undefined {
-    const record = this.#records.get(tree, key);
-    return record === undefined ? undefined : textOf(record);
   }
 
   /** The comparison begins at once with a peer that is new to it. */

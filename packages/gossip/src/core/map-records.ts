@@ -5,8 +5,10 @@ import {
   creationsTree,
   extendedTree,
   isCount,
+  mapTrees,
   notARecord,
   plainTree,
+  textOf,
   userKeyOf,
   type Change,
   type MapTree,
@@ -14,6 +16,7 @@ import {
 import { clockSkewMsMax } from './peer-clocks.js';
 import { markOf } from './push-messages.js';
 import { RecentKeys } from './recent-keys.js';
+import type { Records } from './records.js';
 import { StoredActor } from './stored-actor.js';
 
 /** A key that leaves a marker. */
@@ -40,7 +43,8 @@ const movedPrefix = '_ ';
  * The later life wins. Within one life a delete wins, and values are merged. Keys that leave no marker are `Creations`.
  * The first deadline moves the value of a life to a creation, its successor, which a delete of that life still ends.
  */
-export class MapRecords<Value> {
+export class MapRecords<Value> implements Records {
+  readonly trees = mapTrees;
   readonly actor: StoredActor;
   readonly #codec: ValueCodec<Value>;
   readonly #plain: Cells<Value>;
@@ -135,6 +139,11 @@ export class MapRecords<Value> {
     const { plain, life, extended } = this.#slots.get(key) ?? unused;
     if (tree === plainTree) return this.#plain[form](plain);
     return extended === undefined ? undefined : [life, this.#tagged[form](extended)];
+  }
+
+  textOf(tree: string, key: string): string | undefined {
+    const record = this.get(tree, key);
+    return record === undefined ? undefined : textOf(record);
   }
 
   /** Every record, also those of deleted keys. */

@@ -5,6 +5,7 @@ import { PushQueue } from './push-queue.js';
 test('the queue is bounded, and a peer whose entries were dropped gets a comparison', () => {
   const queue = new PushQueue(
     'a',
+    ['records'],
     60_000,
     () => '1',
     () => false,

@@ -1,6 +1,6 @@
 import { plusMs, utf8Length, type Instant } from '@engram/kernel';
 import { encodeMessage, encodePart } from './gossip-messages.js';
-import { collectedTree, mapTrees, type Change, type RecordId } from './map-trees.js';
+import { collectedTree, type Change, type MapTree, type RecordId } from './map-trees.js';
 import { deltaTreeOf, encodeRoute, markOf, type Route } from './push-messages.js';
 
 /** Changes that go to the same peers. */
@@ -72,19 +72,21 @@ export class PushQueue {
   /** The position of the first entry. */
   #start = 0;
   /** The latest entry, by tree and key. */
-  readonly #latest = new Map(mapTrees.map((tree) => [tree, new Map<string, Entry>()]));
+  readonly #latest: ReadonlyMap<MapTree, Map<string, Entry>>;
   #deltasLength = 0;
   /** The batch of this turn's writes. */
   #own: Batch | undefined;
 
   constructor(
     self: string,
+    trees: readonly MapTree[],
     bytesMax: number,
     encode: (record: RecordId) => string | undefined,
     takesDeltas: (peer: string) => boolean,
   ) {
     this.#takesDeltas = takesDeltas;
     this.#self = self;
+    this.#latest = new Map(trees.map((tree) => [tree, new Map()]));
     this.#bytesMax = bytesMax;
     this.#encode = encode;
   }

@@ -1,0 +1,35 @@
+import { plusMs } from '@engram/kernel';
+import type { HostParts } from '@engram/kernel/internal/node';
+
+/** Deadlines are times of the wall clock, which may be set while a timer runs. */
+const timerMsMax = 10_000;
+
+/** Calls back at the earliest deadline that it was given, or before. */
+export class ExpiryTimer {
+  readonly #host: HostParts;
+  readonly #onDue: () => void;
+  #timer: { readonly atMs: number; readonly cancel: () => void } | undefined;
+  #isStopped = false;
+
+  constructor(host: HostParts, onDue: () => void) {
+    this.#host = host;
+    this.#onDue = onDue;
+  }
+
+  /** @param atMs In milliseconds since 1970. Infinity for no deadline. */
+  schedule(atMs: number): void {
+    if (atMs >= (this.#timer?.atMs ?? Infinity) || this.#isStopped) return;
+    this.#timer?.cancel();
+    const { backgroundClock: clock, wallClockMs } = this.#host;
+    const cancel = clock.schedule(plusMs(clock.now(), Math.min(Math.max(atMs - wallClockMs(), 1), timerMsMax)), () => {
+      this.#timer = undefined;
+      this.#onDue();
+    });
+    this.#timer = { atMs, cancel };
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+}
