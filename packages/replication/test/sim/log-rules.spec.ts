@@ -33,7 +33,8 @@ function replicaIn(world: SimWorld, id: string) {
     read: (count) => replica.call(() => take(log, count)),
     /** Sends one request, as a replica that differs in this way. Resolves to the report, or to the reason of the refusal. */
     ask(to, request, { logId, ...difference } = {}) {
-      const links = new ReplicaLinks(settingsOf({ ...options, ...difference }), { report: () => ({ logId }) });
+      const responder = { gate: () => ({ stage: 1, admits: () => true }), report: () => ({ logId }) };
+      const links = new ReplicaLinks(settingsOf({ ...options, ...difference }), responder);
       return replica.call(async () => (await links.ask(to, request)) ?? links.problems.get(to));
     },
     reopenAs: (other) => replica.call(() => log.close().then(() => openLog({ ...options, id: other }))),

@@ -3,6 +3,7 @@ import { signalOf } from '@engram/kernel/internal/node';
 import { isBytes } from '@engram/kernel/internal/realms';
 import { unlessAborted } from '@engram/kernel/node';
 import { ackLevels, type AckLevel } from '../../core/index.js';
+import { encodeControl } from '../../core/log/entry-forms.js';
 import { notPrimary } from './appends.js';
 import type { Waiting } from './durable-log.js';
 import type { LogStorage } from './log-storage.js';
@@ -44,7 +45,19 @@ export class Appender {
       throw new OptionsError('ack', `must be one of ${ackLevels.join(', ')}, not ${describeValue(ack)}`);
     if (ack === 'replica' && this.#settings.replicas.ids.length === 1)
       throw new OptionsError('ack', 'cannot be replica in a log without replicas');
-    const payload = payloadOf(bytes);
+    return this.#add(payloadOf(bytes), ack, signal);
+  }
+
+  /**
+   * Appends a record that readers never see, and resolves to its position once it is committed.
+   * @param what Names the user's call in an error.
+   */
+  async appendControl(what: string, bytes: Uint8Array, signal?: AbortSignal): Promise<number> {
+    await this.#driver.gate.require(what, foundingWaitMs);
+    return this.#add(encodeControl(bytes), 'quorum', signal);
+  }
+
+  #add(payload: Uint8Array, ack: AckLevel, signal: AbortSignal | undefined): Promise<number> {
     const { appends } = this.#driver;
     if (!appends.hasGathered) this.#settings.clock.soon(() => void this.#handOver());
     return unlessAborted(appends.add(payload, ack), signal);

@@ -1,7 +1,8 @@
 import { checkOptions, describeValue, EngramError, wrongArgument } from '@engram/kernel';
 import { checkSignal, signalOf } from '@engram/kernel/internal/node';
 import { CloseStack, unlessAborted } from '@engram/kernel/node';
-import { readPayload, type AckLevel } from '../../core/index.js';
+import type { AckLevel } from '../../core/index.js';
+import { decodeEntry } from '../../core/log/entry-forms.js';
 import type { PrimaryState } from '../../core/shipping/primary-state.js';
 import { Appender, needsAll } from './appender.js';
 import type { CommittedEntry, DurableLog, DurableLogStatus, Waiting } from './durable-log.js';
@@ -51,6 +52,7 @@ export class LogHandle implements DurableLog {
     this.#stack = stack;
     this.#links = stack.use(
       new ReplicaLinks(settings, {
+        gate: () => this.#driver.gate,
         report: () => this.#driver.report(),
         respond: (request, from) => this.#promotions.respond(request, from),
         acceptStream: (connection) => this.#driver.attach(connection),
@@ -209,9 +211,10 @@ export class LogHandle implements DurableLog {
       for (const { seq, payload } of await storage.readCommitted(wanted())) {
         if (!goesOn()) return;
         next = seq + 1;
-        const read = readPayload(payload);
-        if (read.kind !== 'epoch-open')
-          yield { position: positionOf(seq), bytes: Buffer.from(read.operation.subarray(1)) };
+        const content = decodeEntry({ seq, payload });
+        if (content.kind !== 'entries') continue;
+        for (const entry of content.entries)
+          if (entry.seq >= seqOf(from ?? 0)) yield { position: positionOf(entry.seq), bytes: Buffer.from(entry.bytes) };
       }
     }
   }

@@ -4,6 +4,7 @@ import { guardedFiles, guardOfLock } from '@engram/kernel/internal/node';
 import type { CloseStack } from '@engram/kernel/node';
 import { lsn, parseSegmentFileName, plus, type LogEntry, type LoggedEntry, type Lsn } from '../../core/index.js';
 import { EntryPlaces, type EntryPlace } from '../../core/log/entry-places.js';
+import { stages, type FormatStage } from '../../core/log/format-stage.js';
 import type { Admission } from '../../core/log/replica-set.js';
 import { LogReplay } from '../../core/shipping/log-replay.js';
 import { weightOf } from '../../core/shipping/log-writer.js';
@@ -26,6 +27,8 @@ export class LogStorage {
   readonly wal: WriteAheadLog;
   logId: string | undefined;
   isVoter: boolean;
+  /** The next save stores it. `FormatGate` advances it. */
+  stage: FormatStage;
   /** The oldest entry that is not trimmed, and a position from which a reader reaches it. */
   first: EntryPlace;
   readonly #settings: LogSettings;
@@ -90,6 +93,7 @@ export class LogStorage {
     this.cursors = new Map(state?.cursors);
     this.logId = state?.logId;
     this.isVoter = state?.isVoter ?? false;
+    this.stage = state?.stage ?? stages.known;
     this.first = state?.first ?? { seq: 1, lsn: lsn(1) };
   }
 
@@ -100,11 +104,11 @@ export class LogStorage {
 
   save(): Promise<void> {
     return this.#file.save(() => {
-      const { logId, isVoter, committed, first } = this;
+      const { logId, isVoter, stage, committed, first } = this;
       const { id, replicas } = this.#settings;
       const record = this.replica.record();
       const cursors = [...this.cursors];
-      return { id, replicas: replicas.ids, logId, isVoter, record, committed, first, cursors };
+      return { id, replicas: replicas.ids, logId, isVoter, stage, record, committed, first, cursors };
     });
   }
 

@@ -1,7 +1,9 @@
 import { after, isClusterId, type NodeId } from '@engram/kernel';
+import { stageOf } from '../../core/log/format-stage.js';
 import type { ReplicaReport } from '../../core/log/replica-set.js';
 import { Connection } from './connection.js';
 import { messageOf } from './errors.js';
+import type { FormatGate } from './format-gate.js';
 import type { LogSettings } from './settings.js';
 import type { LogSocket } from './sockets.js';
 
@@ -18,6 +20,7 @@ export type Request =
   | { readonly kind: 'ship'; readonly epoch: number };
 
 export interface Responder {
+  gate(): Pick<FormatGate, 'stage' | 'admits'>;
   report(): ReplicaReport;
   /** Rejects with the reason for a refusal. */
   respond(request: Request, from: NodeId): Promise<ReplicaReport>;
@@ -25,6 +28,7 @@ export interface Responder {
 }
 
 const version = 2;
+const needsUpgrade = 'the log has format 3, which needs release 0.7.0 or later on every replica';
 const timeoutsMs = { report: 2_000, stream: 2_000, fence: 10_000, ship: 20_000 };
 
 /** The connections between this replica and the others. */
@@ -68,9 +72,10 @@ export class ReplicaLinks {
       const cancel = after(clock, timeoutMs, () => connection.close(`no response within ${timeoutMs} ms`));
       connection.receiver = {
         message: (bytes) => {
-          const { report, refused } = decode(bytes);
+          const { report, refused, stage } = decode(bytes);
           if (!isReport(report, to))
             return connection.close(typeof refused === 'string' ? refused : 'its response is malformed');
+          if (!this.#responder.gate().admits(to, stageOf(stage))) return connection.close(needsUpgrade);
           cancel();
           this.problems.delete(to);
           connection.receiver = undefined;
@@ -85,7 +90,8 @@ export class ReplicaLinks {
         },
       };
       const { logId } = this.#responder.report();
-      connection.send(encode({ ...request, version, from, to, replicas: replicas.ids.join(', '), logId }));
+      const { stage } = this.#responder.gate();
+      connection.send(encode({ ...request, version, stage, from, to, replicas: replicas.ids.join(', '), logId }));
     });
   }
 
@@ -107,7 +113,8 @@ export class ReplicaLinks {
     const respond = async (bytes: Buffer): Promise<void> => {
       connection.receiver = { message: () => connection.close(), closed: cancel };
       const request = this.#checked(decode(bytes));
-      connection.send(encode({ report: await this.#responder.respond(request, request.from) }));
+      const report = await this.#responder.respond(request, request.from);
+      connection.send(encode({ report, stage: this.#responder.gate().stage }));
       if (request.kind !== 'stream' || !this.#open.has(connection)) return;
       cancel();
       this.problems.delete(request.from);
@@ -127,6 +134,7 @@ export class ReplicaLinks {
     if (logId && given['logId'] && given['logId'] !== logId) throw new Error('its directory holds another log');
     const isKnown = kind === 'report' || kind === 'stream' || ((kind === 'fence' || kind === 'ship') && isCount(epoch));
     if (!isKnown || !replicas.ids.includes(from as NodeId)) throw new Error('the request is malformed');
+    if (!this.#responder.gate().admits(from as NodeId, stageOf(given['stage']))) throw new Error(needsUpgrade);
     return given as Request & { from: NodeId };
   }
 }

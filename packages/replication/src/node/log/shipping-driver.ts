@@ -8,6 +8,7 @@ import { Appends } from './appends.js';
 import { Changes } from './changes.js';
 import type { Connection } from './connection.js';
 import { messageOf } from './errors.js';
+import { FormatGate } from './format-gate.js';
 import type { LogStorage } from './log-storage.js';
 import type { ReplicaLinks } from './replica-links.js';
 import type { LogSettings } from './settings.js';
@@ -21,6 +22,7 @@ const saveAgainMs = 500;
 export class ShippingDriver {
   readonly appends: Appends;
   readonly changes: Changes;
+  readonly gate: FormatGate;
   /** Undefined until the replica has joined its log. */
   core: ReplicationCore | undefined;
   /** Why the state could not be saved, or the entries for a follower could not be read. */
@@ -47,6 +49,7 @@ export class ShippingDriver {
     this.#links = links;
     this.appends = new Appends(settings.clock, settings.random.fork('stamps'));
     this.changes = new Changes(settings.clock);
+    this.gate = new FormatGate(settings, storage, this.changes);
   }
 
   start(): void {
@@ -57,6 +60,7 @@ export class ShippingDriver {
     this.core = new ReplicationCore(self, random, checksum, start, { ...tuning.shipping, partitions: 1 });
     const shipping = new LogShipping(this.core, replica, replicas);
     this.#driver = new Driver(shipping, clock, (effect) => this.#perform(effect));
+    void this.gate.run(this.#links);
     // No lease is needed: a fenced primary commits nothing, and readers see only what is committed.
     this.dispatch({ kind: 'lease', validUntil: Number.MAX_SAFE_INTEGER as Instant });
     const { epoch } = replica.lineage;

@@ -4,6 +4,7 @@ import { EngramError } from '@engram/kernel';
 import { isDiskFull } from '@engram/kernel/internal/node';
 import type { ReplicaRecord } from '../../core/index.js';
 import type { EntryPlace } from '../../core/log/entry-places.js';
+import { stages, type FormatStage } from '../../core/log/format-stage.js';
 import { createWhole, ignoreMissing, type LogFileSystem } from '../file-system.js';
 import { attempt } from '../log-directory.js';
 import { damagedLog } from './errors.js';
@@ -14,13 +15,15 @@ export interface StoredState {
   readonly replicas: readonly string[];
   readonly logId: string | undefined;
   readonly isVoter: boolean;
+  /** From `stored` on, the file has format 3. Earlier releases wrote none. */
+  readonly stage?: FormatStage;
   readonly record: ReplicaRecord;
   readonly committed: number;
   readonly first: EntryPlace;
   readonly cursors: readonly (readonly [name: string, position: number])[];
 }
 
-const format = 2;
+const format = 3;
 const spareBytes = 8_192;
 
 /**
@@ -57,14 +60,16 @@ export class StateFile {
     if (this.#next) return this.#next;
     this.#next = this.#writing.then(() => {
       this.#next = undefined;
-      return attempt(`saving the state of ${this.#directory}`, this.#write(JSON.stringify(current())));
+      return attempt(`saving the state of ${this.#directory}`, this.#write(current()));
     });
     this.#writing = this.#next.catch(() => undefined);
     return this.#next;
   }
 
-  async #write(json: string): Promise<void> {
-    const bytes = new TextEncoder().encode(`engram-log ${format} ${crc32(json)}\n${json}`);
+  async #write(state: StoredState): Promise<void> {
+    const json = JSON.stringify(state);
+    const version = (state.stage ?? stages.known) >= stages.stored ? format : 2;
+    const bytes = new TextEncoder().encode(`engram-log ${version} ${crc32(json)}\n${json}`);
     try {
       await this.#replace('state', bytes);
     } catch (error) {

@@ -1,0 +1,112 @@
+import { EngramError, type NodeId } from '@engram/kernel';
+import { nextStage, stages, type FormatStage } from '../../core/log/format-stage.js';
+import type { Changes } from './changes.js';
+import type { LogStorage } from './log-storage.js';
+import type { ReplicaLinks } from './replica-links.js';
+import type { LogSettings } from './settings.js';
+
+const pauseMsMax = 500;
+
+/**
+ * Holds back the forms of format 3 until the directories of all replicas have that format. A log without replicas takes it only
+ * when a call needs it.
+ */
+export class FormatGate {
+  /** The stage that is durable. The others are told no higher one. */
+  stage: FormatStage;
+  readonly #settings: LogSettings;
+  readonly #storage: LogStorage;
+  readonly #changes: Changes;
+  readonly #others: readonly NodeId[];
+  readonly #heard = new Map<NodeId, FormatStage>();
+  #isWanted: boolean;
+
+  constructor(settings: LogSettings, storage: LogStorage, changes: Changes) {
+    this.#settings = settings;
+    this.#storage = storage;
+    this.#changes = changes;
+    this.#others = settings.replicas.ids.filter((id) => id !== settings.id);
+    this.#isWanted = this.#others.length > 0;
+    this.stage = storage.stage;
+  }
+
+  get isOpen(): boolean {
+    return this.stage === stages.used;
+  }
+
+  /** The replicas that run an earlier release. */
+  get blockers(): NodeId[] {
+    return this.isOpen ? [] : this.#others.filter((id) => this.#heard.get(id) === stages.old);
+  }
+
+  /** Notes the stage in a request or a response. Returns false if that replica would misread this log. */
+  admits(id: NodeId, stage: FormatStage): boolean {
+    if (stage === stages.old && this.#storage.stage === stages.used) return false;
+    if (this.#heard.get(id) === stage) return true;
+    this.#heard.set(id, stage);
+    this.#advance();
+    return true;
+  }
+
+  /** A call needs format 3. */
+  want(): void {
+    if (this.#isWanted) return;
+    this.#isWanted = true;
+    this.#advance();
+  }
+
+  /** Resolves once format 3 is in use. It waits for replicas that are away, but not for one that runs an earlier release. */
+  async require(what: string, waitMs: number): Promise<void> {
+    this.want();
+    await this.#changes.until(() => this.isOpen || this.blockers.length > 0, waitMs);
+    if (!this.isOpen) throw this.#changes.ended ?? this.refusal(what);
+  }
+
+  refusal(what: string): EngramError {
+    const { blockers } = this;
+    if (blockers.length > 0)
+      return new EngramError(
+        'precondition_failed',
+        `${what} needs release 0.7.0 or later on all replicas; an earlier one runs on ${blockers.join(', ')}`,
+        { hint: 'Upgrade the replicas one at a time, then try again.' },
+      );
+    const late = this.#others.filter((id) => (this.#heard.get(id) ?? stages.old) < stages.stored);
+    const names = late.join(', ') || 'this replica';
+    return new EngramError('unavailable', `${what} needs format 3 on all replicas, which ${names} has yet to store`, {
+      hint: 'Start every replica with release 0.7.0 or later, and with room on its disk.',
+    });
+  }
+
+  /** Stores each stage, and tells it to the others. The replica must have joined its log. */
+  async run(links: ReplicaLinks): Promise<void> {
+    const changes = this.#changes;
+    const storage = this.#storage;
+    for (let tries = 0; !this.isOpen && !changes.ended; tries++) {
+      await changes.until(() => storage.stage > stages.known);
+      if (changes.ended) return;
+      if (storage.stage > this.stage) await this.#save();
+      // A replica that is away must not delay what the others have to tell.
+      for (const id of this.#others) void links.ask(id, { kind: 'report' });
+      const pauseMs = Math.min(pauseMsMax, 20 * 2 ** tries) * (1 + this.#settings.random.float());
+      await changes.until(() => this.isOpen || storage.stage > this.stage, pauseMs);
+    }
+  }
+
+  #advance(): void {
+    const others = this.#others.map((id) => this.#heard.get(id));
+    this.#storage.stage = nextStage(this.#storage.stage, others);
+    this.#changes.notify();
+  }
+
+  async #save(): Promise<void> {
+    const { stage } = this.#storage;
+    try {
+      await this.#storage.save();
+    } catch {
+      // The next round tries again.
+      return this.#changes.sleep(pauseMsMax);
+    }
+    this.stage = stage;
+    this.#changes.notify();
+  }
+}
