@@ -2,6 +2,8 @@ import { plusMs, type Instant, type NodeId } from '@engram/kernel';
 import { encodeMessage } from '../shipping/codec.js';
 import type { PartitionReplica } from '../shipping/partition-replica.js';
 
+type Send = (to: NodeId, bytes: Uint8Array, hasMore: boolean) => void;
+
 const intervalMs = 10;
 
 /**
@@ -11,10 +13,10 @@ const intervalMs = 10;
 export class CommitNotices {
   dueAt: Instant | undefined;
   readonly #replica: PartitionReplica;
-  readonly #send: (to: NodeId, bytes: Uint8Array) => void;
+  readonly #send: Send;
   #told = 0;
 
-  constructor(replica: PartitionReplica, send: (to: NodeId, bytes: Uint8Array) => void) {
+  constructor(replica: PartitionReplica, send: Send) {
     this.#replica = replica;
     this.#send = send;
   }
@@ -28,14 +30,24 @@ export class CommitNotices {
   }
 
   send(): void {
+    this.#told = this.#replica.reign?.committed ?? this.#told;
+    this.#tell(() => true, false);
+  }
+
+  /** Tells one follower, in the same write as the message that it gets next. */
+  sendAhead(isRecipient: (node: NodeId) => boolean): void {
+    this.#tell(isRecipient, true);
+  }
+
+  #tell(isRecipient: (node: NodeId) => boolean, hasMore: boolean): void {
     const { reign, durable: seq } = this.#replica;
     if (!reign) return;
     const { epoch, committed, cursors } = reign;
-    this.#told = committed;
     for (const cursor of cursors.values()) {
-      if (cursor.mode === 'detached' || cursor.sentCommitted === committed) continue;
+      if (cursor.mode === 'detached' || cursor.sentCommitted === committed || !isRecipient(cursor.node)) continue;
       cursor.sentCommitted = committed;
-      this.#send(cursor.node, encodeMessage({ kind: 'heartbeat', items: [{ partition: 0, epoch, committed, seq }] }));
+      const bytes = encodeMessage({ kind: 'heartbeat', items: [{ partition: 0, epoch, committed, seq }] });
+      this.#send(cursor.node, bytes, hasMore);
     }
   }
 }

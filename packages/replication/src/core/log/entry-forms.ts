@@ -21,6 +21,7 @@ const tags = { entry: 0, list: 1, control: 2, filler: 3, envelope: 4 } as const;
 const offsets = { isWeak: 1, writer: 2, serial: 8, uncommitted: 14, record: 18 } as const;
 const countBytes = 4;
 
+export const listEntriesMax = 10_000;
 export const filler: Uint8Array = Uint8Array.of(tags.filler);
 
 /** Who has appended a record, and how. */
@@ -134,6 +135,15 @@ export function kindOf(operation: Uint8Array): 'entry' | 'list' | 'control' | 'f
 export function fillersOf(operation: Uint8Array): number {
   const at = recordOffset(operation);
   return operation[at] === tags.list ? readNumber(operation, at + 1, countBytes) - 1 : 0;
+}
+
+/** Whether an operation that another replica has forwarded is one that it can have encoded. */
+export function isAppendable(operation: Uint8Array): boolean {
+  if (operation[0] !== tags.envelope) return false;
+  const kind = kindOf(operation);
+  if (kind !== 'list') return kind === 'entry' || kind === 'control';
+  const fillers = fillersOf(operation);
+  return fillers >= 0 && fillers < listEntriesMax;
 }
 
 const recordKinds = ['entry', 'list', 'control', 'filler'] as const;

@@ -1,6 +1,6 @@
 import type { NodeId } from '@engram/kernel';
 import { comparePositions, type Position } from '../shipping/epoch-history.js';
-import type { PartitionAssignment } from '../shipping/partition-assignment.js';
+import type { AckLevel, PartitionAssignment } from '../shipping/partition-assignment.js';
 
 /** What a replica of a log tells the others about itself. */
 export interface ReplicaReport {
@@ -15,6 +15,10 @@ export interface ReplicaReport {
   readonly isPrimary: boolean;
   /** False from the loss of its disk until it has caught up: it may lack entries that it has acknowledged. */
   readonly isVoter: boolean;
+  /** Whether it follows a primary, is one, or is becoming one. Releases before 0.7.0 do not say. */
+  readonly hasPrimary?: boolean;
+  /** Whether it would promote itself. */
+  readonly isCandidate?: boolean;
 }
 
 /** The state with which an empty directory joins a log. */
@@ -80,6 +84,11 @@ export class ReplicaSet {
   /** Whether the most advanced of these replicas has every committed entry that still exists. */
   canElect(reports: readonly ReplicaReport[]): boolean {
     return this.areAll(reports) || 2 * reports.filter(({ isVoter }) => isVoter).length > this.ids.length;
+  }
+
+  /** Whether an append at this level is acknowledged before it is committed. */
+  isBelowQuorum(level: AckLevel): boolean {
+    return (level === 'local' && this.ids.length > 1) || (level === 'replica' && this.ids.length > 3);
   }
 
   areAll(reports: readonly ReplicaReport[]): boolean {

@@ -16,6 +16,8 @@ export interface DivergedRange {
   readonly original: Position;
   /** A log position before which there is none of these entries. */
   readonly lsn: Lsn;
+  /** Set if the first entry that diverged with these had been committed, so a disk has gone back in time. @internal */
+  readonly wasCommitted?: true;
 }
 
 /** The entries that wait to be offered to the primary, in a few ranges. */
@@ -44,9 +46,14 @@ export class DivergedEntries {
   }
 
   /** Returns the original position of the entry at this position in the log, or undefined if it has not diverged. */
-  originalOf({ epoch, seq }: Position): Position | undefined {
-    const range = this.#ranges.find((one) => one.epoch === epoch && one.from <= seq && seq <= one.to);
-    return range && { epoch: range.original.epoch, seq: range.original.seq + seq - range.from };
+  originalOf(position: Position): Position | undefined {
+    const range = this.rangeOf(position);
+    return range && { epoch: range.original.epoch, seq: range.original.seq + position.seq - range.from };
+  }
+
+  /** @internal */
+  rangeOf({ epoch, seq }: Position): DivergedRange | undefined {
+    return this.#ranges.find((one) => one.epoch === epoch && one.from <= seq && seq <= one.to);
   }
 
   has(original: Position): boolean {

@@ -244,6 +244,7 @@ export class DivergedEntryOffers {
       const payload = readPayload(entry.payload);
       // The opening entry of an old epoch has no operation, so it is not offered.
       if (payload.kind === 'epoch-open') copy.diverged.remove(original);
+      else if (copy.isRescued?.(payload, copy.diverged.rangeOf(entry)!) === false) copy.diverged.remove(original);
       else found.push({ ...entry, ...original, payload: payload.operation });
     }
     return found;

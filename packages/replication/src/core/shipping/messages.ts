@@ -161,6 +161,8 @@ export type ReplicationInput = Exclude<CurrentEvent, { kind: 'lease' | 'assignme
 
 /** What replaces a diverged entry when it is reappended. */
 export interface ReviewedEntry {
+  /** Written before `operation` as new entries. @internal */
+  readonly before?: readonly Uint8Array[];
   /** Written instead of the entry. It is applied on replicas that have not applied the entry before. */
   readonly operation: Uint8Array;
   /** Written after `operation` as a new entry, so that every replica applies it. */

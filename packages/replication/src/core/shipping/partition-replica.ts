@@ -5,7 +5,7 @@ import { EntryStamps } from './entry-stamps.js';
 import { EpochHistory, type Position } from './epoch-history.js';
 import { SparseLogIndex } from './sparse-log-index.js';
 import type { ReplicaRecord } from './messages.js';
-import { readPayload } from './payload.js';
+import { readPayload, type EntryPayload } from './payload.js';
 import type { PrimaryState } from './primary-state.js';
 import { DivergedEntries, ReappendedEntries, type DivergedRange } from './diverged-entries.js';
 import type { SnapshotInstall } from './snapshot-receiver.js';
@@ -100,6 +100,10 @@ export class PartitionReplica {
   hadDiverged = false;
   /** False if the log is all there is. A snapshot is then empty, and only skips the entries that the log has released. */
   hasStore = true;
+  /** Selects the diverged entries that are offered to the primary. Without it, all are. @internal */
+  isRescued: ((payload: Exclude<EntryPayload, { kind: 'epoch-open' }>, range: DivergedRange) => boolean) | undefined;
+  /** A log without a store was committed up to here before its start, which may be further than `confirmed` was saved. @internal */
+  onceCommitted = 0;
   /** The first committed entry that the latest primary lacks. Without a store, the replica then does not follow it. */
   disputed: number | undefined;
   /** After a loss of entries, the replica grants no fence until it has this many. Out of reach until a primary has shown its log. */
@@ -363,11 +367,14 @@ export class PartitionReplica {
     else if (this.awaitsEntriesTo !== undefined) this.awaitsEntriesAt = Math.min(this.awaitsEntriesAt!, seq);
     const from = this.logIndex.floor(seq + 1) ?? lsn(0);
     const tail: DivergedRange[] = [];
+    const mark = this.onceCommitted > seq ? ({ wasCommitted: true } as const) : undefined;
+    this.onceCommitted = Math.min(this.onceCommitted, seq);
     // Iterate over ranges, not entries: a faulty peer may have claimed an enormous number of entries.
     for (let at = seq + 1; at <= this.durable; ) {
       const epoch = this.lineage.epochAt(at);
       const to = Math.min(this.durable, this.lineage.lastLike(at), this.reappended.lastLike(at));
-      tail.push({ epoch, from: at, to, original: this.reappended.originalAt(at) ?? { epoch, seq: at }, lsn: from });
+      const original = this.reappended.originalAt(at) ?? { epoch, seq: at };
+      tail.push({ epoch, from: at, to, original, lsn: from, ...mark });
       at = to + 1;
     }
     this.diverged.add(tail);

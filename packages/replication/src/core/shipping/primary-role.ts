@@ -309,7 +309,8 @@ export class PrimaryRole {
     for (const [index, { epoch: wrote, seq, hlc, origin }] of entries.entries()) {
       const original = { epoch: wrote, seq };
       if (copy.hasEntry(original)) continue;
-      const { operation, also } = answers[index]!;
+      const { before = [], operation, also } = answers[index]!;
+      for (const payload of before) this.#enqueueOperation(copy, { hlc, origin, payload });
       this.#enqueueIn(copy, epoch, { hlc, origin, payload: reappendedPayload(original, operation) });
       if (also !== undefined) this.#enqueueOperation(copy, { hlc, origin, payload: also });
       taken++;

@@ -1,9 +1,16 @@
-import { checkOptions, describeValue, EngramError, isWellFormed, OptionsError, wrongArgument } from '@engram/kernel';
-import { signalOf } from '@engram/kernel/internal/node';
+import {
+  checkOptions,
+  describeValue,
+  EngramError,
+  isWellFormed,
+  OptionsError,
+  plusMs,
+  wrongArgument,
+} from '@engram/kernel';
+import { onAbort, signalOf } from '@engram/kernel/internal/node';
 import { isBytes } from '@engram/kernel/internal/realms';
-import { unlessAborted } from '@engram/kernel/node';
 import { ackLevels, type AckLevel } from '../../core/index.js';
-import { encodeControl } from '../../core/log/entry-forms.js';
+import { encodeControl, encodeEntry, encodeList, kindOf, listEntriesMax } from '../../core/log/entry-forms.js';
 import { notPrimary } from './appends.js';
 import type { Waiting } from './durable-log.js';
 import type { LogStorage } from './log-storage.js';
@@ -12,16 +19,18 @@ import type { ReplicaLinks } from './replica-links.js';
 import type { LogSettings } from './settings.js';
 import type { ShippingDriver } from './shipping-driver.js';
 
-const entryBytesMax = 1024 * 1024;
-const foundingWaitMs = 5_000;
+const appendBytesMax = 1024 * 1024;
+const listCall = 'an append of several entries';
 
-/** Checks the user's appends, and hands them to the primary. */
+/** Checks the user's appends, hands them to the core, and explains why no primary has taken one. */
 export class Appender {
   readonly #settings: LogSettings;
   readonly #storage: LogStorage;
   readonly #links: ReplicaLinks;
   readonly #driver: ShippingDriver;
   readonly #promotions: Promotions;
+  /** How long an append waits for a primary. */
+  readonly #waitMs: number;
 
   constructor(
     settings: LogSettings,
@@ -35,9 +44,13 @@ export class Appender {
     this.#links = links;
     this.#driver = driver;
     this.#promotions = promotions;
+    this.#waitMs = settings.autoPromote ? 10_000 : 5_000;
+    driver.appends.explainUndelivered = (operation) =>
+      this.#explain(kindOf(operation) === 'list' ? listCall : 'this call');
   }
 
-  async append(bytes: Uint8Array | string, options?: { readonly ack?: AckLevel } & Waiting): Promise<number> {
+  /** Throws if the arguments are wrong. */
+  append(given: unknown, options?: { readonly ack?: AckLevel } & Waiting): Promise<number | number[]> {
     if (options !== undefined) checkOptions('append', options, { ack: true, signal: true });
     const signal = signalOf(options);
     const ack = options?.ack ?? 'quorum';
@@ -45,7 +58,9 @@ export class Appender {
       throw new OptionsError('ack', `must be one of ${ackLevels.join(', ')}, not ${describeValue(ack)}`);
     if (ack === 'replica' && this.#settings.replicas.ids.length === 1)
       throw new OptionsError('ack', 'cannot be replica in a log without replicas');
-    return this.#add(payloadOf(bytes), ack, signal);
+    return Array.isArray(given)
+      ? this.#appendList(given, ack, signal)
+      : this.#add(encodeEntry(bytesOf(given)), ack, signal);
   }
 
   /**
@@ -53,43 +68,85 @@ export class Appender {
    * @param what Names the user's call in an error.
    */
   async appendControl(what: string, bytes: Uint8Array, signal?: AbortSignal): Promise<number> {
-    await this.#driver.gate.require(what, foundingWaitMs);
+    signal?.throwIfAborted();
+    this.#needFormat3(what);
     return this.#add(encodeControl(bytes), 'quorum', signal);
   }
 
-  #add(payload: Uint8Array, ack: AckLevel, signal: AbortSignal | undefined): Promise<number> {
-    const { appends } = this.#driver;
-    if (!appends.hasGathered) this.#settings.clock.soon(() => void this.#handOver());
-    return unlessAborted(appends.add(payload, ack), signal);
+  async #appendList(given: readonly unknown[], ack: AckLevel, signal: AbortSignal | undefined): Promise<number[]> {
+    if (given.length > listEntriesMax)
+      throw new EngramError('payload_too_large', `a list has at most ${listEntriesMax} entries, not ${given.length}`);
+    const entries = Array.from(given, bytesOf);
+    if (entries.length === 0) return [];
+    const bytes = entries.reduce((sum, { length }) => sum + length, 0);
+    if (bytes > appendBytesMax)
+      throw new EngramError('payload_too_large', `a list has at most ${appendBytesMax} bytes in all, not ${bytes}`);
+    if (entries.length === 1) return [await this.#add(encodeEntry(entries[0]!), ack, signal)];
+    this.#needFormat3(listCall);
+    const last = await this.#add(encodeList(entries), ack, signal);
+    return entries.map((_, at) => last - entries.length + 1 + at);
   }
 
-  async #handOver(): Promise<void> {
+  #needFormat3(what: string): void {
+    const { gate } = this.#driver;
+    if (gate.blockers.length > 0) throw gate.refusal(what);
+    gate.want();
+  }
+
+  #add(operation: Uint8Array, ack: AckLevel, signal: AbortSignal | undefined): Promise<number> {
+    const { clock } = this.#settings;
+    const { appends, changes } = this.#driver;
+    if (changes.ended) throw changes.ended;
+    const isFirst = !appends.hasGathered;
+    const position = appends.add(operation, ack, plusMs(clock.now(), this.#waitMs));
+    if (isFirst) clock.soon(() => void this.#submit());
+    if (!signal) return position;
+    const serial = appends.lastSerial;
+    const abandon = (): void => {
+      appends.reject(serial, signal.reason);
+      this.#driver.dispatch({ kind: 'abandon', serial });
+    };
+    return position.finally(onAbort(signal, abandon));
+  }
+
+  async #submit(): Promise<void> {
     const driver = this.#driver;
     const { appends, changes } = driver;
-    const isFounded = (): boolean => !this.#promotions.isFounding;
-    if (!isFounded()) await changes.until(isFounded, foundingWaitMs);
-    if (driver.isResuming && !(await changes.until(() => !driver.isResuming, foundingWaitMs))) {
-      appends.refuseGathered(this.#unconfirmed());
-      return changes.notify();
-    }
-    const isPrimary = driver.primary === this.#settings.id;
-    if (isPrimary && this.#storage.replica.reign)
-      return driver.dispatch({ kind: 'appends', appends: appends.takeGathered() });
-    const { state, reason } = this.#storage.wal.status();
-    // A primary without a reign waits for its disk to take the first entry of an epoch.
-    if (isPrimary) appends.refuseGathered(appends.diskError!);
-    else if (state === 'full' && driver.primary === undefined)
-      appends.refuseGathered(new EngramError('disk_full', reason!));
-    else appends.refuseGathered(isFounded() ? notPrimary(driver.primary) : needsAll('a new log', this.#links));
+    if (!driver.core) await changes.until(() => driver.core !== undefined, this.#waitMs);
+    const refusal = driver.core ? this.#refusal() : this.#explain('this call');
+    if (!refusal) return driver.dispatch({ kind: 'submit', appends: appends.takeGathered() });
+    appends.refuseGathered(refusal);
     changes.notify();
   }
 
-  #unconfirmed(): EngramError {
+  /** Why it would not help to wait. */
+  #refusal(): EngramError | undefined {
+    const { primary, isResuming, appends, gate } = this.#driver;
+    if (this.#storage.replica.reign || isResuming || this.#promotions.isFounding) return undefined;
+    // A primary without a reign waits for its disk to take the first entry of an epoch.
+    if (primary === this.#settings.id) return appends.diskError;
     const { state, reason } = this.#storage.wal.status();
+    if (state === 'full' && primary === undefined) return new EngramError('disk_full', reason!);
+    const { blockers } = gate;
+    if (blockers.length === 0) return undefined;
+    return notPrimary(primary, `; it forwards appends once ${blockers.join(', ')} runs release 0.7.0 or later`);
+  }
+
+  #explain(what: string): EngramError {
+    const { primary, isResuming, gate, core, loss } = this.#driver;
+    const { state, reason } = this.#storage.wal.status();
+    if (this.#promotions.isFounding) return needsAll('a new log', this.#links);
     if (state === 'full') return new EngramError('disk_full', reason!);
-    const why = [this.#driver.loss ?? [], this.#links.describeProblems()].flat().join('; ') || 'it is catching up';
-    return new EngramError('unavailable', `a majority has yet to confirm the log of this restarted primary: ${why}`, {
-      hint: 'Start the other replicas.',
+    const why = [loss ?? [], this.#links.describeProblems()].flat().join('; ') || 'it is catching up';
+    if (isResuming)
+      return new EngramError('unavailable', `a majority has yet to confirm the log of this restarted primary: ${why}`, {
+        hint: 'Start the other replicas.',
+      });
+    if (primary !== undefined && !gate.isOpen) return gate.refusal(what);
+    if (primary === undefined && !this.#settings.autoPromote) return notPrimary(undefined);
+    if (!core) return needsAll('a replica with an empty directory', this.#links);
+    return new EngramError('unavailable', `no primary took the entry within ${this.#waitMs} ms: ${why}`, {
+      hint: 'A primary needs a majority of the replicas. status() shows which ones this replica reaches.',
     });
   }
 }
@@ -101,16 +158,13 @@ export function needsAll(what: string, links: ReplicaLinks): EngramError {
   });
 }
 
-/** A copy after a zero byte, so that no entry looks like one of the protocol. */
-function payloadOf(given: unknown): Uint8Array {
+function bytesOf(given: unknown): Uint8Array {
   if (typeof given === 'string' && !isWellFormed(given))
     throw wrongArgument('the text contains half of a surrogate pair, which UTF-8 cannot express; use toWellFormed()');
   const bytes = typeof given === 'string' ? Buffer.from(given) : given;
-  if (!isBytes(bytes)) throw wrongArgument(`append takes bytes or a string, not ${describeValue(given)}`);
-  if (bytes.length > entryBytesMax)
-    throw new EngramError('payload_too_large', `an entry has at most ${entryBytesMax} bytes, not ${bytes.length}`);
-  // Not from the pool of Buffer, because each cached entry could keep a whole slab alive.
-  const payload = new Uint8Array(1 + bytes.length);
-  payload.set(bytes, 1);
-  return payload;
+  if (!isBytes(bytes))
+    throw wrongArgument(`append takes bytes or a string, or a list of them, not ${describeValue(given)}`);
+  if (bytes.length > appendBytesMax)
+    throw new EngramError('payload_too_large', `an entry has at most ${appendBytesMax} bytes, not ${bytes.length}`);
+  return bytes;
 }

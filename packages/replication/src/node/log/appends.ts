@@ -1,30 +1,31 @@
-import { EngramError, hlcFromBigInt, hlcZero, type Clock, type Hlc, type Random } from '@engram/kernel';
-import type { AckLevel, ReplicationEffect } from '../../core/index.js';
+import { EngramError, type Instant } from '@engram/kernel';
+import type { AckLevel } from '../../core/index.js';
+import type { AppendOutcome, NewAppend } from '../../core/log/append-sender.js';
+import type { AppendFailure } from '../../core/log/forward-messages.js';
 import { entryOverheadBytes } from '../../core/shipping/log-writer.js';
-import type { AppendEvent } from '../../core/shipping/messages.js';
 import { positionOf } from './log-storage.js';
 
-type Outcome = Extract<ReplicationEffect, { kind: 'acknowledged' | 'indeterminate' | 'refused' }>;
+interface Waiter extends NewAppend {
+  resolve(position: number): void;
+  reject(error: Error): void;
+}
 
 const gatheredBytesMax = 16 * 1024 * 1024;
+const waitingBytesMax = 64 * 1024 * 1024;
+const waitingMax = 65_536;
+const retryHint = 'It may still be committed, so a retry can append it twice. status() shows the other replicas.';
 
 /** The appends that have no result yet. They are gathered, and then handed to the core together. */
 export class Appends {
   /** Why the write-ahead log refused its last append. */
   diskError: EngramError | undefined;
-  readonly #waiting = new Map<number, { resolve(position: number): void; reject(error: Error): void }>();
-  #gathered: AppendEvent[] = [];
+  /** Says why no primary has taken an operation. */
+  explainUndelivered: (operation: Uint8Array) => Error = () => notPrimary(undefined);
+  lastSerial = 0;
+  readonly #waiting = new Map<number, Waiter>();
+  #waitingBytes = 0;
+  #gathered: Waiter[] = [];
   #gatheredBytes = 0;
-  #lastRequest = 0;
-  readonly #clock: Clock;
-  readonly #stampOffset: number;
-  /** It orders nothing, and only tells entries apart that an older copy of a primary gives the same position. */
-  #stamp: Hlc = hlcZero;
-
-  constructor(clock: Clock, random: Random) {
-    this.#clock = clock;
-    this.#stampOffset = random.below(2 ** 31);
-  }
 
   get size(): number {
     return this.#waiting.size;
@@ -34,71 +35,86 @@ export class Appends {
     return this.#gathered.length > 0;
   }
 
-  add(payload: Uint8Array, level: AckLevel): Promise<number> {
-    if (this.#gatheredBytes >= gatheredBytesMax) return Promise.reject(overloaded());
-    if (!this.hasGathered) this.#stamp = hlcFromBigInt(BigInt(this.#stampOffset + Math.floor(this.#clock.now())));
-    const request = ++this.#lastRequest;
-    this.#gatheredBytes += payload.length + entryOverheadBytes;
-    this.#gathered.push({ kind: 'append', request, partition: 0, level, entries: [{ hlc: this.#stamp, payload }] });
-    return new Promise((resolve, reject) => this.#waiting.set(request, { resolve, reject }));
-  }
-
-  takeGathered(): AppendEvent[] {
-    this.#gatheredBytes = 0;
-    return this.#gathered.splice(0);
-  }
-
-  refuseGathered(error: Error): void {
-    for (const { request } of this.takeGathered()) this.#settle(request, error);
-  }
-
-  failAll(error: Error): void {
-    for (const request of this.#waiting.keys()) this.#settle(request, error);
-  }
-
-  conclude(outcome: Outcome): void {
-    this.#settle(outcome.request, this.#resultOf(outcome));
-  }
-
-  #settle(request: number, result: number | Error): void {
-    const waiting = this.#waiting.get(request);
-    this.#waiting.delete(request);
-    if (typeof result === 'number') waiting?.resolve(result);
-    else waiting?.reject(result);
-  }
-
-  #resultOf(outcome: Outcome): number | Error {
-    if (outcome.kind === 'acknowledged') return positionOf(outcome.token.seq);
-    if (outcome.kind === 'refused') {
-      if (outcome.refusal.reason === 'overloaded') return overloaded();
-      if (outcome.refusal.reason !== 'log') return notPrimary(undefined);
-      return this.#diskFailure();
-    }
-    if (outcome.reason === 'log-failed')
-      return this.#diskFailure({
-        hint: 'Make room on the disk. A follower may have the entry, so a retry can append it twice.',
-        details: { indeterminate: true },
-      });
-    const { requested, copies } = outcome.durability;
-    const why = outcome.reason === 'deposed' ? 'before another replica was promoted' : 'in time';
-    const message = `the entry did not reach the level ${requested} ${why}; replicas that have it: ${copies}`;
-    return new EngramError('unavailable', message, {
-      hint: 'It may still be committed, so a retry can append it twice. status() shows the other replicas.',
-      details: { indeterminate: true, copies },
+  /**
+   * Resolves to the position of the operation.
+   * @throws EngramError `overloaded`
+   */
+  add(operation: Uint8Array, level: AckLevel, deadline: Instant): Promise<number> {
+    if (this.#gatheredBytes >= gatheredBytesMax || this.#waitingBytes >= waitingBytesMax || this.size >= waitingMax)
+      throw overloaded();
+    this.lastSerial++;
+    this.#gatheredBytes += operation.length + entryOverheadBytes;
+    this.#waitingBytes += operation.length;
+    return new Promise((resolve, reject) => {
+      const waiter = { serial: this.lastSerial, level, operation, deadline, resolve, reject };
+      this.#waiting.set(waiter.serial, waiter);
+      this.#gathered.push(waiter);
     });
   }
 
-  #diskFailure(more?: Pick<EngramError, 'hint' | 'details'>): EngramError {
+  takeGathered(): NewAppend[] {
+    this.#gatheredBytes = 0;
+    return this.#gathered.splice(0).filter(({ serial }) => this.#waiting.has(serial));
+  }
+
+  refuseGathered(error: Error): void {
+    for (const { serial } of this.takeGathered()) this.reject(serial, error);
+  }
+
+  failAll(error: Error): void {
+    for (const serial of this.#waiting.keys()) this.reject(serial, error);
+  }
+
+  reject(serial: number, error: Error): void {
+    this.#remove(serial)?.reject(error);
+  }
+
+  conclude(serial: number, outcome: AppendOutcome): void {
+    const waiter = this.#remove(serial);
+    if (outcome.kind === 'acknowledged') waiter?.resolve(positionOf(outcome.seq));
+    else if (outcome.kind === 'undelivered') waiter?.reject(this.explainUndelivered(waiter.operation));
+    else if (outcome.kind === 'unknown') waiter?.reject(unknownResult());
+    else waiter?.reject(this.#errorOf(outcome, waiter.level));
+  }
+
+  #remove(serial: number): Waiter | undefined {
+    const waiter = this.#waiting.get(serial);
+    this.#waiting.delete(serial);
+    this.#waitingBytes -= waiter?.operation.length ?? 0;
+    return waiter;
+  }
+
+  #errorOf({ reason, copies, isRemote }: AppendFailure & { readonly isRemote: boolean }, level: AckLevel): Error {
+    if (reason === 'overloaded') return overloaded();
+    if (reason === 'disk') return this.#diskFailure(isRemote);
+    if (reason === 'disk-in-doubt')
+      return this.#diskFailure(isRemote, {
+        hint: 'Make room on the disk. The entry may still be committed, so a retry can append it twice.',
+        details: { indeterminate: true },
+      });
+    const why = reason === 'deposed' ? 'before another replica was promoted' : 'in time';
+    const message = `the entry did not reach the level ${level} ${why}; replicas that have it: ${copies}`;
+    return new EngramError('unavailable', message, { hint: retryHint, details: { indeterminate: true, copies } });
+  }
+
+  #diskFailure(isRemote: boolean, more?: Pick<EngramError, 'hint' | 'details'>): EngramError {
+    if (isRemote) return new EngramError('disk_full', 'the disk of the primary is full', more);
     return new EngramError(this.diskError!.code, this.diskError!.message, { cause: this.diskError, ...more });
   }
 }
 
-export function notPrimary(primary: string | undefined): EngramError {
+export function notPrimary(primary: string | undefined, more = ''): EngramError {
   const known = primary === undefined ? 'and is connected to none' : `which is ${primary}`;
-  return new EngramError('not_primary', `this replica is not the primary, ${known}`, {
+  return new EngramError('not_primary', `this replica is not the primary, ${known}${more}`, {
     hint: 'Append at the primary. If that is lost, call promote() on one replica.',
     details: { primary },
   });
 }
 
 const overloaded = (): EngramError => new EngramError('overloaded', 'too many appends wait for the disks');
+
+const unknownResult = (): EngramError =>
+  new EngramError('unavailable', 'the primary was lost, and this replica cannot tell whether it had taken the entry', {
+    hint: retryHint,
+    details: { indeterminate: true },
+  });

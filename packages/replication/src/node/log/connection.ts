@@ -22,6 +22,7 @@ export class Connection {
   #bytes = 0;
   #wanted = lengthBytes;
   #bytesMax = greetingBytesMax;
+  #held: Uint8Array[] = [];
 
   /** @param open Holds the connection until it is closed. */
   constructor(socket: LogSocket, open: Set<Connection>) {
@@ -34,12 +35,20 @@ export class Connection {
     socket.on('close', () => this.close(`it closed the connection; ${otherKey}`));
   }
 
-  send(message: Uint8Array): void {
+  /** @param hasMore Holds the message back, so that it leaves in one write with the next one. */
+  send(message: Uint8Array, hasMore = false): void {
     if (!this.#open.has(this)) return;
-    const frame = Buffer.allocUnsafe(lengthBytes + message.length);
-    frame.writeUInt32BE(message.length);
-    frame.set(message, lengthBytes);
-    this.#socket.write(frame);
+    this.#held.push(message);
+    if (hasMore) return;
+    const frames = Buffer.allocUnsafe(this.#held.reduce((sum, { length }) => sum + lengthBytes + length, 0));
+    let at = 0;
+    for (const each of this.#held) {
+      frames.writeUInt32BE(each.length, at);
+      frames.set(each, at + lengthBytes);
+      at += lengthBytes + each.length;
+    }
+    this.#held = [];
+    this.#socket.write(frames);
   }
 
   close(reason = 'the connection was closed'): void {

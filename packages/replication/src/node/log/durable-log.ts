@@ -46,9 +46,11 @@ export interface DurableLog extends AsyncDisposable {
   /**
    * Appends an entry of at most 1 MiB, and resolves to its position once it is on as many disks as `ack` demands, by default a
    * majority. A string is stored as UTF-8. After an error with `details.indeterminate`, the entry may still be committed, and
-   * so it may after an abort.
+   * so it may after an abort. A follower forwards the entry to the primary. The entries of one replica keep the order of the calls.
    */
   append(bytes: Uint8Array | string, options?: { readonly ack?: AckLevel } & Waiting): Promise<number>;
+  /** Appends up to 10 000 entries of together 1 MiB in a row, all or none, and resolves to their positions. */
+  append(list: readonly (Uint8Array | string)[], options?: { readonly ack?: AckLevel } & Waiting): Promise<number[]>;
   /**
    * Yields the committed entries from a position on, by default from the oldest, and then waits for more. It ends when the log
    * is closed, and throws the reason of an aborted signal.

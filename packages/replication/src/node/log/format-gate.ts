@@ -78,13 +78,15 @@ export class FormatGate {
   }
 
   /** Stores each stage, and tells it to the others. The replica must have joined its log. */
-  async run(links: ReplicaLinks): Promise<void> {
+  async run(links: ReplicaLinks, opened: () => void): Promise<void> {
     const changes = this.#changes;
     const storage = this.#storage;
+    if (this.isOpen) opened();
     for (let tries = 0; !this.isOpen && !changes.ended; tries++) {
       await changes.until(() => storage.stage > stages.known);
       if (changes.ended) return;
       if (storage.stage > this.stage) await this.#save();
+      if (this.isOpen) opened();
       // A replica that is away must not delay what the others have to tell.
       for (const id of this.#others) void links.ask(id, { kind: 'report' });
       const pauseMs = Math.min(pauseMsMax, 20 * 2 ** tries) * (1 + this.#settings.random.float());

@@ -5,6 +5,7 @@ import type { AckLevel } from '../../core/index.js';
 import { decodeEntry } from '../../core/log/entry-forms.js';
 import type { PrimaryState } from '../../core/shipping/primary-state.js';
 import { Appender, needsAll } from './appender.js';
+import { AutoPromotions } from './auto-promotions.js';
 import type { CommittedEntry, DurableLog, DurableLogStatus, Waiting } from './durable-log.js';
 import { closedError, withOwnHint } from './errors.js';
 import { LogStorage, positionOf, seqOf } from './log-storage.js';
@@ -31,6 +32,7 @@ export class LogHandle implements DurableLog {
   readonly #links: ReplicaLinks;
   readonly #driver: ShippingDriver;
   readonly #promotions: Promotions;
+  readonly #autoPromotions: AutoPromotions;
   readonly #appender: Appender;
   #isClosed = false;
 
@@ -40,7 +42,7 @@ export class LogHandle implements DurableLog {
       const log = new LogHandle(settings, storage, stack);
       await log.#links.listen();
       signal?.throwIfAborted();
-      if (settings.replicas.ids.length > 1) void log.#promotions.start();
+      if (settings.replicas.ids.length > 1) void log.#promotions.start().then(() => log.#autoPromotions.watch());
       else await log.#startAlone();
       return log;
     });
@@ -60,15 +62,19 @@ export class LogHandle implements DurableLog {
     );
     const driver = (this.#driver = new ShippingDriver(settings, storage, this.#links));
     this.#promotions = new Promotions(settings, storage, this.#links, driver);
+    this.#autoPromotions = new AutoPromotions(settings, this.#links, driver, this.#promotions);
     this.#appender = new Appender(settings, storage, this.#links, driver, this.#promotions);
     stack.defer(async () => {
-      await driver.changes.until(() => driver.appends.size === 0);
+      await driver.drain();
+      await this.#autoPromotions.handOver();
       driver.dispatch({ kind: 'closing' });
       driver.stop(closedError());
     });
   }
 
-  async append(bytes: Uint8Array | string, options?: { readonly ack?: AckLevel } & Waiting): Promise<number> {
+  append(bytes: Uint8Array | string, options?: { readonly ack?: AckLevel } & Waiting): Promise<number>;
+  append(list: readonly (Uint8Array | string)[], options?: { readonly ack?: AckLevel } & Waiting): Promise<number[]>;
+  async append(bytes: unknown, options?: { readonly ack?: AckLevel } & Waiting): Promise<number | number[]> {
     this.#checkOpen();
     return this.#appender.append(bytes, options);
   }

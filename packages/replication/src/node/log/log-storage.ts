@@ -6,6 +6,7 @@ import { lsn, parseSegmentFileName, plus, type LogEntry, type LoggedEntry, type 
 import { EntryPlaces, type EntryPlace } from '../../core/log/entry-places.js';
 import { stages, type FormatStage } from '../../core/log/format-stage.js';
 import type { Admission } from '../../core/log/replica-set.js';
+import { noteOnceCommitted } from '../../core/log/rescue.js';
 import { LogReplay } from '../../core/shipping/log-replay.js';
 import { weightOf } from '../../core/shipping/log-writer.js';
 import type { PartitionReplica } from '../../core/shipping/partition-replica.js';
@@ -76,6 +77,7 @@ export class LogStorage {
       const misfit = storage.replay.add(logged);
       if (misfit) throw damagedLog(`the entries in ${directory} do not fit its file state: ${misfit}`);
       storage.#places.add(logged.entry.seq, logged.lsn);
+      noteOnceCommitted(storage.replica, logged.entry);
     }
     // With the committed position, readers need no primary after the next start.
     stack.defer(() => storage.logId && storage.save().catch(() => undefined));

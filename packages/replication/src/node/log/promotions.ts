@@ -33,7 +33,6 @@ export class Promotions {
   readonly #links: ReplicaLinks;
   readonly #driver: ShippingDriver;
   #promotion: Promise<void> | undefined;
-  #isElecting = false;
 
   constructor(settings: LogSettings, storage: LogStorage, links: ReplicaLinks, driver: ShippingDriver) {
     this.#settings = settings;
@@ -45,7 +44,7 @@ export class Promotions {
   /** Starts the driver once the replica has joined. A new log gets its first primary when all replicas have. */
   async start(): Promise<void> {
     const { id, founder, replicas } = this.#settings;
-    const { changes } = this.#driver;
+    const { changes, gate } = this.#driver;
     this.isFounding = founder === id && this.#storage.replica.durable === 0;
     for (let tries = 0, hasJoined = !!this.#storage.logId; !hasJoined && !changes.ended; tries++) {
       hasJoined = await this.#join();
@@ -58,9 +57,11 @@ export class Promotions {
       await this.#reclaim();
     }
     for (let tries = 0; this.isFounding && !changes.ended; tries++) {
-      const reports = await this.#survey();
+      const reports = await this.survey(false);
       if (reports.some(({ position }) => position.seq > 0)) break;
-      if (replicas.areAll(reports) && (await this.#elect(reports, false))) break;
+      // A new log has format 3 from its first entry on, unless a replica runs an earlier release.
+      const hasFormat = gate.isOpen || gate.blockers.length > 0;
+      if (replicas.areAll(reports) && hasFormat && (await this.#elect(reports, false))) break;
       await this.#pause(tries);
     }
     this.isFounding = false;
@@ -71,6 +72,18 @@ export class Promotions {
     return (this.#promotion ??= this.#promote().finally(() => (this.#promotion = undefined)));
   }
 
+  /** One round of a promotion. Resolves to whether this replica has become the primary. */
+  async attempt(reports: readonly ReplicaReport[]): Promise<boolean> {
+    const { id, replicas } = this.#settings;
+    if (!replicas.canElect(reports)) return false;
+    const epoch = highestPromise(reports);
+    const primary = reports.find(({ isPrimary, promised }) => isPrimary && promised === epoch);
+    const isFollowing = this.#storage.replica.following?.epoch === epoch || replicas.isInterim(epoch);
+    if (primary && primary.id !== id && isFollowing && !(await this.#reach(primary.position))) return false;
+    // A promotion that has begun since the reports must not be interrupted.
+    return this.#storage.replica.promisedEpoch <= epoch && this.#elect(reports, false);
+  }
+
   async respond(request: Request, from: NodeId): Promise<ReplicaReport> {
     const driver = this.#driver;
     if (driver.changes.ended) throw driver.changes.ended;
@@ -78,8 +91,12 @@ export class Promotions {
     if (request.kind !== 'report' && !driver.core) throw new Error('it is new, and has yet to reach all replicas');
     if (request.kind === 'fence') return driver.fence(request.epoch);
     if (request.kind === 'report') await this.#syncEntriesOf(from);
+    if (request.kind === 'take-over') {
+      if (!driver.isCandidate) throw new Error('it is closing too');
+      await this.attempt(await this.survey());
+    }
     if (request.kind === 'ship') {
-      const reports = await this.#survey();
+      const reports = await this.survey();
       // A late request must not depose the primary of a later promotion.
       if (highestPromise(reports) === request.epoch) await this.#elect(reports, true);
     }
@@ -149,7 +166,7 @@ export class Promotions {
     const isOver = (): boolean =>
       !!driver.changes.ended || (!!replica.reign && !replicas.isInterim(replica.reign.epoch));
     for (let tries = 0; !isOver(); tries++) {
-      const reports = await this.#survey();
+      const reports = await this.survey();
       const epoch = highestPromise(reports);
       const isRival = (promised: number): boolean => replicas.ownerOf(promised) !== id && !replicas.isInterim(promised);
       if (isRival(epoch)) return epoch > replica.promisedEpoch ? driver.promise(epoch) : undefined;
@@ -168,7 +185,7 @@ export class Promotions {
     const { replica } = this.#storage;
     let deadlineMs = nowMs(clock) + patienceMs;
     for (let tries = 0; ; tries++) {
-      const reports = await this.#survey();
+      const reports = await this.survey();
       const before = replica.durable;
       const { state, reason } = this.#storage.wal.status();
       if (state === 'full') throw new EngramError('disk_full', `${id} was not promoted: ${reason}`);
@@ -191,21 +208,33 @@ export class Promotions {
   }
 
   /** The reports of the replicas that have joined. */
-  async #survey(): Promise<ReplicaReport[]> {
-    const reports = (await this.#links.askEach({ kind: 'report' })).filter(({ logId }) => logId);
+  async survey(isUrgent = this.#settings.autoPromote): Promise<ReplicaReport[]> {
+    const all = await this.#ask({ kind: 'report' }, this.#settings.replicas.ids, isUrgent);
+    const reports = all.filter(({ logId }) => logId);
     this.#driver.checkForLoss(reports);
     return reports.map((one) => (one.id === this.#settings.id && this.#driver.loss ? this.#driver.report() : one));
+  }
+
+  /** An urgent round does not wait for the timeout of a replica that the promotion can do without. */
+  #ask(request: Request, ids: readonly NodeId[], isUrgent: boolean): Promise<ReplicaReport[]> {
+    const { id, replicas } = this.#settings;
+    if (!isUrgent) return this.#links.askEach(request, ids);
+    return this.#links.askEnough(
+      request,
+      ids,
+      (reports) => replicas.canElect(reports) && reports.some((one) => one.id === id),
+    );
   }
 
   /** Fences the replicas that have reported. Resolves to whether this one has become the primary. */
   async #elect(reports: readonly ReplicaReport[], isInterim: boolean): Promise<boolean> {
     const { id, replicas } = this.#settings;
-    if (this.#isElecting) return false;
-    this.#isElecting = true;
+    if (this.#driver.isElecting) return false;
+    this.#driver.isElecting = true;
     try {
       const epoch = replicas.nextEpoch(id, [...reports, this.#driver.report()], isInterim);
       const ids = reports.map((report) => report.id);
-      const fenced = await this.#links.askEach({ kind: 'fence', epoch }, ids);
+      const fenced = await this.#ask({ kind: 'fence', epoch }, ids, this.#settings.autoPromote);
       const own = fenced.find((report) => report.id === id);
       if (!own || !replicas.canElect(fenced)) return false;
       const best = replicas.mostAdvanced(own, fenced);
@@ -213,7 +242,7 @@ export class Promotions {
       else if (!isInterim) await this.#links.ask(best.id, { kind: 'ship', epoch });
       return best === own && (await this.#commitEpoch(epoch));
     } finally {
-      this.#isElecting = false;
+      this.#driver.isElecting = false;
     }
   }
 

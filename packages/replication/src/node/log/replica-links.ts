@@ -14,6 +14,8 @@ import type { LogSocket } from './sockets.js';
 export type Request =
   | { readonly kind: 'report' }
   | { readonly kind: 'stream' }
+  /** The primary is closing: promote yourself. */
+  | { readonly kind: 'take-over' }
   /** Promise to refuse lower epochs. */
   | { readonly kind: 'fence'; readonly epoch: number }
   /** The candidate of this epoch is behind: become the interim primary. */
@@ -28,8 +30,9 @@ export interface Responder {
 }
 
 const version = 2;
+const stragglerMs = 200;
 const needsUpgrade = 'the log has format 3, which needs release 0.7.0 or later on every replica';
-const timeoutsMs = { report: 2_000, stream: 2_000, fence: 10_000, ship: 20_000 };
+const timeoutsMs = { report: 2_000, stream: 2_000, 'take-over': 3_000, fence: 10_000, ship: 20_000 };
 
 /** The connections between this replica and the others. */
 export class ReplicaLinks {
@@ -60,6 +63,27 @@ export class ReplicaLinks {
       ),
     );
     return reports.filter((report) => report !== undefined);
+  }
+
+  /** Like `askEach`, but once the reports so far are enough, it waits only a little for a replica that may hang. */
+  askEnough(
+    request: Request,
+    ids: readonly NodeId[],
+    areEnough: (reports: readonly ReplicaReport[]) => boolean,
+  ): Promise<ReplicaReport[]> {
+    return new Promise((resolve) => {
+      const reports: ReplicaReport[] = [];
+      let cancel: (() => void) | undefined;
+      const finish = (): void => {
+        cancel?.();
+        resolve([...reports]);
+      };
+      const askOne = async (id: NodeId): Promise<void> => {
+        reports.push(...(await this.askEach(request, [id])));
+        if (areEnough(reports)) cancel ??= after(this.#settings.clock, stragglerMs, finish);
+      };
+      void Promise.all(ids.map(askOne)).then(finish);
+    });
   }
 
   /** @param keep Takes over the connection, before its next message. */
@@ -132,7 +156,11 @@ export class ReplicaLinks {
     if (given['replicas'] !== replicas.ids.join(', ')) throw new Error(`its replicas are ${replicas.ids.join(', ')}`);
     if (given['to'] !== id) throw new Error(`replica ${id} listens there`);
     if (logId && given['logId'] && given['logId'] !== logId) throw new Error('its directory holds another log');
-    const isKnown = kind === 'report' || kind === 'stream' || ((kind === 'fence' || kind === 'ship') && isCount(epoch));
+    const isKnown =
+      kind === 'report' ||
+      kind === 'stream' ||
+      kind === 'take-over' ||
+      ((kind === 'fence' || kind === 'ship') && isCount(epoch));
     if (!isKnown || !replicas.ids.includes(from as NodeId)) throw new Error('the request is malformed');
     if (!this.#responder.gate().admits(from as NodeId, stageOf(given['stage']))) throw new Error(needsUpgrade);
     return given as Request & { from: NodeId };

@@ -41,6 +41,11 @@ export interface DurableLogOptions {
    * @default the name that sorts first
    */
   readonly primary?: string | undefined;
+  /**
+   * Whether this replica promotes itself when a majority has lost the primary, and hands over when it closes as the primary.
+   * @default false
+   */
+  readonly autoPromote?: boolean | undefined;
   /** 32 random bytes in base64, with which the replicas authenticate and encrypt. Any address beyond loopback needs it. */
   readonly key?: string | undefined;
   /** In place of `key`, to rotate it while the log is open. */
@@ -60,6 +65,7 @@ export interface LogSettings {
   readonly replicas: ReplicaSet;
   readonly addresses: ReadonlyMap<NodeId, string>;
   readonly listen: string | undefined;
+  readonly autoPromote: boolean;
   readonly clock: Clock;
   readonly random: Random;
   readonly files: LogFileSystem;
@@ -80,6 +86,7 @@ export function settingsOf(options: DurableLogOptions): LogSettings {
     peers: true,
     name: true,
     primary: true,
+    autoPromote: true,
     key: true,
     keyring: true,
     listen: true,
@@ -92,6 +99,9 @@ export function settingsOf(options: DurableLogOptions): LogSettings {
   const { directory } = options;
   if (typeof directory !== 'string' || directory === '')
     throw new OptionsError('directory', `must name a directory, not ${describeValue(directory)}`);
+  const { autoPromote = false } = options;
+  if (typeof autoPromote !== 'boolean')
+    throw new OptionsError('autoPromote', `must be true or false, not ${describeValue(autoPromote)}`);
   const { backgroundClock, newRandom, files, listen, connect } = partsOf<Sockets & { files: LogFileSystem }>(
     options.host,
   );
@@ -104,6 +114,7 @@ export function settingsOf(options: DurableLogOptions): LogSettings {
   return {
     ...membership,
     directory: files ? directory : resolve(directory),
+    autoPromote: autoPromote && !isAlone,
     clock: backgroundClock,
     random: newRandom(),
     files: files ?? nodeFileSystem,

@@ -1,6 +1,6 @@
 import { Driver, EngramError, parseClusterId, type Instant, type NodeId } from '@engram/kernel';
 import { ReplicationCore, type ReplicationEffect } from '../../core/index.js';
-import { LogShipping, type ShippingEvent } from '../../core/log/log-shipping.js';
+import { LogShipping, type ShippingEffect, type ShippingEvent } from '../../core/log/log-shipping.js';
 import { storageId, type ReplicaReport } from '../../core/log/replica-set.js';
 import { witnessOfLoss } from '../../core/log/resumption.js';
 import { checksum } from '../log-directory.js';
@@ -20,7 +20,7 @@ const saveAgainMs = 500;
 
 /** Runs the shipping core for one partition that has no store and no coordinator. */
 export class ShippingDriver {
-  readonly appends: Appends;
+  readonly appends = new Appends();
   readonly changes: Changes;
   readonly gate: FormatGate;
   /** Undefined until the replica has joined its log. */
@@ -29,6 +29,10 @@ export class ShippingDriver {
   problem: string | undefined;
   /** Whether this replica was the primary before its restart, and the others have yet to confirm its log. */
   isResuming = false;
+  /** Whether this replica is fencing the others, or opening the epoch that it has won. */
+  isElecting = false;
+  /** Whether this replica promotes itself when the primary is lost. */
+  isCandidate = false;
   /** How this replica is known to have lost entries, until it has caught up. */
   loss: string | undefined;
   readonly #settings: LogSettings;
@@ -37,7 +41,8 @@ export class ShippingDriver {
   readonly #streams = new Map<number, Connection>();
   /** Open snapshots that skip only trimmed entries. The core also asks for one if it cannot read the log. */
   readonly #soundSnapshots = new Set<number>();
-  #driver: Driver<ShippingEvent, ReplicationEffect> | undefined;
+  #driver: Driver<ShippingEvent, ShippingEffect> | undefined;
+  #shipping: LogShipping | undefined;
   #lastStream = 0;
   #lastGrant: EffectOf<'replica-fenced'> | undefined;
   /** The end of a primary's log when this replica, not a voter, began to follow it. */
@@ -47,7 +52,6 @@ export class ShippingDriver {
     this.#settings = settings;
     this.#storage = storage;
     this.#links = links;
-    this.appends = new Appends(settings.clock, settings.random.fork('stamps'));
     this.changes = new Changes(settings.clock);
     this.gate = new FormatGate(settings, storage, this.changes);
   }
@@ -58,9 +62,10 @@ export class ShippingDriver {
     const self = { clusterId: parseClusterId(logId!), nodeId: id, storageId };
     const start = { records: [], entries: [], nextLsn: wal.recovery.nextLsn, replay };
     this.core = new ReplicationCore(self, random, checksum, start, { ...tuning.shipping, partitions: 1 });
-    const shipping = new LogShipping(this.core, replica, replicas);
-    this.#driver = new Driver(shipping, clock, (effect) => this.#perform(effect));
-    void this.gate.run(this.#links);
+    // A simulated host may give each opening the same random numbers.
+    this.#shipping = new LogShipping(this.core, replica, replicas, random.fork(`appends ${clock.now()}`));
+    this.#driver = new Driver(this.#shipping, clock, (effect) => this.#perform(effect));
+    void this.gate.run(this.#links, () => this.dispatch({ kind: 'format-3-in-use' }));
     // No lease is needed: a fenced primary commits nothing, and readers see only what is committed.
     this.dispatch({ kind: 'lease', validUntil: Number.MAX_SAFE_INTEGER as Instant });
     const { epoch } = replica.lineage;
@@ -101,7 +106,18 @@ export class ShippingDriver {
     const { id, founder } = this.#settings;
     const { logId, replica, committed, isVoter } = this.#storage;
     const { promisedEpoch: promised, position, reign } = replica;
-    return { id, logId: this.core && logId, founder, promised, position, committed, isVoter, isPrimary: !!reign };
+    return {
+      id,
+      logId: this.core && logId,
+      founder,
+      promised,
+      position,
+      committed,
+      isVoter,
+      isPrimary: !!reign,
+      hasPrimary: this.primary !== undefined || this.isElecting,
+      isCandidate: this.isCandidate && this.#storage.wal.status().state !== 'full',
+    };
   }
 
   /** Makes the owner of the epoch the primary. If that is this replica, it must have won the epoch. */
@@ -146,6 +162,13 @@ export class ShippingDriver {
     this.changes.notify();
   }
 
+  /** Resolves when the appends of this replica, and those that it has taken as the primary, have their results. */
+  async drain(): Promise<void> {
+    await this.changes.until(() => this.appends.size === 0);
+    this.dispatch({ kind: 'drain' });
+    await this.changes.until(() => this.#shipping?.isDrained !== false);
+  }
+
   stop(reason: Error): void {
     this.#driver?.stop();
     this.changes.end(reason);
@@ -183,14 +206,12 @@ export class ShippingDriver {
     void this.#save();
   }
 
-  #perform(effect: ReplicationEffect): void {
+  #perform(effect: ShippingEffect): void {
     switch (effect.kind) {
       case 'append-log':
         return this.#append(effect);
-      case 'acknowledged':
-      case 'indeterminate':
-      case 'refused':
-        this.appends.conclude(effect);
+      case 'append-concluded':
+        this.appends.conclude(effect.serial, effect.outcome);
         if (this.appends.size === 0) this.changes.notify();
         return;
       case 'persist-replica':
@@ -207,7 +228,7 @@ export class ShippingDriver {
           .ask(effect.peer, { kind: 'stream' }, (connection) => this.attach(connection, effect.peer))
           .then((report) => report ?? this.dispatch({ kind: 'stream-open-failed', peer: effect.peer }));
       case 'send-stream':
-        return this.#streams.get(effect.stream)?.send(effect.bytes);
+        return this.#streams.get(effect.stream)?.send(effect.bytes, effect.hasMore);
       case 'close-stream':
         return this.#streams.get(effect.stream)?.close();
       case 'replica-fenced':
@@ -219,10 +240,6 @@ export class ShippingDriver {
         if (effect.hasLostEntries) this.#noteLoss(effect.by, 'promote a replica to refill it');
         // This primary has forgotten a later epoch of its own term, and must not open that again.
         return this.promise(replicas.isRenewal(epoch, promised) ? replicas.afterTerm(epoch) : promised);
-      }
-      case 'review-entries': {
-        const entries = effect.operations.map((operation) => ({ operation }));
-        return this.dispatch({ kind: 'entries-reviewed', id: effect.id, entries });
       }
       case 'open-snapshot':
         if (effect.seq! < this.#storage.first.seq) this.#soundSnapshots.add(effect.id);
