@@ -15,7 +15,16 @@
  * @packageDocumentation
  */
 export { openLog } from './node/log/log-handle.js';
-export type { CommittedEntry, DurableLog, DurableLogStatus, Waiting } from './node/log/durable-log.js';
+export type {
+  CommittedEntry,
+  DurableLog,
+  DurableLogStatus,
+  EntryHandler,
+  FetchedSnapshot,
+  SnapshotSource,
+  SuppliedSnapshot,
+  Waiting,
+} from './node/log/durable-log.js';
 export type { DurableLogOptions } from './node/log/settings.js';
 
 // The write-ahead log below it, for authors of stores.

@@ -144,16 +144,6 @@ test('an entry that only a deposed primary has is read after it has returned, an
   for (const each of [a, b]) expect(await each.read(3)).toEqual(['one', 'two', 'alone']);
 });
 
-test('a trim keeps the entries that a replica lacks, and is refused while one is away', async () => {
-  const { a, c } = await founded();
-  c.kill();
-  await a.append('two');
-  expect(await a.call((log) => log.trim(2))).toBe('unavailable');
-  a.loses = c.loses = 'stream';
-  await c.start();
-  expect(await a.call((log) => log.trim(2))).toBeLessThanOrEqual(2);
-});
-
 test('a saved cursor outlasts a power cut', async () => {
   const { a } = await founded();
   await a.call((log) => log.saveCursor('reader', 1));

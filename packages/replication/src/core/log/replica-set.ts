@@ -19,6 +19,12 @@ export interface ReplicaReport {
   readonly hasPrimary?: boolean;
   /** Whether it would promote itself. */
   readonly isCandidate?: boolean;
+  /** The position up to which it drops its entries. */
+  readonly trimmed?: number;
+  /** Whether its disk refuses entries. */
+  readonly isFull?: boolean;
+  /** The position of the local cursor that the request has named. */
+  readonly cursor?: number | undefined;
 }
 
 /** The state with which an empty directory joins a log. */

@@ -2,8 +2,8 @@ import { EngramError, type Instant } from '@engram/kernel';
 import type { AckLevel } from '../../core/index.js';
 import type { AppendOutcome, NewAppend } from '../../core/log/append-sender.js';
 import type { AppendFailure } from '../../core/log/forward-messages.js';
+import { positionOf } from '../../core/log/ledger.js';
 import { entryOverheadBytes } from '../../core/shipping/log-writer.js';
-import { positionOf } from './log-storage.js';
 
 interface Waiter extends NewAppend {
   resolve(position: number): void;

@@ -2,10 +2,39 @@ import type { AckLevel } from '../../core/index.js';
 
 /** A committed entry. */
 export interface CommittedEntry {
-  /** The same on every replica. Positions rise from 1, and a promotion skips some. */
+  /** The same on every replica. Positions rise from 1. Promotions, replicated cursors and trims take up some. */
   readonly position: number;
   /** The reader's own copy. */
   readonly bytes: Buffer;
+  /** Set if the entry was rescued from a replica that returned: the position at which it was first appended. */
+  readonly firstPosition?: number;
+}
+
+/**
+ * Does the work for one entry of `consume`. The signal aborts when another replica may take the entry over. If the handler throws,
+ * it is called again with the same entry.
+ */
+export type EntryHandler = (entry: CommittedEntry, context: { readonly signal: AbortSignal }) => unknown;
+
+/** The content of your own store. */
+export interface SuppliedSnapshot {
+  /** The last entry that the bytes include. */
+  readonly position: number;
+  /** Of any size, if it is a stream or another iterable. */
+  readonly bytes: Uint8Array | string | Iterable<Uint8Array | string> | AsyncIterable<Uint8Array | string>;
+}
+
+/** The option `snapshot`. The signal aborts when the transfer is over, whether it has succeeded or not. */
+export type SnapshotSource = (context: {
+  readonly signal: AbortSignal;
+}) => SuppliedSnapshot | Promise<SuppliedSnapshot>;
+
+/** The content of another replica's store. */
+export interface FetchedSnapshot {
+  /** The last entry that the bytes include. Go on with `follow(position + 1)`. */
+  readonly position: number;
+  /** It can be read once, and throws if the transfer breaks off. */
+  readonly bytes: AsyncIterable<Buffer>;
 }
 
 /** What one replica knows about the log. */
@@ -16,11 +45,11 @@ export interface DurableLogStatus {
   readonly primary: string | undefined;
   /** The oldest position that was not trimmed. */
   readonly first: number;
-  /** Readers of this replica see the entries up to this position. */
+  /** The position of the last entry that readers of this replica see. */
   readonly committed: number;
-  /** The last position on the disk of this replica. */
+  /** The position of the last entry on the disk of this replica. */
   readonly last: number;
-  /** Why this replica cannot write or read its files, or that it has lost entries. */
+  /** Why this replica cannot write or read its files, that it has lost entries, or why its consumer makes no progress. */
   readonly problem: string | undefined;
   /** The other replicas. */
   readonly peers: readonly {
@@ -53,24 +82,44 @@ export interface DurableLog extends AsyncDisposable {
   append(list: readonly (Uint8Array | string)[], options?: { readonly ack?: AckLevel } & Waiting): Promise<number[]>;
   /**
    * Yields the committed entries from a position on, by default from the oldest, and then waits for more. It ends when the log
-   * is closed, and throws the reason of an aborted signal.
+   * is closed. It throws the reason of an aborted signal, and an error with `details.first` if its next entry was trimmed.
    */
   follow(from?: number, options?: Waiting): AsyncIterableIterator<CommittedEntry>;
-  /** The position that was saved under this name. Without one, the position before the oldest entry. */
+  /**
+   * Like `follow`, but it ends after the last entry that any replica had committed at the time of the call. It needs a majority, and
+   * throws rather than end early.
+   */
+  read(from?: number, options?: Waiting): AsyncIterableIterator<CommittedEntry>;
+  /**
+   * Passes each entry to the handler, in order, on one of the replicas that call it with this name. It saves a replicated cursor
+   * after each entry, so a failover repeats at most one. It resolves when the log is closed, and rejects with the reason of an
+   * aborted signal. In both cases, the handler has 5 seconds to finish its entry.
+   */
+  consume(name: string, handler: EntryHandler, options?: Waiting): Promise<void>;
+  /**
+   * The position that was saved under this name, as far as this replica knows. Without one it is 0, or in a log without replicas the
+   * position before the oldest entry.
+   */
   cursor(name: string): number;
-  /** Stores a committed position under a name, on the disk of this replica. */
-  saveCursor(name: string, position: number, options?: Waiting): Promise<void>;
+  /** Stores a committed position under a name: on the disk of this replica, or with `replicated` on a majority. A name stays replicated. */
+  saveCursor(
+    name: string,
+    position: number,
+    options?: { readonly replicated?: boolean | undefined } & Waiting,
+  ): Promise<void>;
   /** Removes a cursor, so that it no longer holds back `trim`. */
   deleteCursor(name: string, options?: Waiting): Promise<void>;
   /**
-   * Drops this replica's entries up to a position, except those that one of its cursors has not passed or that another replica
-   * lacks. Resolves to the oldest position that is left.
+   * Drops the entries up to a position on all replicas, except those that a replicated cursor or one of this replica has not passed.
+   * It needs a majority. Resolves to the oldest position that is left here.
    */
   trim(position: number, options?: Waiting): Promise<number>;
+  /** Fetches what the option `snapshot` supplies at the primary, or else at another replica. */
+  fetchSnapshot(options?: Waiting): Promise<FetchedSnapshot>;
   /** Makes this replica the primary. It first fences a majority against the old one, and fetches the entries that it lacks. */
   promote(options?: Waiting): Promise<void>;
   /** Returns the role, the positions and the lag. */
   status(): DurableLogStatus;
-  /** Waits for the appends that have begun, ends the readers, and closes sockets and files. */
+  /** Waits for the handlers and appends that have begun, ends the readers, and closes sockets and files. */
   close(): Promise<void>;
 }

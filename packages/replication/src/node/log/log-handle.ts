@@ -1,20 +1,27 @@
-import { checkOptions, describeValue, EngramError, wrongArgument } from '@engram/kernel';
+import { checkOptions, describeValue, OptionsError, wrongArgument } from '@engram/kernel';
 import { checkSignal, signalOf } from '@engram/kernel/internal/node';
 import { CloseStack, unlessAborted } from '@engram/kernel/node';
 import type { AckLevel } from '../../core/index.js';
-import { decodeEntry } from '../../core/log/entry-forms.js';
+import { positionOf } from '../../core/log/ledger.js';
 import type { PrimaryState } from '../../core/shipping/primary-state.js';
-import { Appender, needsAll } from './appender.js';
+import { Appender } from './appender.js';
 import { AutoPromotions } from './auto-promotions.js';
-import type { CommittedEntry, DurableLog, DurableLogStatus, Waiting } from './durable-log.js';
+import type {
+  CommittedEntry,
+  DurableLog,
+  DurableLogStatus,
+  EntryHandler,
+  FetchedSnapshot,
+  Waiting,
+} from './durable-log.js';
 import { closedError, withOwnHint } from './errors.js';
-import { LogStorage, positionOf, seqOf } from './log-storage.js';
+import { LogStorage } from './log-storage.js';
 import { Promotions } from './promotions.js';
+import { ReadSide } from './read-side.js';
 import { ReplicaLinks } from './replica-links.js';
 import { settingsOf, type DurableLogOptions, type LogSettings } from './settings.js';
 import { ShippingDriver } from './shipping-driver.js';
 
-const cursorsMax = 1_024;
 const cursorNameMax = 256;
 
 /** Opens or creates a log. With `peers`, it resolves once this replica listens, and finds the others in the background. */
@@ -34,6 +41,9 @@ export class LogHandle implements DurableLog {
   readonly #promotions: Promotions;
   readonly #autoPromotions: AutoPromotions;
   readonly #appender: Appender;
+  readonly #readSide: ReadSide;
+  #background: Promise<void> | undefined;
+  #closing: Promise<void> | undefined;
   #isClosed = false;
 
   static open(settings: LogSettings, signal?: AbortSignal): Promise<DurableLog> {
@@ -44,6 +54,7 @@ export class LogHandle implements DurableLog {
       signal?.throwIfAborted();
       if (settings.replicas.ids.length > 1) void log.#promotions.start().then(() => log.#autoPromotions.watch());
       else await log.#startAlone();
+      log.#background = log.#readSide.run();
       return log;
     });
   }
@@ -52,11 +63,17 @@ export class LogHandle implements DurableLog {
     this.#settings = settings;
     this.#storage = storage;
     this.#stack = stack;
+    stack.defer(() => this.#background);
     this.#links = stack.use(
       new ReplicaLinks(settings, {
         gate: () => this.#driver.gate,
         report: () => this.#driver.report(),
-        respond: (request, from) => this.#promotions.respond(request, from),
+        respond: async (request, from) => {
+          if (request.kind === 'snapshot') this.#readSide.snapshots.checkCanSend();
+          const report = await this.#promotions.respond(request, from);
+          return { ...report, ...this.#readSide.report(request) };
+        },
+        sendSnapshot: (connection) => void this.#readSide.snapshots.send(connection),
         acceptStream: (connection) => this.#driver.attach(connection),
       }),
     );
@@ -64,6 +81,7 @@ export class LogHandle implements DurableLog {
     this.#promotions = new Promotions(settings, storage, this.#links, driver);
     this.#autoPromotions = new AutoPromotions(settings, this.#links, driver, this.#promotions);
     this.#appender = new Appender(settings, storage, this.#links, driver, this.#promotions);
+    this.#readSide = new ReadSide({ settings, storage, links: this.#links, driver, appender: this.#appender });
     stack.defer(async () => {
       await driver.drain();
       await this.#autoPromotions.handOver();
@@ -80,66 +98,61 @@ export class LogHandle implements DurableLog {
   }
 
   follow(from?: number, options: Waiting = {}): AsyncIterableIterator<CommittedEntry> {
+    this.#checkReading('follow', from, options);
+    return this.#readSide.readers.follow(from, options.signal);
+  }
+
+  read(from?: number, options: Waiting = {}): AsyncIterableIterator<CommittedEntry> {
+    this.#checkReading('read', from, options);
+    return this.#readSide.readers.read(from, options.signal);
+  }
+
+  async consume(name: string, handler: EntryHandler, options: Waiting = {}): Promise<void> {
     this.#checkOpen();
-    if (from !== undefined) checkPosition('follow', from);
-    checkOptions('follow', options, { signal: true });
-    checkSignal(options.signal);
-    let isLeft = false;
-    const entries = this.#follow(from, options.signal, () => isLeft || this.#isClosed);
-    // A generator queues these calls behind a `next` that waits.
-    for (const name of ['return', 'throw'] as const) {
-      const end = entries[name].bind(entries);
-      entries[name] = (value: unknown) => {
-        isLeft = true;
-        this.#driver.changes.notify();
-        return end(value);
-      };
-    }
-    return entries;
+    checkOptions('consume', options, { signal: true });
+    if (typeof handler !== 'function')
+      throw wrongArgument(`consume takes a name and a function, not ${describeValue(handler)}`);
+    await this.#readSide.consumers.consume(checkedName(name), handler, signalOf(options));
   }
 
   cursor(name: string): number {
-    return this.#storage.cursors.get(checkedName(name)) ?? this.#first - 1;
+    return this.#readSide.cursors.get(checkedName(name));
   }
 
-  async saveCursor(name: string, position: number, options?: Waiting): Promise<void> {
+  async saveCursor(
+    name: string,
+    position: number,
+    options?: { readonly replicated?: boolean | undefined } & Waiting,
+  ): Promise<void> {
     const signal = signalOf(options);
     this.#checkOpen();
     checkPosition('saveCursor', position);
-    const { cursors } = this.#storage;
-    if (!cursors.has(checkedName(name)) && cursors.size >= cursorsMax)
-      throw new EngramError('capacity_exhausted', `a log has at most ${cursorsMax} cursors`, {
-        hint: 'Remove one with deleteCursor.',
-      });
-    const [least, most] = [this.#first - 1, positionOf(this.#storage.committed)];
-    if (position < least || position > most)
-      throw wrongArgument(`saveCursor takes a committed position, here from ${least} to ${most}, not ${position}`);
-    cursors.set(name, position);
-    await unlessAborted(this.#storage.save(), signal);
+    // Earlier releases ignore unknown options here, so only a misspelling of `replicated` is refused.
+    const similar = Object.entries(options ?? {}).filter(([option]) => /^repl/i.test(option));
+    checkOptions('saveCursor', Object.fromEntries(similar), { replicated: true });
+    const replicated = options?.replicated;
+    if (replicated !== undefined && typeof replicated !== 'boolean')
+      throw new OptionsError('replicated', `must be true or false, not ${describeValue(replicated)}`);
+    await unlessAborted(this.#readSide.cursors.save(checkedName(name), position, replicated), signal);
   }
 
   async deleteCursor(name: string, options?: Waiting): Promise<void> {
     const signal = signalOf(options);
     this.#checkOpen();
-    this.#storage.cursors.delete(checkedName(name));
-    await unlessAborted(this.#storage.save(), signal);
+    await unlessAborted(this.#readSide.cursors.delete(checkedName(name)), signal);
   }
 
   async trim(position: number, options?: Waiting): Promise<number> {
     const signal = signalOf(options);
     this.#checkOpen();
     checkPosition('trim', position);
-    return unlessAborted(this.#trim(position), signal);
+    return unlessAborted(this.#readSide.trims.trim(position), signal);
   }
 
-  async #trim(position: number): Promise<number> {
-    this.#driver.dispatch({ kind: 'announce' });
-    const reports = await this.#links.askEach({ kind: 'report' });
+  async fetchSnapshot(options: Waiting = {}): Promise<FetchedSnapshot> {
     this.#checkOpen();
-    if (!this.#settings.replicas.areAll(reports)) throw needsAll('trim', this.#links);
-    const passed = seqOf(Math.min(position, ...this.#storage.cursors.values()));
-    await this.#storage.trim(Math.min(passed, ...reports.map(({ committed }) => committed)));
-    return this.#first;
+    checkOptions('fetchSnapshot', options, { signal: true });
+    return this.#readSide.snapshots.fetch(signalOf(options));
   }
 
   async promote(options?: Waiting): Promise<void> {
@@ -150,7 +163,7 @@ export class LogHandle implements DurableLog {
 
   status(): DurableLogStatus {
     const { id: self, replicas, clock } = this.#settings;
-    const { isVoter, committed, replica, wal } = this.#storage;
+    const { isVoter, committed, firstPosition, ledger, replica, wal } = this.#storage;
     const { core, problem, loss, changes } = this.#driver;
     const primary = changes.ended ? undefined : this.#driver.primary;
     const known = changes.ended ? undefined : core?.status(clock.now()).peers;
@@ -165,26 +178,35 @@ export class LogHandle implements DurableLog {
     return {
       role: primary === self ? 'primary' : isVoter ? 'follower' : 'joining',
       primary,
-      first: this.#first,
-      committed: positionOf(committed),
-      last: positionOf(replica.durable),
-      problem: problem ?? wal.status().reason ?? disputeOf(replica.disputed) ?? differenceIn(replica.reign) ?? loss,
+      first: firstPosition,
+      committed: ledger.lastEntryUpTo(committed),
+      last: ledger.lastEntryUpTo(replica.durable),
+      problem:
+        problem ??
+        wal.status().reason ??
+        disputeOf(replica.disputed) ??
+        differenceIn(replica.reign) ??
+        loss ??
+        this.#readSide.consumers.problem,
       peers,
     };
   }
 
   close(): Promise<void> {
-    this.#isClosed = true;
-    this.#driver.changes.notify();
-    return this.#stack.close();
+    return (this.#closing ??= this.#close());
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  get #first(): number {
-    return Math.max(1, positionOf(this.#storage.first.seq));
+  async #close(): Promise<void> {
+    const { consumers, readers } = this.#readSide;
+    // A handler may use the log to finish its entry.
+    if (!consumers.isEmpty) await consumers.stop();
+    this.#isClosed = true;
+    readers.close();
+    await this.#stack.close();
   }
 
   async #startAlone(): Promise<void> {
@@ -193,36 +215,11 @@ export class LogHandle implements DurableLog {
     this.#driver.assign(1);
   }
 
-  async *#follow(
-    from: number | undefined,
-    signal: AbortSignal | undefined,
-    isOver: () => boolean,
-  ): AsyncGenerator<CommittedEntry> {
-    const storage = this.#storage;
-    const { changes } = this.#driver;
-    // An empty replica learns only from its primary where the log begins.
-    const isFromOldest = from === undefined || (from <= 1 && storage.replica.durable === 0);
-    let next = isFromOldest ? undefined : seqOf(Math.max(1, from));
-    const wanted = (): number => next ?? seqOf(this.#first);
-    const goesOn = (): boolean => {
-      signal?.throwIfAborted();
-      if (!isOver() && changes.ended) throw changes.ended;
-      return !isOver();
-    };
-    while (goesOn()) {
-      if (storage.committed < wanted()) {
-        await changes.until(() => isOver() || storage.committed >= wanted(), signal);
-        continue;
-      }
-      for (const { seq, payload } of await storage.readCommitted(wanted())) {
-        if (!goesOn()) return;
-        next = seq + 1;
-        const content = decodeEntry({ seq, payload });
-        if (content.kind !== 'entries') continue;
-        for (const entry of content.entries)
-          if (entry.seq >= seqOf(from ?? 0)) yield { position: positionOf(entry.seq), bytes: Buffer.from(entry.bytes) };
-      }
-    }
+  #checkReading(method: string, from: number | undefined, options: Waiting): void {
+    this.#checkOpen();
+    if (from !== undefined) checkPosition(method, from);
+    checkOptions(method, options, { signal: true });
+    checkSignal(options.signal);
   }
 
   #checkOpen(): void {

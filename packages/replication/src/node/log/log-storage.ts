@@ -3,13 +3,16 @@ import { assert, EngramError, OptionsError } from '@engram/kernel';
 import { guardedFiles, guardOfLock } from '@engram/kernel/internal/node';
 import type { CloseStack } from '@engram/kernel/node';
 import { lsn, parseSegmentFileName, plus, type LogEntry, type LoggedEntry, type Lsn } from '../../core/index.js';
+import { decodeEntry, kindOf } from '../../core/log/entry-forms.js';
 import { EntryPlaces, type EntryPlace } from '../../core/log/entry-places.js';
 import { stages, type FormatStage } from '../../core/log/format-stage.js';
+import { Ledger, positionOf, type LedgerRecord, type StoredLedger } from '../../core/log/ledger.js';
 import type { Admission } from '../../core/log/replica-set.js';
 import { noteOnceCommitted } from '../../core/log/rescue.js';
 import { LogReplay } from '../../core/shipping/log-replay.js';
 import { weightOf } from '../../core/shipping/log-writer.js';
 import type { PartitionReplica } from '../../core/shipping/partition-replica.js';
+import { isControl } from '../../core/shipping/payload.js';
 import { ignoreMissing } from '../file-system.js';
 import { attempt, lockLog } from '../log-directory.js';
 import { openWriteAheadLog, type WriteAheadLog } from '../write-ahead-log.js';
@@ -24,6 +27,7 @@ export class LogStorage {
   /** The shipping core advances it. */
   readonly replica: PartitionReplica;
   readonly replay: LogReplay;
+  /** The cursors that are not replicated. */
   readonly cursors: Map<string, number>;
   readonly wal: WriteAheadLog;
   logId: string | undefined;
@@ -34,6 +38,7 @@ export class LogStorage {
   first: EntryPlace;
   readonly #settings: LogSettings;
   readonly #file: StateFile;
+  readonly #ledger = new Ledger();
   readonly #places = new EntryPlaces();
   /** The latest entries, without gaps, so that a reader that keeps up reads no file. */
   #tail: LogEntry[] = [];
@@ -78,6 +83,8 @@ export class LogStorage {
       if (misfit) throw damagedLog(`the entries in ${directory} do not fit its file state: ${misfit}`);
       storage.#places.add(logged.entry.seq, logged.lsn);
       noteOnceCommitted(storage.replica, logged.entry);
+      storage.#note(logged.entry);
+      if (settings.replicas.ids.length === 1) storage.#ledger.commit(logged.entry.seq);
     }
     // With the committed position, readers need no primary after the next start.
     stack.defer(() => storage.logId && storage.save().catch(() => undefined));
@@ -97,6 +104,22 @@ export class LogStorage {
     this.isVoter = state?.isVoter ?? false;
     this.stage = state?.stage ?? stages.known;
     this.first = state?.first ?? { seq: 1, lsn: lsn(1) };
+    this.#restoreLedger(state?.ledger);
+  }
+
+  /** The oldest position that is not trimmed. */
+  get firstPosition(): number {
+    return Math.max(1, positionOf(this.first.seq));
+  }
+
+  /** The ledger, as of the last committed entry. */
+  get ledger(): Ledger {
+    this.#ledger.commit(this.committed);
+    return this.#ledger;
+  }
+
+  get isFull(): boolean {
+    return this.wal.status().state === 'full';
   }
 
   /** The last entry that readers may see. Only committed entries are trimmed. */
@@ -109,9 +132,16 @@ export class LogStorage {
       const { logId, isVoter, stage, committed, first } = this;
       const { id, replicas } = this.#settings;
       const record = this.replica.record();
+      this.dropSupersededCursors();
       const cursors = [...this.cursors];
-      return { id, replicas: replicas.ids, logId, isVoter, stage, record, committed, first, cursors };
+      const ledger = this.ledger.stored();
+      return { id, replicas: replicas.ids, logId, isVoter, stage, record, committed, first, cursors, ledger };
     });
+  }
+
+  /** A replicated cursor takes the place of a local one with its name. */
+  dropSupersededCursors(): void {
+    for (const name of this.ledger.cursors.keys()) this.cursors.delete(name);
   }
 
   join({ logId, promised, isVoter }: Admission): Promise<void> {
@@ -126,6 +156,7 @@ export class LogStorage {
   appended(entries: readonly LogEntry[], at: Lsn): void {
     const { seq } = entries[0]!;
     const { tailBytes } = this.#settings.tuning;
+    this.#ledger.commit(this.committed);
     this.#places.add(seq, at);
     if (this.#tail.at(-1)?.seq !== seq - 1) [this.#tail, this.#tailBytes] = [[], 0];
     if (this.#tailBytes > tailBytes) {
@@ -134,6 +165,7 @@ export class LogStorage {
       this.#tail = this.#tail.slice(dropped);
     }
     for (const entry of entries) {
+      this.#note(entry);
       this.#tail.push(entry);
       this.#tailBytes += weightOf(entry);
     }
@@ -170,9 +202,20 @@ export class LogStorage {
     return { entries, next, end: true };
   }
 
+  /** What a replica gets in place of the trimmed entries. */
+  snapshot(): Uint8Array {
+    return Buffer.from(JSON.stringify(this.ledger.stored()));
+  }
+
+  /** The snapshot of a primary of release 0.6.0 is empty. */
+  mergeSnapshot(bytes: Uint8Array): void {
+    if (bytes.length > 0) this.#restoreLedger(JSON.parse(Buffer.from(bytes).toString()) as StoredLedger);
+  }
+
   /** A snapshot has moved the replica past entries that the primary had trimmed. */
   skipped(): void {
     this.first = { seq: this.replica.durable + 1, lsn: this.wal.status().nextLsn };
+    this.#restoreLedger(undefined);
   }
 
   /** Drops the entries up to `seq`, which must be committed. */
@@ -190,19 +233,31 @@ export class LogStorage {
     if (await this.wal.rollIfLong!(liveBytes)) await this.wal.checkpoint(lsn(0));
   }
 
+  /** Without a stored ledger, the log has no control records. */
+  #restoreLedger(stored: StoredLedger | undefined): void {
+    const applied = this.first.seq - 1;
+    this.#ledger.restore(stored ?? { applied, lastEntry: positionOf(applied), trimmed: 0, cursors: [] });
+  }
+
+  #note(entry: LogEntry): void {
+    const isPlain = !isControl(entry.payload) && kindOf(entry.payload) === 'entry';
+    const content = isPlain ? undefined : decodeEntry(entry);
+    if (content === undefined || content.kind === 'entries') return this.#ledger.noteEntry(entry.seq);
+    // A record that was moved to another position is out of date.
+    const isRecord = content.kind === 'control' && !isControl(entry.payload);
+    const record = isRecord ? (JSON.parse(Buffer.from(content.bytes).toString()) as LedgerRecord) : undefined;
+    this.#ledger.noteHidden(entry.seq, record);
+  }
+
   #checkKept(seq: number): void {
     if (seq >= this.first.seq) return;
     const first = positionOf(this.first.seq);
     throw new EngramError('invalid_argument', `entry ${positionOf(seq)} was trimmed; the oldest entry is ${first}`, {
-      hint: 'Follow from a later position. A saved cursor keeps the entries after it.',
+      hint: 'Go on at details.first, or start again from fetchSnapshot(). A replicated cursor keeps the entries after it.',
       details: { first },
     });
   }
 }
-
-/** The first entry of a partition opens its epoch, so the user's first entry is the second. */
-export const positionOf = (seq: number): number => Math.max(0, seq - 1);
-export const seqOf = (position: number): number => position + 1;
 
 function checkOwner(state: StoredState, { id, replicas, directory }: LogSettings): void {
   const named = (ids: readonly string[]): string => (ids.length > 1 ? ids.join(', ') : 'none');

@@ -12,10 +12,13 @@ import type { LogSocket } from './sockets.js';
  * the messages of the shipping core. After the others, the caller closes it.
  */
 export type Request =
-  | { readonly kind: 'report' }
+  /** With `cursor`, the report has the position of that local cursor. */
+  | { readonly kind: 'report'; readonly cursor?: string }
   | { readonly kind: 'stream' }
   /** The primary is closing: promote yourself. */
   | { readonly kind: 'take-over' }
+  /** The connection goes on to carry a snapshot of the application. */
+  | { readonly kind: 'snapshot' }
   /** Promise to refuse lower epochs. */
   | { readonly kind: 'fence'; readonly epoch: number }
   /** The candidate of this epoch is behind: become the interim primary. */
@@ -27,12 +30,13 @@ export interface Responder {
   /** Rejects with the reason for a refusal. */
   respond(request: Request, from: NodeId): Promise<ReplicaReport>;
   acceptStream(connection: Connection): void;
+  sendSnapshot(connection: Connection): void;
 }
 
 const version = 2;
 const stragglerMs = 200;
 const needsUpgrade = 'the log has format 3, which needs release 0.7.0 or later on every replica';
-const timeoutsMs = { report: 2_000, stream: 2_000, 'take-over': 3_000, fence: 10_000, ship: 20_000 };
+const timeoutsMs = { report: 2_000, stream: 2_000, snapshot: 2_000, 'take-over': 3_000, fence: 10_000, ship: 20_000 };
 
 /** The connections between this replica and the others. */
 export class ReplicaLinks {
@@ -139,10 +143,11 @@ export class ReplicaLinks {
       const request = this.#checked(decode(bytes));
       const report = await this.#responder.respond(request, request.from);
       connection.send(encode({ report, stage: this.#responder.gate().stage }));
-      if (request.kind !== 'stream' || !this.#open.has(connection)) return;
+      if (!['stream', 'snapshot'].includes(request.kind) || !this.#open.has(connection)) return;
       cancel();
       this.problems.delete(request.from);
-      this.#responder.acceptStream(connection);
+      if (request.kind === 'stream') this.#responder.acceptStream(connection);
+      else this.#responder.sendSnapshot(connection);
     };
     const refuse = (error: unknown): void => connection.send(encode({ refused: messageOf(error) }));
     connection.receiver = { message: (bytes) => void respond(bytes).catch(refuse), closed: cancel };
@@ -160,6 +165,7 @@ export class ReplicaLinks {
       kind === 'report' ||
       kind === 'stream' ||
       kind === 'take-over' ||
+      kind === 'snapshot' ||
       ((kind === 'fence' || kind === 'ship') && isCount(epoch));
     if (!isKnown || !replicas.ids.includes(from as NodeId)) throw new Error('the request is malformed');
     if (!this.#responder.gate().admits(from as NodeId, stageOf(given['stage']))) throw new Error(needsUpgrade);
@@ -179,7 +185,7 @@ function decode(bytes: Buffer): Record<string, unknown> {
 }
 
 function isReport(given: unknown, from: NodeId): given is ReplicaReport {
-  const { id, logId, promised, committed, position } = (given ?? {}) as Partial<ReplicaReport>;
-  const counts = [promised, committed, position?.epoch, position?.seq];
+  const { id, logId, promised, committed, position, trimmed = 0, cursor = 0 } = (given ?? {}) as Partial<ReplicaReport>;
+  const counts = [promised, committed, position?.epoch, position?.seq, trimmed, cursor];
   return id === from && (logId === undefined || isClusterId(logId)) && counts.every(isCount);
 }

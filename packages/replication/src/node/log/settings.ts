@@ -22,6 +22,7 @@ import { ReplicaSet } from '../../core/log/replica-set.js';
 import { replicasMax } from '../../core/shipping/partition-assignment.js';
 import { nodeFileSystem, type LogFileSystem } from '../file-system.js';
 import type { WalOptions } from '../write-ahead-log.js';
+import type { SnapshotSource } from './durable-log.js';
 import { machineSockets, type Sockets } from './sockets.js';
 
 /** Options of `openLog`. */
@@ -52,6 +53,8 @@ export interface DurableLogOptions {
   readonly keyring?: Keyring | undefined;
   /** The `host:port` to listen on, such as `0.0.0.0:7950` in a container. @default this replica's address */
   readonly listen?: string | undefined;
+  /** Supplies the content of your own store to a replica that calls `fetchSnapshot`. */
+  readonly snapshot?: SnapshotSource | undefined;
   /** Aborts the opening. It has no effect once the log is open. */
   readonly signal?: AbortSignal | undefined;
   /** The machine to run on. `simulateService` of `@engram/netsim` passes a simulated one. @default the real one */
@@ -66,7 +69,10 @@ export interface LogSettings {
   readonly addresses: ReadonlyMap<NodeId, string>;
   readonly listen: string | undefined;
   readonly autoPromote: boolean;
+  readonly snapshot: SnapshotSource | undefined;
   readonly clock: Clock;
+  /** Its timers keep the process alive. */
+  readonly foregroundClock: Clock;
   readonly random: Random;
   readonly files: LogFileSystem;
   readonly sockets: Sockets;
@@ -90,19 +96,25 @@ export function settingsOf(options: DurableLogOptions): LogSettings {
     key: true,
     keyring: true,
     listen: true,
+    snapshot: true,
     signal: true,
     host: true,
     replicas: deprecatedOption,
     id: deprecatedOption,
   };
   checkOptions('openLog', options, known);
-  const { directory } = options;
+  const { directory, snapshot } = options;
+  if (snapshot !== undefined && typeof snapshot !== 'function')
+    throw new OptionsError(
+      'snapshot',
+      `must be a function that returns { position, bytes }, not ${describeValue(snapshot)}`,
+    );
   if (typeof directory !== 'string' || directory === '')
     throw new OptionsError('directory', `must name a directory, not ${describeValue(directory)}`);
   const { autoPromote = false } = options;
   if (typeof autoPromote !== 'boolean')
     throw new OptionsError('autoPromote', `must be true or false, not ${describeValue(autoPromote)}`);
-  const { backgroundClock, newRandom, files, listen, connect } = partsOf<Sockets & { files: LogFileSystem }>(
+  const { clock, backgroundClock, newRandom, files, listen, connect } = partsOf<Sockets & { files: LogFileSystem }>(
     options.host,
   );
   const peersOption = givenName(options, 'peers', 'replicas');
@@ -115,7 +127,9 @@ export function settingsOf(options: DurableLogOptions): LogSettings {
     ...membership,
     directory: files ? directory : resolve(directory),
     autoPromote: autoPromote && !isAlone,
+    snapshot,
     clock: backgroundClock,
+    foregroundClock: clock,
     random: newRandom(),
     files: files ?? nodeFileSystem,
     sockets: listen && connect ? { listen, connect } : machineSockets(keyring),

@@ -247,12 +247,13 @@ export class ShippingDriver {
       case 'read-snapshot':
         return this.dispatch(
           this.#soundSnapshots.has(effect.id)
-            ? { kind: 'snapshot-read', id: effect.id, bytes: new Uint8Array(), next: '' }
+            ? { kind: 'snapshot-read', id: effect.id, bytes: this.#storage.snapshot(), next: '' }
             : { kind: 'snapshot-read-failed', id: effect.id, message: 'it would skip entries' },
         );
       case 'close-snapshot':
         return void this.#soundSnapshots.delete(effect.id);
       case 'merge-snapshot':
+        this.#storage.mergeSnapshot(effect.bytes);
         return this.dispatch({ kind: 'snapshot-merged', id: effect.id });
       case 'finish-snapshot':
         return this.#settings.clock.soon(() => this.#finishSnapshot(effect.id));

@@ -5,6 +5,7 @@ import { isDiskFull } from '@engram/kernel/internal/node';
 import type { ReplicaRecord } from '../../core/index.js';
 import type { EntryPlace } from '../../core/log/entry-places.js';
 import { stages, type FormatStage } from '../../core/log/format-stage.js';
+import type { StoredLedger } from '../../core/log/ledger.js';
 import { createWhole, ignoreMissing, type LogFileSystem } from '../file-system.js';
 import { attempt } from '../log-directory.js';
 import { damagedLog } from './errors.js';
@@ -21,6 +22,8 @@ export interface StoredState {
   readonly committed: number;
   readonly first: EntryPlace;
   readonly cursors: readonly (readonly [name: string, position: number])[];
+  /** Earlier releases wrote none, and drop it. Until format 3, it has nothing that the log does not tell. */
+  readonly ledger?: StoredLedger;
 }
 
 const format = 3;

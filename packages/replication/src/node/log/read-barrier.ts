@@ -1,0 +1,106 @@
+import { EngramError, nowMs, type NodeId } from '@engram/kernel';
+import { unlessAborted } from '@engram/kernel/node';
+import { comparePositions, type Position } from '../../core/index.js';
+import type { ReplicaReport } from '../../core/log/replica-set.js';
+import type { ReplicaParts } from './replica-parts.js';
+
+/** How long a wait goes on without progress. It outlasts a failover. */
+export const patienceMs = 10_000;
+const askAgainMs = 200;
+
+/**
+ * Waits until this replica has everything that was committed before the call.
+ *
+ * Every committed entry is on one replica of any majority of voters, so the most advanced log among them ends at or after it. Once
+ * this replica knows that end to be committed, or an entry of a later epoch, it has them all. A deposed primary cannot mislead it,
+ * and nothing is written.
+ */
+export class ReadBarrier {
+  readonly #parts: ReplicaParts;
+  /** For each replica, the request in flight and the one that follows it. Concurrent calls share the latter. */
+  readonly #asking = new Map<NodeId, Promise<unknown>>();
+  readonly #queued = new Map<NodeId, Promise<ReplicaReport | undefined>>();
+
+  constructor(parts: ReplicaParts) {
+    this.#parts = parts;
+  }
+
+  /** @param what Names the user's call in an error. */
+  async pass(what: string, signal?: AbortSignal): Promise<void> {
+    await this.reach(what, await this.survey(what, signal), signal);
+  }
+
+  /** Resolves to new reports of a majority of voters, or of all replicas. */
+  async survey(what: string, signal?: AbortSignal): Promise<ReplicaReport[]> {
+    const { settings, driver } = this.#parts;
+    const { id, replicas, clock } = settings;
+    const { changes } = driver;
+    const deadlineMs = nowMs(clock) + patienceMs;
+    const others = new Map<NodeId, ReplicaReport>();
+    const reports = (): ReplicaReport[] => [driver.report(), ...others.values()];
+    let isAsking = true;
+    const ask = async (other: NodeId): Promise<void> => {
+      while (isAsking && !changes.ended) {
+        const report = await this.#reportOf(other);
+        if (report) others.set(other, report);
+        changes.notify();
+        if (report?.isVoter || !isAsking) return;
+        await changes.sleep(askAgainMs);
+      }
+    };
+    for (const other of replicas.ids) if (other !== id) void ask(other);
+    try {
+      const isEnough = (): boolean => replicas.canElect(reports());
+      if (await this.#until(isEnough, deadlineMs - nowMs(clock), signal)) return reports();
+      throw this.#unavailable(`${what} needs a majority of the replicas`);
+    } finally {
+      isAsking = false;
+    }
+  }
+
+  /** Waits for the commit of the most advanced log in the reports. */
+  async reach(what: string, reports: readonly ReplicaReport[], signal?: AbortSignal): Promise<void> {
+    const { storage } = this.#parts;
+    const committed = (): Position => {
+      const seq = storage.committed;
+      return { epoch: storage.replica.lineage.epochAt(seq), seq };
+    };
+    const isReached = (): boolean => reports.every(({ position }) => comparePositions(committed(), position) >= 0);
+    for (;;) {
+      const before = storage.replica.durable;
+      if (await this.#until(isReached, patienceMs, signal)) return;
+      if (storage.replica.durable <= before)
+        throw this.#unavailable(`${what} needs a primary that brings this replica up to date`);
+    }
+  }
+
+  async #until(holds: () => boolean, ms: number, signal: AbortSignal | undefined): Promise<boolean> {
+    const { changes } = this.#parts.driver;
+    const doesHold = await unlessAborted(
+      changes.until(() => holds() || signal?.aborted === true, ms),
+      signal,
+    );
+    if (changes.ended) throw changes.ended;
+    return doesHold;
+  }
+
+  /** The request leaves after this call, and a replica that hangs gets only one at a time. */
+  #reportOf(other: NodeId): Promise<ReplicaReport | undefined> {
+    const queued = this.#queued.get(other);
+    if (queued) return queued;
+    const next = Promise.resolve(this.#asking.get(other)).then(() => {
+      this.#queued.delete(other);
+      return this.#parts.links.ask(other, { kind: 'report' });
+    });
+    this.#queued.set(other, next);
+    this.#asking.set(other, next);
+    return next;
+  }
+
+  #unavailable(need: string): EngramError {
+    const why = this.#parts.links.describeProblems().join('; ') || 'none is promoted, or they are catching up';
+    return new EngramError('unavailable', `${need}: ${why}`, {
+      hint: 'Start the other replicas, and promote one if the primary is lost. follow() reads what this replica has.',
+    });
+  }
+}

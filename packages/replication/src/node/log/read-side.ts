@@ -1,0 +1,70 @@
+import type { ReplicaReport } from '../../core/log/replica-set.js';
+import { Consumers } from './consumers.js';
+import { Cursors } from './cursors.js';
+import { QuorumContact } from './quorum-contact.js';
+import { ReadBarrier } from './read-barrier.js';
+import { ReaderHolds } from './reader-holds.js';
+import { Readers } from './readers.js';
+import type { Request } from './replica-links.js';
+import type { ReplicaParts } from './replica-parts.js';
+import { Snapshots } from './snapshots.js';
+import { Trims } from './trims.js';
+
+const quietMs = 300;
+const unsavedEntriesMax = 100_000;
+
+/** Everything of a replica that serves its readers. */
+export class ReadSide {
+  readonly readers: Readers;
+  readonly cursors: Cursors;
+  readonly consumers: Consumers;
+  readonly trims: Trims;
+  readonly snapshots: Snapshots;
+  readonly #parts: ReplicaParts;
+
+  constructor(parts: ReplicaParts) {
+    const barrier = new ReadBarrier(parts);
+    const holds = new ReaderHolds(parts.settings.clock);
+    const contact = new QuorumContact(parts, barrier);
+    this.#parts = parts;
+    this.readers = new Readers(parts, barrier, holds);
+    this.cursors = new Cursors(parts, barrier);
+    this.consumers = new Consumers({ ...parts, readers: this.readers, cursors: this.cursors, contact });
+    this.trims = new Trims(parts, barrier, this.cursors, holds);
+    this.snapshots = new Snapshots(parts, barrier, holds);
+  }
+
+  /** Runs the background jobs until the driver stops. */
+  async run(): Promise<void> {
+    const hasReplicas = this.#parts.settings.replicas.ids.length > 1;
+    await Promise.all([this.consumers.run(), ...(hasReplicas ? [this.trims.run(), this.#saveCommits()] : [])]);
+  }
+
+  /** What the read side adds to the response to a request. */
+  report(request: Request): Pick<ReplicaReport, 'trimmed' | 'isFull' | 'cursor'> {
+    const { cursors, isFull } = this.#parts.storage;
+    const name = request.kind === 'report' ? request.cursor : undefined;
+    return { trimmed: this.trims.target, isFull, cursor: name === undefined ? undefined : cursors.get(name) };
+  }
+
+  /**
+   * Saves the committed position and the ledger: at a quiet primary, so that it shows its entries at once after a crash, and now and
+   * then everywhere, so that the next start has few records to keep in memory.
+   */
+  async #saveCommits(): Promise<void> {
+    const { storage, driver } = this.#parts;
+    const { changes } = driver;
+    let saved = storage.ledger.stored();
+    const isFarBehind = (): boolean => storage.ledger.applied - saved.applied >= unsavedEntriesMax;
+    const hasNews = (): boolean => !!storage.replica.reign && storage.ledger.lastEntry > saved.lastEntry;
+    while (await changes.until(() => hasNews() || isFarBehind())) {
+      const { lastEntry } = storage.ledger;
+      await changes.sleep(quietMs);
+      if (changes.ended) return;
+      if (storage.ledger.lastEntry > lastEntry && !isFarBehind()) continue;
+      saved = storage.ledger.stored();
+      // Without it, readers only have to wait for a majority after a crash.
+      await storage.save().catch(() => undefined);
+    }
+  }
+}
