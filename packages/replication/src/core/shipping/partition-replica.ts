@@ -102,7 +102,7 @@ export class PartitionReplica {
   hasStore = true;
   /** Selects the diverged entries that are offered to the primary. Without it, all are. @internal */
   isRescued: ((payload: Exclude<EntryPayload, { kind: 'epoch-open' }>, range: DivergedRange) => boolean) | undefined;
-  /** A log without a store was committed up to here before its start, which may be further than `confirmed` was saved. @internal */
+  /** A log without a store is known to have been committed up to here. After a crash, that can be beyond `confirmed`. @internal */
   onceCommitted = 0;
   /** The first committed entry that the latest primary lacks. Without a store, the replica then does not follow it. */
   disputed: number | undefined;

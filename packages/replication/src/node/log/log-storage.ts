@@ -16,6 +16,7 @@ import { isControl } from '../../core/shipping/payload.js';
 import { ignoreMissing } from '../file-system.js';
 import { attempt, lockLog } from '../log-directory.js';
 import { openWriteAheadLog, type WriteAheadLog } from '../write-ahead-log.js';
+import { CommitMark } from './commit-mark.js';
 import { damagedLog, withOwnHint } from './errors.js';
 import type { LogSettings } from './settings.js';
 import { StateFile, type StoredState } from './state-file.js';
@@ -30,6 +31,7 @@ export class LogStorage {
   /** The cursors that are not replicated. */
   readonly cursors: Map<string, number>;
   readonly wal: WriteAheadLog;
+  commitMark!: CommitMark;
   logId: string | undefined;
   isVoter: boolean;
   /** The next save stores it. `FormatGate` advances it. */
@@ -86,6 +88,8 @@ export class LogStorage {
       storage.#note(logged.entry);
       if (settings.replicas.ids.length === 1) storage.#ledger.commit(logged.entry.seq);
     }
+    storage.commitMark = stack.use(new CommitMark(files, directory, storage.replica));
+    await storage.commitMark.restore();
     // With the committed position, readers need no primary after the next start.
     stack.defer(() => storage.logId && storage.save().catch(() => undefined));
     return storage;

@@ -65,13 +65,18 @@ export class ShippingDriver {
     // A simulated host may give each opening the same random numbers.
     this.#shipping = new LogShipping(this.core, replica, replicas, random.fork(`appends ${clock.now()}`));
     this.#driver = new Driver(this.#shipping, clock, (effect) => this.#perform(effect));
-    void this.gate.run(this.#links, () => this.dispatch({ kind: 'format-3-in-use' }));
+    void this.gate.run(this.#links, () => this.#useFormat3());
     // No lease is needed: a fenced primary commits nothing, and readers see only what is committed.
     this.dispatch({ kind: 'lease', validUntil: Number.MAX_SAFE_INTEGER as Instant });
     const { epoch } = replica.lineage;
     if (!this.#mustRenew && (epoch !== replica.promisedEpoch || replicas.ownerOf(epoch) !== id)) return;
     if (replicas.ids.length === 1) this.assign(replica.promisedEpoch);
     else this.isResuming = !replicas.isInterim(epoch);
+  }
+
+  #useFormat3(): void {
+    this.dispatch({ kind: 'format-3-in-use' });
+    if (this.#settings.replicas.ids.length > 1) void this.#storage.commitMark.keep(this.changes);
   }
 
   /** Gives up the vote of this replica, as if its directory were empty, if the reports prove that it has lost entries. */

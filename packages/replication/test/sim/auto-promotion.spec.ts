@@ -1,0 +1,90 @@
+/** The option `autoPromote`. */
+import { expect, test } from 'vitest';
+import { SimulatedFileSystem } from '../../src/testing/index.js';
+import { threeReplicas } from './three-replicas.js';
+
+const promoting = () => threeReplicas({ autoPromote: true });
+
+const faults = {
+  'a kill': [({ a }) => a.kill(), 100],
+  'a hang': [({ a }) => a.pause(20_000), 3_000],
+  'a cut': [({ a, cutOff }) => cutOff(a), 3_000],
+  'a cut of what it sends': [({ network }) => network.block(['a'], ['b', 'c']), 3_000],
+  'a cut of what it receives': [({ network }) => network.block(['b', 'c'], ['a']), 5_000],
+};
+
+test.for(Object.keys(faults))('a follower appends again soon after the primary has had %s', async (fault) => {
+  const replicas = await promoting();
+  const { world, c } = replicas;
+  const [cause, limitMs] = faults[fault];
+  const beganMs = world.nowMs;
+  cause(replicas);
+  expect(await c.append('two')).toBeTypeOf('number');
+  expect(world.nowMs - beganMs).toBeLessThan(limitMs);
+});
+
+test('without the option, nobody takes the place of a lost primary', async () => {
+  const { a, b, c, wait } = await threeReplicas();
+  a.kill();
+  await wait(6_000);
+  expect([b.role, c.role]).toEqual(['follower', 'follower']);
+});
+
+test('a minority promotes nobody, and deposes nobody when it returns', async () => {
+  const { a, c, cutOff, network, wait } = await promoting();
+  cutOff(c);
+  expect(await c.append('alone')).toMatchObject({ code: 'unavailable' });
+  network.heal();
+  await wait(3_000);
+  expect(await a.append('two')).toBe(2);
+});
+
+test('a follower whose link to the primary flaps deposes nobody', async () => {
+  const { a, network, wait } = await promoting();
+  for (const downMs of [2_500, 5_000]) {
+    network.block(['a'], ['b']);
+    await wait(downMs);
+    network.heal();
+    await wait(700);
+  }
+  expect(await a.append('two')).toBe(2);
+});
+
+test('a primary whose links flap is replaced once', async () => {
+  const { a, b, cutOff, network, wait } = await promoting();
+  for (let flaps = 0; flaps < 3; flaps++) {
+    cutOff(a);
+    await wait(3_000);
+    network.heal();
+    await wait(1_000);
+  }
+  // Each promotion takes one position.
+  expect(await b.append('two')).toBe(3);
+});
+
+test('a primary that returns with an empty disk is replaced', async () => {
+  const { a } = await promoting();
+  a.kill();
+  await a.start(new SimulatedFileSystem());
+  await a.append('two');
+  expect(a.texts).toEqual(['one', 'two']);
+});
+
+test('a primary has a successor when it has closed', async () => {
+  const { a, b } = await promoting();
+  await a.call((log) => log.close());
+  expect(b.role).toBe('primary');
+});
+
+test('a hand-over fails no append of a follower, not even at local', async () => {
+  const { a, c } = await promoting();
+  const texts = Array.from({ length: 20 }, (_, at) => `${at}`);
+  const appended = c.begin(async (log) => {
+    for (const text of texts) await log.append(text, { ack: 'local' });
+  });
+  await a.append('last of a');
+  await a.call((log) => log.close());
+  expect(await appended()).toBeUndefined();
+  await c.append('end');
+  expect(c.texts.filter((text) => texts.includes(text))).toEqual(texts);
+});

@@ -1,0 +1,62 @@
+/** Which entries of a deposed primary come behind those of its successor. */
+import { expect, test } from 'vitest';
+import { threeReplicas } from './three-replicas.js';
+
+/** Cuts off the primary, lets it append, and heals the cut after its successor has appended `newer`. */
+async function afterCut(append) {
+  const { a, b, cutOff, network, wait } = await threeReplicas();
+  cutOff(a);
+  const result = await a.call(append);
+  await b.call((log) => log.promote());
+  await b.append('newer');
+  network.heal();
+  await wait(2_500);
+  return { result, a, b };
+}
+
+test('an entry that did not get its quorum is dropped', async () => {
+  const { a } = await afterCut((log) => log.append('rejected'));
+  expect(a.texts).toEqual(['one', 'newer']);
+});
+
+test('an entry that was acknowledged at local is rescued, without the rejected one beside it', async () => {
+  const { b } = await afterCut((log) => Promise.all([log.append('rejected'), log.append('kept', { ack: 'local' })]));
+  expect(b.texts).toEqual(['one', 'newer', 'kept']);
+});
+
+test('a rescued list is whole and in a row, and has its first positions', async () => {
+  const { result, b } = await afterCut((log) => log.append(['x', 'y', 'z'], { ack: 'local' }));
+  const rescued = b.entries.slice(2);
+  expect(rescued.map(({ position }) => position - b.entries[1].position)).toEqual([1, 2, 3]);
+  expect(rescued.map(({ firstPosition }) => firstPosition)).toEqual(result);
+});
+
+test('an entry that a crashed primary never shipped is dropped', async () => {
+  const { a, b, cutOff, network } = await threeReplicas();
+  cutOff(a);
+  await a.append('rejected');
+  a.kill();
+  network.heal();
+  await b.call((log) => log.promote());
+  await a.start();
+  await b.append('newer');
+  expect(b.texts).toEqual(['one', 'newer']);
+});
+
+test.for([
+  { kept: ['x'], pauseMs: 200 },
+  { kept: ['x', 'y'], pauseMs: 0 },
+])('acknowledged entries that an older disk has lost are rescued: $kept', async ({ kept, pauseMs }) => {
+  const { a, b, c, wait } = await threeReplicas();
+  c.kill();
+  const older = a.copyDisk();
+  for (const text of kept) await a.append(text);
+  await wait(pauseMs);
+  a.kill();
+  b.kill();
+  await c.start();
+  await a.start(older);
+  await a.append('newer');
+  await b.start();
+  expect(a.texts).toEqual(['one', 'newer', ...kept]);
+});
