@@ -116,7 +116,6 @@ test('a directory that is in use, damaged or of another kind is refused', async 
   await expect(open({ directory: plain })).rejects.toThrow('only openWriteAheadLog');
   await expect(open({ directory })).rejects.toMatchObject({ code: 'data_directory_locked' });
   await log.close();
-  await expect(open({ directory, id: 'a', replicas })).rejects.toThrow('created with none');
   await appendFile(join(directory, 'state'), ' ');
   await expect(open({ directory })).rejects.toThrow('does not match its checksum');
   await rm(join(directory, 'state'));

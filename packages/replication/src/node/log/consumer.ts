@@ -77,7 +77,7 @@ export class Consumer {
   /** The token of this call's claim, while it has one. */
   get #token(): number | undefined {
     const claim = this.#cursor?.claim;
-    return claim?.call === this.call ? claim.token : undefined;
+    return claim?.call === this.call && claim.replica === this.#parts.settings.id ? claim.token : undefined;
   }
 
   #goesOn(): boolean {

@@ -15,7 +15,7 @@ import type {
   Waiting,
 } from './durable-log.js';
 import { closedError, withOwnHint } from './errors.js';
-import { LogStorage } from './log-storage.js';
+import { LogStorage, singleEpoch } from './log-storage.js';
 import { Promotions } from './promotions.js';
 import { ReadSide } from './read-side.js';
 import { ReplicaLinks } from './replica-links.js';
@@ -212,7 +212,7 @@ export class LogHandle implements DurableLog {
   async #startAlone(): Promise<void> {
     if (!this.#storage.logId) await this.#storage.join({ promised: 0, isVoter: true });
     this.#driver.start();
-    this.#driver.assign(1);
+    this.#driver.assign(singleEpoch);
   }
 
   #checkReading(method: string, from: number | undefined, options: Waiting): void {

@@ -22,6 +22,8 @@ import type { LogSettings } from './settings.js';
 import { StateFile, type StoredState } from './state-file.js';
 
 const readBytesMax = 1024 * 1024;
+/** The only epoch of a log without replicas. */
+export const singleEpoch = 1;
 
 /** The directory of one replica: its entries in `segments`, and its state. */
 export class LogStorage {
@@ -40,6 +42,9 @@ export class LogStorage {
   first: EntryPlace;
   readonly #settings: LogSettings;
   readonly #file: StateFile;
+  /** What the state said about its owner, if the log had no replicas until this start. */
+  readonly #single: Pick<StoredState, 'id' | 'replicas' | 'isVoter'> | undefined;
+  #wasSingle: boolean;
   readonly #ledger = new Ledger();
   readonly #places = new EntryPlaces();
   /** The latest entries, without gaps, so that a reader that keeps up reads no file. */
@@ -56,7 +61,7 @@ export class LogStorage {
       throw new OptionsError('directory', `names ${directory}, whose log only openWriteAheadLog can open`);
     const file = new StateFile(files, directory);
     const state = await file.read();
-    if (state) checkOwner(state, settings);
+    if (state && !grows(state, settings)) checkOwner(state, settings);
     const segments = join(directory, 'segments');
     if (
       state &&
@@ -105,7 +110,9 @@ export class LogStorage {
     this.replica.committed = this.replica.confirmed = state?.committed ?? 0;
     this.cursors = new Map(state?.cursors);
     this.logId = state?.logId;
-    this.isVoter = state?.isVoter ?? false;
+    if (state && grows(state, settings)) this.#single = { id: state.id, replicas: state.replicas, isVoter: true };
+    this.#wasSingle = this.#single !== undefined || state?.isGrowing === true;
+    this.isVoter = this.#single === undefined && state?.isVoter === true;
     this.stage = state?.stage ?? stages.known;
     this.first = state?.first ?? { seq: 1, lsn: lsn(1) };
     this.#restoreLedger(state?.ledger);
@@ -120,6 +127,15 @@ export class LogStorage {
   get ledger(): Ledger {
     this.#ledger.commit(this.committed);
     return this.#ledger;
+  }
+
+  /**
+   * Whether this was a log without replicas, and has yet to become the primary of its new ones. Until then it has no vote, and
+   * neither have they before they have its entries. So no promotion can do without it.
+   */
+  get isGrowing(): boolean {
+    if (this.isVoter) this.#wasSingle = false;
+    return this.#wasSingle;
   }
 
   get isFull(): boolean {
@@ -139,7 +155,10 @@ export class LogStorage {
       this.dropSupersededCursors();
       const cursors = [...this.cursors];
       const ledger = this.ledger.stored();
-      return { id, replicas: replicas.ids, logId, isVoter, stage, record, committed, first, cursors, ledger };
+      const content = { logId, stage, record, committed, first, cursors, ledger };
+      // Until its first promise to the others, the directory still opens without them, or with other names.
+      if (this.#single && record.promised <= singleEpoch) return { ...this.#single, ...content };
+      return { id, replicas: replicas.ids, isVoter, ...(this.isGrowing && { isGrowing: true }), ...content };
     });
   }
 
@@ -261,6 +280,10 @@ export class LogStorage {
       details: { first },
     });
   }
+}
+
+function grows(state: StoredState, { replicas }: LogSettings): boolean {
+  return state.replicas.length === 1 && replicas.ids.length > 1;
 }
 
 function checkOwner(state: StoredState, { id, replicas, directory }: LogSettings): void {

@@ -45,7 +45,8 @@ export class Promotions {
   async start(): Promise<void> {
     const { id, founder, replicas } = this.#settings;
     const { changes, gate } = this.#driver;
-    this.isFounding = founder === id && this.#storage.replica.durable === 0;
+    const { isGrowing } = this.#storage;
+    this.isFounding = isGrowing || (founder === id && this.#storage.replica.durable === 0);
     for (let tries = 0, hasJoined = !!this.#storage.logId; !hasJoined && !changes.ended; tries++) {
       hasJoined = await this.#join();
       if (!hasJoined) await this.#pause(tries);
@@ -56,6 +57,7 @@ export class Promotions {
       await changes.sleep(rivalMs);
       await this.#reclaim();
     }
+    if (isGrowing) await this.#grow();
     for (let tries = 0; this.isFounding && !changes.ended; tries++) {
       const reports = await this.survey(false);
       if (reports.some(({ position }) => position.seq > 0)) break;
@@ -66,6 +68,18 @@ export class Promotions {
     }
     this.isFounding = false;
     changes.notify();
+  }
+
+  /** A log that had no replicas becomes their primary once all have joined it. */
+  async #grow(): Promise<void> {
+    const { replicas } = this.#settings;
+    for (let tries = 0; !this.#driver.changes.ended; tries++) {
+      const reports = await this.survey(false);
+      if (reports.some(({ isPrimary, promised }) => isPrimary && !replicas.isInterim(promised))) break;
+      if (replicas.areAll(reports) && (await this.attempt(reports))) break;
+      await this.#pause(tries);
+    }
+    this.isFounding = false;
   }
 
   promote(): Promise<void> {

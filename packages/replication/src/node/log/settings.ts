@@ -29,7 +29,7 @@ import { machineSockets, type Sockets } from './sockets.js';
 export interface DurableLogOptions {
   /** The directory of this replica. It is created if it is missing, and locked while the log is open. */
   readonly directory: string;
-  /** The `host:port` of 2 to 15 replicas by their names, including this one. The addresses may change, but the names may not. */
+  /** The `host:port` of 2 to 15 replicas by their names, including this one. The addresses may change, but the names may not. A log that had none can get them. */
   readonly peers?: Readonly<Record<string, string>> | undefined;
   /** @deprecated Use `peers`. */
   readonly replicas?: Readonly<Record<string, string>> | undefined;

@@ -120,7 +120,7 @@ export class ShippingDriver {
       committed,
       isVoter,
       isPrimary: !!reign,
-      hasPrimary: this.primary !== undefined || this.isElecting,
+      hasPrimary: this.primary !== undefined || this.isElecting || this.#storage.isGrowing,
       isCandidate: this.isCandidate && this.#storage.wal.status().state !== 'full',
     };
   }

@@ -16,6 +16,8 @@ export interface StoredState {
   readonly replicas: readonly string[];
   readonly logId: string | undefined;
   readonly isVoter: boolean;
+  /** See `LogStorage.isGrowing`. */
+  readonly isGrowing?: boolean;
   /** From `stored` on, the file has format 3. Earlier releases wrote none. */
   readonly stage?: FormatStage;
   readonly record: ReplicaRecord;
