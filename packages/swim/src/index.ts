@@ -35,6 +35,7 @@ export {
   type SwimMembers,
 } from './node/member-view.js';
 export type {
+  BlockedEvent,
   BroadcastEvent,
   Change,
   MemberChange,

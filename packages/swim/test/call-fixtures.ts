@@ -1,4 +1,4 @@
-import { instant, plusMs, wake, type Instant, type Wake } from '@engram/kernel';
+import { instant, plusMs, Random, wake, type Instant, type Wake } from '@engram/kernel';
 import { callLimits, type CallLimits } from '../src/core/calls/call-context.js';
 import { CallCore } from '../src/core/calls/call-core.js';
 import { encodeCallFrame, type CallMessage } from '../src/core/calls/frames.js';
@@ -28,7 +28,13 @@ export class CallBench {
       self: () => alive('a'),
       member: alive,
     } as const;
-    this.core = new CallCore(cluster, membership, { ...callLimits, ...limits });
+    this.core = new CallCore({
+      cluster,
+      membership,
+      random: Random.fromSeed(1),
+      watchesRoutes: true,
+      limits: { ...callLimits, ...limits },
+    });
   }
 
   handle(event: CallEvent | Wake): readonly CallEffect[] {
@@ -46,7 +52,8 @@ export class CallBench {
   }
 
   hello(stream: number, name: string): readonly CallEffect[] {
-    return this.handle({ kind: 'hello-received', stream, from: addressOf(name), caller: identity(name) });
+    const opening = { kind: 'hello', from: identity(name), target: id('a'), token: 0 } as const;
+    return this.handle({ kind: 'stream-opened', stream, from: addressOf(name), opening });
   }
 
   receive(stream: number, message: CallMessage, credit = 0): readonly CallEffect[] {

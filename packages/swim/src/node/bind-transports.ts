@@ -1,6 +1,6 @@
 import { EngramError } from '@engram/kernel';
 import { addressOf } from './endpoint.js';
-import type { Datagrams, Streams } from './swim-driver.js';
+import type { Datagrams, Streams } from './sockets.js';
 import { TcpTransport, type TcpOptions } from './tcp-transport.js';
 import { codeOf, UdpTransport, type UdpOptions } from './udp-transport.js';
 

@@ -22,6 +22,8 @@ export interface CallOptions {
   readonly topic: string | undefined;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
+  /** The call alone is no reason to keep its connection. */
+  readonly isRare?: boolean;
 }
 
 const encoder = new TextEncoder();

@@ -1,29 +1,27 @@
-import { after, Driver, EngramError, unreachable, type Clock, type ClusterId, type NodeId } from '@engram/kernel';
+import { after, Driver, EngramError, unreachable, type Clock, type NodeId } from '@engram/kernel';
 import { printable } from '@engram/kernel/internal/node';
-import type { Membership } from '../core/calls/call-context.js';
+import { firstCallStream, type CallSettings } from '../core/calls/call-context.js';
 import { CallCore } from '../core/calls/call-core.js';
-import { firstCallStream } from '../core/calls/caller.js';
-import type { CallEffect, CallError, CallEvent, CallId } from '../core/calls/messages.js';
-import type { Address, Member, Rejection, StreamId } from '../core/index.js';
+import type { CallEffect, CallError, CallEvent, CallId, Protocol } from '../core/calls/messages.js';
+import type { Address, Member, ProbeOutcome, Rejection, StreamId } from '../core/index.js';
 import { tooLarge } from '../core/metadata.js';
 import { AbortWatch } from './abort-watch.js';
 import type { CallOptions } from './call-arguments.js';
 import { decodeErrorParts } from './handler-errors.js';
 import { Handlers } from './handlers.js';
+import type { Sockets } from './sockets.js';
 import type { QueryResult } from './swim-requests.js';
 
 /** What calls use of their node. */
-export interface CallParts {
-  readonly cluster: ClusterId;
-  readonly membership: Membership;
+export interface CallParts extends CallSettings {
   readonly clock: Clock;
-  readonly open: (stream: StreamId, to: Address, frame: Uint8Array) => void;
-  readonly keep: (stream: StreamId) => void;
-  readonly send: (stream: StreamId, frame: Uint8Array) => void;
-  readonly end: (stream: StreamId) => void;
+  readonly sockets: Sockets;
   /** Sends a message on a stream of its own. */
   readonly sendAlone: (to: NodeId, bytes: Uint8Array, signal: AbortSignal | undefined) => Promise<void>;
   readonly onMessage: (from: NodeId, bytes: Uint8Array) => void;
+  readonly onProbeWanted: (name: NodeId) => void;
+  readonly onRouteChanged: (name: NodeId, hasRoute: boolean) => void;
+  readonly onPortBlocked: (member: Member, protocols: readonly Protocol[]) => void;
   readonly onRejected: (reason: Rejection, from: Address) => void;
   readonly onHandlerError?: ((error: unknown) => void) | undefined;
   /** The core has violated an invariant. */
@@ -46,7 +44,7 @@ export class CallDriver {
   readonly #driver: Driver<CallEvent, CallEffect>;
   readonly #pending = new Map<CallId, Pending>();
   readonly #aborts = new AbortWatch();
-  /** Streams of other members that began with a hello. */
+  /** Streams of other members that began with an opening of `hello.ts`. */
   readonly #accepted = new Set<StreamId>();
   /** Both ends of this node's connection to itself. Their ids differ in the sign. */
   readonly #local = new Set<StreamId>();
@@ -59,7 +57,7 @@ export class CallDriver {
   constructor(parts: CallParts) {
     this.#parts = parts;
     this.handlers = new Handlers(parts.clock, (outcome) => this.#dispatch(outcome), parts.onHandlerError);
-    this.#core = new CallCore(parts.cluster, parts.membership);
+    this.#core = new CallCore(parts);
     this.#driver = new Driver(this.#core, parts.clock, (effect) => {
       this.#perform(effect);
       if (this.#onDrained && !this.#core.owesReplies) this.#onDrained();
@@ -70,7 +68,7 @@ export class CallDriver {
     return this.#core.isConnected(name);
   }
 
-  call(to: NodeId, bytes: Uint8Array, { topic, timeoutMs, signal }: CallOptions): Promise<Uint8Array> {
+  call(to: NodeId, bytes: Uint8Array, { topic, timeoutMs, signal, isRare }: CallOptions): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const call = this.#nextCall++;
       const unwatch =
@@ -80,7 +78,7 @@ export class CallDriver {
           this.#dispatch({ kind: 'cancel', call });
         });
       this.#pending.set(call, { to, signal, resolve, reject, unwatch });
-      this.#dispatch({ kind: 'call', call, to, topic, bytes, timeoutMs });
+      this.#dispatch({ kind: 'call', call, to, topic, bytes, timeoutMs, isRare });
     });
   }
 
@@ -109,13 +107,12 @@ export class CallDriver {
       this.#dispatch({ kind: 'stream-received', stream, bytes });
       return true;
     }
-    const { phase } = this.#parts.membership;
-    // The membership core would respond to a hello as an earlier release does.
-    const caller = stream < 0 && (phase === 'joined' || phase === 'leaving') && this.#core.helloFrom(bytes);
-    if (!caller) return false;
+    // The membership core would respond to an opening as an earlier release does.
+    const opening = stream < 0 && this.#isTakingPart && this.#core.openingOf(bytes);
+    if (!opening) return false;
     this.#accepted.add(stream);
-    this.#parts.keep(stream);
-    this.#dispatch({ kind: 'hello-received', stream, from, caller });
+    this.#parts.sockets.keep(stream);
+    this.#dispatch({ kind: 'stream-opened', stream, from, opening });
     return true;
   }
 
@@ -124,6 +121,15 @@ export class CallDriver {
     if (!this.#owns(stream)) return false;
     this.#dispatch({ kind: 'stream-closed', stream, reason });
     return true;
+  }
+
+  /** Must be called for each datagram. */
+  seeDatagram(bytes: Uint8Array): void {
+    if (this.#isTakingPart && this.#core.wantsDatagram(bytes)) this.#dispatch({ kind: 'datagram-received', bytes });
+  }
+
+  probeFinished(member: NodeId, outcome: ProbeOutcome): void {
+    this.#dispatch({ kind: 'probe-finished', member, outcome });
   }
 
   memberChanged(member: Member): void {
@@ -165,6 +171,11 @@ export class CallDriver {
     this.handlers.abortAll(error);
   }
 
+  get #isTakingPart(): boolean {
+    const { phase } = this.#parts.membership;
+    return phase === 'joined' || phase === 'leaving';
+  }
+
   #owns(stream: StreamId): boolean {
     return stream >= firstCallStream || this.#accepted.has(stream);
   }
@@ -177,6 +188,14 @@ export class CallDriver {
         return this.#send(effect.stream, effect.bytes);
       case 'close-stream':
         return this.#end(effect.stream);
+      case 'send-datagram':
+        return this.#parts.sockets.sendDatagram(effect.to, effect.bytes);
+      case 'probe-wanted':
+        return this.#parts.onProbeWanted(effect.name);
+      case 'route-changed':
+        return this.#parts.onRouteChanged(effect.name, effect.hasRoute);
+      case 'port-blocked':
+        return this.#parts.onPortBlocked(effect.member, effect.protocols);
       case 'call-answered':
         return this.#settle(effect.call)?.resolve(printable(plain(effect.bytes)));
       case 'call-failed': {
@@ -210,21 +229,22 @@ export class CallDriver {
   }
 
   #open(stream: StreamId, to: Address | undefined, hello: Uint8Array): void {
-    if (to !== undefined) return this.#parts.open(stream, to, hello);
+    if (to !== undefined) return this.#parts.sockets.open(stream, to, hello);
     const self = this.#parts.membership.self();
     this.#local.add(stream).add(-stream);
-    this.#locally({ kind: 'hello-received', stream: -stream, from: self.address, caller: self });
+    const opening = { kind: 'hello', from: self, target: self.id, token: 0 } as const;
+    this.#locally({ kind: 'stream-opened', stream: -stream, from: self.address, opening });
   }
 
   #send(stream: StreamId, frame: Uint8Array): void {
-    if (!this.#local.has(stream)) return this.#parts.send(stream, frame);
+    if (!this.#local.has(stream)) return this.#parts.sockets.send(stream, frame);
     // The encoder writes all frames into one buffer, which the application must not see.
     this.#locally({ kind: 'stream-received', stream: -stream, bytes: new Uint8Array(frame) });
   }
 
   #end(stream: StreamId): void {
     this.#accepted.delete(stream);
-    if (!this.#local.delete(stream)) return this.#parts.end(stream);
+    if (!this.#local.delete(stream)) return this.#parts.sockets.end(stream);
     this.#locally({ kind: 'stream-closed', stream: -stream, reason: 'ended by the other side' });
   }
 

@@ -1,7 +1,7 @@
 import { EngramError, describeValue, type NodeId } from '@engram/kernel';
 import { printable } from '@engram/kernel/internal/node';
 import { withEpoch, type HasEpoch } from '../core/deprecated.js';
-import type { Address, Member as CoreMember, MembershipView, MemberState, Metadata } from '../core/index.js';
+import type { Address, Member as CoreMember, MemberState, Metadata } from '../core/index.js';
 
 /** Converts metadata to and from bytes. The core carries only bytes. */
 export interface MetadataCodec<M> {
@@ -38,6 +38,8 @@ export interface SwimMember<M = Uint8Array> extends Partial<HasEpoch> {
   readonly name: NodeId;
   readonly address: Address;
   readonly state: MemberState;
+  /** Present while the member runs, but no route from this node reaches it. It is then left out of `reachable`. */
+  readonly unreachable?: true;
   /** Grows with every start of the member's process. */
   readonly generation: number;
   /** Grows with every refutation and every change of address or metadata within one generation. */
@@ -76,9 +78,11 @@ export class SwimMembers<M = Uint8Array> implements Iterable<SwimMember<M>> {
     return this.all.filter((member) => member.state === state);
   }
 
-  /** Alive and suspect members. A suspect has not answered lately and may have failed. */
+  /** Alive and suspect members, except those that no route reaches. A suspect has not answered lately and may have failed. */
   get reachable(): readonly SwimMember<M>[] {
-    this.#reachable ??= this.all.filter(({ state }) => state === 'alive' || state === 'suspect');
+    this.#reachable ??= this.all.filter(
+      ({ state, unreachable }) => (state === 'alive' || state === 'suspect') && !unreachable,
+    );
     // A copy, because callers may sort or shuffle it.
     return [...this.#reachable];
   }
@@ -91,45 +95,24 @@ export class SwimMembers<M = Uint8Array> implements Iterable<SwimMember<M>> {
 
 type ReadMetadata<M> = Pick<SwimMember<M>, 'metadata' | 'metadataState'>;
 
-/** Converts members of the core for users of the library. Each view, member and metadata value is converted once. */
+/** Converts members of the core for users of the library. Each member and metadata value is converted once. */
 export class MemberViews<M> {
   readonly #codec: MetadataCodec<M>;
-  readonly #views = new WeakMap<MembershipView, SwimMembers<M>>();
   readonly #members = new WeakMap<CoreMember, SwimMember<M>>();
+  readonly #unreachable = new WeakMap<CoreMember, SwimMember<M>>();
   readonly #metadata = new WeakMap<Metadata, ReadMetadata<M>>();
 
   constructor(codec: MetadataCodec<M>) {
     this.#codec = codec;
   }
 
-  view(view: MembershipView): SwimMembers<M> {
-    return remember(
-      this.#views,
-      view,
-      () =>
-        new SwimMembers(
-          view.version,
-          view.members.map((member) => this.member(member)),
-        ),
-    );
+  member(member: CoreMember): SwimMember<M> {
+    return remember(this.#members, member, () => this.#convert(member, {}));
   }
 
-  member(member: CoreMember): SwimMember<M> {
-    return remember(this.#members, member, () => {
-      const { id, address, state, generation, incarnation } = member;
-      const metadata = member.metadata.last ?? member.metadata;
-      return Object.freeze(
-        withEpoch({
-          name: id,
-          address,
-          state,
-          generation,
-          incarnation,
-          ...this.read(metadata),
-          metadataVersion: metadata.version,
-        }),
-      );
-    });
+  /** The same member without a route. */
+  unreachable(member: CoreMember): SwimMember<M> {
+    return remember(this.#unreachable, member, () => this.#convert(member, { unreachable: true }));
   }
 
   /** Decodes what a member publishes. */
@@ -143,6 +126,23 @@ export class MemberViews<M> {
         return { metadata: undefined, metadataState: 'unreadable' };
       }
     });
+  }
+
+  #convert(member: CoreMember, route: Pick<SwimMember, 'unreachable'>): SwimMember<M> {
+    const { id, address, state, generation, incarnation } = member;
+    const metadata = member.metadata.last ?? member.metadata;
+    return Object.freeze(
+      withEpoch({
+        name: id,
+        address,
+        state,
+        ...route,
+        generation,
+        incarnation,
+        ...this.read(metadata),
+        metadataVersion: metadata.version,
+      }),
+    );
   }
 }
 

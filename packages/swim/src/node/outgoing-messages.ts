@@ -10,6 +10,8 @@ export interface MessageParts {
   readonly core: Pick<SwimCore, 'options' | 'member'>;
   readonly calls: Pick<CallDriver, 'call' | 'isConnected'>;
   readonly clock: Clock;
+  /** A cluster node forms its cluster with messages, and gives each rare one a stream of the membership protocol. */
+  readonly sendsRareAlone: boolean;
   /** Passes a request to the core, and settles with its answer. */
   readonly request: (eventOf: (request: RequestId) => SwimEvent) => Promise<void>;
 }
@@ -43,10 +45,12 @@ export class OutgoingMessages {
   }
 
   async send(to: NodeId, bytes: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
-    const { calls, core } = this.#parts;
-    if (!calls.isConnected(to) && this.#isRare(to)) return this.sendAlone(to, bytes, signal);
+    const { calls, core, sendsRareAlone } = this.#parts;
+    if (!core.member(to)) return this.sendAlone(to, bytes, signal);
+    const isRare = !(sendsRareAlone && calls.isConnected(to)) && this.#isRare(to);
+    if (isRare && sendsRareAlone) return this.sendAlone(to, bytes, signal);
     const timeoutMs = Math.max(defaultTimeoutMs, core.options.streamTimeoutMs);
-    await calls.call(to, bytes, { topic: undefined, timeoutMs, signal });
+    await calls.call(to, bytes, { topic: undefined, timeoutMs, signal, isRare });
   }
 
   /** Sends a message on a stream of its own, which members of every release understand. */
@@ -68,9 +72,7 @@ export class OutgoingMessages {
   }
 
   #isRare(to: NodeId): boolean {
-    const { clock, core } = this.#parts;
-    if (!core.member(to)) return true;
-    const now = clock.now();
+    const now = this.#parts.clock.now();
     if (this.#countedSince === undefined || msBetween(this.#countedSince, now) >= 1_000) {
       this.#countedSince = now;
       this.#recent.clear();

@@ -1,7 +1,6 @@
 import {
   Driver,
   EngramError,
-  nearest,
   parseNodeId,
   plusMs,
   describeValue,
@@ -12,7 +11,7 @@ import {
   type NodeId,
   type Random,
 } from '@engram/kernel';
-import { checkSignal, inContextOfCaller, onAbort, printable } from '@engram/kernel/internal/node';
+import { checkSignal, printable } from '@engram/kernel/internal/node';
 import { isError } from '@engram/kernel/internal/realms';
 import { unlessAborted, type ServiceHost } from '@engram/kernel/node';
 import { withEpoch } from '../core/deprecated.js';
@@ -32,48 +31,28 @@ import {
 import { BroadcastDriver } from './broadcast-driver.js';
 import { bytesOf, callOptionsOf, isSelected, nameOf, queryOptionsOf, wellFormed } from './call-arguments.js';
 import { CallDriver } from './call-driver.js';
-import { ChangeFeed } from './change-feed.js';
-import type { DatagramGuard } from './datagram-guard.js';
 import type { GenerationFile } from './generation-file.js';
 import { EventLoopStalls, type StallOptions } from './event-loop-stalls.js';
 import { Histogram } from './histogram.js';
-import type { HostResolver } from './host-resolver.js';
 import type { KnownPeersFile } from './known-peers-file.js';
 import { MemberViews, type MetadataCodec, type SwimMember, type SwimMembers } from './member-view.js';
-import { callIsolated, EventDispatcher } from './event-dispatcher.js';
-import { FormerMembers } from './former-members.js';
 import { OutgoingMessages } from './outgoing-messages.js';
+import { blockedEvent } from './port-warning.js';
 import { RejectionLog, type RejectionReason } from './rejection-log.js';
+import { ReportedMembers } from './reported-members.js';
 import { RoundTrips } from './round-trips.js';
 import { SeedDriver } from './seed-driver.js';
 import { checkSeeds, type Seeds } from './seeds.js';
+import { Sockets, type SocketParts } from './sockets.js';
 import { stallWarning, StallWarnings } from './stall-warning.js';
-import {
-  swimEventTypes,
-  type Change,
-  type MemberChange,
-  type MemberChangeType,
-  type MessageEvent,
-  type SwimEvents,
-  type SwimEventType,
-} from './swim-events.js';
+import type { BlockedEvent, Change, MemberChange, MessageEvent, SwimEvents, SwimEventType } from './swim-events.js';
+import { SwimListeners } from './swim-listeners.js';
 import { rttBoundsSeconds, swimMetrics, type SwimMetrics } from './swim-metrics.js';
 import type { Joined, Payload, SwimNode, Waiting } from './swim-node.js';
 import type { QueryOptions, QueryResult, RequestHandler, RequestOptions, SwimRequests } from './swim-requests.js';
-import type { TcpTransport } from './tcp-transport.js';
-import type { UdpTransport } from './udp-transport.js';
-
-/** The part of the UDP transport that a node uses. */
-export type Datagrams = Pick<
-  UdpTransport,
-  'port' | 'received' | 'reaches' | 'send' | 'countUnresolved' | 'counters' | 'close'
->;
-/** The part of the TCP transport that a node uses. */
-export type Streams = Pick<TcpTransport, 'received' | 'open' | 'send' | 'end' | 'counters' | 'close'> &
-  Partial<Pick<TcpTransport, 'keep'>>;
 
 /** The parts that `createSwim` assembles. */
-export interface SwimParts<M> {
+export interface SwimParts<M> extends SocketParts {
   readonly host: ServiceHost;
   readonly cluster: ClusterId;
   readonly clusterId: string | undefined;
@@ -85,10 +64,6 @@ export interface SwimParts<M> {
   readonly options: SwimOptions;
   readonly random: Random;
   readonly clock: Clock;
-  readonly udp: Datagrams;
-  readonly tcp: Streams;
-  readonly datagrams: DatagramGuard;
-  readonly hosts: HostResolver;
   readonly seeds: Seeds;
   readonly peersFile: KnownPeersFile | undefined;
   readonly knownPeers: readonly Address[];
@@ -123,23 +98,19 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
   readonly #broadcasts: BroadcastDriver;
   readonly #stallWarnings = new StallWarnings();
   readonly #roundTrips = new RoundTrips();
-  readonly #formerMembers = new FormerMembers();
   readonly #stalls: EventLoopStalls;
   readonly #views: MemberViews<M>;
-  readonly #outbox: EventDispatcher<SwimEvents<M>>;
-  readonly #listeners = new Map<SwimEventType, Set<(event: never) => void>>();
-  readonly #feeds = new Set<ChangeFeed<Change<M>>>();
+  readonly #members: ReportedMembers<M>;
+  readonly #listeners: SwimListeners<M>;
+  readonly #sockets: Sockets;
   readonly #requests = new Map<RequestId, Request>();
   readonly #seeds: SeedDriver;
-  /** Cancels each stream that waits for a name lookup. */
-  readonly #opening = new Map<StreamId, () => void>();
   readonly #rejections: RejectionLog;
   readonly #rejected = new Map<string, number>();
   readonly #probes: Record<ProbeOutcome, number> = { acked: 0, 'acked-by-relay': 0, 'acked-by-stream': 0, failed: 0 };
   readonly #rttSeconds = new Histogram(rttBoundsSeconds);
   #nextRequest: RequestId = 1;
   #isolated = false;
-  #resyncs = 0;
   #savedVersion = 0;
   #leaving: Promise<{ readonly confirmed: number }> | undefined;
   #closing: Promise<void> | undefined;
@@ -158,17 +129,20 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
     this.address = address;
     this.port = udp.port;
     this.#views = new MemberViews(parts.codec);
-    this.#outbox = new EventDispatcher(
-      (type, event) => this.#deliver(type, event),
-      () => this.#endFeedsWhenClosed(),
-      (run) => parts.clock.soon(run),
-    );
-    this.#rejections = new RejectionLog(parts.clock, (event) => this.#outbox.put('rejected', event));
+    this.#listeners = new SwimListeners({ clock: parts.clock, node: this, changesBufferMax: parts.changesBufferMax });
+    this.#sockets = new Sockets(parts, (stream, reason) => this.streamClosed(stream, reason));
+    this.#rejections = new RejectionLog(parts.clock, (event) => this.#listeners.put('rejected', event));
     this.#core = new SwimCore(
       { cluster, ...(clusterId !== undefined && { clusterId }), id: name, address, generation, metadata },
       random,
       options,
     );
+    this.#members = new ReportedMembers({
+      core: this.#core,
+      views: this.#views,
+      clock: parts.clock,
+      reportsFormerMembers: parts.isClusterNode,
+    });
     this.#stalls = new EventLoopStalls(parts.clock, {
       ...parts.stalls,
       stallMs: this.#core.options.stallMs,
@@ -180,12 +154,15 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
       cluster,
       membership: this.#core,
       clock: catching(parts.clock, (error) => this.#fail(error)),
-      open: (stream, to, frame) => this.#openStream(stream, to, frame),
-      keep: (stream) => tcp.keep?.(stream),
-      send: (stream, frame) => tcp.send(stream, frame),
-      end: (stream) => this.#closeStream(stream),
+      random: random.fork(`calls ${generation}`),
+      // A cluster node chooses its voters among the reachable members, and has routes of its own to them.
+      watchesRoutes: !parts.isClusterNode,
+      sockets: this.#sockets,
+      onProbeWanted: (id) => this.#dispatch({ kind: 'doubt', id }),
+      onRouteChanged: (id, hasRoute) => this.#report(this.#members.routeChanged(id, hasRoute)),
+      onPortBlocked: (member, protocols) => this.#blocked(blockedEvent(name, member, protocols)),
       sendAlone: (to, bytes, signal) => this.#outgoing.sendAlone(to, bytes, signal),
-      onMessage: (from, bytes) => this.#outbox.put('message', { from, bytes, reliable: true }),
+      onMessage: (from, bytes) => this.#listeners.put('message', { from, bytes, reliable: true }),
       onRejected: (reason, from) => this.reject(reason, from),
       onHandlerError: parts.onHandlerError,
       onError: (error) => this.#fail(error),
@@ -194,6 +171,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
       core: this.#core,
       calls: this.#calls,
       clock: parts.clock,
+      sendsRareAlone: parts.isClusterNode,
       request: (eventOf) => this.#request(eventOf, undefined),
     });
     this.#seeds = new SeedDriver({
@@ -207,7 +185,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
       isAlone: () => this.members.reachable.length <= 1,
       dispatch: (event) => this.#dispatch(event),
       request: (eventOf) => this.#request(eventOf, undefined),
-      onFailed: (failure) => this.#outbox.put('seed-failed', failure),
+      onFailed: (failure) => this.#listeners.put('seed-failed', failure),
     });
     if (parts.peersFile) this.on('change', () => this.#savePeers());
     this.#broadcasts = new BroadcastDriver({
@@ -217,8 +195,8 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
       // Two nodes that one simulated process creates in turn have the same `random`.
       random: random.fork(`broadcasts ${generation}`),
       request: (eventOf) => this.#request(eventOf, undefined),
-      onBroadcast: (event) => this.#tell('broadcast', event),
-      onMissed: (from) => this.#tell('broadcasts-missed', { from }),
+      onBroadcast: (event) => this.#listeners.tell('broadcast', event),
+      onMissed: (from) => this.#listeners.tell('broadcasts-missed', { from }),
       onError: (error) => this.#fail(error),
     });
     parts.signal?.addEventListener('abort', this.#onAbort, { once: true });
@@ -234,7 +212,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
   }
 
   get members(): SwimMembers<M> {
-    return this.#views.view(this.#core.view());
+    return this.#members.view;
   }
 
   get clusterId(): string | undefined {
@@ -305,38 +283,11 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
   }
 
   changes({ signal }: Waiting = {}): AsyncIterableIterator<Change<M>> {
-    if (signal !== undefined && !(signal instanceof AbortSignal))
-      throw wrongArgument(`the signal of changes is an AbortSignal, not ${describeValue(signal)}`);
-    const feed: ChangeFeed<Change<M>> = new ChangeFeed<Change<M>>(
-      this.#core.view().version,
-      () => this.#resync(),
-      () => {
-        this.#feeds.delete(feed);
-        stopListening();
-      },
-      this.#parts.changesBufferMax,
-    );
-    const stopListening = onAbort(signal, () => feed.end());
-    this.#feeds.add(feed);
-    if (signal?.aborted || this.#closing) feed.end();
-    return feed;
+    return this.#listeners.changes(signal);
   }
 
   on<T extends SwimEventType>(type: T, listener: (event: SwimEvents<M>[T]) => void): () => void {
-    if (!Object.hasOwn(swimEventTypes, type)) {
-      const types = Object.keys(swimEventTypes);
-      throw new EngramError('invalid_argument', `there is no event ${describeValue(type)}`, {
-        hint: `Listen to ${nearest(String(type), types) ?? `one of ${types.join(', ')}`}.`,
-      });
-    }
-    if (typeof listener !== 'function')
-      throw wrongArgument(`on('${type}', …) takes the function to call, not ${describeValue(listener)}`);
-    const listeners = this.#listeners.get(type) ?? new Set();
-    this.#listeners.set(type, listeners);
-    // Registering a listener twice gives two registrations, each of which is removed separately.
-    const own = inContextOfCaller(listener);
-    listeners.add(own);
-    return () => void listeners.delete(own);
+    return this.#listeners.on(type, listener);
   }
 
   onMessage(listener: (message: MessageEvent) => void): () => void {
@@ -416,14 +367,14 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
     return swimMetrics(
       this.#core.stats(),
       {
-        viewVersion: this.#core.view().version,
+        viewVersion: this.#members.version,
         isolated: this.#isolated,
         probes: { ...this.#probes },
         rttSeconds: this.#rttSeconds.snapshot(),
         datagrams: this.#parts.udp.counters(),
         streams: this.#parts.tcp.counters(),
         rejected: this.#rejected,
-        resyncs: this.#resyncs,
+        resyncs: this.#listeners.resyncs,
       },
       this.#broadcasts.queued,
     );
@@ -435,6 +386,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
     if (opened.kind === 'rejected') return this.reject(opened.reason, from);
     this.#stalls.beforeInput();
     this.#dispatch({ kind: 'datagram-received', from: this.#parts.hosts.spelling(from), bytes: opened.bytes });
+    this.#calls.seeDatagram(opened.bytes);
   }
 
   /** Called by the transport when a frame arrives. */
@@ -463,19 +415,20 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
   #perform(effect: SwimEffect): void {
     switch (effect.kind) {
       case 'send-datagram':
-        return this.#sendDatagram(effect.to, effect.bytes);
+        this.#sockets.sendDatagram(effect.to, effect.bytes);
+        return this.#broadcasts.advance();
       case 'open-stream':
-        return this.#openStream(effect.stream, effect.to, effect.bytes);
+        return this.#sockets.open(effect.stream, effect.to, effect.bytes);
       case 'send-stream':
-        return this.#parts.tcp.send(effect.stream, effect.bytes);
+        return this.#sockets.send(effect.stream, effect.bytes);
       case 'close-stream':
-        return this.#closeStream(effect.stream);
+        return this.#sockets.end(effect.stream);
       case 'resolve-seeds':
         return this.seedsChanged();
       case 'persist-generation':
         return this.#persistGeneration(effect.generation);
       case 'cluster-id-learned':
-        return this.#outbox.put('cluster-id', { clusterId: effect.clusterId });
+        return this.#listeners.put('cluster-id', { clusterId: effect.clusterId });
       case 'isolated':
       case 'rejoined':
         return this.#setIsolated(effect.kind);
@@ -483,19 +436,19 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
         return this.#refuted(effect);
       case 'superseded':
         this.#stopCalls(`a newer process runs as ${this.name}`);
-        return this.#outbox.put('superseded', withEpoch({ generation: effect.generation, address: effect.address }));
+        return this.#listeners.put('superseded', withEpoch({ generation: effect.generation, address: effect.address }));
       case 'health-changed':
-        return this.#outbox.put('health', { score: effect.score });
+        return this.#listeners.put('health', { score: effect.score });
       case 'broadcast-received':
         // The original comes in a batch.
         if (effect.isCopy) return;
-        return this.#outbox.put('broadcast', {
+        return this.#listeners.put('broadcast', {
           from: effect.from,
           topic: effect.topic,
           bytes: printable(effect.bytes),
         });
       case 'message-received':
-        return this.#outbox.put('message', {
+        return this.#listeners.put('message', {
           from: effect.from,
           bytes: printable(effect.bytes),
           reliable: effect.reliable,
@@ -530,11 +483,20 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
   }
 
   #refuted({ incarnation, by, stalledMs: ms }: Extract<SwimEffect, { kind: 'refuted' }>): void {
-    if (ms === undefined) return this.#outbox.put('refuted', { incarnation, by });
+    if (ms === undefined) return this.#listeners.put('refuted', { incarnation, by });
     const stall = { ms, message: stallWarning(this.name, ms, this.#core.options) };
-    // The stalls of a simulated machine, which brings its own measurement, are not those of this process.
-    if (!this.#listeners.get('refuted')?.size && !this.#parts.stalls.loopDelay) this.#stallWarnings.warn(stall);
-    this.#outbox.put('refuted', { incarnation, by, stall });
+    if (this.#warnsOf('refuted')) this.#stallWarnings.warn(stall);
+    this.#listeners.put('refuted', { incarnation, by, stall });
+  }
+
+  #blocked(event: BlockedEvent): void {
+    if (this.#warnsOf('blocked')) process.emitWarning(event.message, { code: 'ENGRAM_PORT_BLOCKED' });
+    this.#listeners.put('blocked', event);
+  }
+
+  /** The troubles of a simulated machine, which brings its own measurement of stalls, are not those of this process. */
+  #warnsOf(type: SwimEventType): boolean {
+    return !this.#listeners.has(type) && !this.#parts.stalls.loopDelay;
   }
 
   #stopCalls(reason: string): void {
@@ -544,71 +506,27 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
   }
 
   #memberChanged(change: CoreMemberChange): void {
-    const { kind, member, version } = change;
+    const { kind, member } = change;
     if (kind === 'member-joined' || kind === 'member-restarted') this.#parts.hosts.started(member.address);
     this.#roundTrips.memberChanged(change);
     // The calls of a node that is leaving end once it has left.
     if (member.id !== this.name) this.#calls.memberChanged(member);
     this.#broadcasts.memberChanged(change);
-    if (this.#isOfFormerMember(change)) return;
-    const type = kind.slice('member-'.length) as MemberChangeType;
-    this.#outbox.put('change', { type, member: this.#views.member(member), version });
+    this.#report(this.#members.memberChanged(change));
   }
 
-  /** A cluster node gets every change, because its roster may name a member that left while the node was down. */
-  #isOfFormerMember(change: CoreMemberChange): boolean {
-    if (this.#parts.isClusterNode || change.member.id === this.name) return false;
-    const now = this.#parts.clock.now();
-    return this.#formerMembers.concerns(change, this.#core.stateAgeMs(change.member.id, now), now);
-  }
-
-  #deliver<T extends SwimEventType>(type: T, event: SwimEvents<M>[T]): void {
-    // A change is delivered to listeners of its type, then to listeners of `change`, then to iterators.
-    if (type === 'change') this.#tell((event as MemberChange<M>).type, event);
-    this.#tell(type, event);
-    if (type === 'change') for (const feed of this.#feeds) feed.push(event as MemberChange<M>);
-  }
-
-  #tell(type: SwimEventType, event: unknown): void {
-    for (const listener of [...(this.#listeners.get(type) ?? [])]) callIsolated(listener, event as never);
-  }
-
-  #resync(): Change<M> {
-    this.#resyncs += 1;
-    const { members } = this;
-    return { type: 'resync', member: this.self, members, version: members.version };
-  }
-
-  #sendDatagram(to: Address, bytes: Uint8Array): void {
-    const { hosts, udp, datagrams } = this.#parts;
-    hosts.forDatagram(to, (endpoint) =>
-      endpoint ? udp.send(endpoint.host, endpoint.port, datagrams.seal(bytes)) : udp.countUnresolved(),
-    );
-    this.#broadcasts.advance();
-  }
-
-  #openStream(stream: StreamId, to: Address, bytes: Uint8Array): void {
-    const { hosts, tcp } = this.#parts;
-    const cancel = hosts.forStream(to, (endpoint) => {
-      this.#opening.delete(stream);
-      if (endpoint) tcp.open(stream, to, endpoint.host, endpoint.port, bytes);
-      else this.streamClosed(stream, `${to} cannot be resolved`);
-    });
-    if (cancel) this.#opening.set(stream, cancel);
-  }
-
-  #closeStream(stream: StreamId): void {
-    this.#opening.get(stream)?.();
-    if (!this.#opening.delete(stream)) this.#parts.tcp.end(stream);
+  #report(change: MemberChange<M> | undefined): void {
+    if (change) this.#listeners.put('change', change);
   }
 
   #setIsolated(kind: 'isolated' | 'rejoined'): void {
     this.#isolated = kind === 'isolated';
-    this.#outbox.put(kind, {});
+    this.#listeners.put(kind, {});
   }
 
   #countProbe(member: NodeId, outcome: ProbeOutcome, rttMs: number): void {
     this.#probes[outcome] += 1;
+    this.#calls.probeFinished(member, outcome);
     if (outcome !== 'acked') return;
     this.#rttSeconds.observe(rttMs / 1_000);
     this.#roundTrips.observe(member, rttMs);
@@ -616,8 +534,8 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
 
   #persistGeneration(generation: number): void {
     this.#parts.generationFile?.raise(generation).catch((error: unknown) => {
-      this.#outbox.put('generation-not-kept', { generation, error });
-      this.#outbox.put('epoch-not-kept', { epoch: generation, error });
+      this.#listeners.put('generation-not-kept', { generation, error });
+      this.#listeners.put('epoch-not-kept', { epoch: generation, error });
     });
   }
 
@@ -667,7 +585,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
   #fail(error: unknown): void {
     const failure = isError(error) ? error : new Error(String(error));
     void this.close();
-    if (this.#listeners.get('failed')?.size) return this.#outbox.put('failed', { error: failure });
+    if (this.#listeners.has('failed')) return this.#listeners.put('failed', { error: failure });
     queueMicrotask(() => {
       throw failure;
     });
@@ -678,20 +596,13 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
     this.#driver.stop();
     this.#stalls.stop();
     this.#seeds.stop();
-    this.#parts.hosts.stop();
     this.#savePeers();
-    this.#opening.clear();
     this.#broadcasts.close(closedError(this.name));
     this.#calls.close(closedError(this.name));
     this.#outgoing.rejectAll(closedError(this.name));
     for (const id of [...this.#requests.keys()]) this.#settle(id)?.reject(closedError(this.name));
-    if (this.#outbox.isEmpty) for (const feed of this.#feeds) feed.end();
-    await Promise.all([this.#parts.udp.close(), this.#parts.tcp.close(), this.#parts.peersFile?.flush()]);
-  }
-
-  /** Events from before the closing are still delivered. */
-  #endFeedsWhenClosed(): void {
-    if (this.#closing) for (const feed of this.#feeds) feed.end();
+    this.#listeners.close();
+    await Promise.all([this.#sockets.close(), this.#parts.peersFile?.flush()]);
   }
 }
 

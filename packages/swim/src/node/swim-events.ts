@@ -15,8 +15,8 @@ type WithoutMember<Kind extends string> = Kind extends `member-${infer Type}` ? 
  *                            |  +----recovered----+    joined <----+   (a new start of its process)
  *                            +--left--> left
  *
- * `restarted`: alive again after a restart, without having been seen dead. `updated`: a new address or new metadata.
- * A member that left before this node came causes no event.
+ * `restarted`: alive again after a restart, without having been seen dead. `updated`: a new address, new metadata,
+ * or a change of `unreachable`. A member that left before this node came causes no event.
  */
 export type MemberChangeType = WithoutMember<CoreMemberChange['kind']>;
 
@@ -55,6 +55,17 @@ export interface MessageEvent {
   readonly reliable: boolean;
 }
 
+/** A protocol that gets nothing through between this node and a running member. */
+export interface BlockedEvent {
+  /** The first member that was found to be affected. */
+  readonly member: NodeId;
+  readonly protocols: readonly ('TCP' | 'UDP')[];
+  /** The port that the member advertises. */
+  readonly port: number;
+  /** Says what to change. */
+  readonly message: string;
+}
+
 /** The event types of `on`, with the argument of their listeners. */
 export interface SwimEvents<M = Uint8Array> extends Record<MemberChangeType, MemberChange<M>> {
   /** Any change of a member. */
@@ -74,6 +85,8 @@ export interface SwimEvents<M = Uint8Array> extends Record<MemberChangeType, Mem
      */
     readonly stall?: { readonly ms: number; readonly message: string };
   };
+  /** Once for each protocol, however many members it affects. Without a listener, it becomes a warning of the process. */
+  blocked: BlockedEvent;
   /** A newer process uses this node's name. This node has stopped taking part, and can only be closed. */
   superseded: { readonly generation: number; readonly address: Address } & HasEpoch;
   /** How slow this node itself is: from 0 (healthy) to 8. Its timeouts grow with the score. */
@@ -115,6 +128,7 @@ export const swimEventTypes: Readonly<Record<SwimEventType, true>> = {
   isolated: true,
   rejoined: true,
   refuted: true,
+  blocked: true,
   superseded: true,
   health: true,
   rejected: true,

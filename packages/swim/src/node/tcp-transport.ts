@@ -1,5 +1,5 @@
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import { firstCallStream } from '../core/calls/caller.js';
+import { firstCallStream } from '../core/calls/call-context.js';
 import { windowBytes } from '../core/calls/connection.js';
 import type { Address, StreamId } from '../core/index.js';
 import { challengeBytes, type FrameGuard, type FrameGuards } from './frame-guard.js';

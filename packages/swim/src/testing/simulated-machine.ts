@@ -6,7 +6,7 @@ import type { SwimMachine } from '../node/create-swim.js';
 import { addressOf, endpointOf } from '../node/endpoint.js';
 import type { LoopDelay } from '../node/event-loop-stalls.js';
 import { framed, FrameReader } from '../node/frame-reader.js';
-import type { Datagrams, Streams } from '../node/swim-driver.js';
+import type { Datagrams, Streams } from '../node/sockets.js';
 
 /** No measurement is needed: a stall of a simulated process always shows as a late wake. */
 export const noLoopDelay: LoopDelay = { max: 0, enable: () => true, disable: () => true, reset: () => {} };

@@ -1,5 +1,7 @@
-import type { ClusterId } from '@engram/kernel';
+import type { ClusterId, Random } from '@engram/kernel';
 import { clusterTagOf, packetHeader } from '../codec.js';
+import type { Address } from '../member.js';
+import type { StreamId } from '../messages.js';
 import type { SwimCore } from '../swim.js';
 import type { CallEffect } from './messages.js';
 
@@ -9,6 +11,8 @@ export type Membership = Pick<SwimCore, 'phase' | 'clusterId' | 'options' | 'sel
 export interface CallLimits {
   /** Kept connections in each direction. */
   readonly connectionsMax: number;
+  /** Connections that this node relays for other members. Each takes two sockets. */
+  readonly tunnelsMax: number;
   /** The caller closes a connection after this time without calls. */
   readonly idleMs: number;
   /** Unanswered calls on one connection; more wait at the caller. Both sides must agree on it. */
@@ -25,6 +29,7 @@ export interface CallLimits {
 
 export const callLimits: CallLimits = {
   connectionsMax: 1_024,
+  tunnelsMax: 256,
   idleMs: 30_000,
   callsPerConnectionMax: 1_024,
   callsPerMemberMax: 16_384,
@@ -33,20 +38,38 @@ export const callLimits: CallLimits = {
   bytesMax: 256 * 2 ** 20,
 };
 
-/** What the calling and the answering side share. */
+/** Streams of the membership protocol count from 1, and never get this far. */
+export const firstCallStream: StreamId = 2 ** 48;
+
+export interface CallSettings {
+  readonly cluster: ClusterId;
+  readonly membership: Membership;
+  readonly random: Random;
+  /** Whether members without a route and blocked protocols are looked for and reported. */
+  readonly watchesRoutes: boolean;
+  /** @default callLimits */
+  readonly limits?: CallLimits;
+}
+
+/** What the parts of a `CallCore` share. */
 export class CallContext {
   readonly membership: Membership;
   readonly limits: CallLimits;
+  readonly random: Random;
+  readonly watchesRoutes: boolean;
   readonly #cluster: ClusterId;
   #header: Uint8Array;
   #headerId: string | undefined;
   #effects: CallEffect[] = [];
+  #nextStream = firstCallStream;
 
-  constructor(cluster: ClusterId, membership: Membership, limits: CallLimits) {
+  constructor({ cluster, membership, random, watchesRoutes, limits = callLimits }: CallSettings) {
     this.#cluster = cluster;
     this.#header = packetHeader(cluster);
     this.membership = membership;
     this.limits = limits;
+    this.random = random;
+    this.watchesRoutes = watchesRoutes;
   }
 
   get header(): Uint8Array {
@@ -66,6 +89,13 @@ export class CallContext {
   fits(clusterId: string | undefined): boolean {
     const own = this.membership.clusterId;
     return clusterId === undefined || own === undefined || clusterId === own;
+  }
+
+  /** Opens a stream with its first frame. Without an address, the stream leads to this node itself. */
+  open(to: Address | undefined, bytes: Uint8Array): StreamId {
+    const stream = this.#nextStream++;
+    this.emit({ kind: 'open-stream', stream, to, bytes });
+    return stream;
   }
 
   emit(effect: CallEffect): void {

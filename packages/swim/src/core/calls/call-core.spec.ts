@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { alive, CallBench } from '../../../test/call-fixtures.js';
 import { generationOfTests, id } from '../../../test/swim-fixtures.js';
-import { firstCallStream as first } from './caller.js';
+import { firstCallStream as first } from './call-context.js';
 import { decodeCallFrame, type CallMessage } from './frames.js';
 import type { CallEffect } from './messages.js';
 
@@ -59,6 +59,7 @@ test.each([
   const a = new CallBench(limits);
   const calls = ['b', 'b', 'c', 'd'].flatMap((to, index) => a.call(index + 1, to, 10));
   expect(told(calls)).toEqual(['open-stream', '2 overloaded', 'open-stream', '4 overloaded']);
+  a.receive(first, welcome('b'));
   a.handle({ kind: 'stream-closed', stream: first, reason: 'reset' });
   expect(told(a.call(5, 'd', 10))).toEqual(['open-stream']);
 });
@@ -72,12 +73,17 @@ test('at the limit of connections a call waits until one is idle, and takes its 
   expect(told(effects)).toEqual(['call-answered', 'close-stream', 'open-stream']);
 });
 
-test('a connection that stays silent after a hello or a cancel is given up', () => {
+test('a call fails when no route has responded to its hello in time', () => {
   const a = new CallBench();
   a.call(1, 'c');
-  expect(told(a.advance(5_000))).toEqual(['1 unavailable', 'close-stream']);
+  expect(told(a.advance(4_999))).not.toContain('1 unavailable');
+  expect(told(a.advance(1))).toContain('1 unavailable');
+});
+
+test('a connection that stays silent after a cancel is given up', () => {
+  const a = new CallBench();
   for (const call of [2, 3]) a.call(call, 'b');
-  a.receive(first + 1, welcome('b'));
+  a.receive(first, welcome('b'));
   expect(told(a.handle({ kind: 'cancel', call: 2 }))).toEqual(['cancel 2']);
   expect(told(a.advance(10_000))).toEqual(['3 unavailable', 'close-stream']);
 });
@@ -144,7 +150,7 @@ test('a second cancel gives a silent member no more time', () => {
   for (const call of [1, 2, 3]) a.call(call, 'b');
   a.receive(first, welcome('b'));
   a.handle({ kind: 'cancel', call: 1 });
-  expect(a.advance(9_999)).toEqual([]);
+  expect(told(a.advance(9_999))).toEqual(['cancel 0']);
   a.handle({ kind: 'cancel', call: 2 });
   expect(told(a.advance(1))).toEqual(['3 unavailable', 'close-stream']);
 });

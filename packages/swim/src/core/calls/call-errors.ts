@@ -1,11 +1,27 @@
 import type { NodeId } from '@engram/kernel';
+import { batchTopic } from '../broadcasts/batch.js';
 import { isReachable } from '../claims.js';
 import type { Member } from '../member.js';
+import { tooLarge } from '../metadata.js';
+import type { Membership } from './call-context.js';
 import { leavingText, type Failure } from './frames.js';
-import type { CallError } from './messages.js';
+import type { CallError, StartCall } from './messages.js';
 
 export function unavailable(message: string): CallError {
   return { code: 'unavailable', message };
+}
+
+/** Why a call cannot be made, however many others wait. Undefined if it can. */
+export function invalidCall(membership: Membership, { to, topic, bytes }: StartCall): CallError | undefined {
+  const { messageBytesMax } = membership.options;
+  const member = membership.member(to);
+  const isLocal = topic !== undefined && to === membership.self().id;
+  if (!isLocal && membership.phase !== 'joined') return { code: 'not_ready', message: 'join before sending' };
+  if (!member) return unavailable(`${to} is not a member`);
+  if (!isLocal && !isReachable(member)) return unavailable(`${to} is not alive`);
+  if (bytes.length <= messageBytesMax || topic === batchTopic) return undefined;
+  const what = topic === undefined ? 'a message' : 'a request';
+  return { code: 'payload_too_large', message: tooLarge(what, bytes.length, messageBytesMax) };
 }
 
 /** Why the process of this generation is gone, given the latest state of its member. Undefined if it is not. */

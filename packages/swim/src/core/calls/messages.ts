@@ -1,7 +1,10 @@
 import type { ErrorCode, NodeId } from '@engram/kernel';
-import type { Address, Identity, Member } from '../member.js';
-import type { Rejection, StreamId } from '../messages.js';
+import type { Address, Member } from '../member.js';
+import type { ProbeOutcome, Rejection, StreamId } from '../messages.js';
 import type { Failure } from './frames.js';
+import type { Opening } from './hello.js';
+
+export type Protocol = 'TCP' | 'UDP';
 
 /** A call of this node. The driver chooses rising numbers from 1. */
 export type CallId = number;
@@ -17,6 +20,8 @@ export interface StartCall {
   /** Must not change afterwards. */
   readonly bytes: Uint8Array;
   readonly timeoutMs: number;
+  /** A connection that carries only such calls is closed after the last of them. */
+  readonly isRare?: boolean | undefined;
 }
 
 export interface HandlerFailed {
@@ -32,9 +37,11 @@ export type CallEvent =
   | StartCall
   /** The caller has stopped waiting. No effect reports the call any more. */
   | { readonly kind: 'cancel'; readonly call: CallId }
-  | { readonly kind: 'hello-received'; readonly stream: StreamId; readonly from: Address; readonly caller: Identity }
+  | { readonly kind: 'stream-opened'; readonly stream: StreamId; readonly from: Address; readonly opening: Opening }
   | { readonly kind: 'stream-received'; readonly stream: StreamId; readonly bytes: Uint8Array }
   | { readonly kind: 'stream-closed'; readonly stream: StreamId; readonly reason: string }
+  | { readonly kind: 'datagram-received'; readonly bytes: Uint8Array }
+  | { readonly kind: 'probe-finished'; readonly member: NodeId; readonly outcome: ProbeOutcome }
   | { readonly kind: 'handler-returned'; readonly run: RunId; readonly bytes: Uint8Array }
   | HandlerFailed
   | { readonly kind: 'member-changed'; readonly member: Member }
@@ -60,6 +67,12 @@ export type CallEffect =
     }
   | { readonly kind: 'send-stream'; readonly stream: StreamId; readonly bytes: Uint8Array }
   | { readonly kind: 'close-stream'; readonly stream: StreamId }
+  | { readonly kind: 'send-datagram'; readonly to: Address; readonly bytes: Uint8Array }
+  /** The membership protocol should probe this member next. */
+  | { readonly kind: 'probe-wanted'; readonly name: NodeId }
+  /** A running member has lost its last route, or has one again. The loss also ends when its process is gone. */
+  | { readonly kind: 'route-changed'; readonly name: NodeId; readonly hasRoute: boolean }
+  | { readonly kind: 'port-blocked'; readonly member: Member; readonly protocols: readonly Protocol[] }
   | { readonly kind: 'call-answered'; readonly call: CallId; readonly bytes: Uint8Array }
   /** `mayHaveRun` is false if it is certain that no handler has seen the call. */
   | {

@@ -1,0 +1,79 @@
+import { plusMs, type Instant } from '@engram/kernel';
+import { earliest } from '../instants.js';
+import type { CallContext } from './call-context.js';
+import type { Connection } from './connection.js';
+import { errorPartsId } from './frames.js';
+import type { Route } from './route-table.js';
+
+/**
+ * The caller's end of a connection: the calls that were sent on it, and whether it still works. A link that goes down breaks
+ * no socket, so a line that is quiet while calls wait for replies is pinged, and is silent if the ping gets no response.
+ */
+export class Line<Call> {
+  readonly connection: Connection;
+  readonly route: Route;
+  readonly sent = new Set<Call>();
+  /** What the latest reply carried, if it had `errorPartsId`. */
+  errorParts: Uint8Array | undefined;
+  readonly #context: CallContext;
+  #health: 'responsive' | 'pinged' | 'silent' = 'responsive';
+  /** When the health gets worse, unless a frame arrives. */
+  #quietAt: Instant | undefined;
+  /** When the line is given up, unless a frame arrives. */
+  #giveUpAt: Instant | undefined;
+
+  constructor(context: CallContext, connection: Connection, route: Route) {
+    this.#context = context;
+    this.connection = connection;
+    this.route = route;
+  }
+
+  get isSilent(): boolean {
+    return this.#health === 'silent';
+  }
+
+  get owesResponse(): boolean {
+    return this.#giveUpAt !== undefined;
+  }
+
+  get nextDeadline(): Instant | undefined {
+    return earliest(this.#quietAt, this.#giveUpAt);
+  }
+
+  /** A frame has arrived. */
+  responded(): void {
+    this.#health = 'responsive';
+    this.#quietAt = undefined;
+    this.#giveUpAt = undefined;
+  }
+
+  /** Starts the quiet time if calls wait for replies. */
+  listen(now: Instant): void {
+    if (this.#health === 'responsive' && this.sent.size > 0) this.#quietAt ??= this.#afterTimeout(now);
+  }
+
+  /** Closing a connection in use fails its other calls too, so a member that only pauses gets twice the time of a dial. */
+  expectResponse(now: Instant): void {
+    this.#giveUpAt ??= plusMs(now, 2 * this.#context.membership.options.streamTimeoutMs);
+  }
+
+  /** Returns false if the line must be given up. */
+  wake(now: Instant): boolean {
+    if (this.#giveUpAt !== undefined && this.#giveUpAt <= now) return false;
+    if (this.#quietAt === undefined || this.#quietAt > now) return true;
+    if (this.#health === 'responsive') {
+      // Members of all releases respond to a cancel, also to that of an id which no call has.
+      this.connection.send({ kind: 'cancel', id: errorPartsId });
+      this.#health = 'pinged';
+      this.#quietAt = this.#afterTimeout(now);
+    } else {
+      this.#health = 'silent';
+      this.#quietAt = undefined;
+    }
+    return true;
+  }
+
+  #afterTimeout(now: Instant): Instant {
+    return plusMs(now, this.#context.membership.options.timeoutMs);
+  }
+}
