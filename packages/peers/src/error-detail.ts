@@ -25,11 +25,12 @@ export interface FailureContext {
  * hold paths or data. The request id leads to the message in the logs.
  *
  * These fields of `error.details` are included if they have the right type: `retryAfterMs`, `node`, `space`, `epoch`,
- * `indeterminate`, `forgotten`.
+ * `indeterminate`, `forgotten`, `needed` with `copies`, and `neededFormat`.
  */
 export function errorToDetail(error: unknown, context: FailureContext = {}): ErrorDetail {
   const known = error instanceof EngramError ? error : internalError();
   const { retryAfterMs, node = context.node, space, epoch, indeterminate, forgotten } = known.details;
+  const { needed, copies, neededFormat } = known.details;
   return {
     code: known.code,
     message: shorten(known.message, messageLengthMax),
@@ -42,6 +43,8 @@ export function errorToDetail(error: unknown, context: FailureContext = {}): Err
     requestId: shorten(context.requestId ?? '', nameLengthMax),
     indeterminate: indeterminate === true,
     ...(forgotten === true && { forgotten }),
+    ...(isUint32(needed) && isUint32(copies) && { needed, copies }),
+    ...(isUint32(neededFormat) && { neededFormat }),
   };
 }
 
@@ -61,6 +64,9 @@ export function detailToError(detail: ErrorDetail, fallback: ErrorCode = 'intern
       requestId: detail.requestId === '' ? undefined : detail.requestId,
       indeterminate: detail.indeterminate ? true : undefined,
       forgotten: detail.forgotten,
+      needed: detail.needed,
+      copies: detail.copies,
+      neededFormat: detail.neededFormat,
     }),
   });
 }

@@ -1,7 +1,7 @@
 import { EngramError, errorCodes, type ErrorCode } from '@engram/kernel';
 import { Metadata, status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { errorToDetail, ErrorDetail } from '@engram/peers';
+import { detailToError, errorToDetail, ErrorDetail } from '@engram/peers';
 import { errorDetailKey, errorToStatus, statusToError } from './call-status.js';
 import { errorStatus } from './error-status.js';
 
@@ -77,3 +77,11 @@ test('a value that is not a status becomes internal', () => {
     message: 'The call failed: Error: socket',
   });
 });
+
+test.each([{ needed: 2, copies: 1 }, { neededFormat: 5 }])(
+  'the details %j reach the node that forwarded',
+  (details) => {
+    const sent = ErrorDetail.encode(errorToDetail(new EngramError('unavailable', 'Not now.', { details }))).finish();
+    expect(detailToError(ErrorDetail.decode(sent)).details).toMatchObject(details);
+  },
+);

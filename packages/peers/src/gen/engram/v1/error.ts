@@ -50,7 +50,19 @@ export interface ErrorDetail {
    */
   indeterminate: boolean;
   /** True when a read fails with `memory_not_found` because the memory was forgotten or has expired. */
-  forgotten?: boolean | undefined;
+  forgotten?:
+    | boolean
+    | undefined;
+  /** How many copies the requested durability needs, when the space has fewer. */
+  needed?:
+    | number
+    | undefined;
+  /** How many copies the space has. Present with `needed`. */
+  copies?:
+    | number
+    | undefined;
+  /** The cluster format that the request needs, when the node has not recorded it yet. */
+  neededFormat?: number | undefined;
 }
 
 function createBaseErrorDetail(): ErrorDetail {
@@ -66,6 +78,9 @@ function createBaseErrorDetail(): ErrorDetail {
     requestId: "",
     indeterminate: false,
     forgotten: undefined,
+    needed: undefined,
+    copies: undefined,
+    neededFormat: undefined,
   };
 }
 
@@ -106,6 +121,15 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     }
     if (message.forgotten !== undefined) {
       writer.uint32(88).bool(message.forgotten);
+    }
+    if (message.needed !== undefined) {
+      writer.uint32(96).uint32(message.needed);
+    }
+    if (message.copies !== undefined) {
+      writer.uint32(104).uint32(message.copies);
+    }
+    if (message.neededFormat !== undefined) {
+      writer.uint32(112).uint32(message.neededFormat);
     }
     return writer;
   },
@@ -211,6 +235,30 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
             message.forgotten = reader.bool();
             continue;
           }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.needed = reader.uint32();
+            continue;
+          }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.copies = reader.uint32();
+            continue;
+          }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.neededFormat = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -239,6 +287,9 @@ export const ErrorDetail: MessageFns<ErrorDetail> = {
     message.requestId = object.requestId ?? "";
     message.indeterminate = object.indeterminate ?? false;
     message.forgotten = object.forgotten ?? undefined;
+    message.needed = object.needed ?? undefined;
+    message.copies = object.copies ?? undefined;
+    message.neededFormat = object.neededFormat ?? undefined;
     return message;
   },
 };
