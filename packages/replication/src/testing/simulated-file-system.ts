@@ -116,6 +116,10 @@ export class SimulatedFileSystem implements LogFileSystem {
     return this.#inode(path).cached.view().slice();
   }
 
+  async sizeOf(path: string): Promise<number> {
+    return this.#inode(path).cached.length;
+  }
+
   async create(path: string): Promise<LogFile> {
     await this.#step();
     if (this.#names.has(path)) throw systemError('EEXIST');

@@ -24,6 +24,7 @@ export function slowFileSystem(files: LogFileSystem, clock: Clock, syncMs: () =>
     makeDirectory: (path) => files.makeDirectory(path),
     list: (directory) => files.list(directory),
     readWhole: (path) => files.readWhole(path),
+    ...(files.sizeOf && { sizeOf: (path: string) => files.sizeOf!(path) }),
     diskSpace: async (directory) => files.diskSpace?.(directory),
     create: (path) => slow(files.create(path)),
     openForWriting: (path) => slow(files.openForWriting(path)),
