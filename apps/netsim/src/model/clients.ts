@@ -70,6 +70,7 @@ export class Clients {
   /** Spaces that a client has deleted, and no client has stored to since. */
   readonly #emptied = new Set<string>();
   #keys = 0;
+  #searches = 0;
   #hasInterruptedExpiry = false;
 
   constructor({ target, journal, random, habits }: ClientsOptions) {
@@ -378,8 +379,10 @@ export class Clients {
   }
 
   #search(node: string): Promise<void> {
-    const asked = this.#target.api(node).recall('*', { text: landmark });
-    return this.#record(this.#spaces, node, { kind: 'recall', word: landmark }, 'primary', asked);
+    this.#searches += 1;
+    const consistency = this.#searches % 3 === 0 ? 'linearizable' : undefined;
+    const asked = this.#target.api(node, consistency).recall('*', { text: landmark });
+    return this.#record(this.#spaces, node, { kind: 'recall', word: landmark }, consistency ?? 'primary', asked);
   }
 
   async #record(
@@ -393,10 +396,12 @@ export class Clients {
     const read = this.#journal.end(call, await asked);
     if (read.outcome !== 'ok') return;
     const { memories, partial, hasMore } = read.result;
+    const isSearch = scope.kind === 'recall' && scope.word === landmark;
+    const mayBeStale = isSearch && consistency !== 'linearizable';
     for (const space of spaces)
       this.#journal.of(space).reads.push({
         node,
-        startMs: call.startMs - (scope.kind === 'recall' && scope.word === landmark ? searchStaleMs : 0),
+        startMs: call.startMs - (mayBeStale ? searchStaleMs : 0),
         endMs: call.endMs,
         scope: hasMore === true ? { kind: 'list', lastId: memories.at(-1)?.id ?? '' } : scope,
         level: partial ? 'any' : consistency,

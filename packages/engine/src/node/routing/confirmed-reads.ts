@@ -151,7 +151,8 @@ export function writeLinearizably<Result>(
   return withConfirmedRefusal(() => confirmEpoch(parts, target.space, epoch), write);
 }
 
-async function withConfirmedRefusal<Result>(
+/** A refusal that says what the replica contains is a read too. */
+export async function withConfirmedRefusal<Result>(
   confirm: () => Promise<void>,
   work: () => Result | Promise<Result>,
 ): Promise<Result> {
@@ -192,12 +193,5 @@ export function unconfirmed(space: SpaceId, reason: string): EngramError {
   return new EngramError('unavailable', `Cannot read space ${space}: ${reason}.`, {
     hint: 'Try again in a moment, on any node. If the error persists, look for dead nodes with `engram members`.',
     details: { space, retryAfterMs: 500 },
-  });
-}
-
-export function notOneSpace(): EngramError {
-  return new EngramError('invalid_argument', 'A linearizable recall reads exactly one space.', {
-    hint: 'Recall from each space in turn, or use the consistency `primary`.',
-    details: { field: 'consistency' },
   });
 }

@@ -177,7 +177,6 @@ describe('a read', () => {
       const { at, state } = await cluster();
       const operations = () => at(name, { [consistencyHeader]: 'linearizable' });
       expect((await operations().get(notes, cake)).id).toBe(cake);
-      await expect(operations().recall({ ...cue, spaces: '*' })).rejects.toMatchObject({ code: 'invalid_argument' });
       state.isConfirmed = false;
       const taken = { ...draft, id: tea };
       await expect(operations().get(notes, cake)).rejects.toMatchObject(unavailable);
@@ -187,6 +186,30 @@ describe('a read', () => {
       expect(await operations().storeBatch([taken])).toMatchObject([{ error: unavailable }]);
     },
   );
+
+  describe.each([
+    ['one', '*'],
+    ['two', '*'],
+    ['one', [notes, 'other']],
+    ['two', [notes, 'other']],
+  ] as const)('that is linearizable at %s, of the spaces %s,', (name, spaces) => {
+    const recall = (at) => at(name, { [consistencyHeader]: 'linearizable' }).recall({ ...cue, spaces });
+
+    test('finds what a node that runs alone finds', async () => {
+      const { at, one } = await cluster();
+      await one.engine.store({ ...draft, space: 'other', id: 'scone' } as never);
+      const alone = await one.engine.recall({ ...cue, spaces } as never);
+      const idsOf = ({ memories }) => memories.map(({ id, memory }) => id ?? memory.id);
+      expect(idsOf(alone)).not.toEqual([]);
+      expect(idsOf(await recall(at))).toEqual(idsOf(alone));
+    });
+
+    test('fails unless a majority confirms the primary', async () => {
+      const { at, state } = await cluster();
+      state.isConfirmed = false;
+      await expect(recall(at)).rejects.toMatchObject(unavailable);
+    });
+  });
 });
 
 test.each(['one', 'two'] as const)(

@@ -7,7 +7,8 @@ import type { SpaceCatalog } from '../engine/space-catalog.js';
 import { recallAnswerOf } from '../messages/from-message.js';
 import { recallRequestMessage } from '../messages/to-message.js';
 import { catalogIn } from './every-space.js';
-import { notConfirmed, notOneSpace, whyBehind } from './confirmed-reads.js';
+import { checkLinearizable, notConfirmed, whyBehind } from './confirmed-reads.js';
+import { recallConfirmed, wholeOnly } from './linearizable-recall.js';
 import { checkMatchIsKnown } from './match-format.js';
 import type { ReadOptions, RecallOptions } from './operations.js';
 import { withReducedConfidence, nothingRecalled, missingShare } from './partial-recall.js';
@@ -30,8 +31,12 @@ export async function recall(context: RequestContext, request: RecallRequest & R
   // A request for some partitions comes from another node, and this one answers from its replicas.
   const isPart = request.partitions !== undefined;
   if (spaces === '*' || first === undefined || others.length > 0 || isPart) {
-    if (consistency === 'linearizable') throw notOneSpace();
-    return recallEverywhere(context, request, spaces, consistency, context.budgetMs(timeoutMs));
+    const budgetMs = context.budgetMs(timeoutMs);
+    if (consistency !== 'linearizable') return recallEverywhere(context, request, spaces, consistency, budgetMs);
+    checkLinearizable(context.parts);
+    // An early answer would be a partial one.
+    const { onImproved: _, ...once } = request;
+    return wholeOnly(await recallEverywhere(context, once, spaces, consistency, budgetMs));
   }
   const terms = {
     operation: 'recall',
@@ -104,8 +109,9 @@ async function recallEverywhere(
   const named = namedIn(context, asked);
   const partitions = asked === '*' ? [...(map?.table.keys() ?? [])] : [...named.keys()];
   const isHere = consistency === 'any' && partitions.every((partition) => router.hasReplica(partition));
+  const recallLocal = consistency === 'linearizable' && map !== undefined ? recallHereLinearizably : recallHere;
   if (!context.mayForward || map === undefined || partitions.length === 0 || isHere)
-    return recallHere(context, request, asked);
+    return recallLocal(context, request, asked);
   const self = engine.nodeId;
   // Asked once for each node, and not for each of a thousand partitions.
   const reached = new Set(map.roster.map(({ id }) => id).filter((id) => id === self || router.cluster.isAlive(id)));
@@ -120,13 +126,14 @@ async function recallEverywhere(
     onImproved: request.onImproved,
     partitionOf: (space) => router.partitionOf(space),
     order: (replicas) => {
+      if (consistency === 'linearizable') return replicas.slice(0, 1);
       const able = replicas.filter((node) => reached.has(node));
       return consistency === 'any' ? able.toSorted((a, b) => Number(b === self) - Number(a === self)) : able;
     },
     ask: async (node, of, part, leftMs) => {
       askedNodes.add(node);
       const spaces = asked === '*' ? '*' : of.flatMap((partition) => named.get(partition)!);
-      if (node === self) return recallHere(context, { ...part, partitions: of, timeoutMs: leftMs }, spaces);
+      if (node === self) return recallLocal(context, { ...part, partitions: of, timeoutMs: leftMs }, spaces);
       // The other node gets less than the remaining time, so that its answer arrives before the deadline.
       const message = recallRequestMessage({ ...part, partitions: of }, spaces, Math.max(1, Math.floor(leftMs * 0.9)));
       return recallAnswerOf(
@@ -189,6 +196,16 @@ async function recallHere(
   const sizes = new Map(partitions.flatMap((each) => (memories.has(each) ? [[each, memories.get(each)!]] : [])));
   const answer: RecallAnswer = request.partitions === undefined ? found : { ...found, sizes };
   return missing.length === 0 ? answer : withReducedConfidence(answer, share, missing);
+}
+
+function recallHereLinearizably(
+  context: RequestContext,
+  request: RecallRequest & ReadOptions,
+  asked: readonly SpaceId[] | '*',
+): Promise<RecallAnswer> {
+  const { table } = context.parts.router.cluster.map()!;
+  const partitions = asked === '*' ? (request.partitions ?? [...table.keys()]) : [...namedIn(context, asked).keys()];
+  return recallConfirmed(context.parts, partitions, () => recallHere(context, request, asked));
 }
 
 /** How much the local replica may lack or hide. Undefined if it shows every acknowledged write. */
