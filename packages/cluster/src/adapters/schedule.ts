@@ -49,7 +49,7 @@ const claimMs = 300_000;
 /**
  * Starts `job` once for each tick of a cron pattern, on one of the nodes that call this with the same name. A tick is recorded
  * before it starts, so a run that crashes or throws is not repeated. Ticks wait for the previous run and for a majority.
- * In one process, a newer schedule replaces an older one of its name.
+ * In one process, a newer schedule replaces an older one of its name, and logs a warning.
  *
  * @param pattern Five fields, or six with the seconds first.
  */

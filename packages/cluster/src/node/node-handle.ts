@@ -1,4 +1,4 @@
-import { EngramError, type NodeId } from '@engram/kernel';
+import { EngramError, type Log, type NodeId } from '@engram/kernel';
 import { abortable } from './calls/abortable.js';
 import type { ClusterMember, RunningNodeHandle } from './cluster-node.js';
 import type { LeavePlan } from '../core/leaving/departure.js';
@@ -29,6 +29,11 @@ export abstract class NodeHandle implements RunningNodeHandle {
 
   get address(): string {
     return this.node.address;
+  }
+
+  /** Where the adapters warn. @internal */
+  get log(): Log {
+    return this.node.log;
   }
 
   get failure(): string | undefined {

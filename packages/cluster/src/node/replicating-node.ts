@@ -5,6 +5,7 @@ import {
   nowMs,
   OptionsError,
   parseNodeId,
+  type Log,
   type NodeId,
   type SpaceId,
 } from '@engram/kernel';
@@ -237,6 +238,11 @@ export class ReplicatingNode {
   }
 
   /** Why this node takes no part in the cluster any more. Undefined while it does. */
+  /** @internal */
+  get log(): Log {
+    return this.#settings.log;
+  }
+
   get failure(): string | undefined {
     const reason = this.driver.isRemoved ? removedReason : (this.driver.failure ?? this.membership.failure);
     return reason && this.watch.advice.text(reason);

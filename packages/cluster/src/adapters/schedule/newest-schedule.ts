@@ -2,6 +2,7 @@
  * Invariant: of a process's schedules with one name in one cluster, only the newest runs. A reload of modules makes a new
  * schedule, and often a new handle, without ending the old ones.
  */
+import type { Log } from '@engram/kernel';
 import { partsOf } from '@engram/kernel/internal/node';
 import type { ClusterNodeHandle } from '../../node/cluster-node.js';
 import type { AdapterCluster } from '../../open/cluster.js';
@@ -57,6 +58,7 @@ export function whileNewest(
     },
   };
   const replaced = line.find((older) => older.handle === handle);
+  if (line.length > 0) warnOfReplacement(handle, name);
   line.at(-1)?.suspend();
   line.push(entry);
   lines.set(key, line);
@@ -66,6 +68,14 @@ export function whileNewest(
     entry.stop();
     return ended;
   };
+}
+
+function warnOfReplacement(handle: Handle, name: string): void {
+  const message = `the schedule ${name} replaces an earlier one of that name in this process; if they are different jobs, give each its own name`;
+  // A wrapper of the user's own has no log.
+  const { log } = handle as { readonly log?: Log };
+  if (log) log.warn({ schedule: name }, message);
+  else console.warn(message);
 }
 
 function linesOf(handle: Handle, name: string): [lines: Map<string, Entry[]>, key: string] {

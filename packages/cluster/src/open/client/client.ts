@@ -1,4 +1,4 @@
-import { checkOptions, EngramError, nowMs, type Clock, type NodeId } from '@engram/kernel';
+import { checkOptions, EngramError, nowMs, type Clock, type Log, type NodeId } from '@engram/kernel';
 import { checkSignal, partsOf } from '@engram/kernel/internal/node';
 import { sleep, unlessAborted, type ServiceHost } from '@engram/kernel/node';
 import { Advice } from '../../node/advice/advice.js';
@@ -24,6 +24,7 @@ import { withEveryNode, type Respondent } from './census.js';
 import type { ConnectionsPorts } from './connections.js';
 import { healthOf } from './health.js';
 import { Leases } from './leases.js';
+import { readyLog } from './ready-log.js';
 import { closedError, Router } from './router.js';
 import { Topics } from './topics.js';
 import { Scope } from './scope.js';
@@ -104,6 +105,10 @@ export class Client implements Cluster {
     return this.#router.connections.outsider.reason;
   }
 
+  get log(): Log {
+    return this.#ports.log;
+  }
+
   get clock(): Clock {
     return this.#ports.devices.clock;
   }
@@ -147,8 +152,9 @@ export class Client implements Cluster {
     const { signal } = options;
     checkSignal(signal);
     const opening = this.#openingSignal;
+    const tell = readyLog(this.clock, this.log);
     const ready = this.#router.retry(Infinity, async () => {
-      if (!signal?.aborted && !opening?.aborted) await this.#checkReady();
+      if (!signal?.aborted && !opening?.aborted) await this.#checkReady(tell);
     });
     const opened = unlessAborted(ready.catch(advice.rethrow), opening);
     await unlessAborted(opened, signal).finally(this.#ports.devices.keepAlive());
@@ -203,12 +209,13 @@ export class Client implements Cluster {
     return withEveryNode(this.#ports, use).catch(advice.rethrow).finally(this.#ports.devices.keepAlive());
   }
 
-  async #checkReady(): Promise<void> {
-    const { node, failure, metrics } = await this.#router.anyLink().call({ method: 'status' });
+  async #checkReady(tell: (reason: string) => void): Promise<void> {
+    const { node, failure, waitsFor, metrics } = await this.#router.anyLink().call({ method: 'status' });
     if (failure !== undefined && this.#router.connections.local)
       throw new EngramError('precondition_failed', `Node ${node} has failed: ${failure}`, {
         hint: 'Remove the cause, and start the process that holds the directory again.',
       });
+    if (waitsFor !== undefined) tell(advice.text(`node ${node} waits for: ${waitsFor.replace(/^waiting for /, '')}`));
     this.#router.primaryOf(0);
     if (!metrics.isReady || !metrics.hasQuorum) throw new EngramError('not_ready', `Node ${node} is not ready.`);
   }

@@ -44,6 +44,17 @@ test('of the open handles of a process, the one with the newest schedule runs it
   expect(await runners()).toEqual([0, 0]);
 });
 
+test('a schedule that replaces another logs a warning with its name', async () => {
+  const { opened, follow } = await handles('');
+  const warnings = [];
+  const log = { info() {}, error() {}, warn: (_, message) => warnings.push(message) };
+  opened.push(openCluster({ directory: 'a', partitions: 1, host: opened[0].host, log }));
+  follow(1);
+  expect(warnings).toEqual([]);
+  follow(1);
+  expect(warnings).toEqual([expect.stringContaining('the schedule job replaces an earlier one')]);
+});
+
 test.each(['a/b', 'é'.repeat(17), '\ud800', 7])('the prefix %j is refused', (prefix) => {
   expect(() => openCluster({ prefix })).toThrow(/prefix.* must be/);
 });
