@@ -70,6 +70,16 @@ export class FakePlacement implements PlacementView {
     return !this.gone.includes(node);
   }
 
+  readonly unwritable = new Map<NodeId, string>();
+
+  canWrite(node: NodeId): boolean {
+    return this.isAlive(node) && !this.unwritable.has(node);
+  }
+
+  whyCannotWrite(node: NodeId): string | undefined {
+    return this.unwritable.get(node);
+  }
+
   problemWith(node: NodeId): CallProblem | undefined {
     return this.problems.get(node);
   }

@@ -119,3 +119,15 @@ test.each([
   expect(nodeHealthOf({ status: 'healthy', reasons: [] }, membership, placement)).toEqual({ status, reasons });
   expect(clusterSummaryOf(membership, placement).status).toBe(status);
 });
+
+test('the copies on a node that cannot write do not count', () => {
+  const membership = new FakeMembership();
+  const placement = new FakePlacement();
+  placement.known = mapOf('the-cluster', ['node-1', 'node-2', 'node-3'].map(parseNodeId));
+  expect(clusterSummaryOf(membership, placement).underReplicated).toBe(0);
+  placement.unwritable.set(parseNodeId('node-2'), 'its disk is full');
+  expect(clusterSummaryOf(membership, placement).underReplicated).toBe(placement.known.table.length);
+  expect(nodeHealthOf({ status: 'healthy', reasons: [] }, membership, placement).reasons).toEqual([
+    'the copies on node-2 do not count, because its disk is full',
+  ]);
+});

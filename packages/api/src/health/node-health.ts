@@ -60,6 +60,7 @@ export function nodeHealthOf(engine: EngineHealth, membership: Membership, place
       ...(unready.length === 0 ? reasonsUncoordinated(placement) : []),
       ...(lost?.voters === false ? [lostMajorityReason(lost)] : []),
       ...reasonsUnderReplicated(membership, placement),
+      ...reasonsUnwritable(placement),
       ...reasonsOnProbation(placement),
       ...(placement.hasLostVote
         ? [
@@ -115,7 +116,7 @@ export function readinessWithoutMajorityOf(
 export interface NodeDurability {
   /** The level that applies to a write that names none. */
   readonly ack: AckLevel;
-  /** Number of live replicas of the partition that has the fewest. 0 while the node belongs to no cluster. */
+  /** Number of replicas that can write, of the partition that has the fewest. 0 while the node belongs to no cluster. */
   readonly copies: number;
   readonly copiesWanted: number;
 }
@@ -126,7 +127,7 @@ export function durabilityOf(placement: PlacementView, membership: Membership): 
   return map
     ? {
         ack: map.policies.ack,
-        copies: fewestCopies(map, (node) => placement.isAlive(node)),
+        copies: fewestCopies(map, (node) => placement.canWrite(node)),
         copiesWanted: copiesWantedOf(map),
       }
     : { ack: 'local', copies: 1, copiesWanted: 1 };
@@ -135,7 +136,7 @@ export function durabilityOf(placement: PlacementView, membership: Membership): 
 export interface ClusterSummary extends ClusterHealth {
   /** Whether the local node reaches a majority of the voters. False until it belongs to a cluster and knows its map. */
   readonly quorum: boolean;
-  /** Number of partitions with fewer live replicas than the cluster wants. */
+  /** Number of partitions with fewer replicas that can write than the cluster wants. */
   readonly underReplicated: number;
 }
 
@@ -143,7 +144,7 @@ export interface ClusterSummary extends ClusterHealth {
 export function clusterSummaryOf(membership: Membership, placement: PlacementView): ClusterSummary {
   const health = healthOfCluster(membership);
   const map = placement.map();
-  const underReplicated = map ? balanceOf(map, (node) => placement.isAlive(node)).underReplicated.length : 0;
+  const underReplicated = map ? balanceOf(map, (node) => placement.canWrite(node)).underReplicated.length : 0;
   const isForming = membership.formation()?.state === 'forming';
   const lacks = lacksQuorum(membership, placement);
   // Others take the partitions over at once, if any can.
@@ -176,6 +177,14 @@ function reasonsUnderReplicated(membership: Membership, placement: PlacementView
       ? []
       : [`the copies on ${awaited.join(', ')} do not count until this node hears from them`]),
   ];
+}
+
+function reasonsUnwritable(placement: PlacementView): readonly string[] {
+  const holders = new Set(placement.map()?.table.flatMap(replicasOf));
+  return [...holders].sort().flatMap((node) => {
+    const why = placement.whyCannotWrite(node);
+    return why === undefined ? [] : [`the copies on ${node} do not count, because ${why}`];
+  });
 }
 
 function reasonsOnProbation(placement: PlacementView): readonly string[] {

@@ -138,6 +138,8 @@ export const unplaced: PlacementView = {
   hasQuorum: () => true,
   coordinator: undefined,
   isAlive: () => true,
+  canWrite: () => true,
+  whyCannotWrite: () => undefined,
   problemWith: () => undefined,
   isInMinorityMode: false,
   formats: undefined,

@@ -27,6 +27,7 @@ test('a node that hears everybody takes writes, and nothing differs', () => {
     isPartitioned: false,
     isMajority: true,
     mode: 'read_write',
+    writableShare: 1,
     isInMinorityMode: false,
     unheard: [],
     exceptions: [],
@@ -51,6 +52,14 @@ test('on the side of the majority, the partitions differ whose primary or quorum
       { partition: 2, primary: 'n3', mode: 'read_only', obstacle: 'primary_unheard' },
     ],
   });
+});
+
+test('the writable share leaves out the partitions whose primary or quorum is on the other side', () => {
+  expect(statusOf(['n3']).writableShare).toBe(2 / 3);
+});
+
+test('a replica that cannot write counts toward no quorum', () => {
+  expect(statusOf(['n3'], { cannotWrite: (id) => id === 'n2' }).writableShare).toBe(0);
 });
 
 test('without a majority a node takes no writes, except provisional ones where the policy allows them', () => {

@@ -12,7 +12,7 @@ export type WriteMode = 'read_write' | 'provisional' | 'read_only';
  * Why a partition takes no ordinary writes from this node:
  * - `no_majority`: the node hears no majority of the voters, so it cannot know who the primary is.
  * - `not_leading`: the node is the primary in the map, and may not act as one.
- * - `no_quorum`: too few of its replicas are heard from.
+ * - `no_quorum`: too few of its replicas are heard from and can write.
  * - `primary_unheard`: another node is the primary, and this one does not hear from it.
  */
 export type WriteObstacle = 'no_majority' | 'not_leading' | 'no_quorum' | 'primary_unheard';
@@ -29,6 +29,8 @@ export interface SplitFacts {
   readonly leads: (partition: number) => boolean;
   /** Whether another node was heard from lately. */
   readonly hears: (node: NodeId) => boolean;
+  /** Whether a node has said that it cannot write, as with a full disk. By default none has. */
+  readonly cannotWrite?: (node: NodeId) => boolean;
   /** Whether a node has said that it stops. Its silence is no sign of a split. */
   readonly hasLeft: (node: NodeId) => boolean;
   /** Whether the policy of the spaces in a partition lets this node take writes provisionally. */
@@ -49,6 +51,8 @@ export interface SplitStatus {
   readonly isPartitioned: boolean;
   readonly isMajority: boolean;
   readonly mode: WriteMode;
+  /** The share of the partitions that take quorum writes through this node, from 0 to 1. */
+  readonly writableShare: number;
   readonly isInMinorityMode: boolean;
   /** Nodes of the roster that are not heard from and have not said that they stop. */
   readonly unheard: readonly NodeId[];
@@ -66,6 +70,7 @@ export function splitStatus(facts: SplitFacts): SplitStatus {
     : states.some(({ mode }) => mode === 'provisional')
       ? 'provisional'
       : 'read_only';
+  const writable = states.filter(({ mode }) => mode === 'read_write');
   const unheard = (map?.roster ?? [])
     .map(({ id }) => id)
     .filter((id) => id !== self && !facts.hears(id) && !facts.hasLeft(id));
@@ -74,6 +79,7 @@ export function splitStatus(facts: SplitFacts): SplitStatus {
     isPartitioned: unheard.length > 0 || (!isMajority && !(map && isKeptOutside(map))),
     isMajority,
     mode: isInMinorityMode ? 'read_only' : usual,
+    writableShare: writable.length / Math.max(1, states.length),
     isInMinorityMode,
     unheard: unheard.sort(),
     exceptions: states.filter(({ mode }) => mode !== usual),
@@ -89,7 +95,7 @@ function stateOf(facts: SplitFacts, placement: PartitionPlacement, partition: nu
 }
 
 function obstacleOf(
-  { self, hasMajority, leads, hears }: SplitFacts,
+  { self, hasMajority, leads, hears, cannotWrite }: SplitFacts,
   placement: PartitionPlacement,
   partition: number,
 ): WriteObstacle | undefined {
@@ -97,5 +103,6 @@ function obstacleOf(
   if (placement.primary !== self && !hears(placement.primary)) return 'primary_unheard';
   if (placement.primary === self && !leads(partition)) return 'not_leading';
   const replicas = replicasOf(placement);
-  return 2 * replicas.filter((id) => id === self || hears(id)).length > replicas.length ? undefined : 'no_quorum';
+  const writers = replicas.filter((id) => (id === self || hears(id)) && cannotWrite?.(id) !== true);
+  return 2 * writers.length > replicas.length ? undefined : 'no_quorum';
 }

@@ -188,6 +188,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     this.#room = new RoomWatch({
       clock: this.#clock,
       logs: () => [parts.log.status().state, state.logState?.()],
+      hasFailed: () => this.#failure !== undefined,
       storeProblem: () => parts.state.storage.problem?.(),
       level: () => parts.state.storage.room?.level ?? 'ok',
       canBeSpared: () => this.#writes.fullDisks.canBeSpared(),
@@ -347,6 +348,13 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       this.#network.seen.some(({ id, card }) => id === node && card !== undefined) &&
       this.core.hears(node, this.#clock.now())
     );
+  }
+  canWrite(node: NodeId): boolean {
+    return this.isAlive(node) && this.whyCannotWrite(node) === undefined;
+  }
+  whyCannotWrite(node: NodeId): string | undefined {
+    const lack = node === this.#card.id ? this.lackOfRoom : this.core?.lackOfRoomOf(node);
+    return lack?.cannotWrite === true ? lack.reason : undefined;
   }
   get hasLostVote(): boolean {
     return this.core?.hasLostVote ?? false;
@@ -748,6 +756,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     this.#waiters.refuseCommands('not_ready', this.#failure);
     this.#options.log.error({ err: error }, this.#failure);
     void this.#running?.performer.close(new EngramError('log_failed', this.#failure, { hint: 'Restart the node.' }));
+    this.#room.check();
     this.#options.onFailed?.();
   }
 }

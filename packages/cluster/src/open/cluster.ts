@@ -93,6 +93,7 @@ export interface Cluster extends AsyncDisposable {
   ): Promise<() => Promise<void>>;
   /**
    * Connects, and resolves when the cluster takes writes. With a directory, it also waits until that node has caught up.
+   * After 10 s it logs what it waits for.
    *
    * @throws EngramError for what waiting cannot mend, such as a wrong key; or the reason of the signal
    */

@@ -159,7 +159,7 @@ export async function repairFields(
   spaces: readonly { readonly space: Parameters<PlacementView['partitionOf']>[0] }[],
 ): Promise<Static<typeof schemas.RepairStarted>> {
   // A node that came back with another disk is alive, and its copies are gone.
-  const short = new Set(balanceOf(map, (node) => placement.isAlive(node)).underReplicated);
+  const short = new Set(balanceOf(map, (node) => placement.canWrite(node)).underReplicated);
   return {
     status: short.size === 0 ? 'nothing_to_repair' : 'repairing',
     partitions_affected: short.size,

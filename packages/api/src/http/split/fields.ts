@@ -9,7 +9,7 @@ const [listedMax, spacesMax] = [20, 10];
 
 export function splitFields(context: RouteContext): Static<typeof schemas.PartitionSplit> {
   const { engine, membership, placement } = context;
-  const { isPartitioned, isMajority, mode, isInMinorityMode, unheard, exceptions } = placement.split({
+  const { isPartitioned, isMajority, mode, writableShare, isInMinorityMode, unheard, exceptions } = placement.split({
     hasLeft: (node) => membership.stateOf(node) === 'left',
     mayBeProvisional: provisionalPartitions(context),
   });
@@ -21,6 +21,7 @@ export function splitFields(context: RouteContext): Static<typeof schemas.Partit
     is_majority: isMajority,
     ...coordinatorFields(placement),
     mode,
+    writable_share: writableShare,
     minority_mode: isInMinorityMode,
     members: membership
       .nodes()

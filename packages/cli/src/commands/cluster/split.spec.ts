@@ -34,6 +34,12 @@ describe('engram cluster partition', () => {
     expect(await showPartition(fakeCli(), answering(more), { timeout: 1 })).toBe(code);
   });
 
+  test('says what share of the partitions a majority can write', async () => {
+    const cli = fakeCli();
+    await showPartition(cli, answering({ partitioned: true, writable_share: 0.539 }), { timeout: 1 });
+    expect(cli.printed.out).toContain('it takes writes to 53 % of the partitions');
+  });
+
   test('names an etcd that is away, and what to do', async () => {
     const cli = fakeCli();
     const coordinator = { name: 'etcd', problem: 'etcd does not respond: refused' };

@@ -49,9 +49,15 @@ const modeWords = {
 const reasonWords = {
   no_majority: 'no majority of the voters responds',
   not_leading: 'this node is its primary and may not act as one',
-  no_quorum: 'too few of its other replicas are reachable',
+  no_quorum: 'too few of its replicas are reachable and can write',
   primary_unheard: 'its primary is unreachable',
 } as const;
+
+function writesOf({ minority_mode, mode, writable_share = 1 }: Wire<'PartitionSplit'>): string {
+  if (minority_mode) return 'it takes no writes itself';
+  if (mode !== 'read_write' || writable_share === 1) return modeWords[mode];
+  return `it takes writes to ${Math.floor(100 * writable_share)} % of the partitions`;
+}
 
 function describe(split: Wire<'PartitionSplit'>): string {
   const { node, is_majority, minority_mode, unheard_nodes, provisional_writes, partitions, partitions_total } = split;
@@ -69,7 +75,7 @@ function describe(split: Wire<'PartitionSplit'>): string {
       ? `${is_majority ? 'reaches' : 'does not reach'} a majority of the cluster`
       : `${is_majority ? 'reaches' : 'has no lease from'} ${name}, which coordinates the cluster`;
   return [
-    `${node} ${reach}; ${minority_mode ? 'it takes no writes itself' : modeWords[split.mode]}`,
+    `${node} ${reach}; ${writesOf(split)}`,
     ...(problem === undefined
       ? []
       : [`coordinator: ${problem}`, `repair ${name} or the connection to it; the nodes then resume automatically`]),

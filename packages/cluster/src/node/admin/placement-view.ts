@@ -29,8 +29,12 @@ export interface PlacementView {
   partitionOf(space: SpaceId): number;
   /** The node that is the controller at the moment, as this node sees it. */
   steward(): NodeId | undefined;
-  /** Whether a node is alive, has its disk, and replicates. Replicas on other nodes are not counted. */
+  /** Whether a node is alive, has its disk, and replicates. It can then respond to reads. */
   isAlive(node: NodeId): boolean;
+  /** Whether a node is alive and can make a write durable. Only the replicas and votes of such nodes count. */
+  canWrite(node: NodeId): boolean;
+  /** Why a node says that it cannot write, such as a full disk. Undefined if it says nothing of the kind. */
+  whyCannotWrite(node: NodeId): string | undefined;
   /** Why this node cannot call another one, for example because of a certificate. Undefined while it can. */
   problemWith(node: NodeId): CallProblem | undefined;
   /**
@@ -72,6 +76,7 @@ export const unsplit: SplitStatus = {
   isPartitioned: false,
   isMajority: true,
   mode: 'read_write',
+  writableShare: 1,
   isInMinorityMode: false,
   unheard: [],
   exceptions: [],

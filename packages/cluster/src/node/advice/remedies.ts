@@ -150,6 +150,11 @@ export const remedies: readonly Remedy[] = [
     service: 'that disk',
   },
   {
+    server: 'restart it and run `engram cluster recover` there',
+    library: 'restart it and call its recover()',
+    service: 'restart it and run `engram-cluster recover`',
+  },
+  {
     server: 'run `engram cluster recover`',
     library: 'call recover() on one of the remaining nodes',
     service: 'run `engram-cluster recover`',

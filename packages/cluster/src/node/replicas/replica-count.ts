@@ -17,6 +17,13 @@ export function partitionsShortOf(map: ClusterMap, isAlive: (node: NodeId) => bo
   return map.table.flatMap((placement, partition) => (copiesThere(placement, isAlive) < wanted ? [partition] : []));
 }
 
+/** Partitions of which at most half of the replicas count. */
+export function partitionsWithoutMajority({ table }: ClusterMap, counts: (node: NodeId) => boolean): number[] {
+  return table.flatMap((placement, partition) =>
+    2 * copiesThere(placement, counts) > replicasOf(placement).length ? [] : [partition],
+  );
+}
+
 function copiesThere(placement: PartitionPlacement, isAlive: (node: NodeId) => boolean): number {
   return replicasOf(placement).filter(isAlive).length;
 }

@@ -12,6 +12,7 @@ const reasonLengthMax = 120;
 
 export const diskIsFull = 'its disk is full';
 export const logHasFailed = 'its log has failed';
+const replicationHasStopped = 'its replication has stopped';
 /** Such a node takes no new data, but can still write what frees room. */
 export const diskIsLow = 'its disk is nearly full';
 
@@ -19,6 +20,8 @@ interface RoomWatchPorts {
   readonly clock: Clock;
   /** The states of the write-ahead log and of the log with the votes and promises. */
   logs(): readonly (LogState | undefined)[];
+  /** Whether replication has stopped for good while the process runs. */
+  hasFailed(): boolean;
   /** Why the store cannot commit. */
   storeProblem(): string | undefined;
   level(): StorageRoom['level'];
@@ -72,6 +75,7 @@ export class RoomWatch {
   #read(): LackOfRoom | undefined {
     const logs = this.#ports.logs();
     if (logs.includes('failed')) return { reason: logHasFailed, cannotWrite: true };
+    if (this.#ports.hasFailed()) return { reason: replicationHasStopped, cannotWrite: true };
     const level = this.#ports.level();
     const disk = logs.includes('full') || level === 'exhausted' ? diskIsFull : this.#ports.storeProblem();
     if (disk !== undefined) return { reason: printable(disk), cannotWrite: true };

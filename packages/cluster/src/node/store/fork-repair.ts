@@ -106,7 +106,7 @@ export class ForkRepair {
     const [{ head }, epoch] = [state.replicaOf(partition).image, node.driver.map()?.table[partition]?.epoch ?? 0];
     if (!links.some((link) => dropsCommitted(link, head, epoch))) return;
     node.driver.recovery.stop(
-      `it has writes to partition ${partition} of the store that the other replicas have lost; to keep its state, stop the others, restart it and call recover(); to keep theirs, start it with an empty data directory`,
+      `it has writes to partition ${partition} of the store that the other replicas have lost; to keep its state, stop the others, restart it and run \`engram cluster recover\` there; to keep theirs, start it with an empty data directory`,
     );
     throw unrepaired(partition);
   }

@@ -1,9 +1,9 @@
 import type { Clock, Log, NodeId } from '@engram/kernel';
-import { replicasOf } from '@engram/placement';
+import { replicasOf, type ClusterMap } from '@engram/placement';
 import type { SwimMetrics } from '@engram/swim';
 import { Advice } from '../advice/advice.js';
 import type { NodeEvents } from '../node-events.js';
-import { partitionsShortOf } from '../replicas/replica-count.js';
+import { partitionsShortOf, partitionsWithoutMajority } from '../replicas/replica-count.js';
 import { logHasFailed } from '../replicas/room-watch.js';
 import type { ReplicatingNode } from '../replicating-node.js';
 import { CallWatch, type CallMetrics } from './call-watch.js';
@@ -22,9 +22,9 @@ export interface NodeMetrics {
     readonly primary: number;
     /** Those of which this node has a replica, as the primary or as a follower. */
     readonly replica: number;
-    /** Those of the whole cluster with fewer live replicas than its policy asks for. */
+    /** Those of the whole cluster with fewer replicas that can write than its policy asks for. */
     readonly underReplicated: number;
-    /** Those in `lostMajority`. */
+    /** Those in `lostMajority`, and those that lack a majority because nodes cannot write. */
     readonly withoutMajority: number;
   };
   /** A node always reports it. It is optional for programs that make up metrics, as in a test. */
@@ -81,10 +81,10 @@ export class NodeWatch {
         total: table.length,
         primary: table.filter(({ primary }) => primary === id).length,
         replica: table.filter((placement) => replicasOf(placement).includes(id)).length,
-        underReplicated: map ? partitionsShortOf(map, (node) => this.#isAlive(node)).length : 0,
-        withoutMajority: driver.majority.lost?.partitions.length ?? 0,
+        underReplicated: map ? partitionsShortOf(map, (node) => this.#counts(node)).length : 0,
+        withoutMajority: this.#withoutMajority(map),
       },
-      redundancy: this.#redundancy.of(map, (node) => this.#isAlive(node)),
+      redundancy: this.#redundancy.of(map, (node) => this.#counts(node)),
       replication: {
         lagEntries: Math.max(0, ...followers.map(({ entries }) => entries)),
         lagSeconds: Math.max(0, ...followers.map(({ seconds }) => seconds)),
@@ -136,6 +136,18 @@ export class NodeWatch {
       ...all.map(({ name }) => name),
     ]);
     return [...known].filter((id) => !reachable.some(({ name }) => name === id));
+  }
+
+  /** A silent node may be back in a moment, so `MajorityWatch` waits. A node that says it cannot write leaves no doubt. */
+  #withoutMajority(map: ClusterMap | undefined): number {
+    const { driver } = this.#node;
+    if (map?.roster.some(({ id }) => driver.whyCannotWrite(id) !== undefined))
+      return partitionsWithoutMajority(map, (node) => this.#counts(node)).length;
+    return driver.majority.lost?.partitions.length ?? 0;
+  }
+
+  #counts(node: NodeId): boolean {
+    return this.#isAlive(node) && this.#node.driver.whyCannotWrite(node) === undefined;
   }
 
   /** A leaving node counts until it has gone. */

@@ -11,7 +11,7 @@ const quorumGraceMs = 3_000;
 /** Maximum age of a report from the primary. A primary reports its position to its followers every half second. */
 const heardLatelyMs = 2_000;
 
-type WatchedNode = Pick<ClusterDriver, 'core' | 'map' | 'leads' | 'isInMinorityMode'>;
+type WatchedNode = Pick<ClusterDriver, 'core' | 'map' | 'leads' | 'isInMinorityMode' | 'whyCannotWrite'>;
 
 /** Judges whether this node is in touch with a majority, and so how far its view of the cluster can be trusted. */
 export class QuorumWatch {
@@ -51,7 +51,7 @@ export class QuorumWatch {
   split(known: Pick<SplitFacts, 'hasLeft' | 'mayBeProvisional'>): SplitStatus {
     const { core, isInMinorityMode } = this.#node;
     // A node that has yet to join a cluster is cut off from none.
-    if (!core) return { ...unsplit, isMajority: false, mode: 'read_only' };
+    if (!core) return { ...unsplit, isMajority: false, mode: 'read_only', writableShare: 0 };
     const now = this.#clock.now();
     return splitStatus({
       ...known,
@@ -61,6 +61,7 @@ export class QuorumWatch {
       hasMajority: this.hasQuorum(),
       leads: (partition) => this.#node.leads(partition),
       hears: (node) => core.hasHeard(node, quorumGraceMs, now),
+      cannotWrite: (node) => this.#node.whyCannotWrite(node) !== undefined,
     });
   }
 }

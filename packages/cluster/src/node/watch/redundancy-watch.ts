@@ -8,7 +8,7 @@ import { copiesWantedOf, fewestCopies } from '../replicas/replica-count.js';
 
 /** How much a cluster can lose, as one node sees it. */
 export interface Redundancy {
-  /** The live replicas of the partition that has the fewest. */
+  /** The replicas that can write, of the partition that has the fewest. */
   readonly copies: number;
   /** The most that all partitions have had on proven nodes, up to the number that the policy asks for. */
   readonly copiesReached: number;

@@ -46,11 +46,22 @@ export function healthOf(router: Router, clock: Clock, timeoutMs: number): Promi
   });
 }
 
-function problemOf({ node, failure, waitsFor, metrics: { hasQuorum, partitions } }: NodeStatus): string | undefined {
+/** One sentence, without its full stop, for each member that runs and cannot write. */
+export function unwritableMembers({ roster = [] }: NodeStatus): string[] {
+  return roster.flatMap(({ id, cannotWrite }) => (cannotWrite ? [`Node ${id} cannot write: ${cannotWrite}`] : []));
+}
+
+export function withoutMajorityReason({ withoutMajority, total }: NodeStatus['metrics']['partitions']): string {
+  return `${withoutMajority} of ${total} partitions have no majority`;
+}
+
+function problemOf(status: NodeStatus): string | undefined {
+  const { node, failure, waitsFor } = status;
+  const { hasQuorum, partitions } = status.metrics;
   if (failure !== undefined) return `Node ${node} has failed: ${failure}`;
   if (partitions.total === 0 || (!hasQuorum && waitsFor !== undefined))
     return `Node ${node} is not ready: it waits for: ${waitsFor}.`;
   if (!hasQuorum) return `Node ${node} reaches no majority.`;
   if (partitions.withoutMajority === 0) return undefined;
-  return `${partitions.withoutMajority} of ${partitions.total} partitions have no majority.`;
+  return `${[withoutMajorityReason(partitions), ...unwritableMembers(status)].join('. ')}.`;
 }

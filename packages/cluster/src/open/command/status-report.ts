@@ -1,5 +1,6 @@
 import type { Respondent } from '../client/census.js';
 import { clientFormat, type NodeStatus } from '../protocol/messages.js';
+import { unwritableMembers, withoutMajorityReason } from '../client/health.js';
 import { bestInformed, isOfOtherCluster } from './sides.js';
 
 /** What `status` prints: the report of the best informed node, and the nodes that differ from it. */
@@ -42,6 +43,7 @@ export function statusReport(status: NodeStatus): { readonly lines: readonly str
     lines.push(
       'Start the members that are down. If a disk is lost, start an empty one in its place. If a machine is gone for good, add another, and run `engram-cluster remove` with the old id.',
     );
+  lines.push(...unwritableMembers(status).map((finding) => `${finding}. It does not count until that is mended.`));
   return { lines, isServing: problem === undefined };
 }
 
@@ -61,6 +63,7 @@ function problemOf({ failure, lostMajority, waitsFor, format = 0, metrics }: Nod
     return `a majority is lost; start ${lostMajority.absent.join(', ') || 'the other nodes'}, or run recover`;
   if (waitsFor) return `it waits for: ${waitsFor.replace(/^waiting for /, '')}`;
   if (!metrics.hasQuorum) return 'it reaches no majority';
+  if (metrics.partitions.withoutMajority > 0) return withoutMajorityReason(metrics.partitions);
   return format < clientFormat
     ? 'the cluster serves no clients until all nodes are upgraded, and you run finalize'
     : undefined;

@@ -11,6 +11,7 @@ export function recordedMembers(driver: ClusterDriver): readonly RecordedMember[
     id: node.id,
     seat: seatOf(node),
     runs: runs(driver, node.id),
+    cannotWrite: driver.whyCannotWrite(node.id),
     votes: map.voters.some(({ id }) => id === node.id),
     replicas: replicasOn(node.id, map),
   }));

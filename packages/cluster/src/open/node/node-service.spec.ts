@@ -73,7 +73,7 @@ function leading() {
     waitsFor: 'peers',
     peers: { observe: ({ onMembers }) => node.on('members', onMembers) },
     membership: { reachable, formation: () => ({ clusterId: 'one' }) },
-    driver: { hasQuorum: () => true, answerCall() {}, map: () => map },
+    driver: { hasQuorum: () => true, answerCall() {}, whyCannotWrite() {}, map: () => map },
   });
   const handle = {
     id: 'a',

@@ -51,6 +51,8 @@ export interface RecordedMember {
   /** Its entry in `peers`, or its host name and port. A node of 0.5.0 records none. */
   readonly seat: string | undefined;
   readonly runs: boolean;
+  /** Why a member that runs cannot write, and so does not count. */
+  readonly cannotWrite?: string | undefined;
   readonly votes: boolean;
   readonly replicas: number;
 }
