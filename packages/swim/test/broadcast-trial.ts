@@ -1,9 +1,6 @@
+import type { Random } from '@engram/kernel';
+import { judge, MetadataWatch, numbersHeard, type Sent } from './broadcast-judge.js';
 import { BroadcastWorld, type Life } from './broadcast-world.js';
-
-interface Sent {
-  readonly by: Life;
-  readonly atMs: number;
-}
 
 export interface TrialResult {
   readonly violations: readonly string[];
@@ -13,125 +10,164 @@ export interface TrialResult {
 }
 
 /**
- * Members broadcast and update large metadata through crashes, joins, leaves, pauses, cuts and broken connections.
- * Every fourth seed has a cut that outlasts the log, and every third a member that only gossips.
+ * Checks the three promises of a cluster:
+ *
+ * - Members that start together all join.
+ * - In a rollout without faults, and then under faults, a member that stays gets each broadcast that another such
+ *   member got, or is told. It is told only after a cut that outlasts the logs, which every fourth seed has.
+ * - Under a lasting fault, each member in `reachable` answers requests and hears broadcasts.
+ *
+ * Every third seed has a member that only gossips. Three of five seeds make the tree deep with few members.
  */
 export async function broadcastTrial(seed: number): Promise<TrialResult> {
-  const sim = await BroadcastWorld.start(3 + (seed % 5), { seed, preset: seed % 2 === 0 ? 'lan' : 'fast' });
-  const { world, names } = sim;
-  const random = world.random('trial');
-  const hasLongCut = seed % 4 === 0;
-  const pausedUntilMs = new Map<string, number>();
-  const leaving = new Set<Life>();
-  const sent: Sent[] = [];
-  const violations: string[] = [];
-  const restart = (name: string): void => {
-    world.node(name).kill(random.pick(['process', 'power'] as const));
-    world.node(name).restart();
-  };
-  const faults: ((name: string) => unknown)[] = [
-    restart,
-    () => sim.add(),
-    (name) => sim.cutOff(name),
-    (name) => world.network.block([name], [random.pick(names)]),
-    (name) => world.network.disturb(name, '*', { loss: 0.2, streamReset: 0.1, streamLoseReply: 0.1, streamHang: 0.1 }),
-    (name) => world.network.disturb('*', name, { delay: 400, duplicate: 0.2, streamRefuse: 0.5 }),
-    (name) => {
-      const ms = 1 + random.below(7_000);
-      pausedUntilMs.set(name, world.nowMs + ms);
-      world.node(name).pause(ms);
-    },
-    (name) => {
-      leaving.add(sim.life(name));
-      void sim.life(name).node?.leave();
-      world.at(world.nowMs + 3_000, () => restart(name));
-    },
-    () => world.network.heal(),
-    () => world.network.heal(),
-  ];
-  if (seed % 3 === 0) sim.add('core');
-  const metadata = new MetadataWatch(violations);
-  const act = (step: number): void => {
-    metadata.look(names.map((name) => sim.life(name)));
-    if (hasLongCut && step === 75) sim.cutOff(random.pick(names));
-    const life = sim.life(random.pick(names));
-    if (leaving.has(life) || world.nowMs <= (pausedUntilMs.get(life.name) ?? 0)) return;
-    if (random.chance(0.2)) void life.node?.setMetadata(new Uint8Array(random.pick([20, 200, 200])).fill(step));
-    for (let count = random.chance(0.01) ? 200 : 1; life.node && count > 0; count--) {
-      const number = sent.push({ by: life, atMs: world.nowMs }) - 1;
-      life.node
-        .broadcast('t', String(number).padEnd(400))
-        .catch((error: Error) => violations.push(`${life.name}: ${error.message}`));
-    }
-    if (random.chance(0.12)) random.pick(faults)(life.name);
-  };
-  let atMs = world.nowMs;
-  for (let step = 0; step < 150; step++) {
-    world.at(atMs, () => act(step));
-    atMs += hasLongCut && step === 85 ? 70_000 : 1 + random.below(200);
-  }
-  world.at(atMs, () => world.network.heal());
-  await sim.run(atMs - world.nowMs + 50_000);
-
-  const running = names.map((name) => sim.life(name)).filter(({ node }) => node);
-  for (const life of sim.lives) violations.push(...judge(life, sent, running));
-  for (const { name, node } of running)
-    if (node!.metrics().queued.broadcasts > 0) violations.push(`${name} still has broadcasts queued`);
-  metadata.expectCurrent(running);
-  const heard = sim.lives.flatMap((life) => life.heard);
-  const gaps = heard.filter(({ text }) => text === undefined).length;
-  if (gaps > 0 && !hasLongCut) violations.push('broadcasts were dropped without a long cut');
-  return { violations, deliveries: heard.length - gaps, gaps, hash: world.hash() };
+  const trial = new Trial(seed);
+  await trial.startTogether();
+  await trial.rollOut();
+  await trial.suffer();
+  return trial.result;
 }
 
-/** A process gets the broadcasts since its start once and in order, or is told in their place that it missed some. */
-function* judge(life: Life, sent: readonly Sent[], running: readonly Life[]): Generator<string> {
-  const numbers = life.heard.flatMap(({ text }) => (text === undefined ? [] : [Number(text)]));
-  if (new Set(numbers).size < numbers.length) yield `${life.name} got a broadcast twice`;
-  if (numbers.some((number) => sent[number]!.by === life)) yield `${life.name} got its own broadcast`;
-  if (!life.node) return;
-  for (const origin of new Set(sent.map(({ by }) => by))) {
-    if (origin.name === life.name) continue;
-    const owed = [...sent.keys()].filter(
-      (number) => sent[number]!.by === origin && sent[number]!.atMs > life.startedAtMs,
-    );
-    let [last, wasTold] = [-1, false];
-    const skipped = (before: number): number | undefined =>
-      wasTold ? undefined : owed.find((number) => number > last && number < before);
-    for (const { from, text } of life.heard) {
-      if (text === undefined) wasTold ||= from === origin.name;
-      if (text === undefined || sent[Number(text)]!.by !== origin) continue;
-      const number = Number(text);
-      if (number < last || skipped(number) !== undefined) yield `${life.name} got ${number} of ${from} after ${last}`;
-      [last, wasTold] = [number, false];
+class Trial {
+  readonly #seed: number;
+  readonly #sim: BroadcastWorld;
+  readonly #random: Random;
+  readonly #sent: Sent[] = [];
+  readonly #violations: string[] = [];
+  readonly #metadata = new MetadataWatch(this.#violations);
+  readonly #pausedUntilMs = new Map<string, number>();
+
+  constructor(seed: number) {
+    this.#seed = seed;
+    const limits = { nearest: [1, 1, 2, 32, 32][seed % 5]! };
+    this.#sim = new BroadcastWorld({ seed, preset: seed % 7 < 4 ? 'lan' : 'fast', limits, hasDiscovery: true });
+    this.#random = this.#sim.world.random('trial');
+  }
+
+  get result(): TrialResult {
+    const deliveries = this.#sim.lives.flatMap(numbersHeard).length;
+    return { violations: this.#violations, deliveries, gaps: this.#gaps, hash: this.#sim.world.hash() };
+  }
+
+  get #gaps(): number {
+    return this.#sim.lives.flatMap(({ heard }) => heard).filter(({ text }) => text === undefined).length;
+  }
+
+  /** All ports are bound before the first member joins. */
+  async startTogether(): Promise<void> {
+    const size = 3 + this.#random.below(this.#seed % 5 < 2 ? 12 : 5);
+    for (let count = 0; count < size; count++) this.#sim.add('node', 1 + this.#random.below(300));
+    await this.#sim.meet();
+    for (const { name, joinOutcome } of this.#sim.lives)
+      if (joinOutcome !== 'joined') this.#violations.push(`${name} did not join: ${joinOutcome?.message}`);
+  }
+
+  /** Up to five members are replaced, under a new name or under their own, while all broadcast. */
+  async rollOut(): Promise<void> {
+    const sim = this.#sim;
+    for (const { name } of sim.running.slice(0, 5)) {
+      const isSurge = this.#random.chance(0.5);
+      if (isSurge) sim.add();
+      await this.#broadcastFor(this.#random.below(600));
+      this.#broadcast(sim.life(name));
+      const left = sim.leave(name);
+      if (!isSurge) void left.then(() => this.#restart(name, 1_000));
+      await this.#broadcastFor(1_500);
     }
-    if (running.includes(life) && running.includes(origin) && skipped(Infinity) !== undefined)
-      yield `${life.name} never got ${skipped(Infinity)} of ${origin.name}`;
-  }
-}
-
-/** Metadata that a node has seen of a process never vanishes, and is current in the end. */
-class MetadataWatch {
-  readonly #seen = new Set<string>();
-  readonly #violations: string[];
-
-  constructor(violations: string[]) {
-    this.#violations = violations;
+    await sim.run(4_000);
+    for (const life of sim.lives) {
+      const untilMs = (life.endedAtMs ?? Infinity) - 3_000;
+      this.#violations.push(...judge(life, this.#sent, (number) => this.#sent[number]!.atMs < untilMs));
+    }
+    if (this.#gaps > 0) this.#violations.push('broadcasts were missed in a rollout');
   }
 
-  look(lives: readonly Life[]): void {
-    for (const { name, startedAtMs, node } of lives)
-      for (const member of node?.members ?? []) {
-        const key = `${name} ${startedAtMs} ${member.name} ${member.generation}`;
-        if (member.metadata) this.#seen.add(key);
-        else if (this.#seen.delete(key)) this.#violations.push(`${name} lost the metadata of ${member.name}`);
-      }
+  /** Members broadcast and update large metadata through faults, which then end. */
+  async suffer(): Promise<void> {
+    const sim = this.#sim;
+    const { world } = sim;
+    const hasLongCut = this.#seed % 4 === 0;
+    if (this.#seed % 3 === 0) sim.add('core');
+    let atMs = world.nowMs;
+    for (let step = 0; step < 120; step++) {
+      if (hasLongCut && step === 60) world.at(atMs, () => sim.cutOff(this.#random.pick(sim.running).name));
+      world.at(atMs, () => this.#act(step));
+      atMs += hasLongCut && step === 70 ? 70_000 : 1 + this.#random.below(250);
+    }
+    world.at(atMs, () => world.network.heal());
+    await sim.run(atMs - world.nowMs + 50_000);
+
+    const { running } = sim;
+    const survived = new Set(running.flatMap(numbersHeard));
+    const isDue = (number: number): boolean => survived.has(number) || running.includes(this.#sent[number]!.by);
+    for (const life of sim.lives)
+      this.#violations.push(...judge(life, this.#sent, (number) => running.includes(life) && isDue(number)));
+    for (const { name, node } of running)
+      if (node!.metrics().queued.broadcasts > 0) this.#violations.push(`${name} still has broadcasts queued`);
+    this.#metadata.expectCurrent(running);
+    if (this.#gaps > 0 && !hasLongCut) this.#violations.push('broadcasts were missed without a long cut');
   }
 
-  expectCurrent(lives: readonly Life[]): void {
-    for (const { name, node } of lives)
-      for (const owner of lives)
-        if (String(node!.members.get(owner.name)?.metadata) !== String(owner.node!.self.metadata))
-          this.#violations.push(`${name} has stale metadata of ${owner.name}`);
+  #act(step: number): void {
+    const sim = this.#sim;
+    const random = this.#random;
+    this.#metadata.look(sim.running);
+    const life = random.pick(sim.running);
+    if (sim.world.nowMs <= (this.#pausedUntilMs.get(life.name) ?? 0)) return;
+    if (random.chance(0.2)) void life.node!.setMetadata(new Uint8Array(random.pick([20, 200, 200])).fill(step));
+    for (let count = random.chance(0.01) ? 200 : 1; count > 0; count--) this.#broadcast(life);
+    if (random.chance(0.18)) random.pick(this.#faults(life.name))();
+  }
+
+  #faults(name: string): (() => unknown)[] {
+    const sim = this.#sim;
+    const random = this.#random;
+    const { network } = sim.world;
+    const crash = (): void => sim.crash(name, random.pick(['process', 'power'] as const));
+    const ends = [
+      crash,
+      () => sim.leave(name),
+      () => sim.leave(name).then(() => this.#restart(name, 3_000)),
+      () => {
+        crash();
+        sim.world.node(name).restart();
+      },
+    ];
+    return [
+      ...(sim.running.length > 3 ? ends : []),
+      () => sim.add(),
+      () => sim.cutOff(name),
+      () => network.block([name], [random.pick(sim.names)]),
+      () => network.block(['*'], [name]),
+      () => network.disturb('*', name, random.pick([{ streamRefuse: 1 }, { streamHang: 1 }, { loss: 1 }])),
+      () => network.disturb(name, '*', { loss: 0.2, streamReset: 0.1, streamLoseReply: 0.1, streamHang: 0.1 }),
+      () => network.disturb('*', name, { delay: 400, duplicate: 0.2, streamRefuse: 0.5 }),
+      () => this.#pause(name, 1 + random.below(7_000)),
+      () => network.heal(),
+      () => network.heal(),
+    ];
+  }
+
+  #pause(name: string, ms: number): void {
+    this.#pausedUntilMs.set(name, this.#sim.world.nowMs + ms);
+    this.#sim.world.node(name).pause(ms);
+  }
+
+  #restart(name: string, afterMs: number): void {
+    const { world } = this.#sim;
+    world.at(world.nowMs + afterMs, () => world.node(name).restart());
+  }
+
+  async #broadcastFor(ms: number): Promise<void> {
+    const { world } = this.#sim;
+    for (let afterMs = 0; afterMs < ms; afterMs += 1 + this.#random.below(400))
+      world.at(world.nowMs + afterMs, () => this.#broadcast(this.#random.pick(this.#sim.running)));
+    await this.#sim.run(ms);
+  }
+
+  #broadcast(life: Life): void {
+    const number = this.#sent.push({ by: life, atMs: this.#sim.world.nowMs }) - 1;
+    life
+      .node!.broadcast('t', String(number).padEnd(400))
+      .catch((error: Error) => this.#violations.push(`${life.name}: ${error.message}`));
   }
 }

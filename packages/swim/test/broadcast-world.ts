@@ -1,5 +1,6 @@
 import { runAsync } from '@engram/kernel/node';
 import { SimWorld, type LinkOptions, type SimEnv } from '@engram/kernel/sim';
+import { broadcastLimits, type BroadcastLimits } from '../src/core/broadcasts/broadcast-core.js';
 import { parseAddress, swimPresets, type SwimOptions, type SwimPreset } from '../src/core/index.js';
 import { createSwim } from '../src/index.js';
 import { simulatedMachine } from '../src/testing/index.js';
@@ -12,6 +13,11 @@ export type Node = Awaited<ReturnType<typeof createSwim<Uint8Array>>>;
 export interface Life {
   readonly name: string;
   readonly startedAtMs: number;
+  /** When it called `join`, and how that ended. */
+  joinedAtMs?: number;
+  joinOutcome?: 'joined' | Error;
+  /** When it crashed or began to leave. */
+  endedAtMs?: number;
   /** Undefined while it starts, and for the membership core alone. */
   node?: Node;
   /** `text` is undefined for `broadcasts-missed`. */
@@ -24,6 +30,9 @@ export interface WorldOptions {
   readonly preset?: SwimPreset;
   readonly protocol?: SwimOptions;
   readonly link?: LinkOptions;
+  readonly limits?: Partial<BroadcastLimits>;
+  /** The seeds are the two oldest members that run, instead of n0 and n1. */
+  readonly hasDiscovery?: boolean;
 }
 
 const cluster = parseClusterId('test');
@@ -38,7 +47,7 @@ export class BroadcastWorld {
   readonly lives: Life[] = [];
   readonly #options: WorldOptions;
 
-  private constructor(options: WorldOptions) {
+  constructor(options: WorldOptions) {
     this.#options = options;
     this.world = new SimWorld({ seed: options.seed ?? 1, link: options.link ?? {} });
   }
@@ -49,19 +58,42 @@ export class BroadcastWorld {
       started.add();
       await started.run(20);
     }
-    do {
-      if (started.world.nowMs > 300_000) throw new Error('the members have not met');
-      await started.run(2_000);
-    } while (started.lives.some(({ node }) => node?.metrics().members.alive !== members - 1));
+    await started.meet();
     return started;
   }
 
-  /** `core`: the membership core alone, which only gossips. */
-  add(kind: 'node' | 'core' = 'node'): string {
+  /** Runs until all members know each other. */
+  async meet(): Promise<void> {
+    do {
+      if (this.world.nowMs > 300_000) throw new Error('the members have not met');
+      await this.run(2_000);
+    } while (this.lives.some(({ node }) => node?.metrics().members.alive !== this.names.length - 1));
+  }
+
+  /** The processes of `createSwim` that have not ended. */
+  get running(): Life[] {
+    return this.lives.filter(({ node, endedAtMs }) => node && endedAtMs === undefined);
+  }
+
+  crash(name: string, how: 'process' | 'power' = 'process'): void {
+    this.life(name).endedAtMs ??= this.world.nowMs;
+    this.world.node(name).kill(how);
+  }
+
+  /** The process ends when it has left. */
+  async leave(name: string): Promise<void> {
+    this.life(name).endedAtMs = this.world.nowMs;
+    await this.node(name).leave();
+    await new Promise<void>((resolve) => this.world.at(this.world.nowMs, resolve));
+    this.crash(name);
+  }
+
+  /** `core`: the membership core alone, which only gossips. A node binds its port `joinAfterMs` before it joins. */
+  add(kind: 'node' | 'core' = 'node', joinAfterMs = 0): string {
     const address = addressOf(this.names.length);
     const name = `n${this.names.length}`;
     this.names.push(name);
-    this.world.addNode(name, (env) => this.#boot(name, kind, env), { address });
+    this.world.addNode(name, (env) => this.#boot(name, kind, joinAfterMs, env), { address });
     return name;
   }
 
@@ -85,11 +117,13 @@ export class BroadcastWorld {
     await runAsync(this.world, { untilMs: this.world.nowMs + ms });
   }
 
-  #boot(name: string, kind: 'node' | 'core', env: SimEnv): object {
-    const { preset = 'lan', protocol = {} } = this.#options;
+  #boot(name: string, kind: 'node' | 'core', joinAfterMs: number, env: SimEnv): object {
+    const { preset = 'lan', protocol = {}, limits, hasDiscovery } = this.#options;
     const life: Life = { name, startedAtMs: this.world.nowMs, heard: [], deathsSeen: 0 };
     const hear = ({ from, bytes }: { from: string; bytes?: Uint8Array }): void =>
       void life.heard.push({ from, text: bytes && decoder.decode(bytes), atMs: this.world.nowMs });
+    const isRestart = this.lives.some((earlier) => earlier.name === name);
+    const discover = () => this.running.slice(0, 2).map(({ node }) => node!.address);
     this.lives.push(life);
     if (kind === 'core')
       return new SimulatedProcess(env, {
@@ -99,16 +133,23 @@ export class BroadcastWorld {
         swim: { ...swimPresets[preset], ...protocol },
         metadata: undefined,
         sabotage: undefined,
-        seeds: () => seeds,
+        seeds: hasDiscovery ? discover : () => seeds,
         onEffect: (effect) => effect.kind === 'broadcast-received' && hear(effect),
       });
-    const options = { cluster, name, bind: env.address, seeds, preset, protocol };
-    void createSwim({ ...options, clock: env.clock, machine: simulatedMachine(env) }).then((node) => {
+    const options = { cluster, name, listen: env.address, peers: hasDiscovery ? discover : seeds, preset, protocol };
+    const machine = { ...simulatedMachine(env), broadcastLimits: { ...broadcastLimits, ...limits } };
+    void createSwim({ ...options, clock: env.clock, machine }).then(async (node) => {
       life.node = node;
       node.on('broadcast', hear);
       node.on('broadcasts-missed', hear);
       node.on('dead', () => life.deathsSeen++);
-      return node.join().catch(() => undefined);
+      if (joinAfterMs > 0 && !isRestart)
+        await new Promise<void>((resolve) => this.world.at(this.world.nowMs + joinAfterMs, resolve));
+      life.joinedAtMs = this.world.nowMs;
+      life.joinOutcome = await node.join().then(
+        () => 'joined' as const,
+        (error: Error) => error,
+      );
     });
     return {};
   }

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { someOf } from '../../../tools/testing/test-tier.js';
 import { batchTopic, decodeReceipt } from '../src/core/broadcasts/batch.js';
-import { broadcastLimits } from '../src/core/broadcasts/broadcast-core.js';
 import type { SimulatedProcess } from '../src/testing/simulated-process.js';
 import { broadcastTrial } from './broadcast-trial.js';
 import { BroadcastWorld, type Node } from './broadcast-world.js';
@@ -20,7 +19,7 @@ describe('a broadcast', () => {
     await sim.node('n0').broadcast('t', 'second');
     await sim.run(6);
     expect(sim.names.map((name) => sim.texts(name))).toEqual([[], ['first', 'second'], ['first', 'second']]);
-    await sim.run(31_000);
+    await sim.run(32_000);
     expect(sim.node('n0').metrics()).toMatchObject({ streams: { open: 0 }, queued: { broadcasts: 0 } });
   });
 
@@ -53,17 +52,81 @@ describe('a broadcast', () => {
     expect(sim.texts('n1')).toEqual(['alive', 'dead']);
   });
 
-  test('goes through a relay to a member that only others can reach', async () => {
+  test('reaches a member that only others can reach', async () => {
     const sim = await BroadcastWorld.start(3);
     sim.world.network.block(['n0'], ['n2']);
-    await sim.node('n0').broadcast('t', 'first');
+    await broadcastAll(sim.node('n0'), ['first', 'second']);
     await sim.run(1_100);
-    await sim.node('n0').broadcast('t', 'second');
-    await sim.run(50);
     expect(sim.texts('n2')).toEqual(['first', 'second']);
     sim.world.network.heal();
     await sim.run(20_000);
     expect(sim.texts('n2')).toEqual(['first', 'second']);
+  });
+
+  test.each([
+    ['leave', 13_000, range(20)],
+    ['crash', 13_000, range(20)],
+    ['crash', 90_000, [undefined]],
+  ] as const)('outlives the %s of its sender, for a member that is cut off for %i ms', async (end, ms, expected) => {
+    const sim = await BroadcastWorld.start(3);
+    sim.cutOff('n2');
+    await sim.run(10_000);
+    await broadcastAll(sim.node('n1'), range(20));
+    await sim.run(100);
+    void sim[end]('n1');
+    await sim.run(ms - 10_000);
+    sim.world.network.heal();
+    await sim.run(20_000);
+    expect(sim.texts('n2')).toEqual(expected);
+  });
+
+  test('is repaired by a member that joined after it, when all who heard it have left', async () => {
+    const sim = await BroadcastWorld.start(3, { hasDiscovery: true });
+    sim.world.network.partition([['n2'], ['n0', 'n1']]);
+    await sim.node('n1').broadcast('t', 'news');
+    await sim.run(100);
+    sim.crash('n1');
+    const newcomer = sim.add();
+    sim.cutOff('n2');
+    await sim.run(2_000);
+    void sim.leave('n0');
+    await sim.run(6_000);
+    sim.world.network.heal();
+    await sim.run(20_000);
+    expect(sim.texts('n2')).toEqual(['news']);
+    expect(sim.texts(newcomer)).toEqual([]);
+  });
+
+  test('goes down a tree in order, and around a member that has crashed', async () => {
+    const sim = await BroadcastWorld.start(16, { limits: { nearest: 1 } });
+    await sim.node('n0').broadcast('t', 'first');
+    await sim.run(100);
+    expect(sim.running.filter(({ heard }) => heard.length === 1)).toHaveLength(15);
+    expect(sim.node('n0').metrics().streams.open).toBeLessThan(15);
+    for (const name of ['n3', 'n4', 'n5', 'n6']) sim.crash(name, 'power');
+    await broadcastAll(sim.node('n0'), range(5));
+    await sim.run(7_000);
+    for (const { name } of sim.running.slice(1)) expect(sim.texts(name)).toEqual(['first', ...range(5)]);
+  });
+
+  test('may be as large as a request', async () => {
+    const sim = await BroadcastWorld.start(2);
+    const texts = ['a', 'b'].map((letter) => letter.repeat(262_144));
+    await broadcastAll(sim.node('n0'), texts);
+    await sim.run(100);
+    expect(sim.texts('n1').join() === texts.join()).toBe(true);
+    await expect(sim.node('n0').broadcast('t', `${texts[0]}!`)).rejects.toMatchObject({ code: 'payload_too_large' });
+  });
+
+  test('that gossip cannot carry is refused while a member is known to need gossip', async () => {
+    const sim = await BroadcastWorld.start(1);
+    sim.add('core');
+    await sim.run(1_000);
+    await sim.node('n0').broadcast('t', 'small');
+    await sim.run(100);
+    await expect(sim.node('n0').broadcast('t', 'x'.repeat(513))).rejects.toMatchObject({
+      hint: 'Upgrade n1, which gets broadcasts only by gossip.',
+    });
   });
 
   test('reaches a newcomer that the sender does not know yet, but none that joins later', async () => {
@@ -136,28 +199,32 @@ describe('a broadcast', () => {
 });
 
 describe('a flood', () => {
-  const { keptMax, aheadMax } = broadcastLimits;
+  /** Each of these broadcasts counts as 257 bytes or a few more. */
+  const aheadMax = 16;
+  const limits = { aheadBytesMax: 257 * aheadMax, keptBytesMax: 257 * 100 };
 
   test('of a process that is alone never waits', async () => {
-    const sim = await BroadcastWorld.start(1);
+    const sim = await BroadcastWorld.start(1, { limits });
     const sent = Promise.all(range(2 * aheadMax + 1).map((text) => sim.node('n0').broadcast('t', text)));
     await sim.run(1);
     expect(await sent).toHaveLength(2 * aheadMax + 1);
   });
 
-  test('does not wait for a stalled member, which is told what did not fit into the log @slow', async () => {
-    const sim = await BroadcastWorld.start(3);
-    const texts = range(keptMax + 10);
+  test('does not wait for a stalled member, which is told what did not fit into memory', async () => {
+    const sim = await BroadcastWorld.start(3, { limits });
+    const texts = range(200);
     sim.world.node('n2').pause(2_000);
     void broadcastAll(sim.node('n0'), texts);
     await sim.run(500);
-    expect(sim.texts('n1').join()).toBe(texts.join());
+    expect(sim.texts('n1')).toEqual(texts);
     await sim.run(3_000);
-    expect(sim.texts('n2').join()).toBe([undefined, ...texts.slice(10)].join());
+    const late = sim.texts('n2').slice(sim.texts('n2').indexOf(undefined) + 1);
+    expect(late).toEqual(texts.slice(-late.length));
+    expect(late.length).toBeLessThan(100);
   });
 
   test('waits while no member keeps up, within limits of number and time, until its signal or the end of the node', async () => {
-    const sim = await BroadcastWorld.start(2, { protocol: { suspicionMult: 100 } });
+    const sim = await BroadcastWorld.start(2, { protocol: { suspicionMult: 100 }, limits });
     const node = sim.node('n0');
     const stop = new AbortController();
     sim.cutOff('n1');

@@ -66,6 +66,8 @@ export type SwimEvent =
       readonly topic: string;
       readonly bytes: Uint8Array;
       readonly isCopy?: boolean;
+      /** What identifies a copy, which several members may make. @internal */
+      readonly original?: { readonly origin: NodeId; readonly number: number };
     }
   /** Sent to one member. A reliable message goes by stream and completes when the peer has received it. */
   | {

@@ -94,7 +94,11 @@ export interface SwimOptions {
    * @default 16_384
    */
   readonly metadataBytesMax?: number;
-  /** The largest payload of a broadcast. It must fit into a datagram together with the topic. @default 512 */
+  /**
+   * The largest broadcast that is gossiped, for a core alone and for release 0.5.0 or earlier. It must fit into a datagram
+   * together with the topic. Other broadcasts are limited by `messageBytesMax`.
+   * @default 512
+   */
   readonly broadcastBytesMax?: number;
   /**
    * How many broadcasts may wait for gossip. If the queue is full, a new broadcast of this node waits (a
@@ -104,7 +108,7 @@ export interface SwimOptions {
   readonly broadcastsMax?: number;
   /** How many gossiped broadcasts are remembered, so that each is delivered once. @default 4_096 */
   readonly broadcastsRememberedMax?: number;
-  /** The largest message, request or answer, sent by stream. @default 262_144 */
+  /** The largest message, request, answer or broadcast, sent by stream. @default 262_144 */
   readonly messageBytesMax?: number;
   /** How many probes this node relays for other members at the same time. @default 1_024 */
   readonly relaysMax?: number;
@@ -239,6 +243,11 @@ function checkRelations(o: ResolvedSwimOptions): void {
   if (o.healthScoreMax > 64) throw new OptionsError('healthScoreMax', 'must be at most 64; 8 suits every cluster');
   if (o.datagramBytesMax > 8_192)
     throw new OptionsError('datagramBytesMax', 'must be at most 8192; 1200 passes everywhere');
+  if (datagramReservedBytes + o.broadcastBytesMax > 8_192)
+    throw new OptionsError(
+      'broadcastBytesMax',
+      'applies only to gossip, and must fit into a datagram; leave it out, and set messageBytesMax for larger broadcasts',
+    );
   const room = o.datagramBytesMax - o.datagramOverheadBytes;
   const least = datagramReservedBytes + Math.max(o.metadataInlineBytesMax, o.broadcastBytesMax);
   if (room < least)

@@ -53,7 +53,8 @@ export class UserMessages {
     return this.#roster.reachableCount > 1 && this.#own.some((key) => this.#news.hasBroadcast(key));
   }
 
-  broadcast({ request, topic, bytes, isCopy }: Extract<SwimEvent, { kind: 'broadcast' }>, now: Instant): void {
+  broadcast(event: Extract<SwimEvent, { kind: 'broadcast' }>, now: Instant): void {
+    const { request, topic, bytes, isCopy, original } = event;
     const context = this.#context;
     const { broadcastBytesMax, broadcastsMax } = context.options;
     if (context.phase !== 'joined') return context.refuse(request, 'not_ready', 'join before broadcasting');
@@ -68,13 +69,13 @@ export class UserMessages {
       return context.refuse(request, 'overloaded', `${broadcastsMax} broadcasts are waiting for transmission already`);
     const message: BroadcastMessage = {
       kind: 'broadcast',
-      origin: this.#self,
+      origin: original?.origin ?? this.#self,
       high: isCopy ? copyMark : context.random.uint32(),
-      low: isCopy ? this.#nextCopy() : context.random.uint32(),
+      low: isCopy ? (original?.number ?? this.#nextCopy()) : context.random.uint32(),
       topic,
       bytes,
     };
-    this.#heard.add(keyOf(message));
+    if (!this.#heard.add(keyOf(message))) return context.complete(request);
     this.#news.broadcast(keyOf(message), encodeMessage(message), now);
     this.#own = [...this.#own.filter((key) => this.#news.hasBroadcast(key)), keyOf(message)];
     context.complete(request);

@@ -1,30 +1,19 @@
+import { Driver, EngramError, unreachable, type Clock, type Instant, type NodeId, type Random } from '@engram/kernel';
+import { batchTopic, decodeReceipt, encodeBatch, type Batch, type Receipt } from '../core/broadcasts/batch.js';
 import {
-  Driver,
-  msBetween,
-  type Clock,
-  type EngramError,
-  type Instant,
-  type NodeId,
-  type Random,
-} from '@engram/kernel';
-import { printable } from '@engram/kernel/internal/node';
-import {
-  batchTopic,
-  decodeBatch,
-  decodeReceipt,
-  encodeBatch,
-  encodeReceipt,
-  type Batch,
-  type Receipt,
-} from '../core/broadcasts/batch.js';
-import { BroadcastCore, type BroadcastCoreEvent, type BroadcastEffect } from '../core/broadcasts/broadcast-core.js';
-import { BroadcastInbox } from '../core/broadcasts/broadcast-inbox.js';
+  BroadcastCore,
+  type BroadcastCoreEvent,
+  type BroadcastEffect,
+  type BroadcastLimits,
+} from '../core/broadcasts/broadcast-core.js';
+import { decodeUpdateResult, encodeUpdate, type Segment, type UpdateResult } from '../core/broadcasts/update.js';
 import { callLimits } from '../core/calls/call-context.js';
-import { isTopic } from '../core/codec.js';
+import { isTopic, topicBytesMax } from '../core/codec.js';
 import type { MemberChange, RequestId, SwimCore, SwimEvent } from '../core/index.js';
+import { tooLarge } from '../core/metadata.js';
+import { BroadcastReceiver, type Accepted } from './broadcast-receiver.js';
 import type { CallDriver } from './call-driver.js';
 import type { BroadcastEvent } from './swim-events.js';
-import type { RequestContext } from './swim-requests.js';
 import { TurnBudget } from './turn-budget.js';
 import { WaitingLine } from './waiting-line.js';
 
@@ -34,6 +23,7 @@ export interface BroadcastParts {
   readonly calls: Pick<CallDriver, 'call' | 'handlers'>;
   readonly clock: Clock;
   readonly random: Random;
+  readonly limits: BroadcastLimits | undefined;
   /** Passes a request to the membership core, and settles with its answer. */
   readonly request: (eventOf: (request: RequestId) => SwimEvent) => Promise<void>;
   /** Runs the listeners before it returns. */
@@ -43,40 +33,42 @@ export interface BroadcastParts {
   readonly onError: (error: unknown) => void;
 }
 
-/** Runs a `BroadcastCore` on the calls of a node, and delivers the batches of other members. */
+/** Runs a `BroadcastCore` on the calls of a node. */
 export class BroadcastDriver {
   readonly #parts: BroadcastParts;
   readonly #core: BroadcastCore;
   readonly #driver: Driver<BroadcastCoreEvent, BroadcastEffect>;
-  readonly #inbox: BroadcastInbox;
   readonly #waiting: WaitingLine;
   readonly #sending: TurnBudget;
-  readonly #receiving: TurnBudget;
+  /** The effect of the update that is being dispatched. */
+  #accepted: Accepted | undefined;
   /** Ends the wait of `drain`. */
   #onDrained: (() => void) | undefined;
 
   constructor(parts: BroadcastParts) {
-    const { membership, calls, clock, random } = parts;
+    const { membership, calls, clock, random, limits } = parts;
     this.#parts = parts;
-    this.#core = new BroadcastCore(membership, random);
+    this.#core = new BroadcastCore(membership, random, limits);
     this.#driver = new Driver(this.#core, clock, (effect) => this.#perform(effect));
-    this.#inbox = new BroadcastInbox(2 * membership.options.membersMax);
     this.#sending = new TurnBudget(clock);
-    this.#receiving = new TurnBudget(clock);
     this.#waiting = new WaitingLine({
       what: 'broadcasts',
       clock,
       waitMsMax: 60_000,
       lengthMax: 4_096,
       bytesMax: callLimits.bytesPerMemberMax,
-      hasRoom: () =>
-        this.#core.isClusterSmall
-          ? this.#core.hasRoom(clock.now())
-          : membership.stats().broadcastsQueued < membership.options.broadcastsMax,
+      hasRoom: () => this.#core.hasRoom(clock.now()),
     });
-    calls.handlers.add(async (bytes, context) => encodeReceipt(await this.#receive(bytes, context)), {
-      topic: batchTopic,
+    const receiver = new BroadcastReceiver({
+      membership,
+      clock,
+      isStopped: () => this.#driver.stopped,
+      accept: (segments, at) => this.#accept(segments, at),
+      relay: (batch) => this.#sendBatch(batch),
+      onBroadcast: parts.onBroadcast,
+      onMissed: parts.onMissed,
     });
+    calls.handlers.add((bytes, context) => receiver.receive(bytes, context), { topic: batchTopic });
   }
 
   get queued(): number {
@@ -84,22 +76,17 @@ export class BroadcastDriver {
   }
 
   broadcast(topic: string, bytes: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
-    const { membership, request: ask } = this.#parts;
-    const gossip = (): Promise<void> => ask((request) => ({ kind: 'broadcast', request, topic, bytes }));
-    const isValid = (): boolean =>
-      membership.phase === 'joined' && isTopic(topic) && bytes.length <= membership.options.broadcastBytesMax;
-    // The membership core refuses an invalid broadcast, and says why.
-    if (!isValid()) return gossip();
+    const refusal = this.#refusal(topic, bytes);
+    if (refusal) return Promise.reject(refusal);
     return this.#waiting.run(bytes.length, signal, () => {
-      if (!this.#core.isClusterSmall || !isValid()) return gossip();
+      if (this.#parts.membership.phase !== 'joined') return Promise.reject(notJoined());
       this.#dispatch({ kind: 'broadcast', topic, bytes });
       return this.#sending.step() ?? Promise.resolve();
     });
   }
 
   memberChanged({ kind, member }: MemberChange): void {
-    if (member.id !== this.#parts.membership.self().id)
-      this.#dispatch({ kind: 'member-changed', member, isForgotten: kind === 'member-forgotten' });
+    this.#dispatch({ kind: 'member-changed', member, isForgotten: kind === 'member-forgotten' });
   }
 
   /** Must be called after each datagram, because gossip makes room too. */
@@ -108,8 +95,9 @@ export class BroadcastDriver {
     if (this.#onDrained && this.#isDrained) this.#onDrained();
   }
 
-  /** Resolves when all reachable members have the broadcasts of this node, or at `deadline`. Undefined if they do. */
+  /** Resolves when the links have the broadcasts that this node holds, or at `deadline`. Undefined if they do. */
   drain(deadline: Instant): Promise<void> | undefined {
+    this.#dispatch({ kind: 'leaving' });
     if (this.#isDrained || this.#driver.stopped) return undefined;
     return new Promise((resolve) => {
       const cancel = this.#parts.clock.schedule(deadline, () => this.#onDrained?.());
@@ -121,10 +109,9 @@ export class BroadcastDriver {
     });
   }
 
-  /** Drops what was not sent. New broadcasts are possible after the next join. */
+  /** Rejects the calls that wait. New broadcasts are possible after the next join. */
   stop(error: EngramError): void {
     this.#waiting.rejectAll(error);
-    this.#dispatch({ kind: 'stopped' });
   }
 
   close(error: EngramError): void {
@@ -134,53 +121,74 @@ export class BroadcastDriver {
   }
 
   get #isDrained(): boolean {
-    return this.#waiting.isEmpty && this.#core.queued === 0 && !this.#parts.membership.isGossipingOwnBroadcasts;
+    return this.#waiting.isEmpty && this.#core.isHandedOver && !this.#parts.membership.isGossipingOwnBroadcasts;
+  }
+
+  #refusal(topic: string, { length }: Uint8Array): EngramError | undefined {
+    const { phase, options } = this.#parts.membership;
+    if (phase !== 'joined') return notJoined();
+    if (!isTopic(topic)) return new EngramError('invalid_argument', `a topic has 1 to ${topicBytesMax} bytes of UTF-8`);
+    if (length <= options.broadcastBytesMax) return undefined;
+    const bytesMax = Math.max(options.messageBytesMax, options.broadcastBytesMax);
+    if (length > bytesMax) return new EngramError('payload_too_large', tooLarge('a broadcast', length, bytesMax));
+    const member = this.#core.gossipingMember;
+    if (member === undefined) return undefined;
+    return new EngramError('payload_too_large', tooLarge('a broadcast', length, options.broadcastBytesMax), {
+      hint: `Upgrade ${member}, which gets broadcasts only by gossip.`,
+    });
   }
 
   #perform(effect: BroadcastEffect): void {
-    if (effect.kind === 'send-batch') {
-      const { id, via, batch } = effect;
-      void this.#send(via, batch).then((receipt) => this.#dispatch({ kind: 'batch-finished', id, receipt }));
-    } else {
-      const { topic, bytes } = effect;
-      // Only a node that has begun to leave refuses a copy.
-      this.#parts
-        .request((request) => ({ kind: 'broadcast', request, topic, bytes, isCopy: true }))
-        .catch(() => undefined);
-    }
-  }
-
-  #send(via: NodeId, batch: Batch): Promise<Receipt> {
-    const { calls, membership } = this.#parts;
-    const options = { topic: batchTopic, timeoutMs: membership.options.streamTimeoutMs, signal: undefined };
-    return calls
-      .call(via, encodeBatch(batch), options)
-      .then(decodeReceipt, ({ code }: EngramError) =>
-        via === batch.to && (code === 'route_not_found' || code === 'precondition_failed') ? 'gossip-only' : 'failed',
-      );
-  }
-
-  async #receive(bytes: Uint8Array, context: RequestContext): Promise<Receipt> {
-    const { membership, clock, onBroadcast, onMissed } = this.#parts;
-    const batch = decodeBatch(bytes);
-    if (!batch || membership.member(batch.to)?.generation !== batch.generation) return 'failed';
-    if (batch.to !== membership.self().id) return this.#send(batch.to, batch);
-    const items = this.#inbox.read(batch);
-    while (!this.#driver.stopped) {
-      const nextTurn = this.#receiving.step();
-      if (nextTurn) {
-        await nextTurn;
-        if (context.signal.aborted) break;
-        continue;
+    switch (effect.kind) {
+      case 'send-update':
+        void this.#sendUpdate(effect.to, effect.segments).then((result) =>
+          this.#dispatch({ kind: 'update-finished', id: effect.id, result }),
+        );
+        return;
+      case 'deliver':
+        this.#accepted = effect;
+        return;
+      case 'send-batch':
+        void this.#sendBatch(effect.batch).then((receipt) =>
+          this.#dispatch({ kind: 'batch-finished', id: effect.id, receipt }),
+        );
+        return;
+      case 'gossip-copy': {
+        const { topic, bytes, origin, number } = effect;
+        const copy = { kind: 'broadcast', topic, bytes, isCopy: true, original: { origin, number } } as const;
+        // Only a node that has begun to leave refuses a copy.
+        this.#parts.request((request) => ({ ...copy, request })).catch(() => undefined);
+        return;
       }
-      const { done, value } = items.next();
-      if (done) return { joinedAgoMs: msBetween(membership.joinedAt, clock.now()) };
-      if (value === 'gap') onMissed(batch.origin);
-      else onBroadcast({ from: batch.origin, topic: value.topic, bytes: printable(new Uint8Array(value.bytes)) });
-      // What listeners do after an `await` counts too, and the batches of other members get their share of the turn.
-      await undefined;
+      default:
+        return unreachable(effect);
     }
-    return 'failed';
+  }
+
+  /** Undefined if the driver has stopped. */
+  #accept(segments: readonly Segment[], at: Instant): Accepted | undefined {
+    this.#dispatch({ kind: 'update-received', segments, at });
+    const accepted = this.#accepted;
+    this.#accepted = undefined;
+    return accepted;
+  }
+
+  #sendUpdate(to: NodeId, segments: readonly Segment[]): Promise<UpdateResult> {
+    return this.#call(to, encodeUpdate(segments)).then(decodeUpdateResult, (error: EngramError) =>
+      onlyGossips(error) ? 'gossip' : 'failed',
+    );
+  }
+
+  #sendBatch(batch: Batch): Promise<Receipt> {
+    return this.#call(batch.to, encodeBatch(batch)).then(decodeReceipt, (error: EngramError) =>
+      onlyGossips(error) ? 'gossip-only' : 'failed',
+    );
+  }
+
+  #call(to: NodeId, bytes: Uint8Array): Promise<Uint8Array> {
+    const { calls, membership } = this.#parts;
+    const timeoutMs = membership.options.streamTimeoutMs;
+    return calls.call(to, bytes, { topic: batchTopic, timeoutMs, signal: undefined });
   }
 
   #dispatch(event: BroadcastCoreEvent): void {
@@ -191,4 +199,12 @@ export class BroadcastDriver {
     }
     this.advance();
   }
+}
+
+function notJoined(): EngramError {
+  return new EngramError('not_ready', 'join before broadcasting');
+}
+
+function onlyGossips({ code }: EngramError): boolean {
+  return code === 'route_not_found' || code === 'precondition_failed';
 }

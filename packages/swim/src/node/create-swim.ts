@@ -17,6 +17,7 @@ import { deprecatedOption, familyOf, givenName, type AddressRange } from '@engra
 import { withDefaults } from '@engram/kernel/internal/defaults';
 import { keyringOf, partsOf, resolveHost, type Keyring } from '@engram/kernel/internal/node';
 import { systemRandom, wallClockMs, type ServiceHost } from '@engram/kernel/node';
+import type { BroadcastLimits } from '../core/broadcasts/broadcast-core.js';
 import {
   checkMetadata,
   resolveSwimOptions,
@@ -158,6 +159,8 @@ export interface SwimMachine {
   readonly stalls: Pick<StallOptions, 'loopDelay' | 'afterPoll'>;
   /** Gets what a handler has thrown. @internal */
   readonly onHandlerError?: (error: unknown) => void;
+  /** Lets a few members form a deep tree of broadcasts. @internal */
+  readonly broadcastLimits?: BroadcastLimits;
 }
 
 /** What `createSwim` returns. Later releases may add members, so do not implement it. */
@@ -318,6 +321,7 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
       random: (machine?.random ?? systemRandom()).fork('swim'),
       stalls: machine?.stalls ?? {},
       onHandlerError: machine?.onHandlerError,
+      broadcastLimits: machine?.broadcastLimits,
       datagrams: guards.datagrams,
       changesBufferMax: options.changesBufferMax,
       signal,

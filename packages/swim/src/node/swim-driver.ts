@@ -14,6 +14,7 @@ import {
 import { checkSignal, printable } from '@engram/kernel/internal/node';
 import { isError } from '@engram/kernel/internal/realms';
 import { unlessAborted, type ServiceHost } from '@engram/kernel/node';
+import type { BroadcastLimits } from '../core/broadcasts/broadcast-core.js';
 import { withEpoch } from '../core/deprecated.js';
 import {
   SwimCore,
@@ -72,6 +73,7 @@ export interface SwimParts<M> extends SocketParts {
   /** How stalls of the event loop are measured. */
   readonly stalls: Pick<StallOptions, 'loopDelay' | 'afterPoll'>;
   readonly onHandlerError?: ((error: unknown) => void) | undefined;
+  readonly broadcastLimits?: BroadcastLimits | undefined;
   readonly changesBufferMax: number | undefined;
   /** Closes the node when aborted. */
   readonly signal: AbortSignal | undefined;
@@ -194,6 +196,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
       clock: catching(parts.clock, (error) => this.#fail(error)),
       // Two nodes that one simulated process creates in turn have the same `random`.
       random: random.fork(`broadcasts ${generation}`),
+      limits: parts.broadcastLimits,
       request: (eventOf) => this.#request(eventOf, undefined),
       onBroadcast: (event) => this.#listeners.tell('broadcast', event),
       onMissed: (from) => this.#listeners.tell('broadcasts-missed', { from }),
@@ -440,7 +443,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
       case 'health-changed':
         return this.#listeners.put('health', { score: effect.score });
       case 'broadcast-received':
-        // The original comes in a batch.
+        // The original comes over a connection.
         if (effect.isCopy) return;
         return this.#listeners.put('broadcast', {
           from: effect.from,

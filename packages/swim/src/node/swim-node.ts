@@ -117,12 +117,11 @@ export interface SwimNode<M = Uint8Array> extends AsyncDisposable, DeprecatedNod
   setClusterId(clusterId: string, options?: Waiting): Promise<void>;
 
   /**
-   * Sends a message to all other members, which get it at most once, as a `broadcast` event with `{from, topic,
-   * bytes}`. Up to 256 members get it over kept connections, in order, even after a minute without a network. Larger
-   * clusters get it by gossip, with high probability.
+   * Sends a message to all other members, which get it once and in this node's order, as a `broadcast` event with
+   * `{from, topic, bytes}`. A member that is more than a minute behind gets `broadcasts-missed` instead.
    *
    * Resolves when the message is queued, and waits while most members are far behind. Rejects with
-   * `payload_too_large` beyond `broadcastBytesMax`, and with `overloaded` after a minute or if 4096 wait already.
+   * `payload_too_large` beyond `messageBytesMax`, and with `overloaded` after a minute or if 4096 wait already.
    */
   broadcast(topic: string, bytes: Payload, options?: Waiting): Promise<void>;
 

@@ -1,5 +1,5 @@
 /**
- * Broadcasts travel as requests under a reserved topic. An earlier release responds that it has no handler for it.
+ * The form in which release 0.6.0 sends and takes broadcasts. It shares its reserved topic with `update.ts`.
  *
  *     origin                          member
  *       | --- batch, empty ---------> |    once for each process
@@ -44,12 +44,11 @@ const headerFields = 6;
 export function encodeBatch({ origin, session, to, generation, first, followsGap, broadcasts }: Batch): Uint8Array {
   const items: unknown[] = [origin, session, to, generation, first, Number(followsGap)];
   for (const { topic, bytes } of broadcasts) items.push(topic, bytes);
-  return packr.pack(items);
+  return pack(items);
 }
 
-/** Decodes untrusted bytes. Never throws. The payloads share their memory with `encoded`. */
-export function decodeBatch(encoded: Uint8Array): Batch | undefined {
-  const items = unpack(encoded);
+/** Reads the untrusted items of a request. Never throws. The payloads share their memory with the request. */
+export function readBatch(items: readonly unknown[]): Batch | undefined {
   const [origin, session, to, generation, first, gap] = items;
   if (!isNodeId(origin) || !isWhole(session) || !isNodeId(to) || !isWhole(generation)) return undefined;
   if (!isWhole(first) || (gap !== 0 && gap !== 1)) return undefined;
@@ -63,13 +62,13 @@ export function decodeBatch(encoded: Uint8Array): Batch | undefined {
   return { origin, session, to, generation, first, followsGap: gap === 1, broadcasts };
 }
 
-/** An upper bound of what a broadcast adds to a batch. */
+/** An upper bound of what a broadcast adds to a batch or an update. */
 export function encodedBytesMax({ topic, bytes }: Broadcast): number {
-  return 3 * topic.length + bytes.length + 6;
+  return 3 * topic.length + bytes.length + 16;
 }
 
 export function encodeReceipt(receipt: Receipt): Uint8Array {
-  return packr.pack([typeof receipt === 'string' ? receipt : Math.ceil(receipt.joinedAgoMs)]);
+  return pack([typeof receipt === 'string' ? receipt : Math.ceil(receipt.joinedAgoMs)]);
 }
 
 export function decodeReceipt(encoded: Uint8Array): Receipt {
@@ -78,7 +77,12 @@ export function decodeReceipt(encoded: Uint8Array): Receipt {
   return value === 'gossip-only' ? value : 'failed';
 }
 
-function unpack(encoded: Uint8Array): readonly unknown[] {
+export function pack(items: readonly unknown[]): Uint8Array {
+  return packr.pack(items);
+}
+
+/** The items of an untrusted array. None if the bytes are anything else. */
+export function unpack(encoded: Uint8Array): readonly unknown[] {
   try {
     return isPlainArray(encoded, 0, 1) ? (packr.unpack(encoded) as unknown[]) : [];
   } catch {
@@ -86,6 +90,6 @@ function unpack(encoded: Uint8Array): readonly unknown[] {
   }
 }
 
-function isWhole(value: unknown): value is number {
+export function isWhole(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }

@@ -1,70 +1,132 @@
-import { instant, plusMs, Random, wake, type Wake } from '@engram/kernel';
+import { instant, plusMs, Random, wake } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { alive } from '../../../test/call-fixtures.js';
 import { CoreHarness } from '../../../test/swim-fixtures.js';
-import { BroadcastCore, broadcastLimits, type BroadcastCoreEvent, type BroadcastLimits } from './broadcast-core.js';
+import { BroadcastCore, broadcastLimits } from './broadcast-core.js';
 
-/** A sender whose members, one for each letter, have acknowledged one broadcast. */
-function senderOf(names: string, limits: Partial<BroadcastLimits> = {}) {
+const bytes = new Uint8Array(0);
+
+/** A node with one member for each letter. Each method returns the calls that it causes, as `member: topics`. */
+function nodeOf(names, limits = {}) {
   const core = new BroadcastCore(CoreHarness.joined([]).core, Random.fromSeed(1), { ...broadcastLimits, ...limits });
-  const unfinished = new Map<string, number>();
+  const calls = new Map();
   let now = instant(0);
-  /** Returns the batches that the event causes, as `route: number of broadcasts`. */
-  const handle = (event: BroadcastCoreEvent | Wake): string[] =>
-    core.handle(event, now).map((effect) => {
-      if (effect.kind !== 'send-batch') return effect.kind;
-      const route = effect.via === effect.batch.to ? effect.via : `${effect.via}>${effect.batch.to}`;
-      unfinished.set(route, effect.id);
-      return `${route}: ${effect.batch.broadcasts.length}`;
-    });
-  const sender = {
+  const handle = (event) =>
+    core
+      .handle(event, now)
+      .filter(({ kind }) => kind !== 'deliver')
+      .map(({ id, to, segments, batch }) => {
+        const entries = batch?.broadcasts ?? segments.flatMap((segment) => segment.entries);
+        calls.set(to ?? batch.to, id);
+        return `${to ?? `batch for ${batch.to}`}: ${entries.map(({ topic }) => topic).join('')}`;
+      })
+      .sort();
+  const node = {
     core,
     hasRoom: () => core.hasRoom(now),
-    broadcast: () => handle({ kind: 'broadcast', topic: 't', bytes: new Uint8Array(0) }),
-    acknowledge: (route: string) =>
-      handle({ kind: 'batch-finished', id: unfinished.get(route)!, receipt: { joinedAgoMs: 1 } }),
-    fail: (route: string) => handle({ kind: 'batch-finished', id: unfinished.get(route)!, receipt: 'failed' }),
-    see: (name: string, state: 'alive' | 'dead') =>
-      handle({ kind: 'member-changed', member: { ...alive(name), state }, isForgotten: false }),
-    wait: (ms: number) => ((now = plusMs(now, ms)), handle(wake)),
+    broadcast: (topic) => handle({ kind: 'broadcast', topic, bytes }),
+    receive(topic, ageMs = 0) {
+      const segment = { origin: 'z', session: 1, first: 0, entries: [{ topic, bytes, ageMs }] };
+      return handle({ kind: 'update-received', segments: [segment], at: now });
+    },
+    gets: (name, result) => handle({ kind: 'update-finished', id: calls.get(name), result }),
+    getsReceipt: (name, receipt) => handle({ kind: 'batch-finished', id: calls.get(name), receipt }),
+    sees: (name, fields = {}) =>
+      handle({ kind: 'member-changed', member: { ...alive(name), ...fields }, isForgotten: false }),
+    leaves: () => handle({ kind: 'leaving' }),
+    wait(ms) {
+      now = plusMs(now, ms);
+      return handle(wake);
+    },
   };
-  for (const name of names) sender.see(name, 'alive');
-  sender.broadcast();
-  for (const name of names + names) sender.acknowledge(name);
-  sender.wait(10);
-  return sender;
+  for (const name of names) node.sees(name);
+  return node;
 }
 
-test('the size of a cluster counts this node, and not the dead', () => {
-  const sender = senderOf('bcd', { membersMax: 3 });
-  expect(sender.core.isClusterSmall).toBe(false);
-  sender.see('d', 'dead');
-  expect(sender.core.isClusterSmall).toBe(true);
+/** The same, after its members have confirmed a first broadcast of the sender `z`. */
+function settledNodeOf(names) {
+  const node = nodeOf(names);
+  node.receive('x');
+  for (const name of names) node.gets(name, [1]);
+  node.wait(1_000);
+  for (const name of names) node.gets(name, [1]);
+  return node;
+}
+
+test('the first broadcast goes at once, and those right after it share an update', () => {
+  const node = nodeOf('bc');
+  expect(node.broadcast('x')).toEqual(['b: x', 'c: x']);
+  expect([node.broadcast('y'), node.gets('b', [1]), node.broadcast('z')].flat()).toEqual([]);
+  expect(node.wait(1)).toEqual(['b: yz']);
+  expect(node.gets('c', [1])).toEqual(['c: yz']);
 });
 
-test('the first broadcast goes at once, and those right after it share a batch', () => {
-  const sender = senderOf('bc');
-  expect(sender.broadcast()).toEqual(['b: 1', 'c: 1']);
-  expect([sender.broadcast(), sender.acknowledge('b'), sender.broadcast()].flat()).toEqual([]);
-  expect(sender.wait(1)).toEqual(['b: 2']);
-  expect(sender.acknowledge('c')).toEqual(['c: 2']);
+test('a failed update is repeated after a pause, and a dead member is asked what it lacks when it returns', () => {
+  const node = nodeOf('b');
+  node.broadcast('x');
+  expect(node.gets('b', 'failed')).toEqual([]);
+  expect(node.wait(100)).toEqual(['b: x']);
+  node.sees('b', { state: 'dead' });
+  expect([node.gets('b', 'failed'), node.wait(10_000)].flat()).toEqual([]);
+  expect(node.sees('b')).toEqual(['b: ']);
+  expect(node.gets('b', [0])).toEqual(['b: x']);
 });
 
-test('a failed batch is repeated after a pause, and a dead member gets it when it returns', () => {
-  const sender = senderOf('b');
-  sender.broadcast();
-  expect(sender.fail('b')).toEqual([]);
-  expect(sender.wait(100)).toEqual(['b: 1']);
-  sender.see('b', 'dead');
-  expect([sender.fail('b'), sender.wait(10_000)].flat()).toEqual([]);
-  expect(sender.see('b', 'alive')).toEqual(['b: 1']);
+test('a period after a broadcast, a neighbour is asked about it, and gets it if it lacks it', () => {
+  const node = nodeOf('b');
+  node.broadcast('x');
+  node.gets('b', [1]);
+  expect(node.receive('y', 400)).toEqual([]);
+  expect(node.wait(599)).toEqual([]);
+  expect(node.wait(2)).toEqual(['b: ']);
+  expect(node.gets('b', [1, 0])).toEqual(['b: y']);
+});
+
+test('once the broadcasts have expired, a node has nothing to wake for', () => {
+  const node = settledNodeOf('b');
+  expect(node.wait(64_000)).toEqual([]);
+  expect(node.core.nextWake()).toBeUndefined();
+});
+
+test('a node that leaves first hands over what only it may have', () => {
+  const node = nodeOf('b');
+  node.receive('x');
+  node.gets('b', [1]);
+  expect(node.leaves()).toEqual(['b: ']);
+  node.gets('b', [0]);
+  expect(node.core.isHandedOver).toBe(false);
+  node.gets('b', [1]);
+  expect(node.core.isHandedOver).toBe(true);
 });
 
 test('a silent majority holds the sender back for one probe period at most', () => {
-  const sender = senderOf('bcd', { aheadMax: 1 });
-  sender.broadcast();
-  sender.acknowledge('b');
-  expect(sender.hasRoom()).toBe(false);
-  expect(sender.wait(1_000)).toEqual(['b>c: 1', 'b>d: 1']);
-  expect(sender.hasRoom()).toBe(true);
+  const node = nodeOf('bcd', { aheadBytesMax: 1 });
+  node.broadcast('x');
+  node.gets('b', [1]);
+  expect(node.hasRoom()).toBe(false);
+  node.wait(1_000);
+  expect(node.hasRoom()).toBe(true);
+});
+
+test('the next process of a member is asked at once, while a call to its predecessor is unanswered', () => {
+  const node = nodeOf('b');
+  node.broadcast('x');
+  expect(node.sees('b', { generation: alive('b').generation + 1 })).toEqual(['b: ']);
+});
+
+test('a member of 0.6.0 gets batches with what was broadcast since it joined', () => {
+  const node = nodeOf('');
+  node.broadcast('x');
+  node.wait(100);
+  node.broadcast('y');
+  node.sees('b');
+  expect(node.gets('b', 'batches')).toEqual(['batch for b: ']);
+  expect(node.getsReceipt('b', { joinedAgoMs: 50 })).toEqual(['batch for b: y']);
+});
+
+test('a member of an earlier release gets updates again after a restart, which may have upgraded it', () => {
+  const node = nodeOf('b');
+  node.broadcast('x');
+  node.gets('b', 'gossip');
+  expect(node.sees('b', { generation: alive('b').generation + 1 })).toEqual(['b: ']);
 });

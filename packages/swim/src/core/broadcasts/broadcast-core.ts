@@ -1,7 +1,6 @@
 import {
   assert,
   instant,
-  msBetween,
   plusMs,
   unreachable,
   type Core,
@@ -10,159 +9,177 @@ import {
   type Random,
   type Wake,
 } from '@engram/kernel';
-import { isReachable } from '../claims.js';
 import { Deadlines } from '../deadlines.js';
 import { earliest } from '../instants.js';
 import type { Member } from '../member.js';
 import type { SwimCore } from '../swim.js';
 import type { Batch, Broadcast, Receipt } from './batch.js';
-import { BroadcastLog } from './broadcast-log.js';
+import { BroadcastLog, clockMs } from './broadcast-log.js';
+import { BroadcastStore, type Delivery } from './broadcast-store.js';
+import { EarlierMember } from './earlier-member.js';
+import type { Link } from './link.js';
+import { Links } from './links.js';
+import { Repairs } from './repairs.js';
+import { ringSize } from './ring.js';
+import type { Segment, UpdateResult } from './update.js';
 
 export type BroadcastCoreEvent =
   | ({ readonly kind: 'broadcast' } & Broadcast)
+  /** Causes `deliver`. `at` is when the update arrived. */
+  | { readonly kind: 'update-received'; readonly segments: readonly Segment[]; readonly at: Instant }
+  /** Every `send-update` ends with this event. */
+  | { readonly kind: 'update-finished'; readonly id: number; readonly result: UpdateResult }
   /** Every `send-batch` ends with this event. */
   | { readonly kind: 'batch-finished'; readonly id: number; readonly receipt: Receipt }
   | { readonly kind: 'member-changed'; readonly member: Member; readonly isForgotten: boolean }
-  /** This node has left or was superseded. */
-  | { readonly kind: 'stopped' };
+  /** This node is about to leave; see `isHandedOver`. */
+  | { readonly kind: 'leaving' };
 
 export type BroadcastEffect =
-  /** `via` is the member that the batch is for, or a relay. */
-  | { readonly kind: 'send-batch'; readonly id: number; readonly via: NodeId; readonly batch: Batch }
-  | ({ readonly kind: 'gossip-copy' } & Broadcast);
+  | { readonly kind: 'send-update'; readonly id: number; readonly to: NodeId; readonly segments: readonly Segment[] }
+  /** `ends` is the response to the update. */
+  | { readonly kind: 'deliver'; readonly deliveries: readonly Delivery[]; readonly ends: readonly number[] }
+  | { readonly kind: 'send-batch'; readonly id: number; readonly batch: Batch }
+  /** `number` is the same at every member that copies this broadcast. */
+  | ({ readonly kind: 'gossip-copy'; readonly origin: NodeId; readonly number: number } & Broadcast);
 
 export interface BroadcastLimits {
-  /** A larger cluster gossips, because each member would need two sockets for every other one. */
-  readonly membersMax: number;
-  /** How many broadcasts are kept for members that are behind, or not known yet. */
-  readonly keptMax: number;
+  /** How many of the next members on the ring are all links. Up to this many others get a broadcast from its sender. */
+  readonly nearest: number;
+  /** How much memory the broadcasts of all senders may take, and for how long. */
+  readonly keptBytesMax: number;
   readonly keptMs: number;
-  /** New broadcasts wait while most members are this far behind. */
-  readonly aheadMax: number;
+  /** New broadcasts wait while most links are this far behind. */
+  readonly aheadBytesMax: number;
 }
 
-export const broadcastLimits: BroadcastLimits = { membersMax: 256, keptMax: 32_768, keptMs: 60_000, aheadMax: 4_096 };
+export const broadcastLimits: BroadcastLimits = {
+  nearest: 32,
+  keptBytesMax: 64 * 2 ** 20,
+  keptMs: 60_000,
+  aheadBytesMax: 2 ** 20,
+};
 
-const batchBytesMax = 65_536;
-/** Room in a frame for the headers of the request and the batch. */
-const headersBytes = 1_024;
-/** The pause between two rounds, for each member. A higher rate makes batches larger instead of more frequent. */
-const roundMsPerMember = 0.25;
+const callBytesMax = 262_144;
+/** Room in a frame for the headers of the request. */
+const headersBytes = 2_048;
+/** The pause between two rounds, for each link. A higher rate makes updates larger instead of more frequent. */
+const roundMsPerLink = 0.25;
 /** The news of a join reaches all members within this many intervals of gossip. */
 const joinGossips = 10;
 
-/** One process of another member. */
-interface Peer {
-  readonly name: NodeId;
-  readonly generation: number;
-  readonly knownSince: Instant;
-  /** Unknown until the first receipt. */
-  takes: 'unknown' | 'batches' | 'gossip';
-  /** Nothing before this sequence number is owed to it. Invariant: next <= log.end. */
-  next: number;
-  /** When the first direct batch since its last direct receipt was sent. */
-  silentSince: Instant | undefined;
-  /** The member that last relayed to it with success. */
-  relay: Peer | undefined;
-  readonly direct: Route;
-  readonly relayed: Route;
-}
-
-/** A way to a peer. It carries one batch at a time. */
-interface Route {
-  isBusy: boolean;
-  failures: number;
-  retryAt: Instant;
-}
-
-interface SentBatch {
-  readonly peer: Peer;
-  readonly via: Peer;
+interface Call {
+  readonly link: Link;
   readonly at: Instant;
-  /** The peer's cursor after this batch. Undefined for the empty batch that asks when it joined. */
-  readonly end: number | undefined;
+  readonly logs: readonly BroadcastLog[];
+  /** For a batch: where it ends. */
+  readonly end?: number;
 }
 
-type Membership = Pick<SwimCore, 'phase' | 'options' | 'self' | 'stats'>;
+type Membership = Pick<SwimCore, 'phase' | 'options' | 'self' | 'stats' | 'joinedAt'>;
 
 /**
- * Sends the broadcasts of this node to each member over its kept connection. They are appended to one log, and every
- * member follows that log at its own speed, from the moment at which it joined.
+ * Replicates the log of each sender to all members. New entries go down a tree (see `ring.ts`), which is fast, but
+ * misses members while views differ or a member fails.
  *
- * A member that is silent for a probe period also gets its batches through a relay, because SWIM keeps a member alive
- * that only others can reach. A member that takes no batches gets copies by gossip, which all others ignore.
+ * The promise rests on one invariant: whatever this node has of a log, each of its neighbours on the ring has confirmed,
+ * is owed, or will be asked about by `Repairs`. So what one member has reaches all, as entries or as a reported gap.
  */
 export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> {
   readonly #membership: Membership;
-  readonly #random: Random;
   readonly #limits: BroadcastLimits;
-  readonly #session: number;
-  readonly #log = new BroadcastLog();
-  /** Includes the dead, which may only be cut off. */
-  readonly #peers = new Map<NodeId, Peer>();
-  readonly #reachable = new Set<Peer>();
-  readonly #sent = new Map<number, SentBatch>();
-  readonly #deadlines = new Deadlines<Peer | 'expiry'>();
-  /** The end of the log at the last round. Later broadcasts cause no batch before the next round. */
-  #released = 0;
+  readonly #store: BroadcastStore;
+  readonly #links: Links;
+  readonly #repairs: Repairs;
+  readonly #calls = new Map<number, Call>();
+  readonly #retries = new Deadlines<Link>();
+  /** The links that may have something to send at the end of this event. */
+  readonly #ready = new Set<Link>();
+  /** The logs that the next round passes on, each with its first new entry. */
+  readonly #fresh = new Map<BroadcastLog, number>();
+  /** Where the logs ended when this node began to leave. */
+  #handOver = new Map<BroadcastLog, number>();
   #roundAt = instant(0);
+  #expiryAt: Instant | undefined;
   #nextId = 1;
   #effects: BroadcastEffect[] = [];
 
   constructor(membership: Membership, random: Random, limits: BroadcastLimits = broadcastLimits) {
+    const { options } = membership;
+    const own = new BroadcastLog(membership.self().id, random.uint32() * 2 ** 20 + random.below(2 ** 20));
+    own.arc = ringSize;
     this.#membership = membership;
-    this.#random = random;
     this.#limits = limits;
-    this.#session = random.uint32() * 2 ** 20 + random.below(2 ** 20);
+    this.#store = new BroadcastStore(own, { bytesMax: limits.keptBytesMax, sendersMax: options.membersMax });
+    this.#links = new Links(own.origin, limits.nearest);
+    this.#repairs = new Repairs(options.periodMs);
   }
 
-  /** If not, new broadcasts belong to the gossip of `SwimCore`. */
-  get isClusterSmall(): boolean {
-    return this.#reachable.size < this.#limits.membersMax;
-  }
-
-  /** How many broadcasts the slowest reachable member has not acknowledged. */
+  /** How many broadcasts of this node the slowest link has not confirmed. */
   get queued(): number {
-    let slowest = this.#log.end;
-    for (const { next } of this.#reachable) slowest = Math.min(slowest, next);
-    return this.#log.end - Math.max(slowest, this.#log.first);
+    const { first, end } = this.#store.own;
+    return end - Math.max(first, Math.min(end, ...this.#links.branches.map((link) => this.#ownCursor(link))));
   }
 
-  /** The faster half of the responsive members sets the pace. Other members do so only if none is responsive. */
+  /** A link that is known to get broadcasts only by gossip. */
+  get gossipingMember(): NodeId | undefined {
+    return this.#links.branches.find(({ peer }) => peer.earlier?.takes === 'gossip')?.peer.name;
+  }
+
+  /** Whether the links have this node's broadcasts, and the working ones all that it had at `leaving`. */
+  get isHandedOver(): boolean {
+    const { own } = this.#store;
+    if (this.#fresh.has(own)) return false;
+    return this.#links.all.every((link) => {
+      if (link.debts.has(own)) return false;
+      if (link.isFailing) return true;
+      return [...link.debts].every(([log, { next, goal }]) => next < goal && next >= (this.#handOver.get(log) ?? 0));
+    });
+  }
+
+  /** The faster half of the responsive links sets the pace. Other links do so only if none is responsive. */
   hasRoom(now: Instant): boolean {
-    const { first, end } = this.#log;
-    const { aheadMax } = this.#limits;
-    if (end - first < aheadMax) return true;
-    const all = [...this.#reachable];
-    const responsive = all.filter((peer) => this.#isResponsive(peer, now));
+    const { own } = this.#store;
+    const { aheadBytesMax } = this.#limits;
+    if (own.bytes < aheadBytesMax) return true;
+    const { periodMs } = this.#membership.options;
+    const all = this.#links.branches;
+    const responsive = all.filter((link) => link.peer.earlier?.takes !== 'gossip' && link.isResponsive(now, periodMs));
     const pacers = responsive.length > 0 ? responsive : all;
-    return 2 * pacers.filter(({ next }) => end - next < aheadMax).length >= pacers.length;
+    return 2 * pacers.filter((link) => own.bytesFrom(this.#ownCursor(link)) < aheadBytesMax).length >= pacers.length;
   }
 
   handle(event: BroadcastCoreEvent | Wake, now: Instant): readonly BroadcastEffect[] {
-    this.#log.trim(this.#limits.keptMax, this.#limits.keptMs, now);
     this.#absorb(event, now);
-    if (this.#released < this.#log.end && this.#roundAt <= now) this.#startRound(now);
+    if (!this.#store.isUnused) this.#proceed(now);
     const effects = this.#effects;
     this.#effects = [];
     return effects;
   }
 
   nextWake(): Instant | undefined {
-    return earliest(this.#deadlines.next, this.#released < this.#log.end ? this.#roundAt : undefined);
+    const { dueMs } = this.#repairs;
+    const repairAt = dueMs === Infinity ? undefined : plusMs(instant(0), Math.ceil(dueMs));
+    return earliest(this.#retries.next, this.#fresh.size > 0 ? this.#roundAt : undefined, repairAt, this.#expiryAt);
   }
 
   #absorb(event: BroadcastCoreEvent | Wake, now: Instant): void {
     switch (event.kind) {
       case 'broadcast':
-        this.#log.append(event, now);
-        return this.#deadlines.set('expiry', plusMs(now, this.#limits.keptMs + 1));
+        this.#store.appendOwn(event, clockMs(now));
+        return this.#grew(this.#store.own, this.#store.own.end - 1);
+      case 'update-received':
+        return this.#receive(event.segments, event.at);
+      case 'update-finished':
+        return this.#finishUpdate(this.#takeCall(event.id), event.result, now);
       case 'batch-finished':
-        return this.#finish(event.id, event.receipt, now);
+        return this.#finishBatch(this.#takeCall(event.id), event.receipt, now);
       case 'member-changed':
-        return this.#memberChanged(event.member, event.isForgotten, now);
-      case 'stopped':
-        return this.#stop(now);
+        if (event.member.id === this.#store.own.origin) return;
+        return this.#links.memberChanged(event.member, event.isForgotten, now);
+      case 'leaving':
+        this.#handOver = new Map([...this.#store.filled].map((log) => [log, log.end]));
+        return this.#askNeighbours(this.#repairs.takeAll());
       case 'wake':
         return this.#wake(now);
       default:
@@ -170,164 +187,180 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
     }
   }
 
-  #startRound(now: Instant): void {
-    this.#released = this.#log.end;
-    this.#roundAt = plusMs(now, roundMsPerMember * this.#reachable.size);
-    for (const peer of this.#reachable) this.#proceed(peer, now);
+  #receive(segments: readonly Segment[], at: Instant): void {
+    const joinedMs = clockMs(this.#membership.joinedAt);
+    const deliveries: Delivery[][] = [];
+    const ends: number[] = [];
+    for (const segment of segments) {
+      const endBefore = this.#store.find(segment)?.end ?? 0;
+      deliveries.push(this.#store.accept(segment, clockMs(at), joinedMs));
+      const log = this.#store.find(segment);
+      ends.push(log?.end ?? 0);
+      if (!log || log === this.#store.own) continue;
+      if (segment.arc !== undefined && segment.arc !== log.arc) {
+        log.arc = segment.arc;
+        this.#passOn(log, endBefore);
+      }
+      if (log.end > endBefore) this.#grew(log, endBefore);
+    }
+    this.#effects.push({ kind: 'deliver', deliveries: deliveries.flat(), ends });
+  }
+
+  #grew(log: BroadcastLog, from: number): void {
+    this.#repairs.grew(log, from);
+    this.#passOn(log, from);
+  }
+
+  #passOn(log: BroadcastLog, from: number): void {
+    if (!this.#fresh.has(log)) this.#fresh.set(log, from);
   }
 
   #wake(now: Instant): void {
-    let room: number | undefined;
-    for (const due of this.#deadlines.due(now)) {
-      if (due === 'expiry') continue;
-      if (due.takes === 'gossip') {
-        room ??= this.#membership.options.broadcastsMax - this.#membership.stats().broadcastsQueued;
-        room -= this.#copyToGossip(due, room, now);
-      } else this.#proceed(due, now);
+    if (this.#expiryAt !== undefined && this.#expiryAt <= now) {
+      this.#store.dropOlderThan(clockMs(now) - this.#limits.keptMs);
+      this.#expiryAt = undefined;
+    }
+    // Only a wake copies to gossip, because only then does the size of the gossip queue include all earlier copies.
+    const copied = new Set<Broadcast>();
+    for (const link of this.#retries.due(now)) {
+      if (link.peer.earlier?.takes === 'gossip') this.#copyToGossip(link, link.peer.earlier, copied, now);
+      else this.#ready.add(link);
     }
   }
 
-  #memberChanged(member: Member, isForgotten: boolean, now: Instant): void {
-    const known = this.#peers.get(member.id);
-    if (known) {
-      this.#reachable.delete(known);
-      this.#deadlines.delete(known);
-    }
-    if (isForgotten || member.state === 'left') return void this.#peers.delete(member.id);
-    if (!isReachable(member)) return;
-    // A member that is new to this node may have joined long ago, and must then learn what it has missed.
-    const next = this.isClusterSmall ? 0 : this.#log.first;
-    const peer = known?.generation === member.generation ? known : newPeer(member, next, now);
-    this.#peers.set(peer.name, peer);
-    this.#reachable.add(peer);
-    this.#proceed(peer, now);
+  /** Ends every event: turns what is due into debts of links, and lets the links send. */
+  #proceed(now: Instant): void {
+    if (this.#store.filled.size > 0) this.#expiryAt ??= plusMs(now, this.#limits.keptMs / 16);
+    if (this.#repairs.dueMs <= clockMs(now)) this.#askNeighbours(this.#repairs.takeDue(clockMs(now)));
+    const changes = this.#links.refresh();
+    if (this.#fresh.size > 0 && this.#roundAt <= now) this.#startRound(now);
+    for (const link of changes?.branches ?? []) this.#askBranch(link);
+    for (const link of changes?.neighbours ?? []) this.#askNewNeighbour(link, now);
+    // A node that has left keeps its debts for its next join.
+    if (this.#membership.phase !== 'joined') return;
+    for (const link of this.#ready) this.#send(link, now);
+    this.#ready.clear();
   }
 
-  /** The cursors stay, so that after another join each member learns whether it has missed something. */
-  #stop(now: Instant): void {
-    this.#log.trim(0, 0, now);
-    this.#released = this.#log.end;
-    this.#deadlines.clear();
-  }
-
-  /** Sends the peer's next batch on each route that is free and due. */
-  #proceed(peer: Peer, now: Instant): void {
-    const { phase, options } = this.#membership;
-    if (phase !== 'joined' || peer.next >= this.#released || !this.#reachable.has(peer))
-      return this.#deadlines.delete(peer);
-    // Only a wake copies, because the room in the gossip queue must be read once for all peers.
-    if (peer.takes === 'gossip') return this.#deadlines.set(peer, now);
-    const { direct, relayed } = peer;
-    if (!direct.isBusy && direct.retryAt <= now) this.#send(peer, peer, now);
-    if (peer.silentSince === undefined) {
-      peer.silentSince = now;
-      relayed.retryAt = plusMs(now, options.periodMs);
-    }
-    if (!relayed.isBusy && relayed.retryAt <= now) this.#sendByRelay(peer, now);
-    const at = earliest(direct.isBusy ? undefined : direct.retryAt, relayed.isBusy ? undefined : relayed.retryAt);
-    if (at !== undefined) this.#deadlines.set(peer, at);
-  }
-
-  #sendByRelay(peer: Peer, now: Instant): void {
-    const relays = [...this.#reachable].filter((other) => other !== peer && this.#isResponsive(other, now));
-    if (relays.length === 0) return this.#backOff(peer.relayed, now);
-    this.#send(peer, peer.relay && relays.includes(peer.relay) ? peer.relay : this.#random.pick(relays), now);
-  }
-
-  #send(peer: Peer, via: Peer, now: Instant): void {
-    const hasCursor = peer.takes === 'batches';
-    const first = Math.max(peer.next, this.#log.first);
-    const bytesMax = Math.min(batchBytesMax, this.#membership.options.streamBytesMax - headersBytes);
-    const batch: Batch = {
-      origin: this.#membership.self().id,
-      session: this.#session,
-      to: peer.name,
-      generation: peer.generation,
-      first,
-      followsGap: hasCursor && peer.next < first,
-      broadcasts: hasCursor ? this.#log.read(first, bytesMax) : [],
-    };
-    const id = this.#nextId++;
-    routeOf(peer, via).isBusy = true;
-    this.#sent.set(id, { peer, via, at: now, end: hasCursor ? first + batch.broadcasts.length : undefined });
-    this.#effects.push({ kind: 'send-batch', id, via: via.name, batch });
-  }
-
-  #finish(id: number, receipt: Receipt, now: Instant): void {
-    const sent = this.#sent.get(id);
-    assert(sent, 'a batch finishes once', { id });
-    this.#sent.delete(id);
-    const { peer, via } = sent;
-    const route = routeOf(peer, via);
-    route.isBusy = false;
-    if (via !== peer) peer.relay = receipt === 'failed' ? undefined : via;
-    if (receipt === 'failed') this.#backOff(route, now);
-    else {
-      route.failures = 0;
-      if (via === peer) peer.silentSince = undefined;
-      this.#advance(sent, receipt);
-    }
-    assert(peer.next <= this.#log.end, 'no cursor is ahead of the log', { next: peer.next });
-    this.#proceed(peer, now);
-  }
-
-  #advance({ peer, at, end }: SentBatch, receipt: Exclude<Receipt, 'failed'>): void {
-    if (receipt === 'gossip-only') {
-      const spreadMs = joinGossips * this.#membership.options.gossipMs;
-      peer.takes = 'gossip';
-      peer.next = Math.max(peer.next, this.#log.cursorSince(spreadMs, peer.knownSince));
-    } else if (end !== undefined) peer.next = Math.max(peer.next, end);
-    else if (peer.takes === 'unknown') {
-      peer.takes = 'batches';
-      // The receipt was written after `at`, so this errs towards an earlier join. A thousandth allows for clock drift.
-      peer.next = this.#log.cursorSince(1.001 * receipt.joinedAgoMs, at);
-    }
-  }
-
-  #backOff(route: Route, now: Instant): void {
-    const { periodMs } = this.#membership.options;
-    route.retryAt = plusMs(now, periodMs * Math.min(1, 2 ** route.failures++ / 16));
-  }
-
-  /** Returns the number of copies, which is at most `room`. One copy serves all peers that need it. */
-  #copyToGossip(peer: Peer, room: number, now: Instant): number {
-    let copies = 0;
-    for (peer.next = Math.max(peer.next, this.#log.first); peer.next < this.#log.end; peer.next++) {
-      const entry = this.#log.get(peer.next)!;
-      if (entry.isCopied) continue;
-      if (copies >= room) {
-        this.#deadlines.set(peer, plusMs(now, this.#membership.options.gossipMs / 4));
-        break;
+  #startRound(now: Instant): void {
+    const busy = new Set<Link>();
+    for (const [log, from] of this.#fresh) {
+      for (const link of this.#links.branches) {
+        if (!link.carries(log)) break;
+        this.#owe(link, log, from, log.end);
+        busy.add(link);
       }
-      copies++;
-      entry.isCopied = true;
-      this.#effects.push({ kind: 'gossip-copy', topic: entry.topic, bytes: entry.bytes });
     }
-    return copies;
+    this.#fresh.clear();
+    this.#roundAt = plusMs(now, roundMsPerLink * busy.size);
   }
 
-  #isResponsive({ takes, silentSince }: Peer, now: Instant): boolean {
-    return (
-      takes === 'batches' &&
-      (silentSince === undefined || msBetween(silentSince, now) < this.#membership.options.periodMs)
-    );
+  #askBranch(link: Link): void {
+    for (const log of [...this.#store.filled, this.#store.own]) if (link.carries(log)) this.#ask(link, log);
   }
-}
 
-function newPeer({ id: name, generation }: Member, next: number, now: Instant): Peer {
-  return {
-    name,
-    generation,
-    knownSince: now,
-    takes: 'unknown',
-    next,
-    silentSince: undefined,
-    relay: undefined,
-    direct: { isBusy: false, failures: 0, retryAt: now },
-    relayed: { isBusy: false, failures: 0, retryAt: now },
-  };
-}
+  /** The neighbour may have been away for as long as a dead member is remembered. */
+  #askNewNeighbour(link: Link, now: Instant): void {
+    for (const log of this.#store.activeSince(clockMs(now) - this.#membership.options.deadMs)) this.#ask(link, log);
+  }
 
-function routeOf(peer: Peer, via: Peer): Route {
-  return via === peer ? peer.direct : peer.relayed;
+  #askNeighbours(goals: ReadonlyMap<BroadcastLog, number>): void {
+    for (const link of this.#links.neighbours) for (const [log, goal] of goals) this.#owe(link, log, goal, goal);
+  }
+
+  #ask(link: Link, log: BroadcastLog): void {
+    if (log.end > 0) this.#owe(link, log, this.#fresh.get(log) ?? log.end, log.end);
+  }
+
+  #owe(link: Link, log: BroadcastLog, next: number, goal: number): void {
+    link.owe(log, next, goal);
+    this.#ready.add(link);
+  }
+
+  #send(link: Link, now: Instant): void {
+    const { name: to, generation, earlier } = link.peer;
+    const [log] = link.debts.keys();
+    if (!log || link.busySince !== undefined || !this.#links.has(link)) return;
+    if (link.retryAt > now) return this.#retries.set(link, link.retryAt);
+    if (earlier?.takes === 'gossip') return this.#retries.setIfEarlier(link, now);
+    const bytesMax = Math.min(callBytesMax, this.#membership.options.streamBytesMax - headersBytes);
+    const id = this.#nextId++;
+    link.busySince = now;
+    if (earlier) {
+      const batch = earlier.nextBatch(log, to, generation, bytesMax);
+      this.#calls.set(id, { link, at: now, logs: [log], end: batch.first + batch.broadcasts.length });
+      this.#effects.push({ kind: 'send-batch', id, batch });
+    } else {
+      const segments = link.nextUpdate(bytesMax, clockMs(now));
+      this.#calls.set(id, { link, at: now, logs: [...segments.keys()] });
+      this.#effects.push({ kind: 'send-update', id, to, segments: [...segments.values()] });
+    }
+  }
+
+  #takeCall(id: number): Call {
+    const call = this.#calls.get(id);
+    assert(call, 'a call finishes once', { id });
+    this.#calls.delete(id);
+    return call;
+  }
+
+  #finishUpdate({ link, logs }: Call, result: UpdateResult, now: Instant): void {
+    if (result === 'batches' || result === 'gossip') {
+      const spreadMs = joinGossips * this.#membership.options.gossipMs;
+      const joinedMs = result === 'gossip' ? clockMs(link.peer.knownSince) - spreadMs : undefined;
+      link.peer.earlier = new EarlierMember(result, joinedMs);
+      // Repairs are only for members that can say what they lack.
+      for (const log of link.debts.keys()) if (!link.carries(log)) link.debts.delete(log);
+      this.#links.conditionChanged();
+      return this.#finish(link, true, now);
+    }
+    const isConfirmed = result !== 'failed' && result.length === logs.length;
+    if (isConfirmed) for (const [index, log] of logs.entries()) link.confirm(log, result[index]!);
+    this.#finish(link, isConfirmed, now);
+  }
+
+  #finishBatch({ link, at, logs: [log], end }: Call, receipt: Receipt, now: Instant): void {
+    const { earlier } = link.peer;
+    assert(earlier && log && end !== undefined, 'only an earlier release gets batches');
+    if (typeof receipt === 'string') return this.#finish(link, false, now);
+    if (earlier.joinedMs !== undefined) earlier.advance(log, end);
+    // The receipt was written after `at`, so this errs towards an earlier join. A thousandth allows for clock drift.
+    earlier.joinedMs ??= clockMs(at) - 1.001 * receipt.joinedAgoMs;
+    link.confirm(log, earlier.cursor(log));
+    this.#finish(link, true, now);
+  }
+
+  #finish(link: Link, hasSucceeded: boolean, now: Instant): void {
+    if (link.isFailing === hasSucceeded) this.#links.conditionChanged();
+    if (hasSucceeded) link.succeeded();
+    else link.failed(now, this.#membership.options.periodMs);
+    this.#ready.add(link);
+  }
+
+  /** Copies as much as the gossip queue has room for. `copied` has the copies of this wake. */
+  #copyToGossip(link: Link, earlier: EarlierMember, copied: Set<Broadcast>, now: Instant): void {
+    const { phase, options } = this.#membership;
+    if (phase !== 'joined' || !this.#links.has(link)) return;
+    const room = options.broadcastsMax - this.#membership.stats().broadcastsQueued;
+    for (const log of [...link.debts.keys()]) {
+      let next = Math.max(earlier.cursor(log), log.first);
+      for (; next < log.end; next++) {
+        const entry = log.get(next)!;
+        if (entry.isCopied || entry.bytes.length > options.broadcastBytesMax) continue;
+        if (copied.size >= room) break;
+        copied.add(entry);
+        entry.isCopied = true;
+        const number = (log.session + next) % 2 ** 32;
+        this.#effects.push({ kind: 'gossip-copy', origin: log.origin, number, topic: entry.topic, bytes: entry.bytes });
+      }
+      earlier.advance(log, next);
+      link.confirm(log, next);
+    }
+    if (link.debts.size > 0) this.#retries.set(link, plusMs(now, options.gossipMs / 4));
+  }
+
+  #ownCursor(link: Link): number {
+    const { own } = this.#store;
+    return Math.min(link.debts.get(own)?.next ?? own.end, this.#fresh.get(own) ?? own.end);
+  }
 }

@@ -1,6 +1,6 @@
 import type { Batch, Broadcast } from './batch.js';
 
-/** Decides which broadcasts of a batch are new. Batches may be repeated, overlap, and overtake each other. */
+/** Decides which broadcasts of a batch of release 0.6.0 are new. Batches may be repeated, overlap, and overtake each other. */
 export class BroadcastInbox {
   readonly #sessionsMax: number;
   /** For each sending process, the lowest sequence number that may still be delivered. The longest silent is first. */

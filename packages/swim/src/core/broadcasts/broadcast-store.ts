@@ -1,0 +1,124 @@
+import { assert, type NodeId } from '@engram/kernel';
+import type { Broadcast } from './batch.js';
+import { BroadcastLog } from './broadcast-log.js';
+import type { Segment } from './update.js';
+
+/** What the application gets: a broadcast, or without one the news that it has missed some of this sender. */
+export interface Delivery {
+  readonly from: NodeId;
+  readonly broadcast: Broadcast | undefined;
+}
+
+export interface StoreLimits {
+  /** The memory of the entries of all logs. */
+  readonly bytesMax: number;
+  /** How many logs are offered to a new neighbour. */
+  readonly sendersMax: number;
+}
+
+/** Ages count a thousandth less, so that the drift of clocks cannot make a broadcast look older than a join. */
+const ageFactor = 0.999;
+
+/**
+ * The logs of all senders, this node included. An emptied log is kept, also after its sender has ended, because it
+ * shows a member that comes back that it has missed something.
+ */
+export class BroadcastStore {
+  readonly own: BroadcastLog;
+  readonly #limits: StoreLimits;
+  /** The logs of other processes. The one that grew last is last. */
+  readonly #others = new Map<string, BroadcastLog>();
+  readonly #filled = new Set<BroadcastLog>();
+  #bytes = 0;
+
+  constructor(own: BroadcastLog, limits: StoreLimits) {
+    this.own = own;
+    this.#limits = limits;
+  }
+
+  /** True until this node learns of a broadcast. */
+  get isUnused(): boolean {
+    return this.own.end === 0 && this.#others.size === 0;
+  }
+
+  /** The logs that have entries. */
+  get filled(): ReadonlySet<BroadcastLog> {
+    return this.#filled;
+  }
+
+  /** The logs whose last broadcast was sent since this time. */
+  activeSince(sinceMs: number): BroadcastLog[] {
+    const logs = [...this.#others.values()].slice(-this.#limits.sendersMax);
+    return [...logs, this.own].filter((log) => log.sentMs(log.end - 1) >= sinceMs);
+  }
+
+  find({ origin, session }: Segment): BroadcastLog | undefined {
+    if (origin === this.own.origin && session === this.own.session) return this.own;
+    return this.#others.get(keyOf(origin, session));
+  }
+
+  appendOwn(broadcast: Broadcast, nowMs: number): void {
+    this.#change(this.own, () => this.own.append(broadcast, nowMs));
+    this.#makeRoom();
+  }
+
+  /**
+   * Appends what is new in a segment, unless that would leave a gap which its sender can fill. Returns what concerns an
+   * application that joined at `joinedMs`. Older broadcasts are only kept, for the members that were there before.
+   */
+  accept(segment: Segment, receivedMs: number, joinedMs: number): Delivery[] {
+    const { origin: from, session, first, droppedAgeMs, entries } = segment;
+    const log = this.find(segment) ?? new BroadcastLog(from, session);
+    const hasGap = first > log.end;
+    if (log === this.own || first + entries.length <= log.end || (hasGap && droppedAgeMs === undefined)) return [];
+    const deliveries: Delivery[] = [];
+    this.#change(log, () => {
+      if (hasGap) {
+        log.dropBefore(first, receivedMs - ageFactor * droppedAgeMs!);
+        if (log.sentMs(first - 1) >= joinedMs) deliveries.push({ from, broadcast: undefined });
+      }
+      for (const { topic, bytes, ageMs } of entries.slice(log.end - first)) {
+        // A view would keep the whole request in memory.
+        const broadcast = log.append({ topic, bytes: new Uint8Array(bytes) }, receivedMs - ageFactor * ageMs);
+        if (broadcast.sentMs >= joinedMs) deliveries.push({ from, broadcast });
+      }
+    });
+    this.#remember(log);
+    this.#makeRoom();
+    // An earlier process of this member has sent these.
+    return from === this.own.origin ? [] : deliveries;
+  }
+
+  dropOlderThan(sinceMs: number): void {
+    for (const log of this.#filled) this.#change(log, () => log.dropBefore(log.firstSince(sinceMs)));
+  }
+
+  /** Twice as many logs are kept as are offered, so that a forgotten one does not come back as a gap. */
+  #remember(log: BroadcastLog): void {
+    const key = keyOf(log.origin, log.session);
+    this.#others.delete(key);
+    this.#others.set(key, log);
+    if (this.#others.size > 2 * this.#limits.sendersMax) this.#others.delete(this.#others.keys().next().value!);
+  }
+
+  /** The largest log gives way, so that a flood of one sender costs no other its broadcasts. */
+  #makeRoom(): void {
+    while (this.#bytes > this.#limits.bytesMax) {
+      const log = [...this.#filled].reduce((largest, other) => (other.bytes > largest.bytes ? other : largest));
+      this.#change(log, () => log.dropBefore(log.first + Math.ceil((log.end - log.first) / 16)));
+    }
+  }
+
+  #change(log: BroadcastLog, change: () => void): void {
+    this.#bytes -= log.bytes;
+    change();
+    this.#bytes += log.bytes;
+    if (log.first < log.end) this.#filled.add(log);
+    else this.#filled.delete(log);
+    assert(this.#filled.size > 0 || this.#bytes === 0, 'only entries count as memory', { bytes: this.#bytes });
+  }
+}
+
+function keyOf(origin: NodeId, session: number): string {
+  return `${origin}/${session}`;
+}
