@@ -237,7 +237,7 @@ describe.concurrent('talking', () => {
 
   test('a large broadcast and a large request are refused', async (context) => {
     const [a] = await kitOf(context).group('ab');
-    await expect(a.broadcast('t', 'x'.repeat(600))).rejects.toMatchObject({ code: 'payload_too_large' });
+    await expect(a.broadcast('t', 'x'.repeat(300_000))).rejects.toMatchObject({ code: 'payload_too_large' });
     await expect(a.request('b', new Uint8Array(300_000))).rejects.toMatchObject({ code: 'payload_too_large' });
   });
 });

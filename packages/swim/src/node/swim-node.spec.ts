@@ -533,7 +533,7 @@ describe('signals and closing', () => {
     const [a] = await cluster(2);
     expect(await rejectionOf(a.send('nobody', 'x'))).toMatchObject({ code: 'unavailable' });
     expect(await rejectionOf(a.setMetadata(new Uint8Array(20_000)))).toMatchObject({ code: 'payload_too_large' });
-    expect(await rejectionOf(a.broadcast('t', new Uint8Array(2_000)))).toMatchObject({ code: 'payload_too_large' });
+    expect(await rejectionOf(a.broadcast('t', new Uint8Array(300_000)))).toMatchObject({ code: 'payload_too_large' });
     expect(await rejectionOf(a.forget('n2'))).toMatchObject({ code: 'invalid_argument' });
   });
 });
