@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest';
+import { nextStage, stages } from './format-stage.js';
+
+const { old, known, stored, used } = stages;
+
+test.for([old, undefined])('a directory keeps its format while a replica is at stage %s', (other) => {
+  expect(nextStage(known, [stored, other])).toBe(known);
+});
+
+test('the new forms wait while a replica can still be rolled back', () => {
+  expect(nextStage(known, [stored, known])).toBe(stored);
+});
+
+test('the new forms are used once all directories have the format', () => {
+  expect(nextStage(stored, [stored, stored])).toBe(used);
+});
+
+test('one replica that uses the new forms speaks for all', () => {
+  expect(nextStage(known, [used, undefined])).toBe(used);
+});
