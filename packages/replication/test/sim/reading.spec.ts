@@ -243,9 +243,10 @@ describe('fetchSnapshot', () => {
     const { a, c, wait } = await threeReplicas({ snapshot: () => ({ position: 1, bytes: 'rows' }) });
     await a.append('two');
     await c.call(fetch);
-    await a.call(trim(2));
-    await wait(1_000);
+    await c.call(trim(2));
     expect(await c.call(read(2))).toEqual(['two']);
+    await wait(500);
+    expect(c.log.status().first).toBe(3);
   });
 
   test.for([

@@ -6,6 +6,7 @@ import { tooManyCursors, type Cursors } from './cursors.js';
 import type { CommittedEntry, EntryHandler } from './durable-log.js';
 import { messageOf } from './errors.js';
 import type { QuorumContact } from './quorum-contact.js';
+import { patienceMs } from './read-barrier.js';
 import type { Readers } from './readers.js';
 import type { ReplicaParts } from './replica-parts.js';
 
@@ -105,13 +106,14 @@ export class Consumer {
   }
 
   async #createCursor(): Promise<void> {
-    const { storage, cursors, contact } = this.#parts;
+    const { storage, driver, cursors, contact } = this.#parts;
     const { signal } = this.#stopping;
     const stopExpecting = cursors.expect(0);
     try {
       let isKnown = false;
       while (!isKnown && this.#goesOn()) {
         await this.#attempt(async () => {
+          await unlessAborted(driver.gate.require('consume', patienceMs), signal);
           await contact.renew(signal);
           if (!this.#cursor) await this.#claim(await unlessAborted(cursors.startOf(this.#name), signal));
           isKnown = this.#cursor !== undefined;

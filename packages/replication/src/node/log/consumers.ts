@@ -60,7 +60,7 @@ export class Consumers {
   }
 
   async run(): Promise<void> {
-    const { storage, driver, contact } = this.#parts;
+    const { storage, driver } = this.#parts;
     const { changes } = driver;
     while (!changes.ended) {
       if (storage.ledger.cursors.size === 0) this.#absentSinceMs.clear();
@@ -71,7 +71,7 @@ export class Consumers {
       for (const [name, { claim }] of storage.ledger.cursors)
         if (claim && this.#isUnused(claim)) void this.#release(name, claim.token);
       // A silence is no event, so a handler would not be told of it otherwise.
-      if (!contact.holds()) changes.notify();
+      if (!this.isEmpty) changes.notify();
     }
   }
 

@@ -5,6 +5,7 @@ import type { ReplicaParts } from './replica-parts.js';
 
 /** Shorter than the absence after which a primary ends a claim, so that a consumer is told before its successor begins. */
 const silenceMsMax = 1_500;
+const surveyMs = 500;
 
 /** Whether a follower takes the entries of this primary. */
 export const isAttached = ({ mode }: ReplicaCursor): boolean => mode !== 'detached' && mode !== 'halted';
@@ -14,6 +15,9 @@ export class QuorumContact {
   readonly #parts: ReplicaParts;
   readonly #barrier: ReadBarrier;
   #confirmedAtMs = -Infinity;
+  /** When the last survey began that a majority has answered. */
+  #surveyedAtMs = -Infinity;
+  #isSurveying = false;
 
   constructor(parts: ReplicaParts, barrier: ReadBarrier) {
     this.#parts = parts;
@@ -25,7 +29,7 @@ export class QuorumContact {
     const { replicas, clock } = this.#parts.settings;
     if (replicas.ids.length === 1) return true;
     if (nowMs(clock) - this.#confirmedAtMs >= silenceMsMax) return false;
-    this.#confirmedAtMs = Math.max(this.#confirmedAtMs, this.#heardAtMs());
+    this.#confirmedAtMs = Math.max(this.#confirmedAtMs, Math.min(this.#heardAtMs(), this.#majorityAtMs()));
     return true;
   }
 
@@ -42,6 +46,23 @@ export class QuorumContact {
     const beganAtMs = nowMs(settings.clock);
     await this.#barrier.pass('consume', signal);
     this.#confirmedAtMs = Math.max(this.#confirmedAtMs, beganAtMs);
+    this.#surveyedAtMs = Math.max(this.#surveyedAtMs, beganAtMs);
+  }
+
+  /** With more than three replicas, a follower and its primary can be a minority, so the follower has to ask the others. */
+  #majorityAtMs(): number {
+    const { settings, storage } = this.#parts;
+    if (settings.replicas.ids.length <= 3 || storage.replica.reign) return Infinity;
+    if (!this.#isSurveying && nowMs(settings.clock) - this.#surveyedAtMs >= surveyMs) void this.#survey();
+    return this.#surveyedAtMs;
+  }
+
+  async #survey(): Promise<void> {
+    const beganAtMs = nowMs(this.#parts.settings.clock);
+    this.#isSurveying = true;
+    const reports = await this.#barrier.survey('consume').catch(() => undefined);
+    this.#isSurveying = false;
+    if (reports) this.#surveyedAtMs = Math.max(this.#surveyedAtMs, beganAtMs);
   }
 
   /** When a follower last heard from its primary, or a primary from a majority. */

@@ -50,7 +50,7 @@ export class Readers {
     from: number | undefined,
     generate: (hold: ReaderHold, left: AbortSignal) => AsyncGenerator<CommittedEntry>,
   ): AsyncIterableIterator<CommittedEntry> {
-    const hold = this.#holds.take((from ?? this.#parts.storage.firstPosition) - 1);
+    const hold = this.#holds.takeForReader((from ?? this.#parts.storage.firstPosition) - 1);
     const left = new AbortController();
     const entries = generate(hold, left.signal);
     // A generator queues these calls behind a `next` that waits.

@@ -49,7 +49,7 @@ export class Snapshots {
     // An empty replica must first learn where its log begins.
     await this.#barrier.pass('fetchSnapshot', signal);
     await unlessAborted(driver.gate.require('fetchSnapshot', patienceMs), signal);
-    const hold = this.#holds.take(storage.firstPosition - 1);
+    const hold = this.#holds.takeForSnapshot(storage.firstPosition - 1);
     const deadlineMs = nowMs(clock) + patienceMs;
     const reasons = new Map<NodeId, string>();
     hold.wait();
@@ -97,7 +97,7 @@ export class Snapshots {
       if (position < firstPosition - 1)
         throw new Error(`the snapshot of ${other} ends at ${position}, and the oldest entry is ${firstPosition}`);
       hold.moveTo(position);
-      return { position, bytes: chunksOf(receiver, () => hold.moveTo(position), close) };
+      return { position, bytes: chunksOf(receiver, position, hold, close) };
     } catch (error) {
       close();
       throw error;
@@ -105,18 +105,22 @@ export class Snapshots {
   }
 }
 
-/** @param keepEntries Renews the hold on the entries after the snapshot. The last one lasts until the application follows. */
+/** After the last chunk, the hold lasts until the application follows. */
 async function* chunksOf(
   receiver: SnapshotReceiver,
-  keepEntries: () => void,
+  position: number,
+  hold: ReaderHold,
   close: () => void,
 ): AsyncGenerator<Buffer> {
+  let isWhole = false;
   try {
     for (let chunk = await receiver.nextChunk(); chunk; chunk = await receiver.nextChunk()) {
-      keepEntries();
+      hold.moveTo(position);
       yield chunk;
     }
+    isWhole = true;
   } finally {
     close();
+    if (!isWhole) hold.release();
   }
 }

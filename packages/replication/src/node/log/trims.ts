@@ -64,7 +64,8 @@ export class Trims {
         for (const { trimmed = 0 } of await links.askEach({ kind: 'report' }))
           this.#unrecorded = Math.max(this.#unrecorded, trimmed);
       if (changes.ended) return;
-      const position = this.#droppable(Math.min(this.target, this.#holds.passed()));
+      // The readers of this replica may be slower than the one that has trimmed.
+      const position = this.#droppable(Math.min(this.target, this.#holds.passedBy('readers')));
       // After a failure, `#freedAt` stays behind, so the next round tries again.
       if (Math.max(position, storage.firstPosition - 1) >= this.#freedAt)
         await this.#drop(position).catch(() => undefined);
@@ -120,13 +121,14 @@ export class Trims {
     this.#freedAt = Math.max(this.#freedAt, first);
   }
 
-  /** The part of a trim that no cursor needs, and no follower that this primary is serving. */
+  /** The part of a trim that no cursor or snapshot needs, and no follower that this primary is serving. */
   #droppable(position: number): number {
     const { storage } = this.#parts;
     const passed = Math.min(
       position,
       positionOf(storage.committed),
       this.#cursors.passedHere(),
+      this.#holds.passedBy('snapshots'),
       this.#servedPosition(),
     );
     return storage.ledger.trimmable(passed);
