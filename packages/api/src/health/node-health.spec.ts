@@ -123,11 +123,11 @@ test.each([
 test('the copies on a node that cannot write do not count', () => {
   const membership = new FakeMembership();
   const placement = new FakePlacement();
-  placement.known = mapOf('the-cluster', ['node-1', 'node-2', 'node-3'].map(parseNodeId));
+  placement.known = mapOf('the-cluster', [parseNodeId('node-1')]);
   expect(clusterSummaryOf(membership, placement).underReplicated).toBe(0);
-  placement.unwritable.set(parseNodeId('node-2'), 'its disk is full');
+  placement.unwritable.set(parseNodeId('node-1'), 'its disk is full');
   expect(clusterSummaryOf(membership, placement).underReplicated).toBe(placement.known.table.length);
   expect(nodeHealthOf({ status: 'healthy', reasons: [] }, membership, placement).reasons).toEqual([
-    'the copies on node-2 do not count, because its disk is full',
+    'the copies on node-1 do not count, because its disk is full',
   ]);
 });
