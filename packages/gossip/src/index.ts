@@ -2,13 +2,14 @@
  * @engram/gossip: maps in several processes that become equal by themselves.
  *
  * ```ts
- * const flags = await openSharedMap(newer, { listen: '127.0.0.1:7950', peers: ['127.0.0.1:7951'] });
- * flags.set('dark-mode', { on: true, version: 1 }); // a moment later, the other process has it
+ * const flags = await openSharedMap<boolean>({ listen: '127.0.0.1:7950', peers: ['127.0.0.1:7951'] });
+ * flags.set('dark-mode', true); // a moment later, the other process has it
  * ```
  *
  * @packageDocumentation
  */
 export { openSharedMap } from './node/open-shared-map.js';
+export type { LastWriteMap, LastWriteMapEvents, LastWriteMapOptions, SetOptions } from './node/last-write-map.js';
 export type {
   LiveMap,
   LiveMapEvents,

@@ -48,6 +48,14 @@ const valueBytesMax = 8 * 1024 * 1024;
 /** Up to this size, a value is sent whole: it then needs no earlier message, and replaces those that still wait. */
 const smallBytesMax = 512;
 
+export function checkValueSize(key: string, bytes: number): void {
+  if (bytes > valueBytesMax)
+    throw new EngramError(
+      'payload_too_large',
+      `The value of ${key} has ${bytes} bytes; at most ${valueBytesMax} are possible.`,
+    );
+}
+
 /** Merges and encodes the values of one tree. */
 export class Cells<Value> {
   readonly #codec: ValueCodec<Value>;
@@ -120,11 +128,7 @@ export class Cells<Value> {
 
   #measured(key: string, json: unknown, value?: Value): Cell<Value> {
     const bytes = utf8Length(JSON.stringify(json));
-    if (bytes > valueBytesMax)
-      throw new EngramError(
-        'payload_too_large',
-        `The value of ${key} has ${bytes} bytes; at most ${valueBytesMax} are possible.`,
-      );
+    checkValueSize(key, bytes);
     return { value: value ?? this.#codec.decode(json, this.#isTagged), json, bytes, deltaBytes: 0 };
   }
 }

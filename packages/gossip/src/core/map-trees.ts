@@ -8,11 +8,25 @@ export const extendedTree = 'extended';
 export const creationsTree = 'creations';
 /** Ranges of the serial numbers of deleted or moved creations, and under `_ <key>` the last life of a key that has moved. */
 export const collectedTree = 'collected';
-/** The sets of records that a map consists of. A comparison begins with the deletes, which may settle the rest. */
+/** The sets of records of a map with a merge. A comparison begins with the deletes, which may settle the rest. */
 export const mapTrees = [collectedTree, plainTree, extendedTree, creationsTree] as const;
-export type MapTree = (typeof mapTrees)[number];
 
-export const isMapTree = (tree: unknown): tree is MapTree => mapTrees.includes(tree as MapTree);
+/** The heartbeats of the processes that have tied keys. */
+export const ownersTree = 'owners';
+/** The latest set or delete of each key. */
+export const writesTree = 'writes';
+/** Each owner's latest set or delete of a tied key. */
+export const tiedTree = 'tied';
+/** Which sets a later write has replaced, and up to when tombstones are dropped. */
+export const replacedTree = 'replaced';
+/** The sets of records of a map without a merge. */
+export const lastWriteTrees = [ownersTree, writesTree, tiedTree, replacedTree] as const;
+
+export type MapTree = (typeof mapTrees)[number] | (typeof lastWriteTrees)[number];
+
+const allTrees: readonly unknown[] = [...mapTrees, ...lastWriteTrees];
+
+export const isMapTree = (tree: unknown): tree is MapTree => allTrees.includes(tree);
 
 export interface RecordId {
   readonly tree: MapTree;
@@ -27,6 +41,8 @@ export interface Change extends RecordId {
   readonly delta?: string | undefined;
   /** The record is gone. Each process concludes that by itself, so it is neither sent nor saved. */
   readonly isDropped?: boolean;
+  /** Peers usually derive this change by themselves, so it is saved and compared, but not pushed. */
+  readonly isQuiet?: boolean;
 }
 
 /** The key under which the user sees a record, if any. */

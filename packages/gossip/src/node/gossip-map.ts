@@ -1,10 +1,10 @@
-import { checkOptions, describeValue, EngramError, isWellFormed, OptionsError } from '@engram/kernel';
-import { signalOf, type HostParts } from '@engram/kernel/internal/node';
-import { unlessAborted } from '@engram/kernel/node';
+import { checkOptions, describeValue, isWellFormed, OptionsError } from '@engram/kernel';
+import type { HostParts } from '@engram/kernel/internal/node';
 import type { MapRecords } from '../core/map-records.js';
 import { userKeyOf, type Change } from '../core/map-trees.js';
 import { markOf } from '../core/push-messages.js';
 import { ExpiryTimer } from './expiry-timer.js';
+import { checkedTtl, checkSendable, checkWritable, untilSaved } from './map-calls.js';
 import { MapDriver, type DriverParts } from './map-driver.js';
 import { MapEvents } from './map-events.js';
 import type { MapFile } from './map-file.js';
@@ -108,10 +108,10 @@ export class GossipMap<Value> implements LiveMap<Value> {
   update(key: string, change: (present: Value | undefined) => Value, options?: WriteOptions): Value {
     if (typeof change !== 'function')
       throw new OptionsError('change', `must be a function, not ${describeValue(change)}`);
-    this.#checkWritable(key);
-    if (!isWellFormed(key))
-      throw new OptionsError('key', 'contains half of a surrogate pair, which no peer can receive');
-    const ttlMs = options === undefined ? undefined : ttlOf(options);
+    checkWritable(key, this.#driver);
+    checkSendable(key);
+    if (options !== undefined) checkOptions<WriteOptions>('a write', options, { ttlMs: true });
+    const ttlMs = checkedTtl(options?.ttlMs);
     // The caller relies on the deadline of the key that it has just seen. After that deadline, it would create one that has none.
     if (ttlMs !== undefined || this.#justRead !== key) this.#expire();
     this.#justRead = undefined;
@@ -123,7 +123,7 @@ export class GossipMap<Value> implements LiveMap<Value> {
   }
 
   delete(key: string): void {
-    this.#checkWritable(key);
+    checkWritable(key, this.#driver);
     // Only a file of an earlier release can have such a key. At peers, the marker would delete another one.
     if (!isWellFormed(key) && !this.has(key)) return;
     this.#operate({}, () => {
@@ -133,17 +133,15 @@ export class GossipMap<Value> implements LiveMap<Value> {
   }
 
   actorFor(key: string): string {
-    this.#checkWritable(key);
+    checkWritable(key, this.#driver);
     const actor = this.#file ? this.#records.actor.use() : this.#origin;
     // Each creation or life of a key numbers its operations from 1, and their values may be merged.
     const target = this.#current.nextTarget(key, this.#operation?.ttlMs !== undefined);
     return target === undefined ? actor : `${actor}.${markOf(target)}`;
   }
 
-  async saved(options?: { readonly signal?: AbortSignal | undefined }): Promise<void> {
-    const signal = signalOf(options);
-    if (!this.#file) throw new OptionsError('directory', 'is needed to save the map');
-    await unlessAborted(this.#file.saved(), signal);
+  saved(options?: { readonly signal?: AbortSignal | undefined }): Promise<void> {
+    return untilSaved(this.#file, options);
   }
 
   setPeers(peers: readonly string[]): void {
@@ -160,12 +158,6 @@ export class GossipMap<Value> implements LiveMap<Value> {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-
-  #checkWritable(key: string): void {
-    if (typeof key !== 'string') throw new OptionsError('key', `must be a text, not ${describeValue(key)}`);
-    if (this.#driver.isClosed)
-      throw new EngramError('shutting_down', 'The map is closed, so no peer would receive the change.');
   }
 
   /** The records without those that have expired. */
@@ -218,11 +210,4 @@ export class GossipMap<Value> implements LiveMap<Value> {
     const keys = [...new Set(changes.map(userKeyOf))].filter((key) => key !== undefined);
     if (keys.length > 0) this.#events.emit('received', { keys, from });
   }
-}
-
-function ttlOf(options: WriteOptions): number | undefined {
-  checkOptions<WriteOptions>('a write', options, { ttlMs: true });
-  const { ttlMs } = options;
-  if (ttlMs === undefined || (Number.isFinite(ttlMs) && ttlMs > 0)) return ttlMs;
-  throw new OptionsError('ttlMs', `must be a number of milliseconds above 0, not ${describeValue(ttlMs)}`);
 }

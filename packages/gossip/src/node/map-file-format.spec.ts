@@ -5,7 +5,7 @@ const records = [
   ['records', 'thé', 1],
   ['records', 'milk', 2],
 ] as const;
-const text = headerOf('map', 2) + records.map(lineOf).join('');
+const text = headerOf('map', 2) + records.map(([tree, key, value]) => lineOf(tree, key, `${value}`)).join('');
 
 test.each([
   ['CRLF and a byte order mark', `\ufeff${text.replaceAll('\n', '\r\n')}`],

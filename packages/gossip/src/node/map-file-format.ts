@@ -13,50 +13,66 @@ import { readTree } from '../core/push-messages.js';
  *
  * Format 2 adds the trees of creations, a line with the actor, and deltas, which follow their record under the tree `<tree>+`.
  * A file has it only after the user has opted in, because earlier releases refuse it.
+ *
+ * Format 3 is that of a map without a merge. It has other trees, and all lines of a key are merged.
  */
 export type StoredRecord = readonly [tree: string, key: string, record: unknown];
 
-export type Format = 1 | 2;
+export type Format = 1 | 2 | 3;
 /** In the place of a tree. The key of this line is the actor, and its record lists the actor's peers. The last one counts. */
 export const actorLine = 'actor';
 
-const format: Format = 2;
+const format: Format = 3;
 const checksumLength = 8;
 
 export const headerOf = (name: string, used: Format): string => `engram-gossip ${used} ${JSON.stringify(name)}\n`;
 
-export function lineOf(record: StoredRecord): string {
-  const json = JSON.stringify(record);
+/** @param text The JSON of the record. */
+export function lineOf(tree: string, key: string, text: string): string {
+  const json = `["${tree}",${JSON.stringify(key)},${text}]`;
   return `${checksumOf(json)} ${json}\n`;
 }
 
 /**
- * The latest record of each key, and its later deltas.
- * A crash can cut off the last line, which was then not reported as saved, and is left out.
+ * The lines of a file that has one of these formats. A crash can cut off the last line, which was then not reported as saved,
+ * and is left out.
  *
- * @throws EngramError `store_damaged` for any other damage, and for a file that is not that of this map
+ * @throws EngramError `store_damaged` for any other damage, and for a file that is not that of this map; `invalid_options` for
+ *   the file of the other kind of map
  */
-export function recordsOf(content: Buffer, name: string, path: string): Iterable<StoredRecord> {
+export function* linesOf(
+  content: Buffer,
+  formats: readonly Format[],
+  name: string,
+  path: string,
+): Iterable<StoredRecord> {
   const first = content.subarray(0, content.indexOf('\n') + 1);
   const header = `${first.toString().trim()}\n`;
-  if (header !== headerOf(name, 1) && header !== headerOf(name, 2)) throw foreign(content, name, path);
-  const records = new Map<string, StoredRecord[]>();
+  const found = ([1, 2, 3] as const).find((known) => header === headerOf(name, known));
+  if (found === undefined) throw foreign(content, name, path);
+  if (!formats.includes(found)) throw otherKind(found, path);
   for (let at = first.length, line = 2; at < content.length; line++) {
     const end = content.indexOf('\n', at);
     const text = trimEnd(content.subarray(at, end < 0 ? undefined : end));
     // Without its end, a line may still be whole, or have a damaged byte in the place of the line break.
     const record = recordOf(text) ?? (end < 0 ? recordOf(content.subarray(at, -1)) : undefined);
-    if (record) {
-      const { tree = actorLine, isDelta } = readTree(record[0]) ?? {};
-      if (isDelta) records.get(`${tree} ${record[1]}`)?.push(record);
-      else records.set(`${tree} ${record[1]}`, [record]);
-    }
+    if (record) yield record;
     if (end < 0) break;
     if (!record && text.length > 0)
       throw new EngramError('store_damaged', `Line ${line} of ${path} is damaged.`, {
         hint: 'Keep a copy, and delete the file, or that line and any with ["actor". The map gets from its peers what they have.',
       });
     at = end + 1;
+  }
+}
+
+/** The latest record of each key of a map with a merge, and its later deltas. */
+export function recordsOf(content: Buffer, name: string, path: string): Iterable<StoredRecord> {
+  const records = new Map<string, StoredRecord[]>();
+  for (const record of linesOf(content, [1, 2], name, path)) {
+    const { tree = actorLine, isDelta } = readTree(record[0]) ?? {};
+    if (isDelta) records.get(`${tree} ${record[1]}`)?.push(record);
+    else records.set(`${tree} ${record[1]}`, [record]);
   }
   return [...records.values()].flat();
 }
@@ -79,6 +95,13 @@ function recordOf(line: Buffer): StoredRecord | undefined {
   } catch {
     return undefined;
   }
+}
+
+function otherKind(found: Format, path: string): EngramError {
+  const kinds = found === 3 ? 'without a merge, and this map has one' : 'with a merge, and this map has none';
+  return new EngramError('invalid_options', `${path} belongs to a map ${kinds}.`, {
+    hint: 'Give the new map another name, and copy the keys that it needs from the old one.',
+  });
 }
 
 function foreign(content: Buffer, name: string, path: string): EngramError {

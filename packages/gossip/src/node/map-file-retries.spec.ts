@@ -6,13 +6,15 @@ import { partsOf } from '@engram/kernel/internal/node';
 import { expect, onTestFinished, test } from 'vitest';
 import { watchSyncs } from '../../../../tools/testing/test-syncs.js';
 import { MapRecords } from '../core/map-records.js';
+import { mergedContent } from './map-file-content.js';
 import { MapFile } from './map-file.js';
 import { codecOf } from './value-codec.js';
 
 test('on a disk that keeps failing, changes do not rewrite the map without a pause', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'gossip-'));
   const [clock, records] = [new ManualClock(), new MapRecords(codecOf<unknown>((_, newer) => newer))];
-  const file = await MapFile.open(directory, 'map', records, { ...partsOf(undefined), clock }, false);
+  const host = { ...partsOf(undefined), clock };
+  const file = await MapFile.open(directory, 'map', mergedContent(records, host, false), host);
   onTestFinished(() => file.close().then(() => rmSync(directory, { recursive: true })));
   let failures = 2;
   const syncs = await watchSyncs(() => {

@@ -100,7 +100,7 @@ test.each<[string, (text: string) => string, string]>([
   ['foreign', () => 'something else', 'is not the file of the shared map map'],
   ['empty', () => '', 'is not the file of'],
   ['of another map', (text) => text.replace('"map"', '"Map"'), 'is not the file of'],
-  ['of a later release', (text) => text.replace(' 1 ', ' 3 '), 'has format 3'],
+  ['of a later release', (text) => text.replace(' 1 ', ' 4 '), 'has format 4'],
 ])('a file that is %s is refused, and left as it is', async (_name, change, message) => {
   const text = change((await written()).toString());
   await writeFile(path, text);

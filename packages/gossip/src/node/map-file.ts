@@ -1,14 +1,11 @@
 import { dirname, join } from 'node:path';
 import { after, describeValue, EngramError, nowMs, OptionsError } from '@engram/kernel';
 import { guardOfLock, isDiskFull, type AppendedFile, type HostParts, type MapDisk } from '@engram/kernel/internal/node';
-import type { MapRecords } from '../core/map-records.js';
-import { creationsTree, nameOf, type Change, type RecordId } from '../core/map-trees.js';
-import { deltaTreeOf, readTree } from '../core/push-messages.js';
+import { creationsTree, nameOf, type Change } from '../core/map-trees.js';
 import { systemDisk } from './map-disk.js';
-import { actorLine, headerOf, lineOf, recordsOf, type Format, type StoredRecord } from './map-file-format.js';
+import type { FileContent, Unsaved } from './map-file-content.js';
+import { headerOf, type Format } from './map-file-format.js';
 
-/** Without deltas, the whole record is written. */
-type Unsaved = RecordId & { readonly deltas: string[] | undefined };
 type MapHost = HostParts & { readonly mapDisk?: MapDisk };
 
 /** The file is rewritten when it has grown to twice its size, and by this much. */
@@ -29,7 +26,7 @@ export class MapFile {
   readonly #disk: MapDisk;
   readonly #path: string;
   readonly #name: string;
-  readonly #records: MapRecords<unknown>;
+  readonly #content: FileContent;
   readonly #unlock: () => Promise<void>;
   /** Undefined if the end of the file is unknown, so that the next write must replace it. */
   #file: AppendedFile | undefined;
@@ -38,8 +35,7 @@ export class MapFile {
   #unsaved = new Map<string, Unsaved>();
   #deltasLength = 0;
   #format: Format = 1;
-  #saveDeltas = false;
-  /** The JSON of the actor's lines in the file. */
+  /** The actor's last line in the file. */
   #savedActor = '';
   /** The latest write, which may be over. */
   #last: Promise<void> = Promise.resolve();
@@ -47,29 +43,17 @@ export class MapFile {
   #isClosed = false;
   #pausedUntilMs = -Infinity;
 
-  private constructor(
-    path: string,
-    name: string,
-    records: MapRecords<unknown>,
-    unlock: () => Promise<void>,
-    host: MapHost,
-  ) {
+  private constructor(path: string, name: string, content: FileContent, unlock: () => Promise<void>, host: MapHost) {
     this.#host = host;
     this.#disk = host.mapDisk ?? systemDisk;
     this.#path = path;
     this.#name = name;
-    this.#records = records;
+    this.#content = content;
     this.#unlock = unlock;
   }
 
-  /** Reads the file of a map into `records`, or creates it. */
-  static async open(
-    directory: string,
-    name: string,
-    records: MapRecords<unknown>,
-    host: MapHost,
-    saveDeltas: boolean,
-  ): Promise<MapFile> {
+  /** Reads the file of a map into `content`, or creates it. */
+  static async open(directory: string, name: string, content: FileContent, host: MapHost): Promise<MapFile> {
     if (typeof directory !== 'string' || directory === '')
       throw new OptionsError('directory', `must be a path, not ${describeValue(directory)}`);
     const disk = host.mapDisk ?? systemDisk;
@@ -78,8 +62,7 @@ export class MapFile {
     try {
       await disk.createDirectory(dirname(path));
       unlock = await disk.lock(path);
-      const file = new MapFile(path, name, records, unlock, host);
-      file.#saveDeltas = saveDeltas;
+      const file = new MapFile(path, name, content, unlock, host);
       await file.#load();
       await file.#rewrite();
       return file;
@@ -91,11 +74,14 @@ export class MapFile {
   }
 
   get hasActor(): boolean {
-    return this.#records.actor.name !== undefined;
+    return this.#content.hasActor();
   }
 
   changed(changes: readonly Change[]): void {
-    for (const { tree, key, delta, isDropped } of changes) {
+    const saved = changes.filter(({ tree }) => this.#content.isSaved(tree));
+    // Without any change, the actor has something new.
+    if (saved.length === 0 && changes.length > 0) return;
+    for (const { tree, key, delta, isDropped } of saved) {
       const name = nameOf({ tree, key });
       const earlier = this.#unsaved.get(name);
       // A write may be cut off, so a delete goes after the creation that has taken over its value.
@@ -129,33 +115,15 @@ export class MapFile {
     }
   }
 
-  get #neededFormat(): Format {
-    return this.#saveDeltas || this.hasActor || this.#records.hasCreations ? 2 : 1;
-  }
-
   async #load(): Promise<void> {
-    const content = await this.#disk.read(this.#path).catch((error: NodeJS.ErrnoException) => {
+    const path = this.#path;
+    const bytes = await this.#disk.read(path).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT') throw error;
     });
-    if (!content) return;
-    let actor: [name: string, peers: unknown] | undefined;
-    for (const [tree, key, record] of recordsOf(content, this.#name, this.#path)) {
-      try {
-        const read = readTree(tree);
-        if (read) this.#records.merge(read.tree, key, record, read.isDelta);
-        else actor = [key, record];
-      } catch (error) {
-        throw failure(
-          'invalid_options',
-          `The value of ${key} in ${this.#path} does not fit the type of the map`,
-          error,
-        );
-      }
-    }
-    if (actor) this.#records.actor.load(...actor);
-    // Only now, because a delta may have renewed its record.
-    this.#records.advance(this.#host.wallClockMs());
-    this.#records.takeChanges();
+    if (!bytes) return;
+    const misfit = (key: string, cause: unknown): EngramError =>
+      failure('invalid_options', `The value of ${key} in ${path} does not fit the type of the map`, cause);
+    await this.#content.load({ bytes, name: this.#name, path, misfit });
   }
 
   #queueWrite(): void {
@@ -176,16 +144,16 @@ export class MapFile {
     this.#deltasLength = 0;
     this.#isWriteQueued = false;
     try {
-      const isOutdated = this.#neededFormat > this.#format;
+      const isOutdated = this.#content.format() > this.#format;
       if (file === undefined || isOutdated || this.#bytes > this.#rewriteAtBytes) return await this.#rewrite();
-      const actor = this.#actorLines();
-      const actorJson = JSON.stringify(actor);
-      this.#bytes += await this.#append(file, '', [
-        ...(actorJson === this.#savedActor ? [] : actor),
-        ...[...changed.values()].flatMap((unsaved) => this.#linesOf(unsaved)),
-      ]);
+      const actor = this.#content.actorLine();
+      this.#bytes += await this.#append(
+        file,
+        actor === this.#savedActor ? '' : actor,
+        this.#content.linesOf(changed.values(), this.#format),
+      );
       guardOfLock(this.#unlock)?.check(this.#path);
-      this.#savedActor = actorJson;
+      this.#savedActor = actor;
     } catch (error) {
       await this.#file?.close().catch(() => undefined);
       this.#file = undefined;
@@ -195,32 +163,17 @@ export class MapFile {
     }
   }
 
-  #linesOf({ tree, key, deltas }: Unsaved): readonly StoredRecord[] {
-    if (deltas && this.#format === 2) return deltas.map((delta) => [deltaTreeOf(tree), key, JSON.parse(delta)]);
-    const record = this.#records.get(tree, key);
-    return record === undefined ? [] : [[tree, key, record]];
-  }
-
-  #actorLines(): readonly StoredRecord[] {
-    const { actor } = this.#records;
-    return actor.name === undefined ? [] : [[actorLine, actor.name, actor.peers]];
-  }
-
-  *#allLines(actor: readonly StoredRecord[]): Iterable<StoredRecord> {
-    yield* actor;
-    for (const [tree, key] of this.#records.all()) yield* this.#linesOf({ tree, key, deltas: undefined });
-  }
-
   async #rewrite(): Promise<void> {
-    const [format, actor] = [this.#neededFormat, this.#actorLines()];
+    const format = this.#content.format();
+    const actor = this.#content.actorLine();
     const temporary = `${this.#path}.new`;
     const guard = guardOfLock(this.#unlock);
     guard?.check();
     const file = await this.#disk.open(temporary, 'w');
     if (guard) await guard.share(temporary);
     try {
-      this.#bytes = await this.#append(file, headerOf(this.#name, format), this.#allLines(actor)).finally(() =>
-        file.close(),
+      this.#bytes = await this.#append(file, headerOf(this.#name, format) + actor, this.#content.allLines()).finally(
+        () => file.close(),
       );
     } catch (error) {
       guard?.check();
@@ -228,7 +181,7 @@ export class MapFile {
       throw error;
     }
     // Records that came meanwhile may not fit the header.
-    if (this.#neededFormat > format) return this.#rewrite();
+    if (this.#content.format() > format) return this.#rewrite();
     // Windows does not replace a file that is open.
     await this.#file?.close();
     guard?.check();
@@ -237,20 +190,20 @@ export class MapFile {
     guard?.check();
     this.#file = await this.#disk.open(this.#path, 'a');
     this.#format = format;
-    this.#savedActor = JSON.stringify(actor);
+    this.#savedActor = actor;
     this.#rewriteAtBytes = 2 * this.#bytes + growthBytesMin;
   }
 
   /** Returns the number of bytes, when they are on the disk. */
-  async #append(file: AppendedFile, start: string, records: Iterable<StoredRecord>): Promise<number> {
+  async #append(file: AppendedFile, start: string, lines: Iterable<string>): Promise<number> {
     let [chunk, bytes] = [start, 0];
     const writeChunk = async (): Promise<void> => {
       bytes += Buffer.byteLength(chunk);
       await file.appendFile(chunk);
       chunk = '';
     };
-    for (const record of records) {
-      chunk += lineOf(record);
+    for (const line of lines) {
+      chunk += line;
       if (chunk.length >= chunkLength) await writeChunk();
     }
     await writeChunk();

@@ -2,6 +2,7 @@ import { describeValue, frozenJson, OptionsError } from '@engram/kernel';
 import { printable } from '@engram/kernel/internal/node';
 import { isBytes } from '@engram/kernel/internal/realms';
 import type { ValueCodec } from '../core/cells.js';
+import { textOf } from '../core/map-trees.js';
 
 /** An immutable value that merges with others of its class. */
 export interface Mergeable<Value> {
@@ -80,6 +81,16 @@ export function codecOf<Value>(type: Merge<Value> | DataType<Value>): ValueCodec
     }),
   };
 }
+
+/** The JSON of a value of a map without a merge. */
+export function jsonOfValue(value: unknown): string {
+  if (value === undefined) throw new OptionsError('value', 'must be JSON and not undefined; delete removes a key');
+  const isPlain = value === null || typeof value === 'boolean' || Number.isFinite(value);
+  return textOf(isPlain ? value : encode(value, 'value', true));
+}
+
+/** A frozen value from `jsonOfValue`. */
+export const valueOfJson = (json: string): unknown => decode(JSON.parse(json), true);
 
 function encode(value: unknown, name: string, isTagged: boolean): unknown {
   if (value === undefined || value === null)

@@ -1,0 +1,162 @@
+import type { Remains } from './horizon.js';
+import type { Stamps } from './stamps.js';
+import { Timetable } from './timetable.js';
+import { deadlineOf, isDelete, keptFromMs, tombstoneFor } from './write-text.js';
+
+/** What a table needs of its map. */
+export interface TableContext {
+  readonly stamps: Stamps;
+  horizonMs(): number;
+  /** A set has lost to a later write. */
+  replaced(text: string): void;
+  /** Whether a set for whose key the table has nothing was replaced by a write that has since been dropped. */
+  isObsolete(text: string): boolean;
+  recordChanged(key: string, isDropped: boolean): void;
+  /** Follows each change of a record, and each expiry. `before` and `after` are sets that have not expired. */
+  valueChanged(key: string, before: string | undefined, after: string | undefined): void;
+}
+
+/** An expired set keeps its value, because a slower clock still shows it. A large one counts as several tombstones. */
+const weightOf = (text: string): number => Math.ceil(text.length / 1_024);
+
+/** The latest write of each key. Tombstones and expired sets stay until the horizon reaches them. */
+export class WriteTable implements Remains {
+  readonly #context: TableContext;
+  readonly #texts = new Map<string, string>();
+  readonly #expired = new Set<string>();
+  readonly #deadlines = new Timetable();
+  readonly #remains = new Timetable();
+  #remainsWeight = 0;
+  #hasMissed = false;
+
+  constructor(context: TableContext) {
+    this.#context = context;
+  }
+
+  get nextExpiry(): number {
+    return this.#deadlines.next;
+  }
+
+  get remainsWeight(): number {
+    return this.#remainsWeight;
+  }
+
+  get oldestRemainsMs(): number {
+    return this.#remains.next;
+  }
+
+  keys(): IterableIterator<string> {
+    return this.#texts.keys();
+  }
+
+  textOf(key: string): string | undefined {
+    return this.#texts.get(key);
+  }
+
+  /** The set that gives the key its value, if it has one. */
+  live(key: string): string | undefined {
+    return this.#ifLive(key, this.#texts.get(key));
+  }
+
+  /** Whether a set had expired when it arrived, since the last call. */
+  takeMissed(): boolean {
+    const hasMissed = this.#hasMissed;
+    this.#hasMissed = false;
+    return hasMissed;
+  }
+
+  /** Takes a write of this process, which is later than all others. */
+  write(key: string, text: string): void {
+    this.#replace(key, this.#texts.get(key), text);
+  }
+
+  merge(key: string, text: string): void {
+    const present = this.#texts.get(key);
+    if (present !== undefined && text <= present) {
+      if (text !== present && !isDelete(text)) this.#context.replaced(text);
+      return;
+    }
+    const isObsolete = present === undefined && this.#isObsolete(text);
+    // The tombstone also removes the set from the processes that still have it.
+    this.#replace(key, present, isObsolete ? tombstoneFor(text, this.#context.stamps.nowMs) : text);
+  }
+
+  /** Deletes the present value of a key, and no later one. */
+  deletePresent(key: string): void {
+    const text = this.live(key);
+    if (text !== undefined) this.write(key, tombstoneFor(text, this.#context.stamps.nowMs));
+  }
+
+  /** Removes a record without a trace. */
+  drop(key: string): void {
+    const present = this.#texts.get(key);
+    if (present !== undefined) this.#put(key, present, undefined);
+  }
+
+  dropOldestRemains(): number {
+    const weight = this.#remainsWeight;
+    for (const key of this.#remains.first()) this.drop(key);
+    return weight - this.#remainsWeight;
+  }
+
+  expire(): void {
+    while (this.#deadlines.next <= this.#context.stamps.wallMs)
+      for (const key of this.#deadlines.first()) {
+        const text = this.#texts.get(key)!;
+        this.#deadlines.remove(deadlineOf(text), key);
+        this.#addRemains(key, text);
+        this.#context.valueChanged(key, text, undefined);
+      }
+  }
+
+  #ifLive(key: string, text: string | undefined): string | undefined {
+    return text === undefined || isDelete(text) || this.#expired.has(key) ? undefined : text;
+  }
+
+  #isPastDeadline(text: string): boolean {
+    const deadline = deadlineOf(text);
+    return deadline !== 0 && deadline <= this.#context.stamps.wallMs;
+  }
+
+  #isObsolete(text: string): boolean {
+    return !isDelete(text) && this.#context.isObsolete(text) && !this.#isPastDeadline(text);
+  }
+
+  #replace(key: string, present: string | undefined, text: string): void {
+    this.#put(key, present, text);
+    if (present !== undefined && !isDelete(present)) this.#context.replaced(present);
+  }
+
+  #put(key: string, present: string | undefined, text: string | undefined): void {
+    const isExpired = text !== undefined && !isDelete(text) && this.#isPastDeadline(text);
+    const after = text === undefined || isDelete(text) || isExpired ? undefined : text;
+    const isKept = text !== undefined && (after !== undefined || keptFromMs(text) > this.#context.horizonMs());
+    this.#hasMissed ||= isExpired;
+    if (!isKept && present === undefined) return;
+
+    const before = this.#ifLive(key, present);
+    if (before !== undefined) this.#deadlines.remove(deadlineOf(before), key);
+    else if (present !== undefined) this.#removeRemains(key, present);
+
+    if (isKept) this.#texts.set(key, text);
+    else this.#texts.delete(key);
+    const deadline = after === undefined ? 0 : deadlineOf(after);
+    if (deadline !== 0) this.#deadlines.add(deadline, key);
+    if (isKept && after === undefined) this.#addRemains(key, text);
+
+    this.#context.recordChanged(key, !isKept);
+    this.#context.valueChanged(key, before, after);
+  }
+
+  #addRemains(key: string, text: string): void {
+    if (!isDelete(text)) this.#expired.add(key);
+    this.#remains.add(keptFromMs(text), key);
+    this.#remainsWeight += weightOf(text);
+  }
+
+  #removeRemains(key: string, text: string): void {
+    this.#expired.delete(key);
+    this.#remains.remove(keptFromMs(text), key);
+    this.#remainsWeight -= weightOf(text);
+  }
+}

@@ -1,0 +1,236 @@
+import { checkOptions, describeValue, every, isWellFormed, OptionsError } from '@engram/kernel';
+import type { HostParts } from '@engram/kernel/internal/node';
+import { checkValueSize } from '../core/cells.js';
+import { tickMs, type LastWriteRecords } from '../core/last-write/last-write-records.js';
+import { jsonOf } from '../core/last-write/write-text.js';
+import { ExpiryTimer } from './expiry-timer.js';
+import type { LastWriteMap, LastWriteMapEvents, SetOptions } from './last-write-map.js';
+import { checkedTtl, checkSendable, checkWritable, untilSaved } from './map-calls.js';
+import { MapDriver, type DriverParts } from './map-driver.js';
+import { MapEvents } from './map-events.js';
+import type { MapFile } from './map-file.js';
+import { jsonOfValue, valueOfJson } from './value-codec.js';
+
+interface Parts extends DriverParts {
+  readonly records: LastWriteRecords;
+  readonly file: MapFile | undefined;
+}
+
+/** The handle of a shared map without a merge. */
+export class LastWriteHandle<Value> implements LastWriteMap<Value> {
+  readonly #host: HostParts;
+  readonly #records: LastWriteRecords;
+  readonly #file: MapFile | undefined;
+  readonly #driver: MapDriver;
+  readonly #events = new MapEvents<LastWriteMapEvents<Value>>(['change', 'equal', 'peer-reported', 'not-saved']);
+  readonly #expiryTimer: ExpiryTimer;
+  /** The objects that were read, so that a key returns the same one until it changes. */
+  readonly #objects = new Map<string, Value>();
+  #stopTicking: (() => void) | undefined;
+  #isCollecting = false;
+
+  constructor(parts: Parts) {
+    this.#host = parts.host;
+    this.#records = parts.records;
+    this.#file = parts.file;
+    this.#driver = new MapDriver(parts, {
+      receiving: (run) => {
+        this.#advance();
+        run();
+        this.#scheduleExpiry();
+      },
+      merged: () => undefined,
+      equal: (peer) => this.#events.emit('equal', { peer }),
+      reported: (peer, reason) => this.#events.emit('peer-reported', { peer, reason }),
+      notSaved: (error) => this.#events.emit('not-saved', { error }),
+    });
+    this.#expiryTimer = new ExpiryTimer(parts.host, () => {
+      this.#advance();
+      this.#scheduleExpiry();
+    });
+  }
+
+  async start(signal: AbortSignal | undefined): Promise<void> {
+    const records = this.#records;
+    const hasStoredKeys = records.size > 0;
+    try {
+      await this.#driver.open(signal);
+    } catch (error) {
+      this.#expiryTimer.stop();
+      throw error;
+    }
+    records.opened();
+    if (hasStoredKeys) await this.#deleteObsolete();
+    this.#advance();
+    this.#scheduleExpiry();
+    records.onValue = (key, before, after) => this.#valueChanged(key, before, after);
+    this.#stopTicking = every(this.#host.backgroundClock, tickMs, () => this.#tick());
+    this.#host.clock.soon(() => this.#events.release());
+  }
+
+  get address(): string {
+    return this.#driver.address;
+  }
+
+  get size(): number {
+    return this.#current.size;
+  }
+
+  get(key: string): Value | undefined {
+    const records = this.#current;
+    const known = this.#objects.get(key);
+    if (known !== undefined) return known;
+    const json = records.json(key);
+    if (json === undefined) return undefined;
+    const value = valueOfJson(json) as Value;
+    if (typeof value === 'object') this.#objects.set(key, value);
+    return value;
+  }
+
+  has(key: string): boolean {
+    return this.#current.has(key);
+  }
+
+  *keys(): MapIterator<string> {
+    yield* this.#current.keys();
+  }
+
+  *values(): MapIterator<Value> {
+    for (const [, value] of this) yield value;
+  }
+
+  *entries(): MapIterator<[string, Value]> {
+    for (const key of this.#current.keys()) {
+      const value = this.get(key);
+      if (value !== undefined) yield [key, value];
+    }
+  }
+
+  [Symbol.iterator](): MapIterator<[string, Value]> {
+    return this.entries();
+  }
+
+  forEach(visit: (value: Value, key: string, map: this) => void, thisArg?: unknown): void {
+    for (const [key, value] of this) visit.call(thisArg, value, key, this);
+  }
+
+  set(key: string, value: Value, options?: SetOptions): this {
+    checkWritable(key, this.#driver);
+    checkSendable(key);
+    if (options !== undefined) checkOptions<SetOptions>('set', options, { ttlMs: true, tied: true });
+    const ttlMs = checkedTtl(options?.ttlMs);
+    const tied = options?.tied ?? false;
+    if (typeof tied !== 'boolean') throw new OptionsError('tied', `must be true or false, not ${describeValue(tied)}`);
+    const json = jsonOfValue(value);
+    checkValueSize(key, Buffer.byteLength(json));
+    this.#advance();
+    this.#records.set(key, json, ttlMs, tied);
+    this.#written();
+    if (ttlMs !== undefined) this.#scheduleExpiry();
+    return this;
+  }
+
+  delete(key: string): boolean {
+    checkWritable(key, this.#driver);
+    // No map has such a key. At peers, the tombstone would delete another one.
+    if (!isWellFormed(key)) return false;
+    this.#advance();
+    const hadValue = this.#records.has(key);
+    this.#records.delete(key);
+    this.#written();
+    return hadValue;
+  }
+
+  saved(options?: { readonly signal?: AbortSignal | undefined }): Promise<void> {
+    return untilSaved(this.#file, options);
+  }
+
+  setPeers(peers: readonly string[]): void {
+    this.#driver.setPeers(peers);
+  }
+
+  on<Name extends keyof LastWriteMapEvents<Value>>(
+    name: Name,
+    listener: (about: LastWriteMapEvents<Value>[Name]) => void,
+  ): () => void {
+    return this.#events.on(name, listener);
+  }
+
+  close(): Promise<void> {
+    if (!this.#driver.isClosed) {
+      this.#stopTicking?.();
+      this.#expiryTimer.stop();
+      this.#advance();
+      this.#records.leave();
+      this.#written();
+    }
+    return this.#driver.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** The records without the keys that have expired. */
+  get #current(): LastWriteRecords {
+    const { nextExpiry } = this.#records;
+    if (nextExpiry !== Infinity && nextExpiry <= this.#host.wallClockMs()) this.#advance();
+    return this.#records;
+  }
+
+  #advance(): void {
+    this.#records.advance(preciseWallMs(this.#host));
+    this.#driver.expired(this.#records.takeChanges());
+  }
+
+  #scheduleExpiry(): void {
+    this.#expiryTimer.schedule(this.#records.nextExpiry);
+  }
+
+  #written(): void {
+    this.#driver.written(this.#records.takeChanges());
+  }
+
+  async #deleteObsolete(): Promise<void> {
+    const steps = this.#records.deleteObsolete();
+    while (!steps.next().done) {
+      this.#written();
+      await this.#host.nextTurn();
+    }
+    this.#written();
+  }
+
+  #tick(): void {
+    this.#advance();
+    this.#records.tick();
+    this.#written();
+    if (!this.#isCollecting) this.#collect();
+  }
+
+  #collect(): void {
+    if (this.#driver.isClosed) return;
+    this.#isCollecting = this.#records.collect();
+    this.#written();
+    if (this.#isCollecting) this.#host.backgroundClock.soon(() => this.#collect());
+  }
+
+  #valueChanged(key: string, before: string | undefined, after: string | undefined): void {
+    this.#objects.delete(key);
+    if (!this.#events.isHeard('change') || this.#driver.isClosed) return;
+    const previous = before && jsonOf(before);
+    const value = after && jsonOf(after);
+    if (value !== previous) this.#events.emit('change', { key, value: decoded(value), previous: decoded(previous) });
+  }
+}
+
+function decoded<Value>(json: string | undefined): Value | undefined {
+  return json === undefined ? undefined : (valueOfJson(json) as Value);
+}
+
+/** The wall clock with a fraction of a millisecond, which the monotonic clock supplies as long as nobody sets the time. */
+function preciseWallMs({ wallClockMs, isReal }: HostParts): number {
+  const wholeMs = wallClockMs();
+  if (!isReal) return wholeMs;
+  const fraction = performance.timeOrigin + performance.now() - wholeMs;
+  return wholeMs + Math.min(Math.max(fraction, 0), 0.999);
+}

@@ -1,0 +1,143 @@
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { openSharedMap, type LastWriteMapOptions } from '../index.js';
+
+const quickly = { interval: 5 };
+
+async function open<Value>(options?: LastWriteMapOptions) {
+  const map = await openSharedMap<Value>(options);
+  onTestFinished(() => map.close());
+  return map;
+}
+
+async function newDirectory() {
+  const directory = await mkdtemp(join(tmpdir(), 'engram-last-write-'));
+  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  return directory;
+}
+
+test('the map reads like a Map', async () => {
+  const map = await open();
+  const expected = new Map();
+  for (const each of [map, expected])
+    each
+      .set('a', 1)
+      .set('b', null)
+      .set('gone', 2)
+      .set('a', { z: 1, y: [2] });
+  expect(map.delete('gone')).toBe(expected.delete('gone'));
+  expect(map.delete('never')).toBe(false);
+  expect(new Map(map)).toEqual(expected);
+  expect(map.size).toBe(2);
+  expect([...map.keys()]).toEqual([...expected.keys()]);
+  expect([...map.values()]).toEqual([...expected.values()]);
+  const visited = new Map();
+  map.forEach((value, key) => visited.set(key, value));
+  expect(visited).toEqual(expected);
+});
+
+test('a value is a frozen copy, which stays the same object until the key changes', async () => {
+  const map = await open<{ tags: string[] }>();
+  const value = { tags: ['a'] };
+  map.set('key', value);
+  value.tags.push('b');
+  expect(map.get('key')).toEqual({ tags: ['a'] });
+  expect(Object.isFrozen(map.get('key')!.tags)).toBe(true);
+  expect(map.get('key')).toBe(map.get('key'));
+  expect(map.set('key', value).get('key')).toEqual(value);
+});
+
+test('one event tells of local writes, remote writes and expiry, but not of the first content or an equal value', async () => {
+  const here = await open<number>();
+  here.set('old', 1);
+  const there = await open<number>({ peers: [here.address] });
+  const changes: unknown[] = [];
+  there.on('change', (change) => changes.push(change));
+  there.set('old', 1).set('old', 2);
+  await expect.poll(() => here.get('old'), quickly).toBe(2);
+  here.delete('old');
+  await expect.poll(() => there.size, quickly).toBe(0);
+  there.set('brief', 3, { ttlMs: 1 });
+  await expect
+    .poll(() => changes, quickly)
+    .toEqual([
+      { key: 'old', value: 2, previous: 1 },
+      { key: 'old', value: undefined, previous: 2 },
+      { key: 'brief', value: 3, previous: undefined },
+      { key: 'brief', value: undefined, previous: 3 },
+    ]);
+});
+
+test('on one machine, a set right after a delete in another map wins, although it has not heard of it', async () => {
+  const here = await open<number>();
+  const there = await open<number>({ peers: [here.address] });
+  for (let user = 0; user < 100; user++) {
+    here.delete(`other ${user}`);
+    here.delete(`user ${user}`);
+    there.set(`user ${user}`, user);
+  }
+  await expect.poll(() => here.size, quickly).toBe(100);
+});
+
+test('tied keys go at once when their process closes the map', async () => {
+  const here = await open<string>();
+  const there = await open<string>({ peers: [here.address] });
+  there.set('ann', 'there', { tied: true }).set('flag', 'on');
+  await expect.poll(() => here.size, quickly).toBe(2);
+  await there.close();
+  expect([...here.keys()]).toEqual(['flag']);
+});
+
+test('a directory keeps values and deletes, but no tied key', async () => {
+  const directory = await newDirectory();
+  const first = await open({ directory });
+  first
+    .set('kept', { z: 1, a: Uint8Array.of(1) })
+    .set('gone', 1)
+    .set('tied', 1, { tied: true });
+  await first.saved();
+  first.delete('gone');
+  await first.close();
+  const second = await open({ directory });
+  const joiner = await open({ peers: [second.address] });
+  expect([...joiner]).toEqual([['kept', { z: 1, a: Uint8Array.of(1) }]]);
+});
+
+test.each([
+  ['with', (directory: string) => openSharedMap(Math.max, { directory }), (directory: string) => open({ directory })],
+  [
+    'without',
+    (directory: string) => open({ directory }),
+    (directory: string) => openSharedMap(Math.max, { directory }),
+  ],
+])('the file of a map %s a merge is refused by the other kind, and stays as it is', async (kind, create, reopen) => {
+  const directory = await newDirectory();
+  const map = await create(directory);
+  map.set('key', 1);
+  await map.close();
+  const before = await readFile(join(directory, 'map.map'));
+  await expect(reopen(directory)).rejects.toMatchObject({
+    code: 'invalid_options',
+    message: expect.stringContaining(`belongs to a map ${kind} a merge`),
+  });
+  expect(await readFile(join(directory, 'map.map'))).toEqual(before);
+});
+
+test.each([
+  ['undefined', undefined, {}, 'delete removes a key'],
+  ['a Date', { at: new Date(0) }, {}, 'value.at is a Date'],
+  ['a ttlMs of 0', 1, { ttlMs: 0 }, 'ttlMs'],
+  ['a text for tied', 1, { tied: 'yes' }, 'tied must be true or false'],
+  ['an unknown option', 1, { ttl: 1 }, 'ttl'],
+])('a set with %s is refused, and changes nothing', async (_what, value, options, message) => {
+  const map = await open();
+  map.set('key', 'before');
+  expect(() => map.set('key', value, options as never)).toThrow(message);
+  expect(map.get('key')).toBe('before');
+});
+
+test('a missing merge before the options is not taken for a map without one', async () => {
+  await expect(openSharedMap(undefined as never, {})).rejects.toThrow('merge must be a function');
+});

@@ -1,0 +1,28 @@
+/** The parts of calls that both kinds of map share. */
+import { describeValue, EngramError, isWellFormed, OptionsError } from '@engram/kernel';
+import { signalOf } from '@engram/kernel/internal/node';
+import { unlessAborted } from '@engram/kernel/node';
+import type { MapFile } from './map-file.js';
+
+export function checkWritable(key: string, { isClosed }: { readonly isClosed: boolean }): void {
+  if (typeof key !== 'string') throw new OptionsError('key', `must be a text, not ${describeValue(key)}`);
+  if (isClosed) throw new EngramError('shutting_down', 'The map is closed, so no peer would receive the change.');
+}
+
+export function checkSendable(key: string): void {
+  if (!isWellFormed(key)) throw new OptionsError('key', 'contains half of a surrogate pair, which no peer can receive');
+}
+
+export function checkedTtl(ttlMs: number | undefined): number | undefined {
+  if (ttlMs === undefined || (Number.isFinite(ttlMs) && ttlMs > 0)) return ttlMs;
+  throw new OptionsError('ttlMs', `must be a number of milliseconds above 0, not ${describeValue(ttlMs)}`);
+}
+
+export async function untilSaved(
+  file: MapFile | undefined,
+  options: { readonly signal?: AbortSignal | undefined } | undefined,
+): Promise<void> {
+  const signal = signalOf(options);
+  if (!file) throw new OptionsError('directory', 'is needed to save the map');
+  await unlessAborted(file.saved(), signal);
+}
