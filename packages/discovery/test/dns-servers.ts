@@ -69,6 +69,24 @@ zone "test" { type primary; file "${join(directory, 'zone')}"; };`,
   }));
 }
 
+/** Starts CoreDNS with its plugin for Kubernetes, which reads the Services of `cluster.local` from this API server. */
+export function startCoreDns(apiAddress: string): Promise<DnsServer> {
+  return startServer((port, directory) => ({
+    files: {
+      Corefile: `.:${port} {
+  bind 127.0.0.1
+  hosts /dev/null test {
+    127.0.0.1 ready.test
+  }
+  kubernetes cluster.local {
+    endpoint http://${apiAddress}
+  }
+}`,
+    },
+    command: ['coredns', '-conf', join(directory, 'Corefile')],
+  }));
+}
+
 let serial = 1;
 
 export function bindZone(records: readonly string[]): string {

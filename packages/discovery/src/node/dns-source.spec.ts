@@ -1,5 +1,8 @@
-import { afterEach, describe, expect, test } from 'vitest';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { startBogusDnsServer } from '../../test/dns-servers.js';
+import { ScriptedServer } from '../../test/scripted-server.js';
 import { dnsSource, type DnsSourceOptions } from './dns-source.js';
 
 const running: { stop(): Promise<void> }[] = [];
@@ -59,12 +62,8 @@ describe('SRV records of a scripted server', () => {
   });
 });
 
-test.each([
-  [{ http: 80 }, ['10.0.0.1:7946']],
-  [{ http: 80, https: 443 }, ['10.0.0.1:7946']],
-  [{ web: 80, swim: 7946 }, ['10.0.0.1:7946']],
-  [{ http: 80, gossip: 7000 }, ['10.0.0.1:7946', '10.0.0.1:7000']],
-])('a headless Service with the ports %j gives %j', async (ports, expected) => {
+/** Looks up a headless Service with these ports, whose only pod is this machine. */
+async function headlessService(ports) {
   const target = Buffer.from('\x03pod\x06orders\x04test\0');
   const serviceRecord = (port) =>
     Buffer.from([
@@ -92,11 +91,34 @@ test.each([
     startBogusDnsServer((question) => {
       const label = question.toString('latin1', 13, 13 + question[12]).toLowerCase();
       const declared = Object.keys(ports).filter((name) => label === 'orders' || label === `_${name}`);
-      const byType = { 1: [addressRecord(5, [10, 0, 0, 1])], 33: declared.map((name) => serviceRecord(ports[name])) };
+      const byType = { 1: [addressRecord(5, [127, 0, 0, 1])], 33: declared.map((name) => serviceRecord(ports[name])) };
       return answerTo(question, byType[typeOf(question)] ?? []);
     }),
   );
-  expect((await ask({ name: 'orders.test', resolver: server.address, timeoutMs: 60_000 })).endpoints).toEqual(expected);
+  const source = dnsSource({ name: 'orders.test', resolver: server.address, timeoutMs: 4_000 });
+  return async () => (await source.lookUp({ signal: new AbortController().signal })).endpoints;
+}
+
+test.each([{ http: 80 }, { http: 80, https: 443 }, { web: 80, swim: 7946 }])(
+  'a headless Service with the ports %j gives the SWIM port',
+  async (ports) => {
+    const lookUp = await headlessService(ports);
+    expect(await lookUp()).toEqual(['127.0.0.1:7946']);
+  },
+);
+
+test('a declared port of a headless Service counts unless it refuses UDP, and gets one datagram', async () => {
+  await using web = await ScriptedServer.start((_, response) => response.end());
+  const swim = createSocket('udp4').bind(0, '127.0.0.1');
+  onTestFinished(() => swim.close());
+  await once(swim, 'listening');
+  let datagrams = 0;
+  swim.on('message', () => datagrams++);
+  const { port } = swim.address();
+  const lookUp = await headlessService({ web: Number(web.address.split(':')[1]), gossip: port });
+  await lookUp();
+  expect(await lookUp()).toEqual(['127.0.0.1:7946', `127.0.0.1:${port}`]);
+  expect(datagrams).toBe(1);
 });
 
 describe('servers that misbehave', () => {

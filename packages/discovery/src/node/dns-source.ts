@@ -5,6 +5,7 @@ import { canonicalHost, defaultPort, familyOf, parseEndpoint, formatEndpoint } f
 import type { DiscoverySource, SourceAnswer, SourceCallOptions } from '../source.js';
 import { machineNameLookup, type NameLookup } from './name-resolver.js';
 import { checkWhole, type SourceTiming } from './source-options.js';
+import { hostsMax, UdpPorts } from './udp-ports.js';
 
 /** Options of `dnsSource`. */
 export interface DnsSourceOptions extends Omit<SourceTiming, 'name'> {
@@ -34,6 +35,8 @@ export interface DnsSourceOptions extends Omit<SourceTiming, 'name'> {
 
 /** Maximum number of SRV targets to resolve. Without a limit, one answer could cause thousands of queries. */
 const targetsMax = 512;
+/** Maximum number of ports of a headless Service to try. */
+const declaredPortsMax = 16;
 /** Maximum number of concurrent queries. The answers must fit into the buffer of one socket. */
 const questionsMax = 32;
 
@@ -67,7 +70,8 @@ export function dnsSource(options: DnsSourceOptions): DiscoverySource {
   if (port !== undefined) checkWhole('port', port, 1, 65_535);
   const servers = resolver === undefined ? undefined : [resolver].flat().map(dnsServer);
   const lookup = options.lookup ?? (servers === undefined ? machineNameLookup : undefined);
-  const settings: Settings = { sourceName, name, port: port ?? defaultPort, servers, lookup, timeoutMs };
+  const udpPorts = new UdpPorts(partsOf(undefined).clock, Math.min(250, timeoutMs / 20));
+  const settings: Settings = { sourceName, name, port: port ?? defaultPort, servers, lookup, timeoutMs, udpPorts };
   const ask =
     records === 'srv' || (records === 'auto' && name.startsWith('_'))
       ? askServices
@@ -98,6 +102,7 @@ interface Settings {
   readonly servers: readonly string[] | undefined;
   readonly lookup: NameLookup | undefined;
   readonly timeoutMs: number;
+  readonly udpPorts: UdpPorts;
 }
 
 /** Looks up SRV records and the addresses of their targets. */
@@ -176,7 +181,8 @@ async function askEither(questions: Questions, settings: Settings): Promise<Sour
 
 /**
  * The SRV records of a headless Service list every port that it declares, and the SWIM port need not be among them.
- * The name of a port shows only in the records of `_<port name>._tcp.<name>` (Kubernetes DNS specification, 2.4.2).
+ * DNS cannot show which of the others is one, so the pods are asked. A port whose name says HTTP is left out without that,
+ * for networks that drop the question (Kubernetes DNS specification, 2.4.2).
  */
 async function askHeadlessService(
   records: readonly ServiceRecord[],
@@ -195,12 +201,31 @@ async function askHeadlessService(
 
   const named = await Promise.all(['http', 'https'].map((port) => questions.services(`_${port}._tcp.${name}`)));
   const httpPorts = new Set(named.flatMap((outcome) => (outcome.ok ? outcome.records.map(({ port }) => port) : [])));
-  const candidates = records.filter(({ port }) => !httpPorts.has(port));
+  const ports = [...new Set(records.map(({ port }) => port))].filter((port) => !httpPorts.has(port));
+  const refused = await refusedPorts(ports, records, questions, settings);
+  const candidates = records.filter(({ port }) => !httpPorts.has(port) && !refused.has(port));
   if (candidates.length === 0) return answerOf(atSwimPort, [pods], []);
 
   const declared = await resolveServices(candidates, questions, settings);
   const note = `${name} does not declare the port ${swimPort} for every target, so its other ports are listed too; set the option port or records`;
   return answerOf([...new Set([...atSwimPort, ...declared.endpoints])], [pods], [...(declared.notes ?? []), note]);
+}
+
+async function refusedPorts(
+  ports: readonly number[],
+  records: readonly ServiceRecord[],
+  questions: Questions,
+  { udpPorts }: Settings,
+): Promise<ReadonlySet<number>> {
+  const refused = new Set<number>();
+  const tryPort = async (port: number): Promise<void> => {
+    const targets = records.filter((record) => record.port === port).slice(0, hostsMax);
+    const found = await Promise.all(targets.map(({ name }) => questions.addresses(name)));
+    const hosts = found.flatMap(({ addresses }) => addresses);
+    if (hosts.length > 0 && !(await udpPorts.mayListen(hosts, port))) refused.add(port);
+  };
+  await Promise.all(ports.slice(0, declaredPortsMax).map(tryPort));
+  return refused;
 }
 
 function answerOf(
