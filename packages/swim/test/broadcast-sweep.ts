@@ -1,4 +1,4 @@
-/** Broadcasts and metadata under faults: `npm run sweep:broadcasts -w @engram/swim -- 1..500`. */
+/** Joins, broadcasts, routes and metadata under faults: `npm run sweep:broadcasts -w @engram/swim -- 1..500`. */
 import { broadcastTrial } from './broadcast-trial.js';
 
 const range = /^(\d+)(?:\.\.(\d+))?$/.exec(process.argv[2] ?? '1..100');

@@ -1,6 +1,8 @@
 import type { Random } from '@engram/kernel';
+import type { LinkOptions } from '@engram/kernel/sim';
 import { judge, MetadataWatch, numbersHeard, type Sent } from './broadcast-judge.js';
 import { BroadcastWorld, type Life } from './broadcast-world.js';
+import { checkNoneLeftOut, checkReachable } from './reachable-check.js';
 
 export interface TrialResult {
   readonly violations: readonly string[];
@@ -13,9 +15,9 @@ export interface TrialResult {
  * Checks the three promises of a cluster:
  *
  * - Members that start together all join.
+ * - Under a lasting fault, each member in `reachable` answers requests and hears broadcasts.
  * - In a rollout without faults, and then under faults, a member that stays gets each broadcast that another such
  *   member got, or is told. It is told only after a cut that outlasts the logs, which every fourth seed has.
- * - Under a lasting fault, each member in `reachable` answers requests and hears broadcasts.
  *
  * Every third seed has a member that only gossips. Three of five seeds make the tree deep with few members.
  */
@@ -23,9 +25,21 @@ export async function broadcastTrial(seed: number): Promise<TrialResult> {
   const trial = new Trial(seed);
   await trial.startTogether();
   await trial.rollOut();
+  await trial.endure();
   await trial.suffer();
   return trial.result;
 }
+
+/** A fault with a protocol concerns all links of a member, and the others concern one. */
+const lastingFaults: readonly { link: LinkOptions; protocol?: string; isMutual?: boolean }[] = [
+  { link: { streamRefuse: 1 }, protocol: 'TCP' },
+  { link: { streamHang: 1 }, protocol: 'TCP' },
+  { link: { streamRefuse: 1 }, protocol: 'TCP', isMutual: true },
+  { link: { datagramBytesMax: 1 }, protocol: 'UDP' },
+  { link: { datagramBytesMax: 1 }, protocol: 'UDP', isMutual: true },
+  { link: { blocked: true } },
+  { link: { blocked: true }, isMutual: true },
+];
 
 class Trial {
   readonly #seed: number;
@@ -52,9 +66,13 @@ class Trial {
     return this.#sim.lives.flatMap(({ heard }) => heard).filter(({ text }) => text === undefined).length;
   }
 
+  get #warnings(): string[] {
+    return this.#sim.lives.flatMap(({ blockedProtocols }) => blockedProtocols);
+  }
+
   /** All ports are bound before the first member joins. */
   async startTogether(): Promise<void> {
-    const size = 3 + this.#random.below(this.#seed % 5 < 2 ? 12 : 5);
+    const size = 3 + this.#random.below(this.#seed % 5 < 2 ? 9 : 4);
     for (let count = 0; count < size; count++) this.#sim.add('node', 1 + this.#random.below(300));
     await this.#sim.meet();
     for (const { name, joinOutcome } of this.#sim.lives)
@@ -79,6 +97,35 @@ class Trial {
       this.#violations.push(...judge(life, this.#sent, (number) => this.#sent[number]!.atMs < untilMs));
     }
     if (this.#gaps > 0) this.#violations.push('broadcasts were missed in a rollout');
+    if (this.#warnings.length > 0) this.#violations.push(`a rollout caused a warning about ${this.#warnings[0]}`);
+  }
+
+  /** A port is closed, a protocol is blocked or a link is down, until the end of this step. */
+  async endure(): Promise<void> {
+    const sim = this.#sim;
+    const { network } = sim.world;
+    const [victim, other] = this.#random.shuffle(sim.running).map(({ name }) => name) as [string, string];
+    const { link, protocol, isMutual } = this.#random.pick(lastingFaults);
+    const far = protocol ? '*' : other;
+    // A closed port spares open connections, so these must first become idle.
+    if (protocol === 'TCP') await sim.run(35_000);
+    network.disturb(far, victim, link);
+    if (isMutual) network.disturb(victim, far, link);
+    await sim.run(this.#random.below(10_000));
+    const nodes = sim.running.map(({ node }) => node!);
+    this.#violations.push(...(await checkReachable(nodes, (ms) => sim.run(ms))));
+
+    const listed = (sender: Life): string[] => sender.node!.members.reachable.map(({ name }) => name);
+    const tries = sim.running.map((sender) => ({ sender, names: listed(sender), number: this.#broadcast(sender) }));
+    await sim.run(12_000);
+    for (const { sender, names, number } of tries) {
+      const receivers = listed(sender).filter((name) => name !== sender.name && names.includes(name));
+      for (const name of receivers.filter((receiver) => !numbersHeard(sim.life(receiver)).includes(number)))
+        this.#violations.push(`${sender.name} lists ${name} as reachable, but it does not hear its broadcast`);
+    }
+    if (protocol && !this.#warnings.includes(protocol)) this.#violations.push(`no warning names ${protocol}`);
+    network.heal();
+    await sim.run(5_000);
   }
 
   /** Members broadcast and update large metadata through faults, which then end. */
@@ -103,6 +150,7 @@ class Trial {
       this.#violations.push(...judge(life, this.#sent, (number) => running.includes(life) && isDue(number)));
     for (const { name, node } of running)
       if (node!.metrics().queued.broadcasts > 0) this.#violations.push(`${name} still has broadcasts queued`);
+    this.#violations.push(...checkNoneLeftOut(running.map(({ node }) => node!)));
     this.#metadata.expectCurrent(running);
     if (this.#gaps > 0 && !hasLongCut) this.#violations.push('broadcasts were missed without a long cut');
   }
@@ -138,7 +186,7 @@ class Trial {
       () => sim.cutOff(name),
       () => network.block([name], [random.pick(sim.names)]),
       () => network.block(['*'], [name]),
-      () => network.disturb('*', name, random.pick([{ streamRefuse: 1 }, { streamHang: 1 }, { loss: 1 }])),
+      () => network.disturb('*', name, random.pick([{ streamRefuse: 1 }, { streamHang: 1 }, { datagramBytesMax: 1 }])),
       () => network.disturb(name, '*', { loss: 0.2, streamReset: 0.1, streamLoseReply: 0.1, streamHang: 0.1 }),
       () => network.disturb('*', name, { delay: 400, duplicate: 0.2, streamRefuse: 0.5 }),
       () => this.#pause(name, 1 + random.below(7_000)),
@@ -164,10 +212,11 @@ class Trial {
     await this.#sim.run(ms);
   }
 
-  #broadcast(life: Life): void {
+  #broadcast(life: Life): number {
     const number = this.#sent.push({ by: life, atMs: this.#sim.world.nowMs }) - 1;
     life
       .node!.broadcast('t', String(number).padEnd(400))
       .catch((error: Error) => this.#violations.push(`${life.name}: ${error.message}`));
+    return number;
   }
 }

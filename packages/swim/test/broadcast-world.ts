@@ -23,6 +23,8 @@ export interface Life {
   /** `text` is undefined for `broadcasts-missed`. */
   readonly heard: { readonly from: string; readonly text: string | undefined; readonly atMs: number }[];
   deathsSeen: number;
+  /** What its events `blocked` have named. */
+  readonly blockedProtocols: string[];
 }
 
 export interface WorldOptions {
@@ -119,7 +121,7 @@ export class BroadcastWorld {
 
   #boot(name: string, kind: 'node' | 'core', joinAfterMs: number, env: SimEnv): object {
     const { preset = 'lan', protocol = {}, limits, hasDiscovery } = this.#options;
-    const life: Life = { name, startedAtMs: this.world.nowMs, heard: [], deathsSeen: 0 };
+    const life: Life = { name, startedAtMs: this.world.nowMs, heard: [], deathsSeen: 0, blockedProtocols: [] };
     const hear = ({ from, bytes }: { from: string; bytes?: Uint8Array }): void =>
       void life.heard.push({ from, text: bytes && decoder.decode(bytes), atMs: this.world.nowMs });
     const isRestart = this.lives.some((earlier) => earlier.name === name);
@@ -142,6 +144,7 @@ export class BroadcastWorld {
       life.node = node;
       node.on('broadcast', hear);
       node.on('broadcasts-missed', hear);
+      node.on('blocked', ({ protocols }) => life.blockedProtocols.push(...protocols));
       node.on('dead', () => life.deathsSeen++);
       if (joinAfterMs > 0 && !isRestart)
         await new Promise<void>((resolve) => this.world.at(this.world.nowMs + joinAfterMs, resolve));

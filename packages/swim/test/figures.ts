@@ -2,7 +2,7 @@
 import { simulateSwim } from '../src/testing/index.js';
 import { BroadcastWorld } from './broadcast-world.js';
 
-for (const subject of process.argv.length > 2 ? process.argv.slice(2) : ['stalls', '100', '500']) {
+for (const subject of process.argv.length > 2 ? process.argv.slice(2) : ['stalls', '100', '1000']) {
   if (subject === 'stalls') printStalls();
   else if (/^\d+$/.test(subject) && Number(subject) >= 2) await printBroadcasts(Number(subject));
   else throw new Error(`Give "stalls" or a number of members, not ${subject}.`);
@@ -27,31 +27,43 @@ function printStalls(): void {
     }
 }
 
-/** The members take turns to send 100 bytes, for five seconds at each rate. */
+/** The members take turns to send 100 bytes, for five seconds in each row. */
 async function printBroadcasts(members: number): Promise<void> {
   const sim = await BroadcastWorld.start(members);
-  const { world, lives } = sim;
-  const metrics = () => lives.map(({ node }) => node!.metrics());
+  const { world } = sim;
+  const metrics = () => sim.running.map(({ node }) => node!.metrics());
   const bytes = (): number =>
     metrics().reduce((sum, { datagrams, streams }) => sum + datagrams.bytesOut + streams.bytesOut, 0);
   while (metrics().some(({ queued }) => queued.news > 0)) await sim.run(1_000);
-  for (const rate of [20, 50]) {
-    const [count, bytesBefore] = [5 * rate, bytes()];
+  let turn = 0;
+  for (const { rate, crashes } of [
+    { rate: 20, crashes: 0 },
+    { rate: 50, crashes: 0 },
+    { rate: 20, crashes: Math.floor(members / 100) },
+  ]) {
+    for (const { name } of world.random('crashes').shuffle(sim.running).slice(0, crashes)) sim.crash(name, 'power');
+    const { running } = sim;
+    const count = 5 * rate;
+    const expected = count * (running.length - 1);
+    const bytesBefore = bytes();
     for (let index = 0; index < count; index++)
       world.at(world.nowMs + (1_000 * index) / rate, () => {
-        void lives[index % members]!.node!.broadcast('evict', String(world.nowMs).padEnd(100));
+        void running[turn++ % running.length]!.node!.broadcast('evict', String(world.nowMs).padEnd(100));
       });
     await sim.run(5_000);
     const connections = Math.max(...metrics().map(({ streams }) => streams.open));
-    while (metrics().some(({ queued }) => queued.broadcasts > 0)) await sim.run(500);
+    // Neighbours compare their logs a second later.
+    await sim.run(1_500);
+    const heardCount = (): number => running.reduce((sum, { heard }) => sum + heard.length, 0);
+    for (let seconds = 0; seconds < 30 && heardCount() < expected; seconds++) await sim.run(1_000);
     const delays = Float64Array.from(
-      lives.flatMap(({ heard }) => heard.splice(0).map(({ text, atMs }) => atMs - Number(text))),
+      running.flatMap(({ heard }) => heard.splice(0).map(({ text, atMs }) => atMs - Number(text))),
     ).sort();
     const at = (share: number): string => delays[Math.floor(share * delays.length)]!.toFixed(1);
     console.log(
-      `${members} members, ${rate} a second: ${delays.length} of ${count * (members - 1)} deliveries, p50 ${at(0.5)} ms, p99 ${at(0.99)} ms, ` +
+      `${members} members, ${rate} a second, ${crashes} crashed: ${delays.length} of ${expected} deliveries, p50 ${at(0.5)} ms, p99 ${at(0.99)} ms, ` +
         `${((bytes() - bytesBefore) / delays.length).toFixed(0)} bytes each without IP headers, at most ${connections} connections of a member, ` +
-        `${lives.reduce((sum, { deathsSeen }) => sum + deathsSeen, 0)} deaths`,
+        `${running.reduce((sum, { deathsSeen }) => sum + deathsSeen, 0)} deaths`,
     );
   }
 }
