@@ -39,13 +39,16 @@ test('no number stops a log, and a cursor of any name is refused or outlasts a r
   await log.saveCursor('the oldest', await log.append('first'));
   const saved = new Map<string, number>();
   await fc.assert(
-    fc.asyncProperty(anyText, anyNumber, async (name, number) => {
+    fc.asyncProperty(anyText, anyNumber, fc.boolean(), async (name, number, replicated) => {
       await attempt(() => log.trim(number));
       await attempt(() => log.follow(number).return?.());
+      await attempt(() => log.read(number).next());
       await attempt(() => log.append('late', { timeoutMs: number }), 'deadline_exceeded');
       await attempt(() => log.deleteCursor(name));
+      saved.delete(name);
       for (const position of [number, await log.append('next')])
-        if ((await attempt(() => log.saveCursor(name, position))) !== refused) saved.set(name, position);
+        if ((await attempt(() => log.saveCursor(name, position, { replicated }))) !== refused)
+          saved.set(name, position);
     }),
     runs,
   );

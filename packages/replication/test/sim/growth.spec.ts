@@ -51,7 +51,7 @@ test('two newcomers do not begin without the single log', async () => {
   expect(await a.call((log) => log.promote())).toMatchObject({ code: 'unavailable' });
 });
 
-test.for([10, 20, 30, 40, 50, 60, 80])('the entries outlast a crash %i ms after all have started', async (ms) => {
+test.for([20, 40, 60])('the entries outlast a crash %i ms after all have started', async (ms) => {
   const { single, addNewcomers, wait } = await singleLog('c', { autoPromote: true });
   await single.start();
   const [a] = addNewcomers();

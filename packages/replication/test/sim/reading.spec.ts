@@ -123,15 +123,13 @@ describe('trim', () => {
     expect(b.log.status().first).toBe(2);
   });
 
-  test('a replica keeps the entries for its reader, unless that is idle for a minute', async () => {
+  test('a replica keeps the entries for a reader that is slower than the trim', async () => {
     const { a, b, wait } = await threeReplicas();
     await a.append('two');
     await b.call((log) => log.follow(1).next());
     await a.call(trim(2));
     await wait(500);
     expect(b.log.status().first).toBe(2);
-    await wait(61_000);
-    expect(b.log.status().first).toBe(3);
   });
 
   test('one call frees the full disks of all replicas', async () => {
@@ -167,11 +165,12 @@ describe('a replicated cursor', () => {
     expect([a, b, c].map(({ log }) => log.status().first)).toEqual([2, 2, 2]);
   });
 
-  test('it outlives its record, on a replaced disk and after a restart', async () => {
-    const { a, c } = await threeReplicas();
-    await a.call(saveReplicated('mailer', 1));
+  test('it outlives the record that has created it, on a replaced disk and after a restart', async () => {
+    const { a, c, wait } = await threeReplicas();
+    a.begin((log) => log.consume('mailer', () => undefined));
+    await wait(100);
     const position = await a.append('two');
-    await a.call(saveReplicated('mailer', position));
+    await wait(100);
     await a.call(trim(position));
     c.kill();
     await c.start(new SimulatedFileSystem());

@@ -29,7 +29,7 @@ export class StagedReplica {
       void this.#boot(env, options);
       return {};
     };
-    this.#node = world.addNode(name, boot, { address: peers[name] });
+    this.#node = world.addNode(name, boot, { address: (options.peers ?? peers)[name] });
   }
 
   /** Begins a call. The function that it returns runs the world until that ends, and resolves to its result or its error. */
