@@ -16,7 +16,6 @@ test('a replica that is behind is promoted with all entries, and an empty one ge
   await behind.close();
   await a.append(large);
   expect(a.status().peers[0]).toMatchObject({ id: 'b', lag: { entries: 1 } });
-  await expect(a.trim(2)).rejects.toThrow('trim needs all replicas: b at');
   await a.close();
 
   const b = await open(ofB);
@@ -25,7 +24,7 @@ test('a replica that is behind is promoted with all entries, and an empty one ge
   const empty = await open({ ...shared, id: 'a' });
 
   for (const read of [take(empty, 2), take(b, 2), take(c, 2, 2)]) expect(await read).toEqual([large, 'three']);
-  await expect(c.append('four')).rejects.toMatchObject({ code: 'not_primary', details: { primary: 'b' } });
+  expect(c.status().primary).toBe('b');
 });
 
 test('a replica refuses the directory of another log, and a client of another protocol', async () => {

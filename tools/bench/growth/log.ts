@@ -7,7 +7,6 @@ import { libraryMember } from './library-member.js';
 import {
   addressesOf,
   inRounds,
-  restartKeys,
   eventually,
   inGroups,
   inOwnProcess,
@@ -63,7 +62,7 @@ export async function member({ at, ports, directory }: Site): Promise<Member> {
   const replicas = Object.fromEntries(addressesOf(ports).map((address, each) => [`r${each}`, address]));
   const replica = await openLog({ directory, ...(ports.length > 1 && { id: `r${at}`, replicas }) });
   const entryOf = (round: number): Buffer => Buffer.from(String(round).padStart(100, '0'));
-  // A trim is refused while a replica is away.
+  // A trim is refused without a majority.
   setInterval(() => replica.trim(Math.max(0, replica.status().committed - 1_000)).catch(() => undefined), 200);
   return {
     async write(rounds) {
@@ -71,7 +70,7 @@ export async function member({ at, ports, directory }: Site): Promise<Member> {
       await inRounds(rounds, (_, round) => replica.append(entryOf(round), { ack: 'all' }));
     },
     async check(rounds) {
-      for await (const { bytes } of replica.follow(rounds * restartKeys)) if (entryOf(rounds).equals(bytes)) return;
+      for await (const { bytes } of replica.follow()) if (entryOf(rounds).equals(bytes)) return;
     },
   };
 }
