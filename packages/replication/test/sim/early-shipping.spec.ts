@@ -65,7 +65,7 @@ test('a primary whose disk refuses an entry that it has sent says so, and goes o
   a.files.isFull = false;
   await run(2_000);
 
-  expect(await within(20, (log) => log.append('next', { ack: 'all' }))).toBe(4);
+  expect(await within(20, (log) => log.append('next', { ack: 'all' }))).toBe(3);
 });
 
 test('a primary whose disk has filled up while a follower was away lets it catch up', async () => {

@@ -62,17 +62,50 @@ test('an append that its caller has aborted is not sent to the next primary', as
   expect(b.texts).toEqual(['one', 'newer', 'last']);
 });
 
-test('an append in doubt is not repeated by a follower that has skipped trimmed entries', async () => {
-  const { a, b, network, wait } = await threeReplicas();
-  network.block(['a'], ['b']);
+/** `b` is cut off with an append in doubt, while the primary appends more and trims it all. */
+async function trimmedInDoubt(lost: 'request' | 'response') {
+  const replicas = await threeReplicas();
+  const { a, b, network, wait } = replicas;
+  if (lost === 'request') network.block(['b'], ['a']);
+  else network.block(['a'], ['b']);
   const appended = b.begin((log) => log.append('x'));
   await wait(2_500);
+  network.block(['a'], ['b']);
   const last = (await a.append(Array(10).fill('y'))).at(-1);
   expect(await a.call((log) => log.trim(last))).toBeGreaterThan(last);
+  return { ...replicas, appended };
+}
+
+test.for(['request', 'response'])(
+  'an append whose %s is lost is added once, although a trim hides it',
+  async (lost) => {
+    const { a, network, appended } = await trimmedInDoubt(lost);
+    network.heal();
+    const position = await appended();
+    expect(a.entries.filter(({ bytes }) => `${bytes}` === 'x')).toMatchObject([{ position }]);
+  },
+);
+
+test('an append of which neither the log nor the primary knows any more is not repeated', async () => {
+  const { a, network, appended } = await trimmedInDoubt('response');
+  a.kill();
+  await a.start();
   network.heal();
   expect(await appended()).toMatchObject({ code: 'unavailable', details: { indeterminate: true } });
-  expect(a.texts.filter((text) => text === 'x')).toEqual(['x']);
 });
+
+test.for(['a', 'b'])(
+  'with autoPromote, an append at %s outlasts a primary that gets no acknowledgements',
+  async (name) => {
+    const replicas = await threeReplicas({ autoPromote: true });
+    const appended = replicas[name].begin((log) => log.append('x'));
+    await replicas.wait(2);
+    replicas.network.block(['b', 'c'], ['a']);
+    await replicas.wait(5_000);
+    replicas.network.heal();
+    expect(await appended()).toBe(2);
+  },
+);
 
 test('an append at local is not repeated, because its first primary may return with it', async () => {
   const { a, b, c, network, wait } = await threeReplicas({ autoPromote: true });

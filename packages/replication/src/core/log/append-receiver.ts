@@ -4,6 +4,7 @@ import type { AckLevel } from '../shipping/partition-assignment.js';
 import type { PartitionReplica } from '../shipping/partition-replica.js';
 import { filler, fillersOf, writeUncommitted } from './entry-forms.js';
 import type { AppendFailure, ForwardedAppend, FromPrimary, ToPrimary } from './forward-messages.js';
+import { RecentAppends } from './recent-appends.js';
 import type { ReplicaSet } from './replica-set.js';
 
 export type WriteOutcome = Extract<ReplicationEffect, { kind: 'acknowledged' | 'indeterminate' | 'refused' }>;
@@ -11,6 +12,7 @@ export type WriteOutcome = Extract<ReplicationEffect, { kind: 'acknowledged' | '
 interface Session {
   readonly route: number;
   readonly id: number;
+  readonly writer: number;
   /** The epoch in which it takes appends. Undefined until it has opened. */
   epoch: number | undefined;
   /** How many of its writes have no outcome. */
@@ -32,6 +34,8 @@ const writeBytesMax = 256 * 1024;
 export class AppendReceiver {
   /** Set before the replica closes. It then takes no appends, and ends each session after its last result. */
   isDraining = false;
+  /** Every replica keeps it, because any can become the primary. */
+  readonly recent: RecentAppends;
   readonly #replica: PartitionReplica;
   readonly #replicas: ReplicaSet;
   readonly #stampOffset: number;
@@ -47,6 +51,7 @@ export class AppendReceiver {
     stampOffset: number,
     send: (route: number, message: FromPrimary) => void,
   ) {
+    this.recent = new RecentAppends(replica.durable);
     this.#replica = replica;
     this.#replicas = replicas;
     this.#stampOffset = stampOffset;
@@ -60,7 +65,7 @@ export class AppendReceiver {
   /** Returns the writes that the shipping core must get next. */
   received(route: number, message: ToPrimary, now: Instant): AppendEvent[] {
     if (message.kind === 'open') {
-      this.#sessions.set(route, { route, id: message.session, epoch: undefined, writes: 0 });
+      this.#sessions.set(route, { route, id: message.session, writer: message.writer, epoch: undefined, writes: 0 });
       return [];
     }
     const session = this.#sessions.get(route);
@@ -92,7 +97,9 @@ export class AppendReceiver {
       if (session.epoch === epoch || session.writes > 0) continue;
       if (session.epoch === undefined) {
         session.epoch = epoch;
-        this.#send(session.route, { kind: 'opened', session: session.id, end: this.#replica.lineage.end });
+        const { lineage, durable } = this.#replica;
+        const history = this.recent.of(session.writer, durable);
+        this.#send(session.route, { kind: 'opened', session: session.id, end: lineage.end, history });
       } else {
         this.#sessions.delete(session.route);
         this.#send(session.route, { kind: 'ended', session: session.id });

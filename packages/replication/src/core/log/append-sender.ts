@@ -1,8 +1,7 @@
 import type { Instant } from '@engram/kernel';
 import type { Position } from '../shipping/epoch-history.js';
-import type { AppliedEntry } from '../shipping/messages.js';
 import type { PartitionReplica } from '../shipping/partition-replica.js';
-import { envelopeOf, kindOf, withoutEnvelope, writeEnvelope } from './entry-forms.js';
+import { kindOf, withoutEnvelope, writeEnvelope, type Envelope } from './entry-forms.js';
 import {
   localRoute,
   type AppendFailure,
@@ -10,6 +9,7 @@ import {
   type FromPrimary,
   type ToPrimary,
 } from './forward-messages.js';
+import { placesOf, type WriterHistory } from './recent-appends.js';
 import type { ReplicaSet } from './replica-set.js';
 
 /** An append of this replica's user. Serials and deadlines rise from one to the next. */
@@ -32,9 +32,11 @@ export interface SenderOutput {
 }
 
 interface Append extends NewAppend {
-  state: 'unsent' | 'sent' | 'in-doubt' | 'acknowledged' | 'concluded';
-  /** Whether the local log will show the entry if a primary has taken it. */
+  state: 'unsent' | 'sent' | 'overdue' | 'in-doubt' | 'acknowledged' | 'concluded';
+  /** Whether it was sent with its envelope, by which a log shows it. */
   isTraceable: boolean;
+  /** The last committed entry when it was sent. */
+  sentAfter: number;
   isAbandoned: boolean;
   /** Where the local log has shown it, or where the primary has acknowledged it. */
   epoch: number;
@@ -46,6 +48,7 @@ interface Session {
   readonly id: number;
   /** The end of the primary's log when it opened the session. */
   end: Position | undefined;
+  history?: WriterHistory;
 }
 
 const messageBytesMax = 1024 * 1024;
@@ -56,22 +59,28 @@ const messageAppendsMax = 4_096;
  *
  * Invariant: an append is sent again only if it can never be committed from an earlier session. After a session has broken, the
  * sender opens another one, and waits until its own log is committed up to where that began. It then has seen each of its entries
- * that will ever be in the log. So the log itself tells a repeat, and no replica keeps a table of appends.
+ * that will ever be in the log. So the log itself tells a repeat, whichever replicas restart or lose their disks. For entries that a
+ * trim has hidden, the primary tells what it remembers. If that does not reach back far enough, the append fails as unknown.
  */
 export class AppendSender {
   /** Until format 3 is in use, only single entries are sent, only to this replica, and none is repeated. */
   hasFormat3 = false;
+  /** Whether an append outlasts the primary's timeout, because another primary is soon to take the place of a lost one. */
+  expectsFailovers = false;
   readonly #replica: PartitionReplica;
   readonly #replicas: ReplicaSet;
   readonly #writer: number;
   readonly #output: SenderOutput;
-  /** All appends without an outcome. This map and the three lists are in the order of the calls. */
+  /** All appends without an outcome. This map and the lists are in the order of the calls. */
   readonly #appends = new Map<number, Append>();
   #unsent: Append[] = [];
+  /** The primary has stored these, and has given up waiting for their quorum. */
+  #overdue: Append[] = [];
   #inDoubt: Append[] = [];
   #acknowledged: Append[] = [];
   #session: Session | undefined;
   #lastSession = 0;
+  #skippedTo = 0;
 
   /** @param writer A random number that tells the entries of this opening from all others. */
   constructor(replica: PartitionReplica, replicas: ReplicaSet, writer: number, output: SenderOutput) {
@@ -89,6 +98,7 @@ export class AppendSender {
       deadline,
       state: 'unsent',
       isTraceable: true,
+      sentAfter: 0,
       isAbandoned: false,
       epoch: 0,
       seq: 0,
@@ -111,6 +121,7 @@ export class AppendSender {
     switch (message.kind) {
       case 'opened':
         session.end = message.end;
+        session.history = message.history;
         return;
       case 'acknowledged':
         return message.serials.forEach((serial, at) => this.#noteAcknowledged(serial, message.seqs[at]!));
@@ -126,27 +137,23 @@ export class AppendSender {
     if (this.#session?.route === route) this.#endSession('in-doubt');
   }
 
-  /** These entries have become durable in the local log. */
-  stored(entries: readonly AppliedEntry[]): void {
-    if (this.#appends.size === 0) return;
-    for (const { epoch, seq, operation } of entries) {
-      const envelope = operation && envelopeOf(operation);
-      const append = envelope?.writer === this.#writer ? this.#appends.get(envelope.serial) : undefined;
-      if (!append) continue;
-      append.epoch = epoch;
-      append.seq = seq;
-    }
+  /** An entry has become durable in the local log. */
+  stored({ writer, serial }: Pick<Envelope, 'writer' | 'serial'>, { epoch, seq }: Position): void {
+    const append = writer === this.#writer ? this.#appends.get(serial) : undefined;
+    if (!append) return;
+    append.epoch = epoch;
+    append.seq = seq;
   }
 
-  /** The local log has skipped entries that the primary had trimmed. */
-  skipped(): void {
-    for (const append of this.#appends.values())
-      if (append.state !== 'unsent' && !this.#isStored(append)) append.isTraceable = false;
+  /** The local log has skipped the entries up to `seq`, which the primary had trimmed. */
+  skipped(seq: number): void {
+    this.#skippedTo = seq;
   }
 
   advance(now: Instant): void {
     this.#followPrimary();
     if (this.#acknowledged.length > 0) this.#concludeAcknowledged(now);
+    if (this.#overdue.length > 0) this.#concludeOverdue(now);
     if (this.#inDoubt.length > 0) this.#settleDoubts(now);
     if (this.#unsent.length > 0) this.#sendOrExpire(now);
   }
@@ -154,7 +161,12 @@ export class AppendSender {
   nextWake(): Instant | undefined {
     const never = Infinity as Instant;
     const first = (appends: readonly Append[]): Instant => appends[0]?.deadline ?? never;
-    const next = Math.min(first(this.#unsent), first(this.#inDoubt), first(this.#acknowledged)) as Instant;
+    const next = Math.min(
+      first(this.#unsent),
+      first(this.#overdue),
+      first(this.#inDoubt),
+      first(this.#acknowledged),
+    ) as Instant;
     return next === never ? undefined : next;
   }
 
@@ -171,15 +183,16 @@ export class AppendSender {
     this.#endSession('in-doubt');
     this.#lastSession++;
     this.#session = { route, id: this.#lastSession, end: undefined };
-    this.#output.send(route, { kind: 'open', session: this.#lastSession });
+    this.#output.send(route, { kind: 'open', session: this.#lastSession, writer: this.#writer });
   }
 
   #endSession(stateOfSent: 'unsent' | 'in-doubt'): void {
     this.#session = undefined;
+    this.#overdue = [];
     for (const append of this.#appends.values()) {
-      if (append.state !== 'sent') continue;
-      append.state = stateOfSent;
-      if (append.isAbandoned || (stateOfSent === 'in-doubt' && !append.isTraceable))
+      if (append.state !== 'sent' && append.state !== 'overdue') continue;
+      append.state = append.state === 'sent' ? stateOfSent : 'in-doubt';
+      if (append.isAbandoned || (append.state === 'in-doubt' && !append.isTraceable))
         this.#conclude(append, { kind: 'unknown' });
     }
     this.#sortOut();
@@ -218,12 +231,32 @@ export class AppendSender {
   #noteFailed(serial: number, { reason, copies }: AppendFailure, isRemote: boolean): void {
     const append = this.#appends.get(serial);
     if (append?.state !== 'sent') return;
-    if (reason !== 'deposed' || !append.isTraceable || append.isAbandoned)
+    const { level, isTraceable, isAbandoned } = append;
+    const isQuorum = level !== 'all' && !this.#replicas.isBelowQuorum(level);
+    const isOverdue = reason === 'timeout' && this.expectsFailovers && isQuorum && copies > 0;
+    if (!(isOverdue || reason === 'deposed') || !isTraceable || isAbandoned)
       return this.#conclude(append, { kind: 'failed', reason, copies, isRemote });
+    if (isOverdue) {
+      append.state = 'overdue';
+      this.#overdue.push(append);
+      return;
+    }
     append.state = 'in-doubt';
     this.#inDoubt.push(append);
     // The primary is about to end this session. Only the next one can settle the doubt.
     this.#session!.end = undefined;
+  }
+
+  #concludeOverdue(now: Instant): void {
+    let over = 0;
+    for (const append of this.#overdue) {
+      const { state, seq, deadline } = append;
+      if (this.#isStored(append) && seq <= this.#committed) this.#conclude(append, { kind: 'acknowledged', seq });
+      else if (state === 'overdue' && deadline > now) break;
+      else this.#conclude(append, { kind: 'failed', reason: 'timeout', copies: 1, isRemote: false });
+      over++;
+    }
+    if (over > 0) this.#overdue = this.#overdue.slice(over);
   }
 
   #settleDoubts(now: Instant): void {
@@ -232,15 +265,25 @@ export class AppendSender {
     if (!hasSeenAll && this.#inDoubt[0]!.deadline > now) return;
     for (const append of this.#inDoubt) {
       if (append.state !== 'in-doubt' || (!hasSeenAll && append.deadline > now)) continue;
-      const { level, seq, isTraceable } = append;
+      const isTraced = hasSeenAll && this.#traceSkipped(append);
+      const { level, seq } = append;
       const isStored = this.#isStored(append);
       if (isStored && seq <= this.#committed && level !== 'all') this.#conclude(append, { kind: 'acknowledged', seq });
       // A replica that returns later would append an entry below a quorum again.
-      else if (!hasSeenAll || isStored || !isTraceable || this.#replicas.isBelowQuorum(level))
+      else if (!isTraced || isStored || this.#replicas.isBelowQuorum(level))
         this.#conclude(append, { kind: 'unknown' });
       else append.state = 'unsent';
     }
     this.#sortOut();
+  }
+
+  /** Looks for an append among the entries that the local log has skipped. Returns false if nobody knows them. */
+  #traceSkipped(append: Append): boolean {
+    if (this.#skippedTo <= append.sentAfter) return true;
+    const history = this.#session!.history!;
+    const place = placesOf(history, append.serial).find((one) => this.#replica.lineage.has(one));
+    if (place) this.stored({ writer: this.#writer, serial: append.serial }, place);
+    return history.after <= append.sentAfter && history.to >= this.#skippedTo;
   }
 
   #isStored({ epoch, seq }: Append): boolean {
@@ -277,6 +320,7 @@ export class AppendSender {
   #markSent(append: Append): ForwardedAppend {
     append.state = 'sent';
     append.seq = 0;
+    append.sentAfter = this.#committed;
     append.isTraceable = this.hasFormat3;
     if (this.hasFormat3) return append;
     return { serial: append.serial, level: append.level, operation: withoutEnvelope(append.operation) };

@@ -4,6 +4,7 @@ import { isBytes } from '@engram/kernel/internal/realms';
 import type { Position } from '../shipping/epoch-history.js';
 import { ackLevels, type AckLevel } from '../shipping/partition-assignment.js';
 import { isAppendable } from './entry-forms.js';
+import type { AppendRun, WriterHistory } from './recent-appends.js';
 
 /** The route between the sender and the receiver of one replica. Any other route is the number of a stream. */
 export const localRoute = 0;
@@ -25,12 +26,12 @@ export interface AppendFailure {
 
 export type ToPrimary =
   /** Ends the earlier session of this route. The primary responds once it takes appends. */
-  | { readonly kind: 'open'; readonly session: number }
+  | { readonly kind: 'open'; readonly session: number; readonly writer: number }
   | { readonly kind: 'appends'; readonly session: number; readonly appends: readonly ForwardedAppend[] };
 
 export type FromPrimary =
   /** No append of an earlier session can get into the log after `end`. */
-  | { readonly kind: 'opened'; readonly session: number; readonly end: Position }
+  | { readonly kind: 'opened'; readonly session: number; readonly end: Position; readonly history: WriterHistory }
   | {
       readonly kind: 'acknowledged';
       readonly session: number;
@@ -72,12 +73,16 @@ export function decodeForwardMessage(bytes: Uint8Array): ForwardMessage | undefi
 function fieldsOf(message: ForwardMessage): readonly unknown[] {
   switch (message.kind) {
     case 'open':
+      return [message.writer];
     case 'ended':
       return [];
     case 'appends':
       return [message.appends.map(({ serial, level, operation }) => [serial, ackLevels.indexOf(level), operation])];
-    case 'opened':
-      return [message.end.epoch, message.end.seq];
+    case 'opened': {
+      const { end, history } = message;
+      const runs = history.runs.map(({ serial, epoch, seq, count }) => [serial, epoch, seq, count]);
+      return [[end.epoch, end.seq], [history.after, history.to], runs];
+    }
     case 'acknowledged':
       return [message.serials, message.seqs];
     case 'failed':
@@ -89,14 +94,24 @@ function messageOf([kind, session, first, second, third]: unknown[]): ForwardMes
   if (!isCount(session)) return undefined;
   switch (kind) {
     case 'open':
+      return isCount(first) ? { kind, session, writer: first } : undefined;
     case 'ended':
       return { kind, session };
     case 'appends': {
       const appends = Array.isArray(first) ? first.map(appendOf) : [undefined];
       return appends.every((append) => append !== undefined) ? { kind, session, appends } : undefined;
     }
-    case 'opened':
-      return isCount(first) && isCount(second) ? { kind, session, end: { epoch: first, seq: second } } : undefined;
+    case 'opened': {
+      if (!isPair(first) || !isPair(second) || !Array.isArray(third)) return undefined;
+      const runs = third.map(runOf);
+      if (!runs.every((run) => run !== undefined)) return undefined;
+      return {
+        kind,
+        session,
+        end: { epoch: first[0], seq: first[1] },
+        history: { after: second[0], to: second[1], runs },
+      };
+    }
     case 'acknowledged':
       if (!areCounts(first) || !areCounts(second) || first.length !== second.length) return undefined;
       return { kind, session, serials: first, seqs: second };
@@ -117,5 +132,12 @@ function appendOf(fields: unknown): ForwardedAppend | undefined {
   return { serial, level, operation };
 }
 
+function runOf(fields: unknown): AppendRun | undefined {
+  if (!areCounts(fields) || fields.length !== 4) return undefined;
+  const [serial, epoch, seq, count] = fields as [number, number, number, number];
+  return { serial, epoch, seq, count };
+}
+
+const isPair = (value: unknown): value is [number, number] => areCounts(value) && value.length === 2;
 const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
 const areCounts = (value: unknown): value is number[] => Array.isArray(value) && value.every(isCount);

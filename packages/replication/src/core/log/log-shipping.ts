@@ -1,10 +1,11 @@
 import type { Core, Instant, Random, Wake } from '@engram/kernel';
-import type { ReplicationEffect, ReplicationEvent } from '../shipping/messages.js';
+import type { AppliedEntry, ReplicationEffect, ReplicationEvent } from '../shipping/messages.js';
 import type { PartitionReplica } from '../shipping/partition-replica.js';
 import type { ReplicationCore } from '../shipping/replication.js';
 import { AppendReceiver } from './append-receiver.js';
 import { AppendSender, type AppendOutcome, type NewAppend } from './append-sender.js';
 import { CommitNotices } from './commit-notices.js';
+import { envelopeOf } from './entry-forms.js';
 import {
   decodeForwardMessage,
   encodeForwardMessage,
@@ -31,6 +32,15 @@ export type ShippingEvent =
 export type ShippingEffect =
   ReplicationEffect | { readonly kind: 'append-concluded'; readonly serial: number; readonly outcome: AppendOutcome };
 
+export interface ShippingSettings {
+  readonly replicas: ReplicaSet;
+  readonly autoPromote: boolean;
+  readonly random: Random;
+}
+
+/** A follower that is a few busy syncs behind must not make every append wait for two syncs in a row. */
+const lagEntriesMax = 4_096;
+
 /**
  * The shipping core as a log without a coordinator runs it: its primary ships early, renews its epoch itself, announces commits,
  * and takes the appends of all replicas.
@@ -46,7 +56,7 @@ export class LogShipping implements Core<ShippingEvent, ShippingEffect> {
   readonly #local: ForwardMessage[] = [];
   #effects: ShippingEffect[] = [];
 
-  constructor(core: ReplicationCore, replica: PartitionReplica, replicas: ReplicaSet, random: Random) {
+  constructor(core: ReplicationCore, replica: PartitionReplica, { replicas, autoPromote, random }: ShippingSettings) {
     this.#core = core;
     this.#replica = replica;
     this.#replicas = replicas;
@@ -58,8 +68,9 @@ export class LogShipping implements Core<ShippingEvent, ShippingEffect> {
       send,
       conclude: (serial, outcome) => this.#effects.push({ kind: 'append-concluded', serial, outcome }),
     });
+    this.#sender.expectsFailovers = autoPromote;
     this.#receiver = new AppendReceiver(replica, replicas, random.below(2 ** 31), send);
-    core.earlyShipping.policy = { allows: (epoch) => replicas.canRenew(epoch), announcesSyncs: false };
+    core.earlyShipping.policy = { allows: (epoch) => replicas.canRenew(epoch), announcesSyncs: false, lagEntriesMax };
     replica.isRescued = isRescued;
   }
 
@@ -113,8 +124,9 @@ export class LogShipping implements Core<ShippingEvent, ShippingEffect> {
       case 'snapshot-merged': {
         const { durable } = this.#replica;
         this.#pass(event, now);
-        if (this.#replica.durable > durable) this.#sender.skipped();
-        return;
+        if (this.#replica.durable === durable) return;
+        this.#sender.skipped(this.#replica.durable);
+        return this.#receiver.recent.skipped(this.#replica.durable);
       }
       default:
         return this.#pass(event, now);
@@ -134,7 +146,7 @@ export class LogShipping implements Core<ShippingEvent, ShippingEffect> {
           next.push({ kind: 'entries-reviewed', id: effect.id, entries: effect.operations.map(reviewRescued) });
           continue;
         case 'apply':
-          this.#sender.stored(effect.entries);
+          for (const entry of effect.entries) this.#noteStored(entry);
           break;
         case 'close-stream':
           this.#lost(effect.stream);
@@ -148,6 +160,13 @@ export class LogShipping implements Core<ShippingEvent, ShippingEffect> {
       this.#effects.push(effect);
     }
     for (const each of next) this.#pass(each, now);
+  }
+
+  #noteStored(entry: AppliedEntry): void {
+    const envelope = entry.operation && envelopeOf(entry.operation);
+    if (!envelope) return;
+    this.#sender.stored(envelope, entry);
+    this.#receiver.recent.add(envelope, entry);
   }
 
   #send(route: number, message: ForwardMessage): void {

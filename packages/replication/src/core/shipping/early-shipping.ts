@@ -13,9 +13,9 @@ export interface EarlyShippingPolicy {
   allows(epoch: number, now: Instant): boolean;
   /** Whether followers are told at once when the primary has synced. Otherwise they learn it with the next message. */
   readonly announcesSyncs: boolean;
+  /** Entries go early only while every follower lacks fewer than this many. @default 128 */
+  readonly lagEntriesMax?: number;
 }
-
-const lagEntriesMax = 128;
 
 /**
  * Ships a primary's entries while it writes them, so that a write waits for one sync instead of two in a row. An entry still
@@ -78,6 +78,7 @@ export class EarlyShipping {
   #goAhead(copy: PartitionReplica, now: Instant): boolean {
     const { reign, durable } = copy;
     if (!reign?.open || reign.cursors.size === 0 || !this.policy!.allows(reign.epoch, now)) return false;
+    const { lagEntriesMax = 128 } = this.policy!;
     // A primary with a full disk cannot open the later epoch, and could then not help a replica that is behind.
     for (const { mode, acked } of reign.cursors.values())
       if (mode !== 'live' || durable - acked >= lagEntriesMax) return false;

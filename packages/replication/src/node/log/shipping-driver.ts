@@ -63,7 +63,8 @@ export class ShippingDriver {
     const start = { records: [], entries: [], nextLsn: wal.recovery.nextLsn, replay };
     this.core = new ReplicationCore(self, random, checksum, start, { ...tuning.shipping, partitions: 1 });
     // A simulated host may give each opening the same random numbers.
-    this.#shipping = new LogShipping(this.core, replica, replicas, random.fork(`appends ${clock.now()}`));
+    const settings = { ...this.#settings, random: random.fork(`appends ${clock.now()}`) };
+    this.#shipping = new LogShipping(this.core, replica, settings);
     this.#driver = new Driver(this.#shipping, clock, (effect) => this.#perform(effect));
     void this.gate.run(this.#links, () => this.#useFormat3());
     // No lease is needed: a fenced primary commits nothing, and readers see only what is committed.
