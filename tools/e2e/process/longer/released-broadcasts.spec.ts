@@ -1,14 +1,28 @@
-/** Members of the built releases, which only gossip, among those of today. */
+/** Members of the built releases among those of today. 0.5.0 only gossips, and 0.6.0 passes no broadcast on. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
+import { runAsync } from '@engram/kernel/node';
+import { SimWorld } from '@engram/kernel/sim';
 import * as today from '@engram/swim';
+import { simulatedMachine } from '@engram/swim/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import { buildRelease } from '../../releases/build-release.js';
 
-test('members of 0.5.0 and of today get each other’s broadcasts once, also after one is upgraded', async () => {
-  const entry = join(buildRelease('426f7972'), 'packages/swim/dist/index.js');
-  const released = (await import(pathToFileURL(entry).href)) as typeof today;
+const releases = [
+  ['0.5.0', '426f7972'],
+  ['0.6.0', 'c714e0d3'],
+] as const;
+const current = { createSwim: today.createSwim, simulatedMachine };
+const load = (commit: string, entry: string) =>
+  import(pathToFileURL(join(buildRelease(commit), 'packages/swim/dist', entry)).href);
+const simulated = async (commit: string) => ({
+  ...(await load(commit, 'index.js')),
+  ...(await load(commit, 'testing/index.js')),
+});
+
+test.each(releases)('members of %s and of today hear each other once, also after an upgrade', async (_, commit) => {
+  const released = (await load(commit, 'index.js')) as typeof today;
   const key = today.generateKey();
   const members = new Map<string, { readonly node: today.SwimNode; readonly heard: string[] }>();
   const rejected: string[] = [];
@@ -47,4 +61,64 @@ test('members of 0.5.0 and of today get each other’s broadcasts once, also aft
   await start(today, 'b');
   await exchange('after');
   expect(rejected).toEqual([]);
+});
+
+/** Members n0, n1, … of the given releases, on simulated machines. */
+async function simulate(codes: readonly (typeof current)[]) {
+  const world = new SimWorld({ seed: 1 });
+  const run = (ms: number) => runAsync(world, { untilMs: world.nowMs + ms });
+  const members: { node: today.SwimNode; heard: string[] }[] = [];
+  async function boot(code: typeof current, name: string, env: Parameters<typeof simulatedMachine>[0]): Promise<void> {
+    const options = { cluster: 'mixed', name, bind: env.address, seeds: ['10.0.0.1:7946'] };
+    const node = await code.createSwim({ ...options, clock: env.clock, machine: code.simulatedMachine(env) });
+    const heard: string[] = [];
+    node.on('broadcast', ({ from, bytes }) => heard.push(`${from} ${Buffer.from(bytes).toString()}`));
+    members.push({ node, heard });
+    await node.join();
+  }
+  for (const [index, code] of codes.entries()) {
+    const start = (env: Parameters<typeof simulatedMachine>[0]): object => {
+      void boot(code, `n${index}`, env);
+      return {};
+    };
+    world.addNode(`n${index}`, start, { address: `10.0.0.${index + 1}:7946` });
+    await run(50);
+  }
+  await run(20_000);
+  return { world, run, members };
+}
+
+test('in a cluster that needs a tree, members of three releases hear each other once, and without gossip in order', async () => {
+  const codes = [current, current, await simulated('426f7972'), await simulated('c714e0d3')];
+  const { run, members } = await simulate(Array.from({ length: 80 }, (_, index) => codes[index % 4]));
+  const senders = members.slice(0, 4).map(({ node }) => node);
+  const rounds = ['1', '2', '3', '4', '5'];
+  for (const round of rounds) {
+    for (const node of senders) await node.broadcast('t', round);
+    await run(1_000);
+  }
+  await run(5_000);
+  for (const [index, { node, heard }] of members.entries()) {
+    for (const { name } of senders.filter((sender) => sender !== node)) {
+      const texts = heard.filter((text) => text.startsWith(`${name} `));
+      const isGossip = name === 'n2' || index % 4 === 2;
+      expect(isGossip ? texts.sort() : texts, node.name).toEqual(rounds.map((round) => `${name} ${round}`));
+    }
+  }
+});
+
+test('a member of 0.6.0 gets a broadcast as large as a request', async () => {
+  const { run, members } = await simulate([current, await simulated('c714e0d3')]);
+  await members[0]!.node.broadcast('t', 'x'.repeat(262_144));
+  await run(1_000);
+  expect(members[1]!.heard.map(({ length }) => length)).toEqual(['n0 '.length + 262_144]);
+});
+
+test('today’s member relays a broadcast between two members of 0.6.0', async () => {
+  const released = await simulated('c714e0d3');
+  const { world, run, members } = await simulate([current, released, released]);
+  world.network.block(['n1'], ['n2']);
+  await members[1]!.node.broadcast('t', 'relayed');
+  await run(3_000);
+  expect(members[2]!.heard).toEqual(['n1 relayed']);
 });
