@@ -2,13 +2,13 @@
  * Packs everything that is published, in the form for a registry: `node tools/workspace/pack.mjs DIRECTORY`. Needs the
  * build. `tarballs.mjs` makes the form that is installed from files.
  *
- * Libraries are packed unchanged, except for their pages and source maps. An application also lists every package that it
- * was tested with, in its exact version, because npm 12, pnpm and yarn read no lock file from a package.
+ * Libraries are packed unchanged, except for their pages, source maps and unreferenced sources. An application also lists every
+ * package that it was tested with, in its exact version, because npm 12, pnpm and yarn read no lock file from a package.
  */
 import { execSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join, relative, resolve, toNamespacedPath } from 'node:path';
+import { basename, join, relative, resolve, sep, toNamespacedPath } from 'node:path';
 import { packedPage, publishedPage } from './packed-pages.mjs';
 import { requireBuild } from './require-build.mjs';
 import { root } from './ensure-installed.mjs';
@@ -50,7 +50,10 @@ export function pack(destination, { adapt = (manifest) => manifest, repository }
         !/^(node_modules|out-tsc|test)$/.test(relative(toNamespacedPath(directory), toNamespacedPath(path)));
       cpSync(directory, copy, { recursive: true, filter });
       manifests[index] = packPages(copy, folder, manifests[index], repository);
-      if (!application) dropMapsOfCode(copy);
+      if (!application) {
+        dropMapsOfCode(copy);
+        dropUnreferencedSources(copy);
+      }
       writeFileSync(join(copy, 'package.json'), `${JSON.stringify(manifests[index], null, 2)}\n`);
       return `./${basename(copy)}`;
     });
@@ -94,6 +97,17 @@ function dropMapsOfCode(copy) {
     const file = join(copy, 'dist', name.slice(0, -'.map'.length));
     writeFileSync(file, readFileSync(file, 'utf8').replace(/\n\/\/# sourceMappingURL=.*\s*$/, '\n'));
     rmSync(`${file}.map`);
+  }
+}
+
+/** Sources are there for an editor's "go to definition" and for the links of the pages. The others would be a tenth of an install. */
+function dropUnreferencedSources(copy) {
+  const pages = pagesIn(copy).map((name) => readFileSync(join(copy, name), 'utf8'));
+  const names = readdirSync(join(copy, 'src'), { recursive: true }).map((name) => name.replaceAll(sep, '/'));
+  for (const name of names.filter((each) => /(?<!\.d)\.ts$/.test(each))) {
+    const isDeclared = existsSync(join(copy, 'dist', name.replace(/\.ts$/, '.d.ts')));
+    const isLinked = pages.some((page) => page.includes(`src/${name}`));
+    if (!isDeclared && !isLinked) rmSync(join(copy, 'src', name));
   }
 }
 
