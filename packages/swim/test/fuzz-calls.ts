@@ -1,10 +1,10 @@
 import { assert, Random } from '@engram/kernel';
 import { encodeCallFrame, failures, type CallMessage } from '../src/core/calls/frames.js';
 import type { CallEffect } from '../src/core/calls/messages.js';
-import { CallBench } from './call-fixtures.js';
+import { alive, CallBench } from './call-fixtures.js';
 import type { TrialOptions } from './fuzz-trial.js';
 import { HostileDatagrams, lies, oddities } from './hostile-datagrams.js';
-import { cluster, generationOfTests, id } from './swim-fixtures.js';
+import { addressOf, cluster, generationOfTests, id, identity } from './swim-fixtures.js';
 
 export interface CallsReport {
   readonly rejected: number;
@@ -12,8 +12,20 @@ export interface CallsReport {
   readonly handled: number;
 }
 
-const limits = { connectionsMax: 3, callsPerConnectionMax: 8, callsPerMemberMax: 16, callsMax: 20, bytesMax: 2_000 };
+const limits = {
+  connectionsMax: 3,
+  tunnelsMax: 2,
+  callsPerConnectionMax: 8,
+  callsPerMemberMax: 16,
+  callsMax: 20,
+  bytesMax: 2_000,
+};
 const names = ['b', 'c', 'd', 'e'];
+/**
+ * A peer has two lines, or one and a search, and there is a check of each member and of the ports. A search has two streams
+ * at most here, because the bench knows no relays.
+ */
+const streamsMax = 5 * limits.connectionsMax + 3 * limits.tunnelsMax + 2 * (names.length + 1);
 
 /**
  * Both ends of kept connections receive damaged frames, and well-formed ones in any order.
@@ -45,7 +57,7 @@ export function fuzzCalls({ seed, count, onProgress }: TrialOptions): CallsRepor
       report.handled += Number(effect.kind === 'run-handler');
     }
     assert(Math.max(calls.size, runs.size) <= limits.callsMax, 'calls and runs are limited');
-    assert(streams.size <= 2 * limits.connectionsMax, 'connections are limited');
+    assert(streams.size <= streamsMax, 'connections are limited');
   };
 
   for (let step = 1; step <= count; step++) {
@@ -57,6 +69,23 @@ export function fuzzCalls({ seed, count, onProgress }: TrialOptions): CallsRepor
       streams.set(-step, random.pick(names));
       check(bench.hello(-step, streams.get(-step)!));
     }
+    if (random.chance(0.02)) {
+      const stream = -step - 0.5;
+      const name = random.pick(names);
+      const opening = {
+        kind: random.pick(['tunnel', 'callback'] as const),
+        from: identity(name),
+        target: id('a'),
+        token: step,
+      };
+      streams.set(stream, name);
+      check(bench.handle({ kind: 'stream-opened', stream, from: addressOf(name), opening }));
+      check(
+        bench.handle({ kind: 'stream-received', stream, bytes: random.chance(0.5) ? hello : damaged(random, hello) }),
+      );
+    }
+    if (random.chance(0.05)) check(bench.handle({ kind: 'datagram-received', bytes: packets.next().bytes }));
+    if (streams.size === 0) continue;
     const [stream, name] = random.pick([...streams]);
     const call = stream > 0 || random.chance(0.1) ? random.pick([0, ...calls]) : step;
     const message = messageOf(random, random.chance(0.9) === stream > 0, name, call);
@@ -67,7 +96,7 @@ export function fuzzCalls({ seed, count, onProgress }: TrialOptions): CallsRepor
     });
     const bytes = random.chance(0.7) ? frame : random.chance(0.8) ? damaged(random, frame) : packets.next().bytes;
     check(bench.handle({ kind: 'stream-received', stream, bytes }));
-    bench.core.helloFrom(random.chance(0.5) ? bytes : damaged(random, hello));
+    bench.core.openingOf(random.chance(0.5) ? bytes : damaged(random, hello));
     const run = random.pick([0, ...runs]);
     if (random.chance(0.1) && runs.delete(run))
       check(bench.handle({ kind: 'handler-returned', run, bytes: random.bytes(random.below(200)) }));
@@ -75,6 +104,8 @@ export function fuzzCalls({ seed, count, onProgress }: TrialOptions): CallsRepor
     if (random.chance(0.1)) check(bench.advance(random.below(1_000)));
     if (step % 256 === 0) onProgress?.(step);
   }
+  // A member without a route is searched for as long as it lives.
+  for (const name of names) check(bench.handle({ kind: 'member-changed', member: { ...alive(name), state: 'dead' } }));
   for (let wakes = 0; wakes < 4; wakes++) check(bench.advance(2 ** 31));
   assert(calls.size + runs.size + streams.size === 0 && bench.core.nextWake() === undefined, 'nothing is left');
   return report;

@@ -25,6 +25,31 @@ describe.each(Object.keys(faults))('a member that %s', (fault) => {
   });
 });
 
+test.each(['refuses connections', 'has no link to the caller'])(
+  'large metadata arrives from a member that %s',
+  async (fault) => {
+    const sim = await RouteWorld.start(3);
+    faults[fault](sim);
+    await sim.node('n2').setMetadata(Buffer.from('x'.repeat(1_000)));
+    await sim.run(8_000);
+    expect(String(sim.node('n0').members.get('n2').metadata)).toBe('x'.repeat(1_000));
+  },
+);
+
+test('a member whose UDP is blocked is seen to leave', async () => {
+  const sim = await RouteWorld.start(3);
+  sim.blockUdp('n2');
+  await sim.outcome(sim.node('n2').leave());
+  expect(sim.node('n0').members.get('n2').state).toBe('left');
+});
+
+test('requests that are too short for the search of a detour still cause it', async () => {
+  const sim = await RouteWorld.start(3);
+  sim.cutLink('n0', 'n2');
+  for (let count = 0; count < 7; count++) await sim.ask('n0', 'n2', 100);
+  expect(await sim.ask('n0', 'n2', 100)).toBe('n2');
+});
+
 test('two members need no third one if one of them can dial', async () => {
   const sim = await RouteWorld.start(2);
   sim.world.network.disturb('*', 'n1', { streamRefuse: 1 });

@@ -1,6 +1,7 @@
 import { plusMs, type Instant, type NodeId } from '@engram/kernel';
 import { sooner } from './instants.js';
 import type { RequestId } from './messages.js';
+import type { OpenStreams } from './open-streams.js';
 import type { PacketWriter } from './packet-writer.js';
 import type { VersionedMembers } from './versioned-members.js';
 import type { SwimContext } from './swim-context.js';
@@ -14,16 +15,25 @@ export class Leaving {
   readonly #context: SwimContext;
   readonly #roster: VersionedMembers;
   readonly #writer: PacketWriter;
+  readonly #streams: OpenStreams;
   readonly #endAt: Instant;
   #tryAt: Instant;
   readonly #confirmed = new Set<NodeId>();
   readonly #asked = new Map<number, NodeId>();
 
-  constructor(request: RequestId, context: SwimContext, roster: VersionedMembers, writer: PacketWriter, now: Instant) {
+  constructor(
+    request: RequestId,
+    context: SwimContext,
+    roster: VersionedMembers,
+    writer: PacketWriter,
+    streams: OpenStreams,
+    now: Instant,
+  ) {
     this.request = request;
     this.#context = context;
     this.#roster = roster;
     this.#writer = writer;
+    this.#streams = streams;
     this.#endAt = plusMs(now, context.options.leaveTimeoutMs);
     this.#tryAt = now;
   }
@@ -43,19 +53,20 @@ export class Leaving {
     return this.#confirmed.size >= this.#confirmationsPossible();
   }
 
-  /** Sends pings that carry the `left` claim. Each ack proves that one more peer knows it. */
+  /** Sends pings that carry the `left` claim. Each ack proves that one more peer knows it. Repeated pings also go by stream, in case UDP is blocked. */
   sayGoodbye(now: Instant): void {
     const { options, random } = this.#context;
     const missing = this.#confirmationsPossible() - this.#confirmed.size;
-    const count = this.#asked.size === 0 ? Math.max(missing, toldFirstMax) : missing;
+    const isFirst = this.#asked.size === 0;
+    const count = isFirst ? Math.max(missing, toldFirstMax) : missing;
     for (const id of this.#roster.table.reachable.pick(count, random, (peer) => !this.#confirmed.has(peer))) {
       const peer = this.#roster.known(id).member;
       const seq = random.uint32();
       this.#asked.set(seq, id);
-      this.#writer.sendWithNews(peer.address, [
-        this.#writer.ping(seq, id),
-        this.#roster.claimBytes(this.#roster.self.member.id, now),
-      ]);
+      const goodbye = [this.#writer.ping(seq, id), this.#roster.claimBytes(this.#roster.self.member.id, now)];
+      this.#writer.sendWithNews(peer.address, goodbye);
+      if (!isFirst && options.streamProbes)
+        this.#streams.open({ purpose: 'probe', to: peer.address, seq }, goodbye, now);
     }
     this.#tryAt = sooner(this.#endAt, plusMs(now, options.timeoutMs));
   }

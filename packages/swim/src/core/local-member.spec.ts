@@ -31,10 +31,3 @@ test('a failed probe holds nothing back while other members are heard', () => {
   own.setMetadata(update, now);
   expect(announced).toEqual(['a']);
 });
-
-test('urgent metadata is announced by a deaf node too', () => {
-  const { own, announced } = localMember();
-  own.periodEnded(true);
-  own.setMetadata({ ...update, isUrgent: true }, now);
-  expect(announced).toEqual(['a']);
-});

@@ -140,13 +140,13 @@ export class LocalMember {
    * New metadata has a new incarnation, which refutes every suspicion, also one that this node has not heard. So a deaf node
    * announces none: it would stay listed although it answers nobody.
    */
-  setMetadata({ request, bytes, isUrgent }: Extract<SwimEvent, { kind: 'set-metadata' }>, now: Instant): void {
+  setMetadata({ request, bytes }: Extract<SwimEvent, { kind: 'set-metadata' }>, now: Instant): void {
     const { metadataBytesMax } = this.#context.options;
     if (bytes.length > metadataBytesMax)
       return this.#context.refuse(request, 'payload_too_large', tooLarge('metadata', bytes.length, metadataBytesMax));
     this.#say(bytes, this.#self, this.#self.metadata.version, now);
     this.#hasUnannouncedMetadata = true;
-    if (this.#context.phase === 'joined' && (!this.#isDeaf || isUrgent === true)) this.announce(now);
+    if (this.#context.phase === 'joined' && !this.#isDeaf) this.announce(now);
     this.#context.complete(request);
   }
 

@@ -48,12 +48,14 @@ export type SwimEvent =
   /** The current addresses of the configured seeds. Replaces the previous ones. */
   | { readonly kind: 'seeds-resolved'; readonly addresses: readonly Address[] }
   /** A node that has received nothing since its last, failed probe spreads the new value once it receives again. */
+  | { readonly kind: 'set-metadata'; readonly request: RequestId; readonly bytes: Uint8Array }
+  /** Metadata that the driver has got from its owner by a way of its own. Ignored unless the core is pulling it. */
   | {
-      readonly kind: 'set-metadata';
-      readonly request: RequestId;
+      readonly kind: 'metadata-fetched';
+      readonly id: NodeId;
+      readonly generation: number;
+      readonly version: number;
       readonly bytes: Uint8Array;
-      /** Spreads the value even if this node receives nothing. @internal */
-      readonly isUrgent?: boolean;
     }
   /**
    * Sent to all members. Each member receives it with high probability, and each application at most once. Small

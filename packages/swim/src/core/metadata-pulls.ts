@@ -2,7 +2,7 @@ import { plusMs, type Instant, type NodeId } from '@engram/kernel';
 import { isReachable } from './claims.js';
 import { encodeMessage } from './codec.js';
 import { Deadlines } from './deadlines.js';
-import type { Identity, Metadata } from './member.js';
+import type { Metadata } from './member.js';
 import type { MemberRecord } from './member-table.js';
 import { isMetadataOf } from './metadata.js';
 import type { StreamId } from './messages.js';
@@ -63,9 +63,9 @@ export class MetadataPulls {
    * Handles the owner's answer. An owner that updates faster than gossip spreads never returns the announced version,
    * so another one is shown while the pulls go on.
    */
-  pulled(id: NodeId, from: Identity, { generation, version, bytes }: Extract<WireMessage, { kind: 'metadata' }>): void {
+  pulled(id: NodeId, { generation, version, bytes }: Omit<Extract<WireMessage, { kind: 'metadata' }>, 'kind'>): void {
     const record = this.#roster.get(id);
-    if (!isWanted(record) || from.id !== id || generation !== record.member.generation) return;
+    if (!isWanted(record) || generation !== record.member.generation) return;
     const { metadata: announced } = record.member;
     const value = { version, bytesLength: bytes.length, bytes };
     if (version <= (announced.last?.version ?? 0) && version !== announced.version) return;

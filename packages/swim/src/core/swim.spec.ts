@@ -702,7 +702,7 @@ describe('leaving', () => {
     bench.dispatch({ kind: 'leave', request: 9 });
     const effects = bench.runMs(6_000);
     expect(sentMessages(effects, 'ping').length).toBeGreaterThan(6);
-    expect(effects.at(-1)).toEqual({ kind: 'leave-finished', request: 9, confirmed: 0 });
+    expect(effects).toContainEqual({ kind: 'leave-finished', request: 9, confirmed: 0 });
     expect(bench.ms).toBe(6_000);
   });
 

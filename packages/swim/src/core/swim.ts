@@ -198,6 +198,12 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     return this.#userMessages.isGossipingOwn;
   }
 
+  /** The member whose metadata a stream of this node pulls; undefined for any other stream. @internal */
+  metadataOwnerOf(stream: StreamId): NodeId | undefined {
+    const conversation = this.#streams.get(stream);
+    return conversation?.purpose === 'metadata' ? conversation.id : undefined;
+  }
+
   /** A snapshot of the counters and the current values. */
   stats(): SwimStats {
     const { stats, health } = this.#context;
@@ -267,6 +273,9 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
         return this.#contactSeeds(this.#seeds.replace(event.addresses, now), now);
       case 'set-metadata':
         return this.#own.setMetadata(event, now);
+      case 'metadata-fetched':
+        if (this.#context.isActive) this.#pulls.pulled(event.id, event);
+        return;
       case 'broadcast':
         return this.#userMessages.broadcast(event, now);
       case 'send-message':
@@ -405,7 +414,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     this.#joining.abandon('shutting_down', 'the node was told to leave');
     this.#roster.put('member-left', { ...this.#roster.self, member: { ...this.self(), state: 'left' }, since: now });
     this.#own.announce(now);
-    this.#leaving = new Leaving(request, context, this.#roster, this.#writer, now);
+    this.#leaving = new Leaving(request, context, this.#roster, this.#writer, this.#streams, now);
     this.#sayGoodbye(this.#leaving, now);
   }
 
@@ -696,6 +705,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
         return this.#streamOver(stream, messages.length === 0 ? 'not-joined' : 'an unexpected answer', now);
       case 'probe':
         this.#streams.end(stream);
+        if (this.#leaving && message?.kind === 'ack') return this.#goodbyeHeard(this.#leaving, message.seq, from.id);
         if (message?.kind === 'ack' && message.seq === conversation.seq && this.#prober.isAbout(message.seq, from.id)) {
           this.#prober.acked(conversation.seq, from.id, 'acked-by-stream', now);
           this.#judgement.clearSuspicion(from.id);
@@ -712,7 +722,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
         return this.#own.raiseIncarnationAbove(conversation.claim, now);
       case 'metadata':
         this.#streams.end(stream);
-        if (message?.kind === 'metadata') this.#pulls.pulled(conversation.id, from, message);
+        if (message?.kind === 'metadata' && from.id === conversation.id) this.#pulls.pulled(from.id, message);
         return;
       case 'inquiry':
       case 'namesake':

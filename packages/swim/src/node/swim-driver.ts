@@ -37,6 +37,7 @@ import { EventLoopStalls, type StallOptions } from './event-loop-stalls.js';
 import { Histogram } from './histogram.js';
 import type { KnownPeersFile } from './known-peers-file.js';
 import { MemberViews, type MetadataCodec, type SwimMember, type SwimMembers } from './member-view.js';
+import { MetadataCalls } from './metadata-calls.js';
 import { OutgoingMessages } from './outgoing-messages.js';
 import { blockedEvent } from './port-warning.js';
 import { RejectionLog, type RejectionReason } from './rejection-log.js';
@@ -96,6 +97,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
   readonly #core: SwimCore;
   readonly #driver: Driver<SwimEvent, SwimEffect>;
   readonly #calls: CallDriver;
+  readonly #metadataCalls: MetadataCalls | undefined;
   readonly #outgoing: OutgoingMessages;
   readonly #broadcasts: BroadcastDriver;
   readonly #stallWarnings = new StallWarnings();
@@ -169,6 +171,9 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
       onHandlerError: parts.onHandlerError,
       onError: (error) => this.#fail(error),
     });
+    this.#metadataCalls = parts.isClusterNode
+      ? undefined
+      : new MetadataCalls({ core: this.#core, calls: this.#calls, dispatch: (event) => this.#dispatch(event) });
     this.#outgoing = new OutgoingMessages({
       core: this.#core,
       calls: this.#calls,
@@ -300,9 +305,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
   async setMetadata(metadata: M, { signal }: Waiting = {}): Promise<void> {
     this.#checkOpen(signal);
     const bytes = bytesOf(this.#parts.codec.encode(metadata));
-    // A cluster node publishes only changes of its condition, which the others need most when it is in trouble.
-    const isUrgent = this.#parts.isClusterNode;
-    return this.#request((request) => ({ kind: 'set-metadata', request, bytes, isUrgent }), signal);
+    return this.#request((request) => ({ kind: 'set-metadata', request, bytes }), signal);
   }
 
   async setClusterId(clusterId: string, { signal }: Waiting = {}): Promise<void> {
@@ -395,13 +398,16 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
   /** Called by the transport when a frame arrives. */
   receiveFrame(stream: StreamId, from: Address, bytes: Uint8Array): void {
     if (this.#calls.takesFrame(stream, from, bytes)) return;
+    this.#metadataCalls?.answered(stream);
     this.#stalls.beforeInput();
     this.#dispatch({ kind: 'stream-received', stream, from, bytes });
   }
 
   /** Called by the transport when a stream has ended and the core did not close it. */
   streamClosed(stream: StreamId, reason: string): void {
-    if (!this.#calls.takesClose(stream, reason)) this.#dispatch({ kind: 'stream-closed', stream, reason });
+    if (this.#calls.takesClose(stream, reason)) return;
+    this.#metadataCalls?.ended(stream);
+    this.#dispatch({ kind: 'stream-closed', stream, reason });
   }
 
   /** Called by the transport when input is dropped before it reaches the core. */
@@ -421,10 +427,12 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
         this.#sockets.sendDatagram(effect.to, effect.bytes);
         return this.#broadcasts.advance();
       case 'open-stream':
+        this.#metadataCalls?.opened(effect.stream);
         return this.#sockets.open(effect.stream, effect.to, effect.bytes);
       case 'send-stream':
         return this.#sockets.send(effect.stream, effect.bytes);
       case 'close-stream':
+        this.#metadataCalls?.ended(effect.stream);
         return this.#sockets.end(effect.stream);
       case 'resolve-seeds':
         return this.seedsChanged();

@@ -309,7 +309,9 @@ export class Caller {
   #proceed(peer: Peer, now: Instant): void {
     if (this.#peers.get(peer.name) !== peer) return;
     const { line } = peer;
-    if (isIdle(peer) && (!line || !peer.isKept)) return this.#drop(peer, unavailable('no call needs the connection'));
+    // The first search outlasts its calls. Otherwise calls with short timeouts would never find a detour, nor its absence.
+    const isNeeded = !isIdle(peer) || (line ? peer.isKept : peer.search !== undefined);
+    if (!isNeeded) return this.#drop(peer, unavailable('no call needs the connection'));
     if (!line) return;
     if (peer.retired?.sent.size === 0) this.#closeRetired(peer, peer.retired);
     if (!line.isSilent) this.#send(peer, line, now);

@@ -1,0 +1,60 @@
+/** Members of the built releases among those of today, on a simulated network with blocked links and ports. */
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { describe, expect, test } from 'vitest';
+import { RouteWorld, type Release } from '../../../../packages/swim/test/route-world.js';
+import { buildRelease } from '../../releases/build-release.js';
+
+async function load(commit: string): Promise<Release> {
+  const from = (entry: string) => import(pathToFileURL(join(buildRelease(commit), 'packages/swim/dist', entry)).href);
+  return { ...(await from('index.js')), ...(await from('testing/index.js')) } as Release;
+}
+
+describe.each([
+  ['0.5.0', '426f7972'],
+  ['0.6.0', 'c714e0d3'],
+])('with members of %s', (_, commit) => {
+  /** n0 and n1 run today's code, and n2 to n5 the release. */
+  async function mixed() {
+    const release = await load(commit);
+    const sim = await RouteWorld.start(2);
+    for (let count = 0; count < 4; count++) await sim.add(release);
+    await sim.run(3_000);
+    const rejected: string[] = [];
+    for (const node of sim.nodes.values()) node.on('rejected', ({ reason }) => rejected.push(reason));
+    return { sim, rejected };
+  }
+
+  test('one of them gets requests and messages through the only member that relays, and nothing is rejected', async () => {
+    const { sim, rejected } = await mixed();
+    sim.cutLink('n0', 'n2');
+    expect(await sim.ask('n0', 'n2')).toBe('n2');
+    await sim.outcome(sim.node('n0').send('n2', 'note'));
+    await sim.run(60_000);
+    expect(sim.received).toEqual(['n0 > n2: hello', 'n0 > n2: note']);
+    expect(rejected).toEqual([]);
+  });
+
+  test('a slow request to one of them is answered, although its connection is pinged', async () => {
+    const { sim, rejected } = await mixed();
+    expect(await sim.outcome(sim.node('n0').request('n2', '5000', { topic: 'slow' }))).toBe('n2');
+    expect(rejected).toEqual([]);
+  });
+
+  test('one of them whose TCP port is closed cannot dial back, and is left out', async () => {
+    const { sim, rejected } = await mixed();
+    sim.world.network.disturb('*', 'n2', { streamRefuse: 1 });
+    await sim.ask('n0', 'n2');
+    await sim.run(15_000);
+    expect(sim.reachable('n0')).toEqual(['n0', 'n1', 'n3', 'n4', 'n5']);
+    expect(rejected).toEqual([]);
+  });
+
+  test('without faults they ask members of today, and no member is left out or warned of', async () => {
+    const { sim } = await mixed();
+    await sim.run(120_000);
+    expect(await sim.ask('n2', 'n0')).toBe('n0');
+    expect(sim.reachable('n0')).toHaveLength(6);
+    expect(sim.warnings).toEqual([]);
+  });
+});
