@@ -53,6 +53,27 @@ test.each([false, true])(
   },
 );
 
+test('any key, value and ttl in a map without a merge are refused, or unchanged at a peer and after a restart', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'engram-inputs-'));
+  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  const peer = await openSharedMap();
+  onTestFinished(() => peer.close());
+  const map = await openSharedMap({ directory, peers: [peer.address] });
+  const expected = new Map<string, unknown>();
+  const inputs = fc.sample(fc.tuple(anyText, anyJson, anyBytes(), anyViewKind, anyNumber), cases(400));
+  for (const [at, [key, json, bytes, kind, number]] of inputs.entries()) {
+    if (at % 7 === 0 && (await attempt(() => map.delete(key))) !== refused) expected.delete(key);
+    const ttlMs = at % 2 === 0 || (number > 0 && number < 3_600_000) ? undefined : number;
+    const set = (view: Uint8Array) => map.set(key, at % 3 === 0 ? json : [json, view], { ttlMs }).size;
+    if ((await attempt(() => lend(bytes, kind, set))) !== refused)
+      expected.set(key, at % 3 === 0 ? json : [json, bytes]);
+  }
+  await map.close();
+  const again = await openSharedMap({ directory });
+  await again.close();
+  for (const each of [map, peer, again]) deepStrictEqual(new Map(each), expected);
+});
+
 test('any ttl is refused, or leaves a map that peers and a restart can read', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'engram-inputs-'));
   onTestFinished(() => rm(directory, { recursive: true, force: true }));

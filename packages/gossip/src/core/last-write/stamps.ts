@@ -24,7 +24,7 @@ export class Stamps {
 
   /** All further stamps have later milliseconds. */
   pass(ms: number): void {
-    this.#raise(hlcOf(ms, counterEnd - 1));
+    this.#raise(hlcOf(ms + 1, 0));
   }
 
   next(): string {
