@@ -9,7 +9,7 @@ import { createInterface } from 'node:readline';
 import { Counter, Evidence, ObservedSet } from '@engram/conflict';
 import { openSharedMap } from '@engram/gossip';
 import { createSwim } from '@engram/swim';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { root } from '../releases/releases.js';
 
 /** So that only pushes and first comparisons move anything. */
@@ -66,6 +66,21 @@ test('a new member has the state when its map is open, and can use a deleted key
   second.set('bob', 2);
   await second.close();
   expect(first.get('bob')).toBe(2);
+});
+
+test('a counter that grows with each start without a directory causes a warning', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  const keeper = kept(await openSharedMap(Counter));
+  const start = async () => {
+    const map = await openSharedMap(Counter, { peers: [keeper.address] });
+    map.update('ann', (counter) => counter.increment(map.actorFor('ann')));
+    await map.close();
+  };
+  for (let starts = 0; starts < 20; starts++) await start();
+  expect(warn).not.toHaveBeenCalled();
+  await start();
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('Set directory'), { code: 'ENGRAM_MANY_ACTORS' });
 });
 
 test('a value beyond the limit of a request is split', async () => {

@@ -1,5 +1,5 @@
 import { checkOptions, describeValue, isWellFormed, OptionsError } from '@engram/kernel';
-import type { HostParts } from '@engram/kernel/internal/node';
+import { warnOnce, type HostParts } from '@engram/kernel/internal/node';
 import type { MapRecords } from '../core/map-records.js';
 import { userKeyOf, type Change } from '../core/map-trees.js';
 import { markOf } from '../core/push-messages.js';
@@ -9,6 +9,7 @@ import { MapDriver, type DriverParts } from './map-driver.js';
 import { MapEvents } from './map-events.js';
 import type { MapFile } from './map-file.js';
 import type { LiveMap, LiveMapEvents, WriteOptions } from './shared-map.js';
+import { countActors } from './value-codec.js';
 
 interface Parts<Value> extends DriverParts {
   /** Names this start of the map. */
@@ -18,6 +19,9 @@ interface Parts<Value> extends DriverParts {
   /** What `update` starts from. */
   readonly empty: Value | undefined;
 }
+
+/** A value may have this many actors beside two for each process, before the map warns. */
+const spareActorsMax = 16;
 
 /** The handle of a shared map with a merge. */
 export class GossipMap<Value> implements LiveMap<Value> {
@@ -34,6 +38,7 @@ export class GossipMap<Value> implements LiveMap<Value> {
   /** The key that the last call found, until its caller yields. */
   #justRead: string | undefined;
   #endOfRead: Promise<undefined> | undefined;
+  #updates = 0;
 
   constructor(parts: Parts<Value>) {
     this.#host = parts.host;
@@ -118,8 +123,21 @@ export class GossipMap<Value> implements LiveMap<Value> {
     return this.#withoutExpiry({ ttlMs }, () => {
       this.#records.set(key, change(this.#records.value(key) ?? this.#empty), ttlMs);
       this.#written();
-      return this.#records.value(key) as Value;
+      const value = this.#records.value(key) as Value;
+      if (!this.#file) this.#checkActors(value);
+      return value;
     });
+  }
+
+  /** To count costs the size of the value, so only the updates number 1, 2, 4, 8 … do it. */
+  #checkActors(value: Value): void {
+    this.#updates += 1;
+    if (!Number.isInteger(Math.log2(this.#updates))) return;
+    if (countActors(value) <= spareActorsMax + 2 * (this.#records.actor.peers.length + 1)) return;
+    warnOnce(
+      'A value in a shared map has far more actors than the map has processes. Without the option directory, each start adds one, and the value grows without bound. Set directory, or let the key expire with ttlMs.',
+      'ENGRAM_MANY_ACTORS',
+    );
   }
 
   delete(key: string): void {

@@ -39,6 +39,11 @@ const tag = '~';
 /** That of `frozenJson`, which refuses what is deeper. */
 const depthMax = 100;
 
+/** The number of actors in a value of `@engram/conflict`. 0 for any other value. */
+export function countActors(value: unknown): number {
+  return [...((value as Partial<WithDeltas<unknown>> | undefined)?.[operations]?.() ?? [])].length;
+}
+
 export function isDataType<Value>(type: Merge<Value> | DataType<Value>): type is DataType<Value> {
   const { from, empty } = (type ?? {}) as Partial<DataType<Value>>;
   return typeof from === 'function' && typeof empty === 'function';

@@ -19,7 +19,7 @@ export { printable } from './printable.js';
 export { jsonSafe } from '../json-safe.js';
 export { lengthenShortTurns } from './long-work.js';
 export { checkSignal, onAbort, signalOf } from './caller-signal.js';
-export { checkSpelling, warnIgnored } from './check-spelling.js';
+export { checkSpelling, warnIgnored, warnOnce } from './check-spelling.js';
 export { requireInstalled, resolveInstalled, withGlobalRequire } from './installed.js';
 export { createHost, partsOf, resolveHost, type HostParts } from './service-host.js';
 export { setSimulatedCaller } from './simulated-caller.js';
