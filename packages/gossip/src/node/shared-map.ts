@@ -25,9 +25,9 @@ export interface SharedMapOptions extends GossipOptions {
   readonly swim?: SwimCarrier;
   /** Keeps the map in the file `<name>.map` of this directory, which is created if need be. @default none: only in RAM */
   readonly directory?: string;
-  /** Saves a change of a large value as a delta. Releases before 0.3.0 cannot open such a file. @default false */
+  /** With a merge: saves a change of a large value as a delta. Releases before 0.3.0 cannot open such a file. @default false */
   readonly saveDeltas?: boolean;
-  /** The keys that this process creates leave no marker when they are deleted. Peers before release 0.3.0 do not see them. @default false */
+  /** With a merge: the keys that this process creates leave no marker when they are deleted. Peers before release 0.3.0 do not see them. @default false */
   readonly collectDeletes?: boolean;
   /** Aborts the opening. It has no effect once the map is open. */
   readonly signal?: AbortSignal | undefined;
@@ -86,7 +86,7 @@ export interface LiveMapEvents extends SharedMapEvents {
 }
 
 /**
- * What `openSharedMap` returns.
+ * What `openSharedMap` returns for a map with a merge.
  *
  * @typeParam Absent What `update` passes for a key without a value: undefined, unless the map has a data type.
  */
