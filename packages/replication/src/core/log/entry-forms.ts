@@ -16,6 +16,7 @@
 import { EngramError } from '@engram/kernel';
 import type { LogEntry } from '../entry.js';
 import { readPayload } from '../shipping/payload.js';
+import type { Slabs } from './slabs.js';
 
 const tags = { entry: 0, list: 1, control: 2, filler: 3, envelope: 4 } as const;
 const offsets = { isWeak: 1, writer: 2, serial: 8, uncommitted: 14, record: 18 } as const;
@@ -53,8 +54,8 @@ export type EntryContent =
 const nothing: EntryContent = { kind: 'nothing' };
 
 /** Copies the bytes into an operation with a blank envelope. */
-export function encodeEntry(bytes: Uint8Array): Uint8Array {
-  return withBody(tags.entry, bytes);
+export function encodeEntry(bytes: Uint8Array, slabs?: Slabs): Uint8Array {
+  return withBody(tags.entry, bytes, slabs);
 }
 
 export function encodeControl(bytes: Uint8Array): Uint8Array {
@@ -162,14 +163,15 @@ function decodeList(body: Uint8Array, lastSeq: number, firstSeqOfLast: number | 
   return entries;
 }
 
-function withBody(tag: number, body: Uint8Array): Uint8Array {
-  const operation = allocate(tag, body.length);
+function withBody(tag: number, body: Uint8Array, slabs?: Slabs): Uint8Array {
+  const operation = allocate(tag, body.length, slabs);
   operation.set(body, offsets.record + 1);
   return operation;
 }
 
-function allocate(tag: number, bodyBytes: number): Uint8Array {
-  const operation = new Uint8Array(offsets.record + 1 + bodyBytes);
+function allocate(tag: number, bodyBytes: number, slabs?: Slabs): Uint8Array {
+  const length = offsets.record + 1 + bodyBytes;
+  const operation = slabs?.allocate(length) ?? new Uint8Array(length);
   operation[0] = tags.envelope;
   operation[offsets.record] = tag;
   return operation;

@@ -39,7 +39,7 @@ export interface ShippingSettings {
 }
 
 /** A follower that is a few busy syncs behind must not make every append wait for two syncs in a row. */
-const lagEntriesMax = 4_096;
+const lagEntriesMax = 1_024;
 
 /**
  * The shipping core as a log without a coordinator runs it: its primary ships early, renews its epoch itself, announces commits,

@@ -11,6 +11,7 @@ import { onAbort, signalOf } from '@engram/kernel/internal/node';
 import { isBytes } from '@engram/kernel/internal/realms';
 import { ackLevels, type AckLevel } from '../../core/index.js';
 import { encodeControl, encodeEntry, encodeList, kindOf, listEntriesMax } from '../../core/log/entry-forms.js';
+import { Slabs } from '../../core/log/slabs.js';
 import { notPrimary } from './appends.js';
 import type { Waiting } from './durable-log.js';
 import type { LogStorage } from './log-storage.js';
@@ -29,6 +30,7 @@ export class Appender {
   readonly #links: ReplicaLinks;
   readonly #driver: ShippingDriver;
   readonly #promotions: Promotions;
+  readonly #slabs = new Slabs();
   /** How long an append waits for a primary. */
   readonly #waitMs: number;
 
@@ -60,7 +62,7 @@ export class Appender {
       throw new OptionsError('ack', 'cannot be replica in a log without replicas');
     return Array.isArray(given)
       ? this.#appendList(given, ack, signal)
-      : this.#add(encodeEntry(bytesOf(given)), ack, signal);
+      : this.#add(encodeEntry(bytesOf(given), this.#slabs), ack, signal);
   }
 
   /**

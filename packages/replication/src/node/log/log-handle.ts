@@ -92,9 +92,14 @@ export class LogHandle implements DurableLog {
 
   append(bytes: Uint8Array | string, options?: { readonly ack?: AckLevel } & Waiting): Promise<number>;
   append(list: readonly (Uint8Array | string)[], options?: { readonly ack?: AckLevel } & Waiting): Promise<number[]>;
-  async append(bytes: unknown, options?: { readonly ack?: AckLevel } & Waiting): Promise<number | number[]> {
-    this.#checkOpen();
-    return this.#appender.append(bytes, options);
+  // An async function would add a promise and three microtasks to each append.
+  append(bytes: unknown, options?: { readonly ack?: AckLevel } & Waiting): Promise<number | number[]> {
+    try {
+      this.#checkOpen();
+      return this.#appender.append(bytes, options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   follow(from?: number, options: Waiting = {}): AsyncIterableIterator<CommittedEntry> {

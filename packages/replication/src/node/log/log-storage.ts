@@ -50,6 +50,7 @@ export class LogStorage {
   /** The latest entries, without gaps, so that a reader that keeps up reads no file. */
   #tail: LogEntry[] = [];
   #tailBytes = 0;
+  #hasReaders = false;
 
   static async open(settings: LogSettings, stack: CloseStack): Promise<LogStorage> {
     const { directory, clock, random, tuning } = settings;
@@ -178,7 +179,8 @@ export class LogStorage {
   /** Consecutive entries have become durable. They replace any that had their numbers. */
   appended(entries: readonly LogEntry[], at: Lsn): void {
     const { seq } = entries[0]!;
-    const { tailBytes } = this.#settings.tuning;
+    // Entries that stay for long survive garbage collections, which costs more than a first reader saves.
+    const tailBytes = this.#settings.tuning.tailBytes / (this.#hasReaders ? 1 : 64);
     this.#ledger.commit(this.committed);
     this.#places.add(seq, at);
     if (this.#tail.at(-1)?.seq !== seq - 1) [this.#tail, this.#tailBytes] = [[], 0];
@@ -197,6 +199,7 @@ export class LogStorage {
   /** Returns some committed entries from `seq` on, which must be committed itself. */
   async readCommitted(seq: number): Promise<readonly LogEntry[]> {
     this.#checkKept(seq);
+    this.#hasReaders = true;
     const { committed } = this;
     const tailSeq = this.#tail[0]?.seq ?? Infinity;
     if (seq >= tailSeq) return this.#tail.slice(seq - tailSeq, committed + 1 - tailSeq);
