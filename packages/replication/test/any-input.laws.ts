@@ -33,6 +33,22 @@ test('any bytes and any text are refused, or read unchanged from a follower', as
   );
 });
 
+test('a list of any bytes and texts is refused, or read unchanged after a follower has forwarded it', async () => {
+  const replicas = await addresses('a', 'b');
+  const [a, b] = await Promise.all(['a', 'b'].map((id) => open({ id, replicas })));
+  await expect.poll(() => b.status().primary).toBe('a');
+  await fc.assert(
+    fc.asyncProperty(anyBytes(1024 * 1024), anyViewKind, anyText, async (bytes, kind, text) => {
+      const positions = await attempt(() => lend(bytes, kind, (view) => b.append([view, text])));
+      if (positions === refused) return;
+      const [first, second] = (await take(a, 2, positions[0])).map((read) => Buffer.from(read, 'latin1'));
+      expect(first.equals(bytes)).toBe(true);
+      expect(second.toString()).toBe(text);
+    }),
+    runs,
+  );
+});
+
 test('no number stops a log, and a cursor of any name is refused or outlasts a restart', async () => {
   const directory = await temporaryDirectory();
   const log = await open({ directory });
