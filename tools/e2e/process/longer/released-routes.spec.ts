@@ -2,12 +2,13 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, test } from 'vitest';
-import { RouteWorld, type Release } from '../../../../packages/swim/test/route-world.js';
 import { buildRelease } from '../../releases/build-release.js';
 
-async function load(commit: string): Promise<Release> {
+const { RouteWorld } = await import(new URL('../../../../packages/swim/test/route-world.ts', import.meta.url).href);
+
+async function load(commit: string) {
   const from = (entry: string) => import(pathToFileURL(join(buildRelease(commit), 'packages/swim/dist', entry)).href);
-  return { ...(await from('index.js')), ...(await from('testing/index.js')) } as Release;
+  return { ...(await from('index.js')), ...(await from('testing/index.js')) };
 }
 
 describe.each([
@@ -53,7 +54,8 @@ describe.each([
   test('without faults they ask members of today, and no member is left out or warned of', async () => {
     const { sim } = await mixed();
     await sim.run(120_000);
-    expect(await sim.ask('n2', 'n0')).toBe('n0');
+    await sim.ask('n2', 'n0');
+    expect(sim.received).toEqual(['n2 > n0: hello']);
     expect(sim.reachable('n0')).toHaveLength(6);
     expect(sim.warnings).toEqual([]);
   });
