@@ -18,6 +18,7 @@ export type {
   SharedMapOptions,
   WriteOptions,
 } from './node/shared-map.js';
+export type { MapStatus } from './node/map-status.js';
 export type { SwimCarrier } from './node/swim-link.js';
 export type { DataType, Mergeable } from './node/value-codec.js';
 

@@ -222,7 +222,10 @@ test('a process that returns after an hour brings back no deleted or expired key
   const heir = await open(world, 2);
   world.crash(0);
   world.machines[1]!.isCutOff = false;
-  for (const map of [await open(world, 1), heir])
+  const returned = await open(world, 1);
+  expect(returned.has('deleted')).toBe(false);
+  await world.run(1_000);
+  for (const map of [returned, heir])
     expect(Object.fromEntries([...map].map(([key, set]) => [key, set.value]))).toEqual({
       again: [2],
       offline: [3],

@@ -7,6 +7,8 @@ export const fanOut = 16;
 const bucketRecordsMax = 8;
 /** At this depth a tree has a million buckets. */
 const depthMax = 5;
+/** The levels that the first 32 bits of a hash decide. */
+const prefixLevels = 8;
 const digestMax = (1n << 64n) - 1n;
 
 /** A node of the tree, and so all keys whose hash begins with its digits. Level 0 is the root. */
@@ -22,9 +24,21 @@ export interface TreeNode {
  * Two sets with equal sums can be constructed on purpose, so only trusted processes may write records.
  */
 export class FingerprintTree {
-  #buckets: Map<string, bigint>[] = Array.from({ length: fanOut }, () => new Map<string, bigint>());
+  /**
+   * The records are rows of these arrays, and those of a bucket form a list. A million of them are then no work for the
+   * garbage collector, and another level takes no hashing. Row 0 is unused, and ends a list.
+   */
+  readonly #keys: string[] = [''];
+  #fingerprints = new BigUint64Array(fanOut);
+  /** The first 32 bits of the hash of each key. */
+  #prefixes = new Uint32Array(fanOut);
+  #next = new Uint32Array(fanOut);
+  /** The first row of each bucket. */
+  #heads = new Uint32Array(fanOut);
+  /** The first of the list of rows whose records were removed. */
+  #free = 0;
   /** By level, the sum of each node. */
-  #sums: BigUint64Array[] = [new BigUint64Array(1), new BigUint64Array(fanOut)];
+  readonly #sums: BigUint64Array[] = [new BigUint64Array(1), new BigUint64Array(fanOut)];
   #size = 0;
   #root: string | undefined;
 
@@ -54,20 +68,21 @@ export class FingerprintTree {
 
   /** The fingerprint of a record. Undefined if there is none. */
   get(key: string): bigint | undefined {
-    return this.#buckets[bucketOf(hash64(key), this.depth)]!.get(key);
+    const prefix = prefixOf(hash64(key));
+    for (let row = this.#heads[nodeOf(prefix, this.depth)]!; row !== 0; row = this.#next[row]!)
+      if (this.#prefixes[row] === prefix && this.#keys[row] === key) return this.#fingerprints[row];
+    return undefined;
   }
 
   /** Sets the fingerprint of a record, or removes it. */
   set(key: string, fingerprint: bigint | undefined): void {
+    this.#set(key, prefixOf(hash64(key)), fingerprint);
+  }
+
+  /** @internal Like `set` with `fingerprintOf`, but hashes the key once. */
+  setContent(key: string, content: string | undefined): void {
     const hash = hash64(key);
-    const bucket = this.#buckets[bucketOf(hash, this.depth)]!;
-    const before = bucket.get(key);
-    if (before === fingerprint) return;
-    if (fingerprint === undefined) bucket.delete(key);
-    else bucket.set(key, fingerprint);
-    this.#size += (fingerprint === undefined ? 0 : 1) - (before === undefined ? 0 : 1);
-    this.#add(hash, (fingerprint ?? 0n) - (before ?? 0n));
-    if (this.#size > bucketRecordsMax * this.#buckets.length && this.depth < depthMax) this.#deepen();
+    this.#set(key, prefixOf(hash), content === undefined ? undefined : hash64(content, hash) || 1n);
   }
 
   /** The digests of the children of a node. For a bucket, they are computed from its records. */
@@ -76,41 +91,109 @@ export class FingerprintTree {
     if (sums) return [...sums.subarray(index * fanOut, (index + 1) * fanOut)];
     const digests = new Array<bigint>(fanOut).fill(0n);
     for (const [key, fingerprint] of this.under({ level, index })) {
-      const child = bucketOf(hash64(key), level + 1) % fanOut;
+      const child = deepNodeOf(key, level + 1) % fanOut;
       digests[child] = (digests[child]! + fingerprint) & digestMax;
     }
     return digests;
   }
 
-  /** The records under a node. */
+  /** The records under a node. The tree may change between two of them. */
   *under({ level, index }: TreeNode): IterableIterator<readonly [key: string, fingerprint: bigint]> {
-    if (level <= this.depth) {
-      const width = fanOut ** (this.depth - level);
-      for (let bucket = index * width; bucket < (index + 1) * width; bucket++) yield* this.#buckets[bucket]!;
+    if (level < this.depth) {
+      for (let at = 0; at < fanOut; at++) yield* this.under({ level: level + 1, index: index * fanOut + at });
       return;
     }
+    const records: (readonly [string, bigint])[] = [];
     const bucket = Math.floor(index / fanOut ** (level - this.depth));
-    for (const record of this.#buckets[bucket]!) if (bucketOf(hash64(record[0]), level) === index) yield record;
+    for (let row = this.#heads[bucket]!; row !== 0; row = this.#next[row]!) {
+      const key = this.#keys[row]!;
+      const node = level <= prefixLevels ? nodeOf(this.#prefixes[row]!, level) : deepNodeOf(key, level);
+      if (node === index) records.push([key, this.#fingerprints[row]!]);
+    }
+    yield* records;
   }
 
-  #add(hash: bigint, difference: bigint): void {
+  #set(key: string, prefix: number, fingerprint: bigint | undefined): void {
+    const bucket = nodeOf(prefix, this.depth);
+    let previous = 0;
+    let row = this.#heads[bucket]!;
+    while (row !== 0 && (this.#prefixes[row] !== prefix || this.#keys[row] !== key)) {
+      previous = row;
+      row = this.#next[row]!;
+    }
+    if (row === 0 && fingerprint === undefined) return;
+    if (row === 0) {
+      row = this.#newRow(key, prefix);
+      this.#link(bucket, previous, row);
+    }
+    this.#replace(row, fingerprint ?? 0n);
+    if (fingerprint === undefined) {
+      this.#link(bucket, previous, this.#next[row]!);
+      this.#freeRow(row);
+    } else if (this.#size > bucketRecordsMax * this.#heads.length && this.depth < depthMax) this.#deepen();
+  }
+
+  #link(bucket: number, previous: number, row: number): void {
+    if (previous === 0) this.#heads[bucket] = row;
+    else this.#next[previous] = row;
+  }
+
+  #replace(row: number, fingerprint: bigint): void {
+    const difference = BigInt.asUintN(64, fingerprint - this.#fingerprints[row]!);
+    if (difference === 0n) return;
     this.#root = undefined;
-    for (const [level, sums] of this.#sums.entries()) {
-      const index = bucketOf(hash, level);
+    this.#fingerprints[row] = fingerprint;
+    for (let level = 0; level < this.#sums.length; level++) {
+      const sums = this.#sums[level]!;
+      const index = nodeOf(this.#prefixes[row]!, level);
       sums[index] = BigInt.asUintN(64, sums[index]! + difference);
     }
   }
 
+  #newRow(key: string, prefix: number): number {
+    const row = this.#free || this.#keys.length;
+    if (row === this.#next.length) this.#grow();
+    this.#free = this.#next[row]!;
+    this.#next[row] = 0;
+    this.#keys[row] = key;
+    this.#prefixes[row] = prefix;
+    this.#size += 1;
+    return row;
+  }
+
+  #freeRow(row: number): void {
+    this.#keys[row] = '';
+    this.#next[row] = this.#free;
+    this.#free = row;
+    this.#size -= 1;
+  }
+
+  #grow(): void {
+    const rows = 2 * this.#next.length;
+    this.#fingerprints = filled(new BigUint64Array(rows), this.#fingerprints);
+    this.#prefixes = filled(new Uint32Array(rows), this.#prefixes);
+    this.#next = filled(new Uint32Array(rows), this.#next);
+  }
+
+  /** The records of a bucket keep their order. */
   #deepen(): void {
-    const records = this.#buckets.flatMap((bucket) => [...bucket]);
+    const heads = this.#heads;
     const depth = this.depth + 1;
-    this.#buckets = Array.from({ length: fanOut ** depth }, () => new Map<string, bigint>());
-    this.#sums = [...this.#sums, new BigUint64Array(fanOut ** depth)];
-    const sums = this.#sums.at(-1)!;
-    for (const [key, fingerprint] of records) {
-      const index = bucketOf(hash64(key), depth);
-      this.#buckets[index]!.set(key, fingerprint);
-      sums[index] = BigInt.asUintN(64, sums[index]! + fingerprint);
+    const sums = new BigUint64Array(fanOut ** depth);
+    const tails = new Uint32Array(fanOut);
+    this.#heads = new Uint32Array(fanOut ** depth);
+    this.#sums.push(sums);
+    for (const head of heads) {
+      tails.fill(0);
+      for (let row = head; row !== 0; ) {
+        const bucket = nodeOf(this.#prefixes[row]!, depth);
+        const next = this.#next[row]!;
+        this.#link(bucket, tails[bucket % fanOut]!, row);
+        this.#next[row] = 0;
+        tails[bucket % fanOut] = row;
+        sums[bucket] = BigInt.asUintN(64, sums[bucket]! + this.#fingerprints[row]!);
+        row = next;
+      }
     }
   }
 }
@@ -120,9 +203,26 @@ export function fingerprintOf(key: string, content: string): bigint {
   return hash64(content, hash64(key)) || 1n;
 }
 
-/** The node of a level that a key belongs to, by the hash of the key. */
-function bucketOf(hash: bigint, level: number): number {
-  return Number(hash >> BigInt(64 - 4 * level));
+function filled<Items extends { set(items: Items): void }>(larger: Items, items: Items): Items {
+  larger.set(items);
+  return larger;
+}
+
+const scratch = /* @__PURE__ */ new DataView(/* @__PURE__ */ new ArrayBuffer(8));
+
+function prefixOf(hash: bigint): number {
+  scratch.setBigUint64(0, hash);
+  return scratch.getUint32(0);
+}
+
+/** The node that a key belongs to, on a level up to `prefixLevels`. */
+function nodeOf(prefix: number, level: number): number {
+  return level === 0 ? 0 : prefix >>> (32 - 4 * level);
+}
+
+/** The same on any level. */
+function deepNodeOf(key: string, level: number): number {
+  return Number(hash64(key) >> BigInt(64 - 4 * level));
 }
 
 function rootOf(digests: readonly bigint[]): string {

@@ -59,6 +59,9 @@ export type GossipEffect =
 interface Hooks {
   /** The text that the fingerprint of a record is made of. */
   contentOf(tree: string, key: string): string | undefined;
+  /** These two take the place of the methods of the records. */
+  textOf(tree: string, key: string): string | undefined;
+  mergeText(tree: string, key: string, text: string): void;
   /** The last chance to `reindex` before the roots go to this peer. */
   beginning(peer: string): void;
   withholds(peer: string, tree: string, key: string): boolean;
@@ -91,7 +94,7 @@ const smallNode = 2 * fanOut;
 const triesMax = 6;
 const fruitlessMax = 5;
 /** Messages that one event sends to a peer, at most. */
-const messagesMax = 16;
+export const messagesMax = 16;
 /** Bytes that frame a part in a message. */
 const partBytesBeside = 5;
 /** No record takes less of a message. */
@@ -171,19 +174,40 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
     return next;
   }
 
+  /** @internal */
+  treeOf(name: string): FingerprintTree {
+    return this.#trees.get(name)!;
+  }
+
+  /** @internal Responds to the parts of a walk, which belong to no exchange. */
+  respond(from: string, parts: readonly Part[], now: Instant): readonly GossipEffect[] {
+    this.#effects = [];
+    this.#answerBytes = 0;
+    const answers = parts.flatMap((part) => {
+      const tree = this.#trees.get(part.tree);
+      const isDue =
+        part.kind === 'root' || part.kind === 'children' || (part.kind === 'fingerprints' && !this.#isAnswerFull);
+      return tree && isDue ? this.#answer(from, part, tree, now) : [];
+    });
+    if (answers.length > 0) this.#send(from, answers);
+    return this.#effects;
+  }
+
   /** @internal Updates a fingerprint, and begins nothing. */
   reindex(tree: string, key: string): void {
+    if (this.#disputes.size === 0) return this.#index(tree, key);
     const before = this.#trees.get(tree)?.sum;
     this.#index(tree, key);
-    if (this.#disputes.size > 0 && this.#trees.get(tree)?.sum !== before) this.#disputes.delete(`${tree} ${key}`);
+    if (this.#trees.get(tree)?.sum !== before) this.#disputes.delete(`${tree} ${key}`);
   }
 
   #index(tree: string, key: string): void {
     const json = this.hooks ? this.hooks.contentOf(tree, key) : this.#jsonOf(tree, key);
-    this.#trees.get(tree)?.set(key, json === undefined ? undefined : fingerprintOf(key, json));
+    this.#trees.get(tree)?.setContent(key, json);
   }
 
   #jsonOf(tree: string, key: string): string | undefined {
+    if (this.hooks) return this.hooks.textOf(tree, key);
     const value = this.#records.get(tree, key);
     return value === undefined ? undefined : canonicalJson(value);
   }
@@ -353,7 +377,8 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
         continue;
       }
       try {
-        this.#records.merge(name, key, JSON.parse(json) as unknown);
+        if (this.hooks) this.hooks.mergeText(name, key, json);
+        else this.#records.merge(name, key, JSON.parse(json) as unknown);
       } catch (error) {
         this.#dispute(from, name, key, `its record ${key} was refused: ${(error as Error).message}`, disputesMax);
         continue;

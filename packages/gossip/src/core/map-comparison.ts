@@ -1,21 +1,23 @@
 import { plusMs, type Instant, type Random, type Wake } from '@engram/kernel';
 import type { DeltaPeers } from './delta-peers.js';
+import type { FingerprintTree } from './fingerprint-tree.js';
 import { encodeMessage, encodePart, type Part } from './gossip-messages.js';
 import { GossipCore, type GossipEffect, type GossipEvent, type GossipOptions } from './gossip.js';
-import { collectedTree, mapTrees, textOf, type Change, type MapTree } from './map-trees.js';
+import { collectedTree, mapTrees, type Change, type MapTree } from './map-trees.js';
 import type { Records } from './records.js';
 
 /** Bounds the turn that handles a message of a comparison: a few hundred small records. */
 const comparisonBytesMax = 8_000;
 /** Changes are hashed this much later, unless a comparison needs them: their pushes go first, and a busy key is hashed once. */
 const hashAfterMs = 1_000;
-const hashesPerTurn = 256;
+const hashesPerTurn = 512;
 /** Further changes are hashed at once, which bounds how long a comparison waits. */
-const staleMax = 16_384;
+const staleMax = 8_192;
 
 const valueTrees: readonly string[] = mapTrees.filter((tree) => tree !== collectedTree);
 const digestTrees = valueTrees.map((tree) => `${tree}#`);
-const baseOf = (tree: string): MapTree => (tree.endsWith('#') ? tree.slice(0, -1) : tree) as MapTree;
+/** The tree of which this one may be the twin. */
+export const baseOf = (tree: string): MapTree => (tree.endsWith('#') ? tree.slice(0, -1) : tree) as MapTree;
 
 /**
  * The comparisons of a shared map. The fingerprint of a record is a hash of its JSON, which costs its whole size after each
@@ -27,35 +29,35 @@ export class MapComparison {
   readonly #peers: DeltaPeers;
   readonly #hasDeltas: boolean;
   /** The trees that peers of this release compare. */
-  readonly #preferred: readonly string[];
+  readonly preferred: readonly string[];
   /** By tree, the keys whose fingerprints are out of date. */
   readonly #stale: ReadonlyMap<string, Set<string>>;
   #hashAt: Instant | undefined;
+  /** The trees that are hashed in the background. */
+  #wanted: ReadonlySet<string>;
+  #isWalk = false;
   #now!: Instant;
 
   constructor(records: Records, peers: DeltaPeers, random: Random, options: GossipOptions) {
     this.#peers = peers;
     this.#hasDeltas = records.hasDeltas;
-    this.#preferred = records.hasDeltas ? [collectedTree, ...digestTrees] : records.trees;
-    this.#stale = new Map([...this.#preferred, ...records.trees].map((tree) => [tree, new Set()]));
+    this.preferred = records.hasDeltas ? [collectedTree, ...digestTrees] : records.trees;
+    this.#wanted = new Set(this.preferred);
+    this.#stale = new Map([...this.preferred, ...records.trees].map((tree) => [tree, new Set()]));
     this.#core = new GossipCore(
       [...this.#stale.keys()],
-      {
-        get: (tree, key) => records.get(baseOf(tree), key),
-        merge: (tree, key, record) => records.merge(baseOf(tree), key, record),
-      },
+      // The hooks take its place.
+      undefined as never,
       random,
       { ...options, messageBytesMax: Math.min(options.messageBytesMax ?? Infinity, comparisonBytesMax) },
     );
     this.#core.hooks = {
-      contentOf(tree, key) {
-        if (!tree.endsWith('#')) return records.textOf(tree, key);
-        const record = records.get(baseOf(tree), key, 'digestOf');
-        return record === undefined ? undefined : textOf(record);
-      },
+      contentOf: (tree, key) => (tree.endsWith('#') ? records.digestOf!(baseOf(tree), key) : records.textOf(tree, key)),
+      textOf: (tree, key) => records.textOf(baseOf(tree), key),
+      mergeText: (tree, key, text) => records.mergeText(baseOf(tree), key, text),
       beginning: (peer) =>
-        this.#hash(peers.takesDeltas(peer) === false ? records.trees : this.#preferred, hashesPerTurn),
-      withholds: (peer, tree, key) => peers.withholds(peer, { tree: baseOf(tree), key }, this.#now),
+        this.#hash(peers.takesDeltas(peer) === false ? records.trees : this.preferred, hashesPerTurn),
+      withholds: (peer, tree, key) => !this.#isWalk && peers.withholds(peer, { tree: baseOf(tree), key }, this.#now),
     };
   }
 
@@ -69,16 +71,38 @@ export class MapComparison {
     this.#core.expectDifferences(now);
   }
 
-  /** A comparison has changed the record, and hashed it for the tree that it compared. A successor also changes the collected tree. */
-  repaired(change: Change, now: Instant): void {
-    if (this.#hasDeltas || change.isDropped || change.tree === collectedTree) this.changed(change, now);
+  /** Hashes a record that was read from the file or copied from a peer. A walk needs the costly trees, and a stream none. */
+  loaded({ tree, key }: Change, isWalked: boolean): void {
+    const hasTwin = this.#hasDeltas && tree !== collectedTree;
+    if (hasTwin) this.#mark(`${tree}#`, key, true);
+    this.#mark(tree, key, isWalked || !hasTwin);
   }
 
-  /** Whether a message would take more than a turn to hash for. The hashing then begins, and the message should wait. */
-  needsTime(now: Instant): boolean {
-    if (this.#preferred.every((tree) => this.#stale.get(tree)!.size <= 2 * hashesPerTurn)) return false;
+  /**
+   * Whether these trees would take more than a turn to hash. The hashing then begins, and their message should wait.
+   *
+   * @param isLate Whether it has waited long, because writes come faster than they are hashed between them.
+   */
+  needsTime(trees: readonly string[], isLate: boolean, now: Instant): boolean {
+    const most = isLate ? staleMax : hashesPerTurn;
+    if (trees.every((tree) => (this.#stale.get(tree)?.size ?? 0) <= most)) return false;
+    this.#wanted = new Set([...this.#wanted, ...trees.filter((tree) => this.#stale.has(tree))]);
     this.#hashAt = earlier(this.#hashAt, plusMs(now, 1));
     return true;
+  }
+
+  /** Up to date. */
+  treeOf(name: string): FingerprintTree {
+    this.#hash([name]);
+    return this.#core.treeOf(name);
+  }
+
+  respondToWalk(from: string, parts: readonly Part[], now: Instant): readonly GossipEffect[] {
+    this.#hash(new Set(parts.map(({ tree }) => tree)));
+    this.#isWalk = true;
+    const effects = this.#core.respond(from, parts, now);
+    this.#isWalk = false;
+    return effects;
   }
 
   /** The rest of a burst goes first. */
@@ -86,14 +110,10 @@ export class MapComparison {
     if (this.#hashAt !== undefined) this.#hashAt = plusMs(now, hashAfterMs);
   }
 
-  /** Hashes all that a comparison needs. */
-  prepare(): void {
-    this.#hash(this.#preferred);
-  }
-
   handle(event: Exclude<GossipEvent, { kind: 'changed' | 'received' }> | Wake, now: Instant): readonly GossipEffect[] {
     if (event.kind === 'wake' && this.#hashAt !== undefined && this.#hashAt <= now) {
-      this.#hashAt = this.#hash(this.#preferred, hashesPerTurn) ? undefined : plusMs(now, 1);
+      this.#hashAt = this.#hash(this.#wanted, hashesPerTurn) ? undefined : plusMs(now, 1);
+      if (this.#hashAt === undefined) this.#wanted = new Set(this.preferred);
       this.#core.expectDifferences(now);
     }
     return this.#core.handle(event, now);

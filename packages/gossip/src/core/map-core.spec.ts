@@ -119,7 +119,7 @@ test('a comparison during a burst does not fetch what the pushes bring', () => {
   let sent = 0;
   for (let key = 1; key <= 5_000; key++) a!.set(`key ${key}`, 1);
   // Hashes the keys, so that the writer answers while the burst lasts.
-  a!.driver.dispatch({ kind: 'loaded', changes: [] });
+  a!.driver.dispatch({ kind: 'loaded', changes: Array.from(a!.records.all(), ([tree, key]) => ({ tree, key })) });
   world.msUntilAllHave('key 1', 1);
   b!.driver.dispatch({ kind: 'peers', peers: ['n0'], compared: [] });
   b!.driver.dispatch({ kind: 'peers', peers: ['n0'], compared: ['n0'] });

@@ -1,11 +1,14 @@
 import { plusMs, type Core, type Instant, type Random, type Wake } from '@engram/kernel';
 import { isError } from '@engram/kernel/internal/realms';
+import type { Outcome } from './contacts.js';
+import { Copies, type CopyEffect } from './copies.js';
+import { copyMessageOf } from './copy-messages.js';
 import { DeltaPeers } from './delta-peers.js';
 import { EarlyDeltas } from './early-deltas.js';
 import { decodeMessage, type Part } from './gossip-messages.js';
 import type { GossipEffect, GossipOptions } from './gossip.js';
-import { earlier, MapComparison } from './map-comparison.js';
-import { creationsTree, plainTree, type Change, type RecordId } from './map-trees.js';
+import { baseOf, earlier, MapComparison } from './map-comparison.js';
+import { creationsTree, isMapTree, plainTree, type Change, type MapTree, type RecordId } from './map-trees.js';
 import { PeerClocks, readClockMessage } from './peer-clocks.js';
 import { encodeNotices, noticeOf, readTree, routeOf, type Notice, type Route } from './push-messages.js';
 import { PushQueue } from './push-queue.js';
@@ -14,16 +17,21 @@ import type { Records } from './records.js';
 export type MapEvent =
   /** Records were written by this process or have expired, or were read from its disk. */
   | { readonly kind: 'written' | 'loaded'; readonly changes: readonly Change[] }
+  /** After the last `loaded`. Without it, the map is open from the start. */
+  | { readonly kind: 'opening' }
+  /** The result of a `call`. */
+  | { readonly kind: 'called'; readonly to: string; readonly number: number; readonly outcome: Outcome }
   /** Changes are pushed to all `peers`. `compared` are those of them with which this process begins comparisons. */
   | { readonly kind: 'peers'; readonly peers: readonly string[]; readonly compared: readonly string[] }
   | { readonly kind: 'received'; readonly from: string; readonly bytes: Uint8Array }
   /** The result of a `push`. */
   | { readonly kind: 'pushed'; readonly to: string; readonly isDelivered: boolean }
   | { readonly kind: 'turn-ended' }
-  /** The last chance for peers that were down. */
+  /** Begins the handover, and is the last chance for peers that were down. */
   | { readonly kind: 'closing' };
 
 export type MapEffect =
+  | CopyEffect
   /** A message of the comparison, which may be lost. */
   | { readonly kind: 'send'; readonly to: string; readonly bytes: Uint8Array }
   /** Send, and answer with `pushed`. */
@@ -34,6 +42,17 @@ export type MapEffect =
   | { readonly kind: 'equal'; readonly peer: string }
   /** Reports with the same `subject` repeat each other, although their reasons differ. */
   | { readonly kind: 'peer-reported'; readonly peer: string; readonly reason: string; readonly subject?: string };
+
+/** A message that waits for the trees that it is about. */
+interface Deferred {
+  readonly from: string;
+  readonly bytes: Uint8Array;
+  readonly parts: readonly Part[];
+  readonly lateAt: Instant;
+}
+
+export const otherKindReason = (records: Records): string =>
+  `its map of this name has ${records.trees.includes(plainTree) ? 'no merge, and this map has one' : 'a merge, and this map has none'}`;
 
 const callersMax = 256;
 const deferredMax = 64;
@@ -60,6 +79,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   readonly #early = new EarlyDeltas();
   readonly #clocks = new PeerClocks();
   readonly #queue: PushQueue;
+  readonly #copies: Copies;
   #listed = new Set<string>();
   #compared: readonly string[] = [];
   /** Processes that list this one, and are not listed here. They get pushes until these fail. */
@@ -72,7 +92,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   readonly #followUps = new Map<string, Instant>();
   #burst: { readonly since: Instant; readonly until: Instant } | undefined;
   /** Messages of comparisons that wait for changes to be hashed. */
-  readonly #deferred: { readonly from: string; readonly bytes: Uint8Array; readonly until: Instant }[] = [];
+  readonly #deferred: Deferred[] = [];
   #awaitsTurn = false;
   #effects: MapEffect[] = [];
 
@@ -87,11 +107,32 @@ export class MapCore implements Core<MapEvent, MapEffect> {
       ({ tree, key }) => this.#records.textOf(tree, key),
       (peer) => this.#deltaPeers.takesDeltas(peer) === true,
     );
+    this.#copies = new Copies({
+      self,
+      id: `${random.uint32().toString(36)}.${random.uint32().toString(36)}`,
+      records,
+      comparison: this.#comparison,
+      messageBytesMax: options.messageBytesMax ?? 60_000,
+      answerMs: options.answerMs ?? 500,
+      mergerOf: (peer) => (tree, key, text) => {
+        if (records.trees.includes(tree as MapTree)) this.#tryMerge(peer, tree, key, text, false);
+      },
+    });
   }
 
   /** Whether every peer that answers has confirmed every change. */
   get isSettled(): boolean {
     return this.#queue.isSettled;
+  }
+
+  /** The processes that get pushes: the listed ones, and those that list this one. */
+  get peers(): readonly string[] {
+    return [...this.#listed, ...this.#callers];
+  }
+
+  /** Whether a peer has turned out to be this map under another address. */
+  isSelf(peer: string): boolean {
+    return this.#copies.selves.has(peer);
   }
 
   /** Number of changes that are queued for any peer. */
@@ -103,24 +144,26 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     this.#effects = [];
     switch (event.kind) {
       case 'loaded':
-        for (const change of event.changes) this.#comparison.changed(change, now);
-        this.#comparison.prepare();
+        for (const change of event.changes) this.#comparison.loaded(change, true);
+        break;
+      case 'opening':
+        this.#copies.open();
+        break;
+      case 'called':
+        this.#copies.called(event, event.outcome, now);
         break;
       case 'written':
         this.#note(event.changes, now);
-        for (const change of event.changes) if (!change.isDropped) this.#queue.write(change);
+        for (const change of event.changes) if (isNews(change)) this.#queue.write(change);
         this.#awaitTurn();
         break;
       case 'peers':
         for (const name of event.peers) if (!this.#listed.has(name)) this.#notify(name, ['hello']);
         this.#listed = new Set(event.peers);
-        // A stored actor waits for an `equal`, which a comparison that only hands records over does not reach by itself.
-        if (this.#records.actor?.isInDoubt)
-          for (const name of event.compared) if (!this.#compared.includes(name)) this.#mayFollowUp.add(name);
         this.#compared = event.compared;
         for (const name of event.peers) this.#callers.delete(name);
-        this.#updateTargets();
-        this.#compare({ kind: 'peers', peers: event.compared }, now);
+        this.#updateTargets(now);
+        if (this.#copies.phase === 'open') this.#compare({ kind: 'peers', peers: event.compared }, now);
         break;
       case 'received':
         this.#received(event.from, event.bytes, now);
@@ -131,11 +174,13 @@ export class MapCore implements Core<MapEvent, MapEffect> {
             this.#deltaPeers.setInStep(event.to, false);
             this.#compareWith(event.to, now);
           }
-        } else if (this.#queue.fail(event.to, now) && this.#callers.delete(event.to)) this.#updateTargets();
+        } else if (this.#queue.fail(event.to, now) && this.#callers.delete(event.to)) this.#updateTargets(now);
         this.#awaitTurn();
         break;
       case 'closing':
-        this.#queue.retryNow();
+        this.#compare({ kind: 'peers', peers: [] }, now);
+        this.#copies.close(new Set(this.peers), now);
+        this.#queue.close();
         this.#push(now);
         break;
       case 'turn-ended':
@@ -150,13 +195,20 @@ export class MapCore implements Core<MapEvent, MapEffect> {
         this.#push(now);
         break;
     }
+    for (const effect of this.#copies.advance(now)) {
+      this.#effects.push(effect);
+      if (effect.kind !== 'opened') continue;
+      // What only the file had goes to the peers now. A comparison that just hands records over does not reach `equal` by itself.
+      this.#mayFollowUp = new Set(this.#compared);
+      this.#compare({ kind: 'peers', peers: this.#compared }, now);
+    }
     return this.#effects;
   }
 
   nextWake(): Instant | undefined {
     let next = earlier(this.#comparison.nextWake(), earlier(this.#queue.nextWake(), this.#early.nextWake()));
     for (const at of this.#followUps.values()) next = earlier(next, at);
-    return next;
+    return earlier(next, this.#copies.nextWake());
   }
 
   #awaitTurn(): void {
@@ -168,8 +220,10 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     for (const { to, bytes } of this.#queue.take(now)) this.#effects.push({ kind: 'push', to, bytes });
   }
 
-  #updateTargets(): void {
-    const targets = new Set([...this.#listed, ...this.#callers]);
+  #updateTargets(now: Instant): void {
+    const targets = new Set(this.peers);
+    // A process that only lists this one is no source: it may be the one that waits for this map.
+    this.#copies.setPeers(this.#copies.phase === 'opening' ? this.#listed : targets, now);
     this.#queue.setPeers(targets);
     this.#deltaPeers.keepOnly(targets);
   }
@@ -183,21 +237,60 @@ export class MapCore implements Core<MapEvent, MapEffect> {
       this.#effects.push({ kind: 'peer-reported', peer: from, reason: clock.reason, subject: 'clock' });
     if (clock?.answer) this.#effects.push({ kind: 'send', to: from, bytes: clock.answer });
     if (clock) return;
-    if (parts[0]?.kind === 'root') this.#calledBy(from);
+    const copy = copyMessageOf(parts[0]);
+    if (!copy && this.#isOfOtherKind(parts)) {
+      this.#effects.push({ kind: 'peer-reported', peer: from, reason: otherKindReason(this.#records) });
+      return this.#copies.responded(from, parts, now);
+    }
+    if (copy?.kind === 'ask' ? copy.isOpening : !copy && parts[0]?.kind === 'root') this.#calledBy(from, now);
     if (noticeOf(parts[0])) return this.#receivedNotices(from, parts);
+    if (copy?.kind === 'walk')
+      return this.#deferOrRespond({ from, bytes, parts, lateAt: plusMs(now, deferredMsMax) }, now);
+    if (copy || this.#copies.phase !== 'open') {
+      const response = copy ? this.#copies.received(from, copy, parts, now) : this.#copies.responded(from, parts, now);
+      if (response) this.#effects.push({ kind: 'send', to: from, bytes: response });
+      return this.#copied(from, copy === undefined, now);
+    }
     // A comparison would fetch what the next pushes bring. The process that began it tries again.
     if (this.#burst && now < this.#burst.until && now < plusMs(this.#burst.since, burstMaxMs)) return;
+    this.#deferOrRespond({ from, bytes, parts, lateAt: plusMs(now, deferredMsMax) }, now);
+  }
+
+  #isOfOtherKind([first]: readonly Part[]): boolean {
+    const tree = first && baseOf(first.tree);
+    return isMapTree(tree) && !this.#records.trees.includes(tree);
+  }
+
+  /** Takes what a transfer has merged. Its peers have those records, so they are not passed on. */
+  #copied(from: string, isWalked: boolean, now: Instant): void {
+    const records = this.#records.takeChanges();
+    for (const change of records) this.#comparison.loaded(change, isWalked);
+    this.#checkMerges(from, now);
+    if (records.length > 0) this.#effects.push({ kind: 'merged', from, records });
+    this.#retryEarly(records, now);
+  }
+
+  #deferOrRespond(message: Deferred, now: Instant): void {
     // A peer that begins again while it waits would be sent everything twice.
-    if (parts[0]?.kind === 'root' && this.#deferred.some((waiting) => waiting.from === from)) return;
-    if (this.#deferred.length < deferredMax && this.#comparison.needsTime(now))
-      this.#deferred.push({ from, bytes, until: plusMs(now, deferredMsMax) });
-    else this.#receivedComparison(from, bytes, parts, now);
+    const isRepeated = (other: Deferred): boolean => other.from === message.from && isWalk(other) === isWalk(message);
+    if (message.parts[0]?.kind === 'root' && this.#deferred.some(isRepeated)) return;
+    if (this.#deferred.length < deferredMax && this.#mustWait(message, now)) this.#deferred.push(message);
+    else this.#respond(message, now);
+  }
+
+  #mustWait(message: Deferred, now: Instant): boolean {
+    const trees = isWalk(message) ? message.parts.map(({ tree }) => tree) : this.#comparison.preferred;
+    return this.#comparison.needsTime(trees, message.lateAt <= now, now);
   }
 
   #resume(now: Instant): void {
-    const [first] = this.#deferred;
-    if (!first || (now < first.until && this.#comparison.needsTime(now))) return;
-    for (const { from, bytes } of this.#deferred.splice(0)) this.#receivedComparison(from, bytes, partsOf(bytes), now);
+    while (this.#deferred[0] && !this.#mustWait(this.#deferred[0], now)) this.#respond(this.#deferred.shift()!, now);
+  }
+
+  #respond(message: Deferred, now: Instant): void {
+    const { from, bytes, parts } = message;
+    if (isWalk(message)) this.#perform(this.#comparison.respondToWalk(from, parts, now));
+    else this.#receivedComparison(from, bytes, parts, now);
   }
 
   #receivedComparison(from: string, bytes: Uint8Array, parts: readonly Part[], now: Instant): void {
@@ -245,9 +338,9 @@ export class MapCore implements Core<MapEvent, MapEffect> {
 
   #repaired(from: string, records: readonly Change[], now: Instant): void {
     this.#mayFollowUp = new Set(this.#compared);
-    for (const change of records) this.#comparison.repaired(change, now);
+    for (const change of records) this.#comparison.changed(change, now);
     this.#effects.push({ kind: 'merged', from, records });
-    const news = records.filter(({ isDropped }) => !isDropped);
+    const news = records.filter(isNews);
     if (news.length > repairsPushedMax) this.#compare({ kind: 'hurry' }, now);
     else {
       this.#queue.passOn(news, from, undefined);
@@ -280,11 +373,11 @@ export class MapCore implements Core<MapEvent, MapEffect> {
       );
   }
 
-  #calledBy(name: string): void {
+  #calledBy(name: string, now: Instant): void {
     if (this.#listed.has(name) || this.#callers.has(name)) return;
     if (this.#callers.size === callersMax) this.#callers.delete(this.#callers.values().next().value!);
     this.#callers.add(name);
-    this.#updateTargets();
+    this.#updateTargets(now);
   }
 
   #receivedPush(from: string, parts: readonly Part[], now: Instant): void {
@@ -328,9 +421,14 @@ export class MapCore implements Core<MapEvent, MapEffect> {
 
   /** Returns false for a delta that comes too early. */
   #merge(from: string, tree: string, key: string, json: string, isDelta: boolean): boolean {
-    if (!isDelta && this.#records.textOf(tree, key) === json) return true;
+    return (!isDelta && this.#records.textOf(tree, key) === json) || this.#tryMerge(from, tree, key, json, isDelta);
+  }
+
+  #tryMerge(from: string, tree: string, key: string, json: string, isDelta: boolean): boolean {
     try {
-      return this.#records.merge(tree, key, JSON.parse(json), isDelta);
+      if (isDelta) return this.#records.mergeDelta?.(tree, key, json) ?? true;
+      this.#records.mergeText(tree, key, json);
+      return true;
     } catch (error) {
       const reason = `its record ${key} was refused: ${isError(error) ? error.message : String(error)}`;
       this.#effects.push({ kind: 'peer-reported', peer: from, reason });
@@ -343,12 +441,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     const changes = this.#records.takeChanges();
     if (changes.length === 0) return changes;
     this.#note(changes, now);
-    this.#queue.passOn(
-      changes.filter(({ isDropped }) => !isDropped),
-      from,
-      route,
-      isBurst,
-    );
+    this.#queue.passOn(changes.filter(isNews), from, route, isBurst);
     this.#awaitTurn();
     return changes;
   }
@@ -362,7 +455,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
 
   /** The comparison begins at once with a peer that is new to it. */
   #compareWith(name: string, now: Instant): void {
-    if (!this.#listed.has(name)) return;
+    if (!this.#listed.has(name) || this.#copies.phase !== 'open') return;
     const others = this.#compared.filter((other) => other !== name);
     this.#compared = [...others, name];
     this.#compare({ kind: 'peers', peers: others }, now);
@@ -378,6 +471,9 @@ export class MapCore implements Core<MapEvent, MapEffect> {
       if (effect.kind === 'send' || effect.kind === 'peer-reported') this.#effects.push(effect);
   }
 }
+
+const isWalk = ({ parts }: Deferred): boolean => copyMessageOf(parts[0])?.kind === 'walk';
+const isNews = ({ isDropped, isQuiet }: Change): boolean => !isDropped && !isQuiet;
 
 function partsOf(bytes: Uint8Array): readonly Part[] {
   const decoded = decodeMessage(bytes);

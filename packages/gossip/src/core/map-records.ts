@@ -146,6 +146,19 @@ export class MapRecords<Value> implements Records {
     return record === undefined ? undefined : textOf(record);
   }
 
+  digestOf(tree: string, key: string): string | undefined {
+    const record = this.get(tree, key, 'digestOf');
+    return record === undefined ? undefined : textOf(record);
+  }
+
+  mergeText(tree: string, key: string, text: string): void {
+    this.merge(tree, key, JSON.parse(text));
+  }
+
+  mergeDelta(tree: string, key: string, text: string): boolean {
+    return this.merge(tree, key, JSON.parse(text), true);
+  }
+
   /** Every record, also those of deleted keys. */
   *all(): IterableIterator<readonly [tree: MapTree, key: string]> {
     for (const [key, { plain, extended }] of this.#slots) {

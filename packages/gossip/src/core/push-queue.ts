@@ -76,6 +76,8 @@ export class PushQueue {
   #deltasLength = 0;
   /** The batch of this turn's writes. */
   #own: Batch | undefined;
+  /** The end of the queue when the map began to close. */
+  #lastEnd: number | undefined;
 
   constructor(
     self: string,
@@ -99,7 +101,8 @@ export class PushQueue {
   /** Whether every peer has confirmed everything, or has failed repeatedly and is not being tried. */
   get isSettled(): boolean {
     return [...this.#peers.values()].every(
-      ({ cursor, failures, retryAt }) => cursor >= this.#end || (failures > 1 && retryAt !== undefined),
+      ({ cursor, failures, retryAt }) =>
+        cursor >= (this.#lastEnd ?? this.#end) || (failures > 1 && retryAt !== undefined),
     );
   }
 
@@ -209,8 +212,9 @@ export class PushQueue {
     return true;
   }
 
-  /** Ends all pauses after failures. */
-  retryNow(): void {
+  /** Ends all pauses after failures. What is queued later, for other processes, need not be confirmed to be settled. */
+  close(): void {
+    this.#lastEnd = this.#end;
     for (const peer of this.#peers.values()) peer.retryAt = undefined;
   }
 

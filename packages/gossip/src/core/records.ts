@@ -4,19 +4,14 @@ import type { Change, MapTree } from './map-trees.js';
 export interface Records {
   /** The sets of records, in the order in which they are compared. Maps of different kinds have none in common. */
   readonly trees: readonly MapTree[];
-  /** Whether changes may have a `delta`, and `get` knows the form `digestOf`. */
+  /** Whether changes may have a `delta`, and the two methods for deltas exist. */
   readonly hasDeltas: boolean;
   /** The wall clock as the records last saw it, in milliseconds since 1970. */
   readonly nowMs: number;
-  /** The JSON value of a record, as it is exchanged and stored. Undefined if there is none. */
-  get(tree: string, key: string, form?: 'jsonOf' | 'digestOf'): unknown;
-  /** The canonical JSON of `get`, which is sent and hashed. */
+  /** The JSON of a record, as it is sent and hashed. Undefined if there is none. */
   textOf(tree: string, key: string): string | undefined;
-  /**
-   * Merges a record of another process, which the caller has just parsed and does not use again. Returns false for a delta
-   * that comes too early. Changes nothing if it throws.
-   */
-  merge(tree: string, key: string, record: unknown, isDelta?: boolean): boolean;
+  /** Merges what `textOf` has returned in another process. Changes nothing if it throws. */
+  mergeText(tree: string, key: string, text: string): void;
   /**
    * Every record, in an order in which an empty map can merge them. The iterator stays valid while the records change, and
    * leaves out none that exists all the while.
@@ -25,6 +20,10 @@ export interface Records {
   /** The changes since the last call. */
   takeChanges(): readonly Change[];
 
+  /** Like `textOf`, with a digest in the place of the value. */
+  digestOf?(tree: string, key: string): string | undefined;
+  /** Returns false for a delta that comes too early. Changes nothing if it throws. */
+  mergeDelta?(tree: string, key: string, text: string): boolean;
   /** The lifetime of a key that had expired when it arrived, if there was one since the last call. */
   takeMissed?(): number | undefined;
   /** A key of which a peer had writes of this process that its file lacked, if there was one since the last call. */

@@ -8,6 +8,7 @@ import { checkedTtl, checkSendable, checkWritable, untilSaved } from './map-call
 import { MapDriver, type DriverParts } from './map-driver.js';
 import { MapEvents } from './map-events.js';
 import type { MapFile } from './map-file.js';
+import type { MapStatus } from './map-status.js';
 import type { LiveMap, LiveMapEvents, WriteOptions } from './shared-map.js';
 import { countActors } from './value-codec.js';
 
@@ -160,6 +161,10 @@ export class GossipMap<Value> implements LiveMap<Value> {
 
   saved(options?: { readonly signal?: AbortSignal | undefined }): Promise<void> {
     return untilSaved(this.#file, options);
+  }
+
+  status(): MapStatus {
+    return this.#driver.status();
   }
 
   setPeers(peers: readonly string[]): void {

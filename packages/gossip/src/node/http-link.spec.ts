@@ -20,7 +20,7 @@ test('maps of any name reach those of the same name, and no others', async () =>
   for (const name of names) {
     const sender = await linkOf(name);
     const reached = await Promise.all(links.map(({ address }) => sender.send(address, message)));
-    expect(names.filter((_, at) => reached[at])).toEqual([name]);
+    expect(names.filter((_, at) => reached[at] === 'delivered')).toEqual([name]);
   }
 });
 
@@ -31,7 +31,7 @@ test.each(['café', '50% a/b', 'a\tb', '\xa0', ''])('the name %j is sent as rele
   onTestFinished(() => void peer.close());
   await once(peer.listen(0, '127.0.0.1'), 'listening');
   const link = await linkOf(name);
-  expect(await link.send(`127.0.0.1:${(peer.address() as AddressInfo).port}`, message)).toBe(true);
+  expect(await link.send(`127.0.0.1:${(peer.address() as AddressInfo).port}`, message)).toBe('delivered');
 });
 
 test('the addresses of a name become peers when it gets several, and stay while it fails', async () => {
@@ -59,7 +59,7 @@ test('a connection is replaced after ten seconds, so that a balanced address can
   onTestFinished(() => link.close());
   link.start({ received() {}, maySend: () => true, peersChanged() {}, refused() {} });
   for (let sent = 0; sent < 4; sent++) {
-    expect(await link.send(`127.0.0.1:${(peer.address() as AddressInfo).port}`, message)).toBe(true);
+    expect(await link.send(`127.0.0.1:${(peer.address() as AddressInfo).port}`, message)).toBe('delivered');
     await new Promise(setImmediate);
     clock.advance(5_000);
   }

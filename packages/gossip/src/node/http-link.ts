@@ -1,5 +1,5 @@
-import { Agent, createServer, request, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { AddressInfo, Socket } from 'node:net';
 import {
   after,
   EngramError,
@@ -14,13 +14,16 @@ import { addressOption, keyringOf, partsOf, readDeprecatedNotation, type Keyring
 import { addressComplaint, canonicalHost, readAddress } from '@engram/kernel/internal/options';
 import { isError } from '@engram/kernel/internal/realms';
 import { backgroundClock, unlessAborted } from '@engram/kernel/node';
-import { messageBytesMax, requestMs, type Link, type LinkListener } from './link.js';
+import type { Outcome } from '../core/contacts.js';
+import { channelProtocol, serveChannel } from './channel.js';
+import { frame, framesOf } from './frames.js';
+import { bodyOf, channelHeader, HttpClient, path, type Response } from './http-client.js';
+import { requestMs, type Link, type LinkListener } from './link.js';
 import { sealOf, unsealed, type Seal } from './message-seal.js';
 import { readPeers, warnOfIgnored } from './peer-list.js';
 import { machineLookup, PeerNames, type Lookup } from './peer-names.js';
 import { TurnBudget } from './turn-budget.js';
 
-const path = '/gossip';
 const fromHeader = 'x-gossip-from';
 const nameHeader = 'x-gossip-map';
 /** For a name that HTTP would refuse or trim. In `nameHeader`, its encoding could be the name of another map. */
@@ -41,23 +44,30 @@ interface HttpLinkOptions {
 /** Carries messages over a port of the map's own. A response contains the messages that its request has caused. */
 export class HttpLink implements Link {
   address = '';
-  readonly #name: string;
+  readonly name: string;
+  readonly listsOthers = false;
   readonly #seal: Seal;
   readonly #server: Server = createServer((incoming, response) => void this.#answer(incoming, response));
-  readonly #agent = new Agent({ keepAlive: true, maxSockets: 4 });
+  readonly #client = new HttpClient(() => ({ [fromHeader]: this.address, ...headerOfName(this.name) }));
+  /** The connections of peers that have been upgraded, which the server no longer knows. */
+  readonly #channels = new Set<Socket>();
   readonly #budget = new TurnBudget(partsOf(undefined));
   readonly #names: PeerNames;
   #peers: readonly string[] = [];
   #stopRefreshing: (() => void) | undefined;
   #listener: LinkListener | undefined;
+  #onStarted!: () => void;
+  /** Requests wait for the map, which may still be hashing its file. */
+  readonly #started = new Promise<void>((resolve) => (this.#onStarted = resolve));
   /** The request that is being answered: messages for its sender are the answer. */
   #answering: { readonly to: string; readonly replies: Uint8Array[] } | undefined;
 
   private constructor(name: string, seal: Seal, lookup: Lookup) {
-    this.#name = name;
+    this.name = name;
     this.#seal = seal;
     this.#names = new PeerNames(lookup, () => this.#reportPeers());
     this.#server.requestTimeout = requestMs;
+    this.#server.on('upgrade', (incoming, socket) => this.#upgrade(incoming, socket as Socket));
   }
 
   static async open(
@@ -92,6 +102,7 @@ export class HttpLink implements Link {
 
   start(listener: LinkListener): void {
     this.#listener = listener;
+    this.#onStarted();
     this.#reportPeers();
   }
 
@@ -102,16 +113,17 @@ export class HttpLink implements Link {
     this.#reportPeers();
   }
 
-  send(to: string, message: Uint8Array): Promise<boolean> {
-    if (to !== this.#answering?.to) return this.#post(to, message).catch(() => false);
+  send(to: string, message: Uint8Array): Promise<Outcome> {
+    if (to !== this.#answering?.to) return this.#request(to, message).catch(() => 'unanswered');
     this.#answering.replies.push(message);
-    return Promise.resolve(true);
+    return Promise.resolve('delivered');
   }
 
   async close(): Promise<void> {
     this.#listener = undefined;
     this.#stopRefreshing?.();
-    this.#agent.destroy();
+    this.#client.close();
+    for (const socket of this.#channels) socket.destroy();
     this.#server.closeAllConnections();
     await new Promise<void>((resolve) => this.#server.close(() => resolve()));
   }
@@ -121,10 +133,9 @@ export class HttpLink implements Link {
     this.#listener?.peersChanged(this.#peers, this.#peers);
   }
 
-  /** A kept connection would tie a name or a balanced address to the process that it first led to. */
   #refresh(): void {
     this.#names.refresh();
-    for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
+    this.#client.closeIdle();
   }
 
   #listen({ host, port }: Address): Promise<void> {
@@ -146,27 +157,20 @@ export class HttpLink implements Link {
     });
   }
 
-  async #post(to: string, message: Uint8Array): Promise<boolean> {
-    if (!(await this.#listener?.maySend()) || !this.#listener) return false;
-    const { host, port } = addressOption('peers', to);
-    const headers = {
-      'content-type': 'application/octet-stream',
-      [fromHeader]: this.address,
-      ...headerOfName(this.#name),
-    };
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const sent = request(
-        { host, port, path, method: 'POST', headers, agent: this.#agent, timeout: requestMs },
-        resolve,
-      );
-      sent.on('timeout', () => sent.destroy());
-      sent.on('error', reject);
-      sent.end(frame([this.#seal.seal(message)]));
-    });
-    const body = await bodyOf(response);
-    if (response.statusCode === 200) return this.#receive(to, body);
-    this.#listener?.refused(to, `it answered ${response.statusCode}: ${body.toString()}`);
-    return false;
+  async #request(to: string, message: Uint8Array): Promise<Outcome> {
+    if (!(await this.#listener?.maySend()) || !this.#listener) return 'unreachable';
+    const onLate = (late: Response): void => void this.#responded(to, late).catch(() => undefined);
+    const response = await this.#client.send(to, this.#seal.seal(message), onLate);
+    return typeof response === 'string' ? response : this.#responded(to, response);
+  }
+
+  async #responded(from: string, { status, body }: Response): Promise<Outcome> {
+    if (status === 200)
+      return body.length === 0 || (await this.#receive(from, framesOf(body))) ? 'delivered' : 'denied';
+    this.#listener?.refused(from, `it answered ${status}: ${body.toString()}`);
+    if (status === 403) return 'denied';
+    // A gateway has timed out, or the map has refused this one message. Any other status says that the map is not there.
+    return status === 504 || status === 413 ? 'unanswered' : 'absent';
   }
 
   async #answer(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -175,18 +179,40 @@ export class HttpLink implements Link {
     const name = nameIn(incoming);
     if (incoming.method !== 'POST' || incoming.url !== path || typeof claimed !== 'string')
       return refuse(404, 'This port synchronizes a map with other processes; only they call it.');
-    if (name !== this.#name) return refuse(409, `This is the map ${this.#name}, not ${String(name)}.`);
+    if (name !== this.name) return refuse(409, `This is the map ${this.name}, not ${String(name)}.`);
     try {
       const from = this.#senderOf(claimed, incoming.socket.remoteAddress ?? '');
-      const body = await bodyOf(incoming);
-      const replies: Uint8Array[] = [];
-      if (!(await this.#receive(from, body, replies)))
-        return refuse(403, 'The message was not authenticated with the key of this map.');
-      if (replies.length > 0 && !(await this.#listener?.maySend())) replies.length = 0;
-      response.writeHead(200).end(frame(replies.map((reply) => this.#seal.seal(reply))));
+      const messages = framesOf(await bodyOf(incoming));
+      await this.#started;
+      const body = await this.#respond(from, messages);
+      if (!body) return refuse(403, 'The message was not authenticated with the key of this map.');
+      response.writeHead(200, { [channelHeader]: channelProtocol }).end(body);
     } catch (error) {
       refuse(413, isError(error) ? error.message : 'The message cannot be read.');
     }
+  }
+
+  #upgrade(incoming: IncomingMessage, socket: Socket): void {
+    const claimed = incoming.headers[fromHeader];
+    const isPeer =
+      incoming.url === path && incoming.headers.upgrade === channelProtocol && nameIn(incoming) === this.name;
+    if (!isPeer || typeof claimed !== 'string' || !readAddress(claimed) || !this.#listener) {
+      socket.on('error', () => undefined);
+      socket.end('HTTP/1.1 404 Not Found\r\nConnection: close\r\n\r\n', () => socket.destroy());
+      return;
+    }
+    const from = this.#senderOf(claimed, socket.remoteAddress ?? '');
+    this.#channels.add(socket);
+    socket.on('close', () => this.#channels.delete(socket));
+    serveChannel(socket, (sealed) => this.#respond(from, [sealed]));
+  }
+
+  /** The body of the response. Undefined if a message lacks the key. */
+  async #respond(from: string, messages: readonly Buffer[]): Promise<Buffer | undefined> {
+    const replies: Uint8Array[] = [];
+    if (!(await this.#receive(from, messages, replies))) return undefined;
+    if (replies.length > 0 && !(await this.#listener?.maySend())) replies.length = 0;
+    return frame(replies.map((reply) => this.#seal.seal(reply)));
   }
 
   /** Where pushes for the sender go. It may listen on `0.0.0.0`, and its header must not direct them to a third host. */
@@ -200,8 +226,8 @@ export class HttpLink implements Link {
   }
 
   /** Whether all messages could be opened. Those of a request leave their answers in `replies`. */
-  async #receive(from: string, body: Buffer, replies?: Uint8Array[]): Promise<boolean> {
-    const messages = framesOf(body).map((sealed) => this.#seal.open(sealed));
+  async #receive(from: string, frames: readonly Buffer[], replies?: Uint8Array[]): Promise<boolean> {
+    const messages = frames.map((sealed) => this.#seal.open(sealed));
     for (const bytes of messages) {
       if (!bytes) continue;
       await this.#budget.admit(bytes.length);
@@ -225,37 +251,4 @@ function headerOfName(name: string): Record<string, string> {
 function nameIn({ headers }: IncomingMessage): unknown {
   const encoded = headers[encodedNameHeader];
   return typeof encoded === 'string' ? Buffer.from(encoded, 'base64').toString('utf16le') : headers[nameHeader];
-}
-
-/** Each message with its length before it. */
-function frame(messages: readonly Uint8Array[]): Buffer {
-  return Buffer.concat(
-    messages.flatMap((message) => {
-      const length = Buffer.alloc(4);
-      length.writeUInt32BE(message.length);
-      return [length, message];
-    }),
-  );
-}
-
-function framesOf(body: Buffer): readonly Buffer[] {
-  const messages: Buffer[] = [];
-  for (let at = 0; at + 4 <= body.length; ) {
-    const end = at + 4 + body.readUInt32BE(at);
-    messages.push(body.subarray(at + 4, end));
-    at = end;
-  }
-  return messages;
-}
-
-async function bodyOf(message: IncomingMessage): Promise<Buffer> {
-  const parts: Buffer[] = [];
-  let bytes = 0;
-  for await (const part of message as AsyncIterable<Buffer>) {
-    bytes += part.length;
-    if (bytes > messageBytesMax)
-      throw new EngramError('payload_too_large', `A message has at most ${messageBytesMax} bytes.`);
-    parts.push(part);
-  }
-  return Buffer.concat(parts);
 }

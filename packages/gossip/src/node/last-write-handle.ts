@@ -9,6 +9,7 @@ import { checkedTtl, checkSendable, checkWritable, untilSaved } from './map-call
 import { MapDriver, type DriverParts } from './map-driver.js';
 import { MapEvents } from './map-events.js';
 import type { MapFile } from './map-file.js';
+import type { MapStatus } from './map-status.js';
 import { jsonOfValue, valueOfJson } from './value-codec.js';
 
 interface Parts extends DriverParts {
@@ -143,6 +144,10 @@ export class LastWriteHandle<Value> implements LastWriteMap<Value> {
 
   saved(options?: { readonly signal?: AbortSignal | undefined }): Promise<void> {
     return untilSaved(this.#file, options);
+  }
+
+  status(): MapStatus {
+    return this.#driver.status();
   }
 
   setPeers(peers: readonly string[]): void {

@@ -1,3 +1,4 @@
+import type { MapStatus } from './map-status.js';
 import type { LiveMapEvents, SharedMapOptions } from './shared-map.js';
 
 /** Where a map without a merge listens, and with whom it is kept equal. */
@@ -36,6 +37,8 @@ export interface LastWriteMap<Value> extends ReadonlyMap<string, Value>, AsyncDi
   delete(key: string): boolean;
   /** Resolves when all changes so far would survive a crash or a power failure. Rejects if they cannot be written, or without `directory`. The signal ends only the wait. */
   saved(options?: { readonly signal?: AbortSignal | undefined }): Promise<void>;
+  /** Whether the map has loaded the content of a peer, from which one, and which peers it reaches. */
+  status(): MapStatus;
   /** Replaces the list of peers. Throws for a map over swim. */
   setPeers(peers: readonly string[]): void;
   /** Calls the listener for each event. Returns a function that removes it. */

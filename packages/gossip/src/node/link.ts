@@ -1,3 +1,5 @@
+import type { Outcome } from '../core/contacts.js';
+
 /** Other processes would refuse a larger message. It has room for the largest value. */
 export const messageBytesMax = 16 * 1024 * 1024;
 export const requestMs = 10_000;
@@ -15,12 +17,16 @@ export interface LinkListener {
 
 /** Carries the messages of one map. */
 export interface Link {
+  /** The name of the map. */
+  readonly name: string;
+  /** Whether the peers include processes that need not have the map. */
+  readonly listsOthers: boolean;
   /** The name of this process among its peers. */
   readonly self: string;
   readonly address: string;
   start(listener: LinkListener): void;
   setPeers(peers: readonly string[]): void;
-  /** Resolves with whether the peer has got the message. Never rejects. */
-  send(to: string, message: Uint8Array): Promise<boolean>;
+  /** Resolves with `delivered` when the peer has handled the message. Never rejects. */
+  send(to: string, message: Uint8Array): Promise<Outcome>;
   close(): Promise<void>;
 }

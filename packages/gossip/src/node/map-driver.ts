@@ -1,12 +1,17 @@
-import { Driver, msBetween, type EngramError, type Instant } from '@engram/kernel';
+import { Driver, every, msBetween, type EngramError, type Instant } from '@engram/kernel';
 import type { HostParts } from '@engram/kernel/internal/node';
 import { unlessAborted, within } from '@engram/kernel/node';
+import type { Outcome } from '../core/contacts.js';
+import type { HandoverResult } from '../core/handover.js';
 import type { GossipOptions } from '../core/index.js';
 import { MapCore, type MapEffect, type MapEvent } from '../core/map-core.js';
-import type { Change } from '../core/map-trees.js';
+import { ownersTree, replacedTree, tiedTree, type Change } from '../core/map-trees.js';
+import type { OpeningResult } from '../core/opening.js';
 import type { Records } from '../core/records.js';
-import { CatchUp } from './catch-up.js';
 import type { Link } from './link.js';
+import { openingError, warnOfHandover, warnOfSilence } from './map-problems.js';
+import type { MapStatus } from './map-status.js';
+import { PeerWatch } from './peer-watch.js';
 
 /** What a driver uses of the file of its map. */
 export interface DrivenFile {
@@ -43,7 +48,12 @@ export interface MapHandle {
 const reportedMs = 60_000;
 const reportsMax = 1_000;
 const untoldMax = 1_024;
-const closeMs = 5_000;
+/** How long a closing map waits for every peer to confirm its last pushes. One peer gets all content in any case. */
+const lastPushesMs = 5_000;
+/** The records of the file that one turn hashes. */
+const loadedPerTurn = 2_048;
+/** What is written to these ends with the process, or follows from other writes. */
+const bookkeepingTrees: readonly string[] = [ownersTree, tiedTree, replacedTree];
 
 /** Drives the core of a shared map of any kind: connects it to the link and the file, and opens and closes it. */
 export class MapDriver {
@@ -58,11 +68,14 @@ export class MapDriver {
   readonly #reported = new Map<string, Instant>();
   /** Writes in a row reach the core as one event. */
   readonly #untold: Change[] = [];
-  #catchUp: CatchUp | undefined;
-  #listed: { readonly peers: readonly string[]; readonly compared: readonly string[] } = { peers: [], compared: [] };
-  /** The peers that were equal while the map opened. */
-  readonly #equal = new Set<string>();
-  #isOpen = false;
+  readonly #watch: PeerWatch;
+  #listed: readonly string[] = [];
+  #loadedFrom: string | undefined;
+  #isHandedOver = false;
+  /** Whether this process has written since a peer last confirmed a push, or was equal. It only decides on a warning. */
+  #hasUnshared = false;
+  #onOpened: ((result: OpeningResult) => void) | undefined;
+  #onHandedOver: ((result: HandoverResult) => void) | undefined;
   #onProgress: (() => void) | undefined;
   /** The number of this process's writes, and how many of them are known to be saved. */
   #writes = 0;
@@ -77,6 +90,10 @@ export class MapDriver {
     this.#handle = handle;
     this.#core = new MapCore(link.self, records, host.newRandom(), timing);
     this.#driver = new Driver(this.#core, host.backgroundClock, (effect) => this.#perform(effect));
+    this.#watch = new PeerWatch(host.backgroundClock, (peer, outcome) => {
+      const isExpected = outcome === 'absent' && link.listsOthers;
+      if (!isExpected && !this.isClosed && this.#listed.includes(peer)) warnOfSilence(link.name, peer, outcome);
+    });
     if (file) file.onFailure = (error) => handle.notSaved(error);
   }
 
@@ -94,36 +111,39 @@ export class MapDriver {
    * and the file.
    */
   async open(signal?: AbortSignal): Promise<ReadonlySet<string>> {
-    this.#dispatch({ kind: 'loaded', changes: Array.from(this.#records.all(), ([tree, key]) => ({ tree, key })) });
-    this.#link.start({
-      received: (from, bytes) => {
-        this.#handle.met?.(from);
-        this.#handle.receiving(() => this.#dispatch({ kind: 'received', from, bytes }));
-      },
-      maySend: () => this.#maySend(),
-      peersChanged: (peers, compared) => {
-        this.#listed = { peers, compared };
-        for (const peer of peers) this.#handle.met?.(peer);
-        this.#catchUp ??= new CatchUp(compared, this.#host.clock);
-        this.#dispatch({ kind: 'peers', peers, compared });
-      },
-      refused: (peer, reason) => this.report(peer, reason),
-    });
+    const release = this.#holdProcess();
     try {
-      await unlessAborted(this.#caughtUp(), signal);
+      await this.#hashLoaded(signal);
+      const opened = new Promise<OpeningResult>((resolve) => (this.#onOpened = resolve));
+      this.#dispatch({ kind: 'opening' });
+      this.#startLink();
+      const result = await unlessAborted(opened, signal);
+      if (result.kind === 'not-opened') throw openingError(this.#link.name, this.#records, result.peer, result.cause);
+      this.#loadedFrom ??= result.source;
+      return result.contained;
     } catch (error) {
-      this.#driver.stop();
-      this.#catchUp?.cancel();
+      this.#stop();
       throw error;
+    } finally {
+      release();
     }
-    this.#isOpen = true;
-    return this.#equal;
+  }
+
+  status(): MapStatus {
+    const peers = this.#core.peers.filter((name) => !this.#core.isSelf(name));
+    return {
+      loaded: this.#loadedFrom !== undefined,
+      loadedFrom: this.#loadedFrom,
+      peers: peers.map((name) => ({ name, reachable: !this.#driver.stopped && this.#watch.isReachable(name) })),
+      handedOver: this.#isHandedOver,
+    };
   }
 
   /** Saves and sends what this process has written. */
   written(changes: readonly Change[]): void {
     if (changes.length === 0) return;
     this.#writes += 1;
+    this.#hasUnshared ||= changes.some(({ tree }) => !bookkeepingTrees.includes(tree));
     this.#file?.changed(changes);
     if (this.#untold.length === 0) void Promise.resolve().then(() => this.#tellWrites());
     for (const change of changes) this.#untold.push(change);
@@ -158,28 +178,86 @@ export class MapDriver {
     return this.#closed;
   }
 
-  async #caughtUp(): Promise<void> {
-    await this.#catchUp?.ended;
-    if (this.#file?.hasActor && !this.#driver.stopped) await this.#compareWithTheRest();
+  async #hashLoaded(signal: AbortSignal | undefined): Promise<void> {
+    const changes: Change[] = [];
+    for (const [tree, key] of this.#records.all()) {
+      changes.push({ tree, key });
+      if (changes.length < loadedPerTurn) continue;
+      this.#dispatch({ kind: 'loaded', changes: changes.splice(0) });
+      await this.#host.nextTurn();
+      signal?.throwIfAborted();
+    }
+    this.#dispatch({ kind: 'loaded', changes });
   }
 
-  /** Over swim, a map compares with a few neighbours. To keep its actor, it needs the word of the other members too. */
-  async #compareWithTheRest(): Promise<void> {
-    const { peers, compared } = this.#listed;
-    const rest = peers.filter((peer) => !this.#equal.has(peer));
-    if (rest.length === 0 || rest.some((peer) => compared.includes(peer))) return;
-    this.#catchUp = new CatchUp(rest, this.#host.clock);
-    this.#dispatch({ kind: 'peers', peers, compared: peers });
-    await this.#catchUp.ended;
-    this.#dispatch({ kind: 'peers', ...this.#listed });
+  #startLink(): void {
+    this.#link.start({
+      received: (from, bytes) => {
+        this.#watch.note(from, 'delivered');
+        this.#handle.met?.(from);
+        this.#handle.receiving(() => this.#dispatch({ kind: 'received', from, bytes }));
+      },
+      maySend: () => this.#maySend(),
+      peersChanged: (peers, compared) => {
+        this.#listed = peers;
+        for (const peer of peers) this.#handle.met?.(peer);
+        this.#dispatch({ kind: 'peers', peers, compared });
+        this.#watch.keepOnly(this.#core.peers);
+      },
+      refused: (peer, reason) => this.report(peer, reason),
+    });
+  }
+
+  /** The timers of the core do not keep the process alive, but a call that waits for them must end. */
+  #holdProcess(): () => void {
+    return every(this.#host.clock, 60_000, () => undefined);
   }
 
   async #close(): Promise<void> {
-    this.#dispatch({ kind: 'closing' });
-    await this.#until(() => this.#core.isSettled, closeMs);
-    this.#driver.stop();
+    if (!this.#driver.stopped) await this.#handOver();
+    this.#stop();
     await this.#link.close();
     await this.#file?.close();
+  }
+
+  async #handOver(): Promise<void> {
+    const release = this.#holdProcess();
+    const handedOver = new Promise<HandoverResult>((resolve) => (this.#onHandedOver = resolve));
+    this.#dispatch({ kind: 'closing' });
+    const [{ heir, silent }] = await Promise.all([handedOver, this.#until(() => this.#core.isSettled, lastPushesMs)]);
+    release();
+    this.#isHandedOver = heir !== undefined;
+    if (this.#isHandedOver) return;
+    // The last process of a service has nobody to hand over to, and says nothing unless its own writes have reached nobody.
+    const hasPeers = this.#listed.some((peer) => !this.#core.isSelf(peer));
+    if (silent.length > 0 || (this.#hasUnshared && hasPeers))
+      warnOfHandover(this.#link.name, silent, this.#file !== undefined);
+  }
+
+  #stop(): void {
+    this.#driver.stop();
+    this.#watch.stop();
+  }
+
+  async #send(to: string, bytes: Uint8Array): Promise<Outcome> {
+    this.#watch.sending(to);
+    const outcome = await this.#link.send(to, bytes);
+    if (!this.#driver.stopped) this.#watch.note(to, outcome);
+    return outcome;
+  }
+
+  async #push(to: string, bytes: Uint8Array): Promise<void> {
+    const isDelivered = (await this.#send(to, bytes)) === 'delivered';
+    if (isDelivered && this.#hasUnshared) this.#hasUnshared = this.#core.isSelf(to);
+    this.#dispatch({ kind: 'pushed', to, isDelivered });
+  }
+
+  #equal(peer: string): void {
+    if (!this.#core.isSelf(peer)) {
+      this.#loadedFrom ??= peer;
+      this.#hasUnshared = false;
+    }
+    this.#handle.equal(peer);
   }
 
   async #until(holds: () => boolean, ms: number): Promise<void> {
@@ -218,25 +296,28 @@ export class MapDriver {
   #perform(effect: MapEffect): void {
     switch (effect.kind) {
       case 'send':
-        void this.#link.send(effect.to, effect.bytes).then((isDelivered) => {
-          if (!isDelivered) this.#catchUp?.doneWith(effect.to);
-        });
+        void this.#send(effect.to, effect.bytes);
         return;
       case 'push':
-        void this.#link
-          .send(effect.to, effect.bytes)
-          .then((isDelivered) => this.#dispatch({ kind: 'pushed', to: effect.to, isDelivered }));
+        void this.#push(effect.to, effect.bytes);
         return;
+      case 'call': {
+        const { to, bytes, number } = effect;
+        void this.#send(to, bytes).then((outcome) => this.#dispatch({ kind: 'called', to, number, outcome }));
+        return;
+      }
+      case 'opened':
+      case 'not-opened':
+        return this.#onOpened?.(effect);
+      case 'handed-over':
+        return this.#onHandedOver?.(effect);
       case 'await-turn':
         return this.#host.clock.soon(() => this.#dispatch({ kind: 'turn-ended' }));
       case 'merged':
         this.#file?.changed(effect.records);
-        this.#catchUp?.received(effect.records);
         return this.#handle.merged(effect.from, effect.records);
       case 'equal':
-        if (!this.#isOpen) this.#equal.add(effect.peer);
-        this.#catchUp?.doneWith(effect.peer);
-        return this.#handle.equal(effect.peer);
+        return this.#equal(effect.peer);
       case 'peer-reported':
         return this.report(effect.peer, effect.reason, effect.subject);
     }

@@ -68,12 +68,16 @@ test.each(['is overtaken by a write', 'fails'])(
     const wasSynced: Record<string, boolean> = {};
     let isPeerUp = false;
     const swim = carrier((bytes) => {
-      if (!isPeerUp) throw new Error('the peer is down');
+      if (!isPeerUp) throw Object.assign(new Error('the peer is down'), { code: 'route_not_found' });
       for (const key of ['first', 'second'])
         if (Buffer.from(bytes).includes(key)) wasSynced[key] ??= syncs.at(-1)![1].includes(key);
     });
     const map = await openSharedMap<number>(Math.max, { directory, swim });
-    onTestFinished(() => map.close().then(() => rmSync(directory, { recursive: true })));
+    onTestFinished(async () => {
+      isPeerUp = false;
+      await map.close();
+      rmSync(directory, { recursive: true });
+    });
     isPeerUp = true;
     map.set(map.actorFor('key'), 1);
     await map.saved();
@@ -96,8 +100,8 @@ test('over HTTP, a map that cannot sync sends neither a request nor a reply', as
   const heard: Uint8Array[] = [];
   unsynced.start({ ...listener, maySend: async () => false, received: (from, bytes) => unsynced.send(from, bytes) });
   peer.start({ ...listener, received: (_from, bytes) => heard.push(bytes) });
-  expect(await unsynced.send(peer.address, Uint8Array.of(1))).toBe(false);
-  expect(await peer.send(unsynced.address, Uint8Array.of(2))).toBe(true);
+  expect(await unsynced.send(peer.address, Uint8Array.of(1))).toBe('unreachable');
+  expect(await peer.send(unsynced.address, Uint8Array.of(2))).toBe('delivered');
   expect(heard).toEqual([]);
 });
 

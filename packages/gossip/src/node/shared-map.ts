@@ -2,6 +2,7 @@ import type { Keyring } from '@engram/kernel/internal/node';
 import type { EngramError } from '@engram/kernel';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { GossipOptions } from '../core/index.js';
+import type { MapStatus } from './map-status.js';
 import type { SwimCarrier } from './swim-link.js';
 
 /** Where a shared map listens, and with whom it is kept equal. */
@@ -73,7 +74,7 @@ export interface SharedMap<Value> extends AsyncDisposable, Iterable<readonly [ke
   setPeers(peers: readonly string[]): void;
   /** Calls the listener for each event. Returns a function that removes it. */
   on<Name extends keyof SharedMapEvents>(name: Name, listener: (about: SharedMapEvents[Name]) => void): () => void;
-  /** Sends the last changes to the peers that answer, for up to 5 s, saves them, and stops. The content stays readable. */
+  /** Hands over what only this process has to a peer, or warns that it could not. Then saves it, and stops. The content stays readable. */
   close(): Promise<void>;
 }
 
@@ -100,6 +101,8 @@ export interface LiveMap<Value, Absent = undefined> extends SharedMap<Value> {
    * each restart at which all peers confirm the file, and the map saves each of its writes before it sends it.
    */
   actorFor(key: string): string;
+  /** Whether the map has loaded the content of a peer, from which one, and which peers it reaches. */
+  status(): MapStatus;
   /** The keys that have a value. */
   keys(): IterableIterator<string>;
   /** Resolves when all changes so far would survive a crash or a power failure. Rejects if they cannot be written, or without `directory`. The signal ends only the wait. */

@@ -14,5 +14,5 @@ test('messages that were lost do not count among those that wait for a member', 
   await Promise.all(Array.from({ length: 70 }, send));
   expect(request).toHaveBeenCalledTimes(64);
   request.mockResolvedValue(undefined);
-  expect(await send()).toBe(true);
+  expect(await send()).toBe('delivered');
 });

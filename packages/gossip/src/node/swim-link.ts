@@ -1,6 +1,7 @@
 import { describeValue, EngramError, OptionsError } from '@engram/kernel';
 import type { HostParts } from '@engram/kernel/internal/node';
 import type { ServiceHost } from '@engram/kernel/node';
+import type { Outcome } from '../core/contacts.js';
 import { neighboursOf } from '../core/map-core.js';
 import { messageBytesMax, requestMs, type Link, type LinkListener } from './link.js';
 import { TurnBudget } from './turn-budget.js';
@@ -33,6 +34,15 @@ const headerBytes = 8;
 /** Messages that wait for one member. A comparison finds again what further ones would have carried. */
 const waitingMax = 64;
 
+/** A member that does not respond may be busy, so it counts as being there until swim declares it dead. */
+const outcomes: Partial<Record<string, Outcome>> = {
+  route_not_found: 'absent',
+  precondition_failed: 'absent',
+  deadline_exceeded: 'unanswered',
+  overloaded: 'unanswered',
+  unavailable: 'unanswered',
+};
+
 interface Lane {
   last: Promise<unknown>;
   waiting: number;
@@ -40,6 +50,8 @@ interface Lane {
 
 /** Carries messages as requests of a swim node, under a topic of the map's own. The members are the peers. */
 export class SwimLink implements Link {
+  readonly name: string;
+  readonly listsOthers = true;
   readonly #swim: SwimCarrier;
   readonly #topic: string;
   /** By member. Its messages go one after the other, so it has one to put together at a time. */
@@ -57,6 +69,7 @@ export class SwimLink implements Link {
       );
     if (Buffer.byteLength(name) > nameBytesMax)
       throw new OptionsError('name', `must have at most ${nameBytesMax} bytes for a map over swim`);
+    this.name = name;
     this.#swim = swim;
     this.#budget = new TurnBudget(host);
     this.#topic = `gossip/${name}`;
@@ -81,16 +94,16 @@ export class SwimLink implements Link {
     throw new OptionsError('peers', 'cannot be set: the peers of this map are the members of its swim node');
   }
 
-  send(to: string, message: Uint8Array): Promise<boolean> {
+  send(to: string, message: Uint8Array): Promise<Outcome> {
     const lane = this.#lanes.get(to) ?? { last: Promise.resolve(), waiting: 0 };
-    if (lane.waiting === waitingMax) return Promise.resolve(false);
+    if (lane.waiting === waitingMax) return Promise.resolve('unanswered');
     this.#lanes.set(to, lane);
     lane.waiting += 1;
     const sent = lane.last.then(async () => {
-      const isDelivered = await this.#sendChunks(to, message);
+      const outcome = await this.#sendChunks(to, message);
       lane.waiting -= 1;
       if (lane.waiting === 0) this.#lanes.delete(to);
-      return isDelivered;
+      return outcome;
     });
     lane.last = sent;
     return sent;
@@ -109,17 +122,17 @@ export class SwimLink implements Link {
     this.#listener?.peersChanged(peers, neighboursOf(this.self, peers));
   }
 
-  async #sendChunks(to: string, message: Uint8Array): Promise<boolean> {
-    if (!(await this.#listener?.maySend())) return false;
+  async #sendChunks(to: string, message: Uint8Array): Promise<Outcome> {
+    if (!(await this.#listener?.maySend())) return 'unreachable';
     try {
       for (let at = 0; at < message.length; at += chunkBytesMax) {
-        if (!this.#listener) return false;
+        if (!this.#listener) return 'unreachable';
         const chunk = Buffer.concat([Buffer.alloc(headerBytes), message.subarray(at, at + chunkBytesMax)]);
         chunk.writeUInt32BE(message.length, 0);
         chunk.writeUInt32BE(at, 4);
         await this.#swim.request(to, chunk, { topic: this.#topic, timeoutMs: requestMs });
       }
-      return true;
+      return 'delivered';
     } catch (error) {
       const { code, message: reason, details } = error as EngramError;
       if (code === 'payload_too_large') this.#listener?.refused(to, reason);
@@ -129,7 +142,7 @@ export class SwimLink implements Link {
           to,
           `it gets no more changes, because the swim node of this map has stopped: ${reason}`,
         );
-      return false;
+      return outcomes[code] ?? 'unreachable';
     }
   }
 

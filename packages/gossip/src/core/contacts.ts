@@ -1,0 +1,178 @@
+import { plusMs, type Instant } from '@engram/kernel';
+import { earlierOfferOf, type Offer } from './copy-messages.js';
+import type { Part } from './gossip-messages.js';
+import type { Transfer } from './transfer.js';
+
+/** What became of a message. */
+export type Outcome =
+  | 'delivered'
+  /** It is certain that this map does not run there. */
+  | 'absent'
+  /** The map runs there with another key. */
+  | 'denied'
+  /** No connection was made. */
+  | 'unreachable'
+  /** A process is there, and has not responded. */
+  | 'unanswered';
+
+/** A request, whose outcome is reported with its number. */
+export interface Call {
+  readonly to: string;
+  readonly bytes: Uint8Array;
+  readonly number: number;
+}
+
+/** What a map that opens or closes knows of one peer. */
+export interface Contact {
+  readonly name: string;
+  offer: Offer | undefined;
+  transfer: Transfer | undefined;
+  /** Of the last request that has one. */
+  outcome: Outcome | undefined;
+  /** Whether a process has ever been there. */
+  hasAccepted: boolean;
+  /** When it was first asked, has last made an offer, or its transfer has last advanced. */
+  heardAt: Instant;
+  isListed: boolean;
+  /** The number of the request that awaits its response. */
+  call: number | undefined;
+  /** Requests in a row without a response. */
+  tries: number;
+  nextAt: Instant | undefined;
+}
+
+/** How often a peer that is opening is asked whether it has finished. */
+const openerPollMs = 40;
+const pollMs = 500;
+const retryMs = 50;
+const triesMax = 8;
+
+/** Whether a request may still get a response, as far as the link can tell. */
+export function mayRespond({ outcome, hasAccepted, isListed }: Contact): boolean {
+  return isListed && outcome !== 'absent' && outcome !== 'denied' && (outcome !== 'unreachable' || hasAccepted);
+}
+
+export const isSilentFor = ({ heardAt }: Contact, ms: number, now: Instant): boolean => plusMs(heardAt, ms) <= now;
+
+/** Whether its transfer has advanced within this time, and has not failed since. */
+export const isAdvancing = (contact: Contact, ms: number, now: Instant): boolean =>
+  contact.transfer !== undefined && contact.outcome === 'delivered' && !isSilentFor(contact, ms, now);
+
+/** Asks each peer for its offer again and again, or runs a transfer with it. Repeats requests that get no response. */
+export class Contacts {
+  readonly #all = new Map<string, Contact>();
+  readonly #ask: Uint8Array;
+  readonly #answerMs: number;
+  #calls: number;
+
+  /** @param firstCall Keeps the numbers apart from those of an earlier phase. */
+  constructor(ask: Uint8Array, answerMs: number, firstCall: number) {
+    this.#ask = ask;
+    this.#answerMs = answerMs;
+    this.#calls = firstCall;
+  }
+
+  get all(): readonly Contact[] {
+    return [...this.#all.values()];
+  }
+
+  setPeers(names: ReadonlySet<string>, now: Instant): void {
+    for (const contact of this.#all.values()) contact.isListed = names.has(contact.name);
+    for (const name of names)
+      if (!this.#all.has(name))
+        this.#all.set(name, {
+          name,
+          offer: undefined,
+          transfer: undefined,
+          outcome: undefined,
+          hasAccepted: false,
+          heardAt: now,
+          isListed: true,
+          call: undefined,
+          tries: 0,
+          nextAt: now,
+        });
+  }
+
+  /** Without a transfer, the peer is asked for a fresh offer. */
+  begin(contact: Contact, transfer: Transfer | undefined, now: Instant): void {
+    contact.transfer = transfer;
+    if (!transfer) contact.offer = undefined;
+    this.#responded(contact, now, 0);
+  }
+
+  offered(from: string, offer: Offer, now: Instant): void {
+    const contact = this.#all.get(from);
+    if (!contact || contact.transfer?.isDone) return;
+    // The response to a repeated question.
+    if (contact.transfer && offer.id === contact.offer?.id) return;
+    contact.offer = offer;
+    contact.transfer = undefined;
+    this.#responded(contact, now, offer.phase === 'opening' ? openerPollMs : pollMs);
+  }
+
+  /** Takes any other message of a transfer or a comparison. */
+  received(from: string, parts: readonly Part[], now: Instant): void {
+    const contact = this.#all.get(from);
+    if (!contact) return;
+    const { transfer } = contact;
+    if (!transfer) {
+      const offer = contact.offer?.id ? undefined : earlierOfferOf(parts);
+      if (offer) this.offered(from, offer, now);
+    } else if (!transfer.isDone) this.#advance(contact, () => transfer.received(parts), now);
+  }
+
+  called({ to, number }: Omit<Call, 'bytes'>, outcome: Outcome, now: Instant): void {
+    const contact = this.#all.get(to);
+    if (contact?.call !== number) return;
+    contact.outcome = outcome;
+    contact.hasAccepted ||= outcome === 'delivered' || outcome === 'unanswered';
+    const pauseMs = outcome === 'delivered' ? this.#answerMs : retryMs;
+    contact.nextAt = plusMs(now, pauseMs * Math.min(contact.tries, triesMax));
+    if (outcome === 'delivered') this.#advance(contact, () => contact.transfer?.delivered?.() ?? false, now);
+  }
+
+  /** The requests that are due. */
+  take(now: Instant): readonly Call[] {
+    const calls: Call[] = [];
+    for (const contact of this.#all.values()) {
+      if (!isActive(contact) || contact.nextAt! > now) continue;
+      this.#calls += 1;
+      contact.call = this.#calls;
+      contact.tries += 1;
+      contact.nextAt = undefined;
+      calls.push({ to: contact.name, bytes: contact.transfer?.request() ?? this.#ask, number: this.#calls });
+    }
+    return calls;
+  }
+
+  /** The next request, or the next moment after `now` at which a peer has been silent for one of these times. */
+  nextWake(now: Instant, silencesMs: readonly number[]): Instant | undefined {
+    let next: Instant | undefined;
+    for (const contact of this.#all.values()) {
+      const times = silencesMs.map((ms) => plusMs(contact.heardAt, ms)).filter((at) => at > now);
+      if (isActive(contact)) times.push(contact.nextAt!);
+      for (const at of times) if (next === undefined || at < next) next = at;
+    }
+    return next;
+  }
+
+  #advance(contact: Contact, step: () => boolean, now: Instant): void {
+    const { heardAt, transfer } = contact;
+    const before = transfer?.progress;
+    if (step()) this.#responded(contact, now, 0);
+    contact.heardAt = transfer?.progress === before ? heardAt : now;
+  }
+
+  #responded(contact: Contact, now: Instant, pauseMs: number): void {
+    contact.outcome = 'delivered';
+    contact.hasAccepted = true;
+    contact.heardAt = now;
+    contact.call = undefined;
+    contact.tries = 0;
+    contact.nextAt = plusMs(now, pauseMs);
+  }
+}
+
+const isActive = ({ isListed, nextAt, transfer }: Contact): boolean =>
+  isListed && nextAt !== undefined && !transfer?.isDone;

@@ -1,0 +1,173 @@
+import { msBetween, type Instant } from '@engram/kernel';
+import { Contacts, type Call, type Outcome } from './contacts.js';
+import { encodeAsk, encodeCopy, type CopyMessage, type Offer } from './copy-messages.js';
+import type { Part } from './gossip-messages.js';
+import { Handover, type HandoverResult } from './handover.js';
+import { baseOf, type MapComparison } from './map-comparison.js';
+import { plainTree } from './map-trees.js';
+import { Opening, type OpeningResult } from './opening.js';
+import { encodeRoute, markOf } from './push-messages.js';
+import { StreamReader, StreamSource } from './record-stream.js';
+import type { Records } from './records.js';
+import type { MergeRecord, Transfer } from './transfer.js';
+import { FetchingWalk, GivingWalk, type Walked } from './tree-walk.js';
+
+export type CopyEffect =
+  /** Send, and answer with `called`. */
+  ({ readonly kind: 'call' } & Call) | OpeningResult | ({ readonly kind: 'handed-over' } & HandoverResult);
+
+interface Parts {
+  readonly self: string;
+  /** Names this start of the map. */
+  readonly id: string;
+  readonly records: Records;
+  readonly comparison: MapComparison;
+  readonly messageBytesMax: number;
+  readonly answerMs: number;
+  mergerOf(peer: string): MergeRecord;
+}
+
+/** A peer counts as opening for this long after its last request. */
+const openerMs = 2_000;
+const openersMax = 1_024;
+/** A receiver passes a handover on like a repair: to all its peers, and with no spare copies. */
+const handoverHops = 3;
+
+/** Copies a whole map: from a peer when this map opens, to a peer when it closes, and for peers that open. */
+export class Copies {
+  phase: Offer['phase'] = 'open';
+  /** The listed peers that have turned out to be this map. */
+  readonly selves = new Set<string>();
+  readonly #parts: Parts;
+  readonly #source: StreamSource;
+  /** When each peer that is opening was last heard, the earliest first. */
+  readonly #openers = new Map<string, Instant>();
+  #task: { readonly contacts: Contacts; readonly decider: Opening | Handover } | undefined;
+  #hadRecords = false;
+  #hasStreamed = false;
+  #hasPeers = false;
+  #now!: Instant;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    this.#source = new StreamSource(parts.records, parts.messageBytesMax);
+  }
+
+  get #hasRecords(): boolean {
+    return this.#parts.records.all().next().done !== true;
+  }
+
+  /** The opening waits for the first list of peers. */
+  open(): void {
+    const { id, records, answerMs } = this.#parts;
+    const contacts = new Contacts(encodeAsk(true), answerMs, 0);
+    const decider = new Opening(contacts, {
+      id,
+      tree: records.trees[0]!,
+      wantsAll: records.actor?.isInDoubt ?? false,
+      // Programs with a merge rely on opening beside a peer with another key, which is then reported.
+      needsKey: !records.trees.includes(plainTree),
+      transferFrom: (peer, offer) => this.#transferFrom(peer, offer),
+    });
+    this.phase = 'opening';
+    this.#hadRecords = this.#hasRecords;
+    this.#task = { contacts, decider };
+  }
+
+  close(peers: ReadonlySet<string>, now: Instant): void {
+    const { id, records, answerMs } = this.#parts;
+    const contacts = new Contacts(encodeAsk(false), answerMs, 2 ** 40);
+    const openers = new Set([...this.#openers].filter(([, at]) => msBetween(at, now) < openerMs).map(([name]) => name));
+    const walkTo = (offer: Offer): GivingWalk => this.#walkTo(offer);
+    this.phase = 'closing';
+    this.#task = { contacts, decider: new Handover(contacts, { id, tree: records.trees[0]!, openers, walkTo }) };
+    this.setPeers(this.#hasRecords ? peers : new Set(), now);
+  }
+
+  setPeers(peers: ReadonlySet<string>, now: Instant): void {
+    this.#hasPeers = true;
+    this.#task?.contacts.setPeers(peers, now);
+  }
+
+  /** Returns the response, if the message is a request. */
+  received(from: string, message: CopyMessage, parts: readonly Part[], now: Instant): Uint8Array | undefined {
+    if (message.kind === 'read' || (message.kind === 'ask' && message.isOpening)) this.#noteOpener(from, now);
+    if (message.kind === 'ask') return this.#offer();
+    if (message.kind === 'read') return this.#source.read(message.stream, message.page, now) ?? this.#offer();
+    if (message.kind !== 'offer') this.responded(from, parts, now);
+    else {
+      if (message.id === this.#parts.id) this.selves.add(from);
+      this.#task?.contacts.offered(from, message, now);
+    }
+    return undefined;
+  }
+
+  /** Takes what may be the response to a request of a transfer. */
+  responded(from: string, parts: readonly Part[], now: Instant): void {
+    this.#task?.contacts.received(from, parts, now);
+  }
+
+  called(call: Omit<Call, 'bytes'>, outcome: Outcome, now: Instant): void {
+    this.#task?.contacts.called(call, outcome, now);
+  }
+
+  /** Follows every event. */
+  advance(now: Instant): readonly CopyEffect[] {
+    this.#now = now;
+    this.#source.forgetIdle(now);
+    if (!this.#task || !this.#hasPeers) return [];
+    const result = this.#task.decider.decide(now);
+    if (!result) return this.#task.contacts.take(now).map((call) => ({ kind: 'call', ...call }));
+    this.#task = undefined;
+    if (!('kind' in result)) return [{ kind: 'handed-over', ...result }];
+    if (result.kind === 'opened') this.phase = 'open';
+    return [result];
+  }
+
+  nextWake(): Instant | undefined {
+    return this.#task?.contacts.nextWake(this.#now, this.#task.decider.silencesMs);
+  }
+
+  #offer(): Uint8Array {
+    const { id, records } = this.#parts;
+    const { phase } = this;
+    const decider = this.#task?.decider;
+    return encodeCopy({
+      kind: 'offer',
+      id,
+      tree: records.trees[0]!,
+      phase,
+      hasRecords: phase === 'opening' ? this.#hadRecords : this.#hasRecords,
+      distance: decider instanceof Opening ? decider.distance : undefined,
+    });
+  }
+
+  #noteOpener(name: string, now: Instant): void {
+    this.#openers.delete(name);
+    this.#openers.set(name, now);
+    if (this.#openers.size > openersMax) this.#openers.delete(this.#openers.keys().next().value!);
+  }
+
+  /** A stream is fastest for a map that has nothing. A walk fetches only what is missing, and from any release. */
+  #transferFrom(peer: string, offer: Offer): Transfer {
+    const { id, records, mergerOf } = this.#parts;
+    const isStream = offer.id !== '' && !this.#hadRecords && !this.#hasStreamed;
+    this.#hasStreamed = true;
+    return isStream
+      ? new StreamReader(id, mergerOf(peer))
+      : new FetchingWalk(this.#walked(records.trees), mergerOf(peer));
+  }
+
+  #walkTo(offer: Offer): GivingWalk {
+    const { self, records, comparison, messageBytesMax } = this.#parts;
+    return new GivingWalk(this.#walked(offer.id === '' ? records.trees : comparison.preferred), {
+      route: encodeRoute({ hops: handoverHops, covered: new Set([markOf(self)]) }),
+      bytesMax: messageBytesMax,
+      recordOf: (tree, key) => [baseOf(tree), records.textOf(baseOf(tree), key)],
+    });
+  }
+
+  #walked(trees: readonly string[]): Walked {
+    return { trees, treeOf: (name) => this.#parts.comparison.treeOf(name) };
+  }
+}

@@ -1,0 +1,78 @@
+import { encodeMessage, encodePart, type Part } from './gossip-messages.js';
+import { mapTrees, plainTree } from './map-trees.js';
+
+/** What a map says about itself to a peer that opens or closes. */
+export interface Offer {
+  /** Names this start of the map. Empty for a release before 0.7.0. */
+  readonly id: string;
+  /** Its first tree, which tells the kinds of maps apart. */
+  readonly tree: string;
+  readonly phase: 'opening' | 'open' | 'closing';
+  /** For a map that is opening, whether its file had records. */
+  readonly hasRecords: boolean;
+  /** Set if it is opening and may get content: the number of other openers between it and that content. */
+  readonly distance?: number | undefined;
+}
+
+/** The messages with which a map gets its content when it opens, and hands it over when it closes. */
+export type CopyMessage =
+  | { readonly kind: 'ask'; readonly isOpening: boolean }
+  | ({ readonly kind: 'offer' } & Offer)
+  /** Asks for a page of all records. `stream` is the id of the asking map. */
+  | { readonly kind: 'read'; readonly stream: string; readonly page: number }
+  /** The next two parts have the records. */
+  | { readonly kind: 'page'; readonly stream: string; readonly page: number; readonly isLast: boolean }
+  /** The other parts are those of a comparison, and are answered in every phase. */
+  | { readonly kind: 'walk' };
+
+/** Like a route, such a message begins with what looks like the root of a tree that earlier releases skip. */
+const copyTree = 'copy';
+
+export function encodeCopy(message: CopyMessage, parts: readonly Part[] = []): Uint8Array {
+  return encodeMessage([textPart(JSON.stringify(message)), ...parts].map(encodePart));
+}
+
+export const textPart = (text: string): Part => ({ kind: 'root', tree: copyTree, root: text });
+
+/** Roots that no tree has, so that every release responds with the top of each tree. All have the plain tree, which goes last. */
+export function probesOf(trees: readonly string[]): readonly Part[] {
+  const ordered = [...trees.filter((tree) => tree !== plainTree), ...trees.filter((tree) => tree === plainTree)];
+  return ordered.map((tree) => ({ kind: 'root', tree, root: '' }));
+}
+
+/** An earlier release responds to the probes, in place of an offer. */
+export const encodeAsk = (isOpening: boolean): Uint8Array => encodeCopy({ kind: 'ask', isOpening }, probesOf(mapTrees));
+
+/** The offer that the response of an earlier release amounts to. Undefined for any other message. */
+export function earlierOfferOf(parts: readonly Part[]): Offer | undefined {
+  const isResponse = parts.every((part) => 'node' in part && part.node.level === 0) && parts.at(-1)?.tree === plainTree;
+  if (!isResponse) return undefined;
+  const hasRecords = parts.some((part) => part.kind !== 'fingerprints' || part.fingerprints.length > 0);
+  return { id: '', tree: mapTrees[0], phase: 'open', hasRecords };
+}
+
+/** Undefined for any other part. */
+export function copyMessageOf(part: Part | undefined): CopyMessage | undefined {
+  if (part?.kind !== 'root' || part.tree !== copyTree) return undefined;
+  try {
+    const message = JSON.parse(part.root) as CopyMessage;
+    return isValid(message) ? message : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function isValid(message: CopyMessage): boolean {
+  switch (message.kind) {
+    case 'ask':
+    case 'walk':
+      return true;
+    case 'offer':
+      return typeof message.id === 'string' && typeof message.tree === 'string' && typeof message.phase === 'string';
+    case 'read':
+    case 'page':
+      return typeof message.stream === 'string' && Number.isSafeInteger(message.page);
+    default:
+      return false;
+  }
+}

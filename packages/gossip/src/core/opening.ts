@@ -1,0 +1,137 @@
+import type { Instant } from '@engram/kernel';
+import { isAdvancing, isSilentFor, mayRespond, type Contact, type Contacts } from './contacts.js';
+import type { Offer } from './copy-messages.js';
+import type { Transfer } from './transfer.js';
+
+export type OpeningResult =
+  | {
+      readonly kind: 'opened';
+      /** Undefined if no peer was there to copy. */
+      readonly source: string | undefined;
+      /** The peers that had nothing that this map now lacks. */
+      readonly contained: ReadonlySet<string>;
+    }
+  | { readonly kind: 'not-opened'; readonly peer: string; readonly cause: OpeningFailure };
+
+export type OpeningFailure = 'silent' | 'gone' | 'denied' | 'other-kind';
+
+export interface Opener {
+  readonly id: string;
+  readonly tree: string;
+  /** Whether it is of use to know of every peer that it has nothing more. */
+  readonly wantsAll: boolean;
+  /** Whether a peer with another key fails the opening. */
+  readonly needsKey: boolean;
+  transferFrom(peer: string, offer: Offer): Transfer;
+}
+
+/** The opening fails when the only peers that may have content have been silent for this long. */
+export const openingSilenceMs = 30_000;
+/** After this silence a second source is tried, and a map that has its copy stops waiting for other peers. */
+const patienceMs = 2_000;
+/** Openers that wait for each other count their distance up to this, and then know that none of them leads to content. */
+const distanceMax = 6;
+
+/**
+ * Decides when a map has opened. Once a peer has accepted a connection, no timer ends the opening well: it needs a whole copy,
+ * or the word of every such peer that it has no content and is not about to get any.
+ */
+export class Opening {
+  readonly silencesMs = [patienceMs, openingSilenceMs];
+  /** For the offer of this map. */
+  distance: number | undefined = 0;
+  readonly #contacts: Contacts;
+  readonly #opener: Opener;
+  /** By peer, the start of its map that had content. */
+  readonly #holders = new Map<string, string>();
+  /** Whether the copy comes from a map that has only its own file so far. */
+  #isColdStart = false;
+
+  constructor(contacts: Contacts, opener: Opener) {
+    this.#contacts = contacts;
+    this.#opener = opener;
+  }
+
+  /** Begins the transfers that are needed. Undefined while the opening goes on. */
+  decide(now: Instant): OpeningResult | undefined {
+    const peers = this.#contacts.all.filter(({ offer }) => offer?.id !== this.#opener.id);
+    const copied = peers.find(({ transfer }) => transfer?.isDone);
+    if (copied) return this.#awaitsTheRest(peers, now) ? undefined : this.#opened(copied);
+
+    for (const contact of peers) this.#noteContent(contact);
+    const alive = peers.filter((contact) => mayRespond(contact) && !isSilentFor(contact, openingSilenceMs, now));
+    const withRecords = alive.filter((contact) => this.#hasRecords(contact));
+    const sources = withRecords.filter(({ offer }) => offer!.phase !== 'opening');
+    this.distance = sources.length > 0 ? 0 : distanceOf(alive);
+    if (sources.length > 0) return this.#copyOneOf(sources, now);
+    if (this.distance !== undefined) return undefined;
+
+    const failure = this.#failureOf(peers, now);
+    if (failure) return failure;
+    this.#isColdStart = withRecords.length > 0;
+    if (this.#isColdStart) return this.#copyOneOf(withRecords, now);
+    return this.#opened(alive.find(({ offer }) => offer?.phase !== 'opening'));
+  }
+
+  #hasRecords({ offer }: Contact): boolean {
+    return offer?.tree === this.#opener.tree && offer.hasRecords;
+  }
+
+  #noteContent(contact: Contact): void {
+    const { name, offer } = contact;
+    if (!offer || offer.phase === 'opening') return;
+    if (this.#hasRecords(contact)) this.#holders.set(name, offer.id);
+    // Its keys have expired.
+    else if (this.#holders.get(name) === offer.id) this.#holders.delete(name);
+  }
+
+  #copyOneOf(sources: readonly Contact[], now: Instant): undefined {
+    if (sources.some((contact) => isAdvancing(contact, patienceMs, now))) return;
+    const unused = sources.filter(({ transfer, outcome }) => !transfer && outcome === 'delivered');
+    const next = unused.find(({ offer }) => offer!.id !== '' && offer!.phase === 'open') ?? unused[0];
+    if (next) this.#contacts.begin(next, this.#opener.transferFrom(next.name, next.offer!), now);
+  }
+
+  #failureOf(peers: readonly Contact[], now: Instant): OpeningResult | undefined {
+    for (const contact of peers) {
+      const cause = this.#causeAt(contact, now);
+      if (cause) return { kind: 'not-opened', peer: contact.name, cause };
+    }
+    return undefined;
+  }
+
+  /** Why a peer that is no source keeps this map from opening without a copy. */
+  #causeAt(contact: Contact, now: Instant): OpeningFailure | undefined {
+    const { name, offer, outcome, hasAccepted, isListed } = contact;
+    if (offer && offer.tree !== this.#opener.tree) return 'other-kind';
+    if (outcome === 'denied') return this.#opener.needsKey ? 'denied' : undefined;
+    // A peer that is struck from the list before it has offered anything, as swim does with a dead member, was never there.
+    const mayHoldContent = this.#holders.has(name) || (!offer && isListed && (hasAccepted || outcome === undefined));
+    if (!mayHoldContent) return undefined;
+    return mayRespond(contact) && isSilentFor(contact, openingSilenceMs, now) ? 'silent' : 'gone';
+  }
+
+  #awaitsTheRest(peers: readonly Contact[], now: Instant): boolean {
+    if (!this.#opener.wantsAll && !this.#isColdStart) return false;
+    const rest = peers.filter(
+      (contact) => !contact.transfer?.isDone && mayRespond(contact) && !isSilentFor(contact, patienceMs, now),
+    );
+    for (const contact of rest)
+      if (!contact.transfer && this.#hasRecords(contact))
+        this.#contacts.begin(contact, this.#opener.transferFrom(contact.name, contact.offer!), now);
+    return rest.some(({ offer, transfer }) => !offer || transfer);
+  }
+
+  #opened(source: Contact | undefined): OpeningResult {
+    const contained = this.#contacts.all.filter(
+      ({ offer, transfer }) => transfer?.isDone || offer?.id === this.#opener.id || offer?.hasRecords === false,
+    );
+    return { kind: 'opened', source: source?.name, contained: new Set(contained.map(({ name }) => name)) };
+  }
+}
+
+/** Undefined if no peer may still lead to content. */
+function distanceOf(peers: readonly Contact[]): number | undefined {
+  const distance = Math.min(...peers.map(({ offer }) => (offer ? (offer.distance ?? Infinity) + 1 : 0)));
+  return distance <= distanceMax ? distance : undefined;
+}

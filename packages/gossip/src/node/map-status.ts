@@ -1,0 +1,11 @@
+/** What `status()` of a shared map returns. */
+export interface MapStatus {
+  /** Whether the map has had the whole content of a peer. False after it has opened alone, until it is equal to one. */
+  readonly loaded: boolean;
+  /** That peer. */
+  readonly loadedFrom: string | undefined;
+  /** The listed peers, and the processes that list this one. A peer is `reachable` if the last message to or from it has arrived. */
+  readonly peers: readonly { readonly name: string; readonly reachable: boolean }[];
+  /** After `close()`, whether a peer that stays open has confirmed all the content of this map. */
+  readonly handedOver: boolean;
+}
