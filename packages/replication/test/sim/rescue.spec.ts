@@ -60,3 +60,16 @@ test.for([
   await b.start();
   expect(a.texts).toEqual(['one', 'newer', ...kept]);
 });
+
+test('more lists than the primary remembers are rescued once, from a replica that catches up slowly @slow', async () => {
+  const { a, b, cutOff, network, wait } = await threeReplicas();
+  const lists = Array.from({ length: 1_100 }, (_, at) => [`x${at}`, `y${at}`]);
+  cutOff(a);
+  await a.call((log) => Promise.all(lists.map((list) => log.append(list, { ack: 'local' }))));
+  await b.call((log) => log.promote());
+  await b.append(Array(10_000).fill('newer'));
+  a.syncMs = 150;
+  network.heal();
+  await wait(15_000);
+  expect(b.texts.slice(10_001)).toEqual(lists.flat());
+});

@@ -13,6 +13,7 @@ const key = Buffer.alloc(32).toString('base64');
 /** One replica of a scripted story in virtual time. */
 export class StagedReplica {
   files = new SimulatedFileSystem();
+  syncMs = 1;
   log!: DurableLog;
   /** The texts that this process has read so far, and their entries. */
   texts: string[] = [];
@@ -80,7 +81,7 @@ export class StagedReplica {
     this.entries = [];
     const host = simulatedHost(
       env,
-      slowFileSystem(this.files, env.clock, () => 1),
+      slowFileSystem(this.files, env.clock, () => this.syncMs),
     );
     const settings = settingsOf({ directory: '/log', name: this.name, peers, key, host, ...options });
     const shipping = { ...settings.tuning.shipping, ringEntries: 8 };

@@ -4,7 +4,7 @@ import type { Lsn } from '../lsn.js';
 import type { Position } from './epoch-history.js';
 import type { PrimaryRole } from './primary-role.js';
 import type { LoggedEntry } from './messages.js';
-import type { PartitionReplica } from './partition-replica.js';
+import type { Following, PartitionReplica } from './partition-replica.js';
 import { readPayload } from './payload.js';
 import type { Peers } from './peers.js';
 import { persist, toWire, type ReplicationContext } from './context.js';
@@ -42,6 +42,8 @@ export class DivergedEntryOffers {
   readonly #peers: Peers;
   readonly #leader: PrimaryRole;
   readonly #walks = new Map<number, OfferCursor>();
+  /** The end of the primary's log that a follower without a store must reach before its next pass. */
+  readonly #catchUps = new WeakMap<Following, number>();
   #readId: number | undefined;
 
   constructor(shared: ReplicationContext, peers: Peers, leader: PrimaryRole) {
@@ -63,9 +65,22 @@ export class DivergedEntryOffers {
       if (hasTrimmedEntries(copy)) this.#offerNothing(copy, trimmedOfferId);
       const walk = this.#walks.get(copy.partition);
       if (walk !== undefined && (walk.state === 'reading' || walk.until > now)) continue;
-      if (this.#offerTarget(copy) !== undefined) this.#queue(copy, copy.diverged.lsn!, now);
+      if (this.#offerTarget(copy) !== undefined && this.#hasCaughtUp(copy)) this.#queue(copy, copy.diverged.lsn!, now);
     }
     this.#readNext();
+  }
+
+  /**
+   * A primary remembers only so many reappended ranges, and the readers of a log would see a repeat. So a replica without a store
+   * first gets what the primary has, which tells it the entries that have returned already.
+   */
+  #hasCaughtUp({ hasStore, reign, following, primarySeq, durable }: PartitionReplica): boolean {
+    if (hasStore || reign !== undefined) return true;
+    if (following === undefined) return false;
+    const end = this.#catchUps.get(following) ?? primarySeq;
+    if (durable < end) this.#catchUps.set(following, end);
+    else this.#catchUps.delete(following);
+    return durable >= end;
   }
 
   /** Must be called before a later assignment is taken. The replicas that confirmed an offer may be gone after a recovery. */
