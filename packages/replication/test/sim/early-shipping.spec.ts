@@ -3,16 +3,13 @@ import { runAsync } from '@engram/kernel/node';
 import { SimWorld } from '@engram/kernel/sim';
 import { expect, test } from 'vitest';
 import type { DurableLog } from '../../src/index.js';
-import { LogModel } from './log-model.js';
-import { ReplicaMachine } from './replica-machine.js';
+import { Trial } from './trial.js';
 
 async function threeReplicas() {
   const world = new SimWorld({ seed: 1, link: { delay: 1 } });
-  const model = new LogModel();
-  const replicas = { a: '10.0.0.1:7950', b: '10.0.0.2:7950', c: '10.0.0.3:7950' };
-  const [a, b, c] = Object.keys(replicas).map((id) =>
-    Object.assign(new ReplicaMachine(world, model, id, replicas), { isWriting: false }),
-  );
+  const { model, machines } = new Trial(world, 3);
+  const [a, b, c] = machines;
+  for (const machine of machines) machine.isWriting = false;
   const run = (ms: number) => runAsync(world, { untilMs: world.nowMs + ms });
   /** The result or the error of a call at the primary, or undefined if it takes longer. */
   const within = async (ms: number, use: (log: DurableLog) => Promise<unknown>) => {

@@ -1,38 +1,35 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { seeds } from '../../../../tools/testing/test-tier.js';
-import { runLogTrial, scheduleOlderDisks } from './log-trial.js';
+import { runLogTrial, type Schedule } from './log-trial.js';
 import { plantedBugs } from './planted-bugs.js';
 
-test.for(seeds(1, 2, 3, 4, 5, 7, 8, 9, 12, 27, 31, 100))(
-  'all readers agree through faults and promotions: seed %i',
-  async (seed) => {
-    expect((await runLogTrial(seed)).violations).toEqual([]);
-  },
+async function violationsOf(seed: number, schedule: Schedule): Promise<readonly string[]> {
+  return (await runLogTrial(seed, { schedule })).violations;
+}
+
+test.for(seeds(1, 2, 3, 4, 5, 6, 7, 8, 100, 101))(
+  'readers, standbys and the consumer agree with the acknowledgements under overlapping faults: seed %i',
+  async (seed) => expect(await violationsOf(seed, 'overlapping')).toEqual([]),
 );
 
-test.for(seeds(1, 2, 3, 4, 5))('all readers agree when disks go back in time: seed %i', async (seed) => {
-  expect((await runLogTrial(seed, scheduleOlderDisks)).violations).toEqual([]);
-});
+test.for(seeds(1, 2, 3, 4, 5, 6))('the log stays available through one fault at a time: seed %i', async (seed) =>
+  expect(await violationsOf(seed, 'single')).toEqual([]),
+);
+
+test.for(seeds(1, 2, 3, 4))('all readers agree when disks go back in time: seed %i', async (seed) =>
+  expect(await violationsOf(seed, 'older-disks')).toEqual([]),
+);
 
 test('a seed replays', async () => {
   expect(await runLogTrial(4)).toEqual(await runLogTrial(4));
 });
 
-test.for([
-  ['reads-uncommitted', 3],
-  ['reads-diverged', 2],
-  ['promotes-behind', 8],
-  ['minority-elects', 12],
-  ['empty-disk-votes', 27],
-  ['no-fence', 31],
-  ['continues-epoch', 3],
-  ['follower-commits', 3],
-  ['denies-sent-entries', 3],
-] as const)('the trial finds the planted bug %s', async ([bug, from]) => {
+test.for(Object.keys(plantedBugs))('the trial finds the planted bug %s', async (bug) => {
   onTestFinished(plantedBugs[bug]!());
+  const schedule = bug === 'promotes-eagerly' ? 'single' : 'overlapping';
   let violations: readonly string[] = [];
 
-  for (let seed = from; seed < 100 && violations.length === 0; seed++) ({ violations } = await runLogTrial(seed));
+  for (let seed = 1; seed < 100 && violations.length === 0; seed++) violations = await violationsOf(seed, schedule);
 
   expect(violations).not.toEqual([]);
 });

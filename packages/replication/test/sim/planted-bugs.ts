@@ -1,8 +1,12 @@
-import { LogShipping } from '../../src/core/log/log-shipping.js';
+import { AppendSender } from '../../src/core/log/append-sender.js';
+import { AppendReceiver } from '../../src/core/log/append-receiver.js';
+import { Failover } from '../../src/core/log/failover.js';
+import { Ledger } from '../../src/core/log/ledger.js';
 import { ReplicaSet, type ReplicaReport } from '../../src/core/log/replica-set.js';
 import { Follower } from '../../src/core/shipping/follower.js';
 import { PartitionReplica } from '../../src/core/shipping/partition-replica.js';
 import { LogStorage } from '../../src/node/log/log-storage.js';
+import { ReadBarrier } from '../../src/node/log/read-barrier.js';
 import { ShippingDriver } from '../../src/node/log/shipping-driver.js';
 
 function replace(type: { prototype: object }, members: object): () => void {
@@ -52,16 +56,21 @@ export const plantedBugs: Readonly<Record<string, () => () => void>> = {
     });
   },
   'denies-sent-entries': () => {
-    const { handle } = LogShipping.prototype;
+    const { concluded } = AppendReceiver.prototype;
     const refused = { kind: 'refused', refusal: { reason: 'log' } };
-    return replace(LogShipping, {
-      handle(this: LogShipping, ...args: Parameters<typeof handle>) {
-        return handle
-          .apply(this, args)
-          .map((one) => (one.kind === 'indeterminate' && one.reason === 'log-failed' ? { ...one, ...refused } : one));
+    return replace(AppendReceiver, {
+      concluded(this: AppendReceiver, outcome: Parameters<typeof concluded>[0]) {
+        const isSent = outcome.kind === 'indeterminate' && outcome.reason === 'log-failed';
+        concluded.call(this, isSent ? { ...outcome, ...refused } : outcome);
       },
     });
   },
+  // The rule of release 0.6.0.
+  'rescues-rejected': () => replace(ReplicaSet, { isBelowQuorum: () => true }),
+  'repeats-blindly': () => replace(AppendSender, { stored: () => undefined }),
+  'reads-stale': () => replace(ReadBarrier, { reach: async () => undefined }),
+  'trims-past-cursors': () => replace(Ledger, { trimmable: (position: number) => position }),
+  'promotes-eagerly': () => replace(Failover, { isDue: () => true }),
   'no-fence': () =>
     replace(ShippingDriver, {
       async fence(this: ShippingDriver) {

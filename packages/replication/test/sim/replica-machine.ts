@@ -1,66 +1,91 @@
-import { after, EngramError, type Random } from '@engram/kernel';
+import { after, type Random } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
-import type { SimEnv, SimNode, SimWorld } from '@engram/kernel/sim';
-import type { AckLevel, DurableLog } from '../../src/index.js';
+import type { SimEnv, SimNode } from '@engram/kernel/sim';
+import type { DurableLog } from '../../src/index.js';
 import { LogHandle } from '../../src/node/log/log-handle.js';
-import { settingsOf } from '../../src/node/log/settings.js';
+import { settingsOf, type LogSettings } from '../../src/node/log/settings.js';
 import { SimulatedFileSystem, slowFileSystem } from '../../src/testing/index.js';
-import type { LogModel } from './log-model.js';
+import { expected, PodProgram } from './pod-program.js';
 import { simulatedHost } from './simulated-host.js';
+import type { Trial } from './trial.js';
 
 const key = Buffer.alloc(32).toString('base64');
 const wal = { segmentBytesMax: 2_048, groupBytesMax: 1_024, entryBytesMax: 256, layOutBytes: 0, fullProbeBytes: 64 };
-const expectedCodes = ['unavailable', 'not_primary', 'disk_full', 'shutting_down'];
+const shipping = { appendEntries: 6, batchEntries: 3, windowEntries: 6, ringEntries: 8 };
 
-/** A machine whose process appends, follows with a cursor and trims, and tells the model what it sees. */
+/** What the program keeps on the disk beside the log. */
+interface ProgramDisk {
+  /** The position that `saveCursor` has last confirmed. */
+  cursor: number;
+  store: { readonly position: number; readonly state: number };
+}
+
+const emptyDisk = (): ProgramDisk => ({ cursor: 0, store: { position: 0, state: 0 } });
+
+/** A machine with a disk, on which `PodProgram` runs. */
 export class ReplicaMachine {
+  readonly trial: Trial;
   readonly id: string;
   readonly node: SimNode;
   files = new SimulatedFileSystem();
+  disk = emptyDisk();
   syncMs = 1;
   isWriting = true;
-  /** Calls of the running process that have not ended. */
-  calls = 0;
-  /** True from the loss of the disk until the replica says that it has caught up. */
-  lacksData = false;
-  readonly #model: LogModel;
-  readonly #wal: typeof wal;
+  wasRestored = false;
+  /** The appends at the level `quorum` that have failed here. */
+  failures: string[] = [];
+  program: PodProgram | undefined;
   readonly #random: Random;
-  #running: { readonly log: DurableLog; readonly env: SimEnv } | undefined;
-  #savedCursor = 0;
-  #trimmedAtLoss = 0;
+  #lacksData = false;
   #written = 0;
-  #wasRestored = false;
 
-  constructor(world: SimWorld, model: LogModel, id: string, replicas: Record<string, string>, rollsEarly = false) {
-    this.#wal = { ...wal, ...(rollsEarly && { shortBytes: 256 }) };
+  constructor(trial: Trial, id: string) {
+    this.trial = trial;
     this.id = id;
-    this.#model = model;
-    this.#random = world.random(id);
-    this.node = world.addNode(id, (env) => (void this.#boot(env, replicas), {}), { address: replicas[id]! });
+    this.#random = trial.world.random(id);
+    const boot = (env: SimEnv): object => {
+      if (!trial.isAlone || id === 'a') void this.#boot(env);
+      return {};
+    };
+    this.node = trial.world.addNode(id, boot, { address: trial.peers[id]! });
   }
 
   get log(): DurableLog | undefined {
-    return this.#running?.log;
+    return this.program?.log;
+  }
+
+  /** True from the loss of the disk until the replica and its standby have caught up. */
+  get lacksData(): boolean {
+    const hasJoined = this.log !== undefined && this.log.status().role !== 'joining';
+    if (hasJoined && this.disk.store.position >= this.trial.model.trimmed) this.#lacksData = false;
+    return this.#lacksData;
+  }
+
+  nextText(): string {
+    return `${this.id}${++this.#written}`;
   }
 
   kill(how: 'process' | 'power' | 'disk'): void {
-    this.#running = undefined;
-    this.calls = 0;
+    if (this.program) this.trial.model.died(this.program, this.program.isPrimary);
+    this.program = undefined;
     if (this.node.alive) this.node.kill(how === 'process' ? how : 'power');
     if (how === 'power') this.files = this.files.afterPowerCut(this.#random);
     if (how !== 'disk') return;
-    [this.files, this.#savedCursor, this.lacksData] = [new SimulatedFileSystem(), 0, true];
-    this.#trimmedAtLoss = this.#model.trimmed;
-    this.#model.diskLost(this.id);
+    this.files = new SimulatedFileSystem();
+    this.disk = emptyDisk();
+    this.#lacksData = true;
+    this.trial.model.diskLost(this.id);
   }
 
   /** Copies the disk. The returned function kills the process, and puts the copy back. */
   copyDisk(random: Random): () => void {
-    const [files, cursor] = [this.files.afterPowerCut(random), this.#savedCursor];
+    const files = this.files.afterPowerCut(random);
+    const disk = { ...this.disk };
     return () => {
       this.kill('disk');
-      [this.files, this.#savedCursor, this.#wasRestored] = [files, cursor, true];
+      this.files = files;
+      this.disk = disk;
+      this.wasRestored = true;
       files.isFull = false;
     };
   }
@@ -69,105 +94,71 @@ export class ReplicaMachine {
     if (!this.node.alive) this.node.restart();
   }
 
-  /** Calls the log in its process, if that runs. */
+  restart(): void {
+    this.kill('process');
+    this.start();
+  }
+
+  /** Runs the function in the process, if there is one. */
+  inProcess(use: (program: PodProgram) => unknown, delayMs = 0): void {
+    const { program } = this;
+    if (program) after(program.clock, delayMs, () => void use(program));
+  }
+
   call(fact: string, use: (log: DurableLog) => Promise<unknown>): void {
-    if (!this.#running) return;
-    const { env, log } = this.#running;
-    this.calls++;
-    after(env.clock, 0, async () => {
-      await use(log).then(() => this.#model.count(fact), expected);
-      // After a close, the restart ends the call.
-      if (fact !== 'closes') this.calls--;
-    });
+    this.inProcess((program) => program.call(fact, use));
+  }
+
+  /** Closes the log, ends the process, and then calls `next`. */
+  stop(next: () => void): void {
+    const { world } = this.trial;
+    const end = (program: PodProgram): void => {
+      if (this.program !== program) return;
+      this.kill('process');
+      next();
+    };
+    this.inProcess((program) =>
+      program.call('closes', () => program.close().then(() => world.at(world.nowMs, () => end(program)))),
+    );
   }
 
   /** A primary appends several entries within this time. */
   burst(ms: number): void {
-    if (this.#running?.log.status().role !== 'primary') return;
-    const { env, log } = this.#running;
+    if (!this.program?.isPrimary) return;
     for (let left = 4; left > 0; left--)
-      after(env.clock, this.#random.below(ms), () => void this.#append(log, 'quorum'));
+      this.inProcess((program) => this.isWriting && program.append('quorum'), this.#random.below(ms));
   }
 
-  /** Reads until `isLast` says so. */
-  async read(log: DurableLog, from: number, isLast: (position: number) => Promise<boolean>): Promise<void> {
-    let previous = from - 1;
-    for await (const { position, bytes } of log.follow(from)) {
-      const { first } = log.status();
-      this.#model.check(first <= this.#model.trimmed + 1, `${this.id} begins at ${first}, which nobody has trimmed`);
-      if (previous === 0 && first > 1) this.#model.count('readers that began after trimmed entries');
-      this.#model.read(previous || Math.min(first, position) - 1, position, bytes.toString());
-      previous = position;
-      if (await isLast(position)) return;
-    }
-  }
-
-  async #boot(env: SimEnv, replicas: Record<string, string>): Promise<void> {
+  async #boot(env: SimEnv): Promise<void> {
     const random = env.random.fork('user');
-    const files = slowFileSystem(this.files, env.clock, () => this.syncMs * 2 * random.float());
-    const peers = Object.keys(replicas).length > 1 && { id: this.id, replicas, key };
-    const settings = settingsOf({ directory: '/log', host: simulatedHost(env, files), ...peers });
-    const shipping = {
-      ...settings.tuning.shipping,
-      appendEntries: 4,
-      batchEntries: 3,
-      windowEntries: 6,
-      ringEntries: 8,
-    };
-    let log: DurableLog | undefined;
-    while (
-      !(log = await LogHandle.open({ ...settings, tuning: { wal: this.#wal, shipping, tailBytes: 512 } }).catch(
-        expected,
-      ))
-    )
-      await sleep(env.clock, 300);
-    this.#running = { log, env };
-    this.#model.check(log.cursor('reader') >= this.#savedCursor, `the cursor of ${this.id} went back`);
-    void this.#follow(log, random);
-    while (this.isWriting) {
-      const { role, committed, problem = '' } = log.status();
-      this.#model.check(this.#wasRestored || !problem.includes('older copy'), `${this.id} says that ${problem}`);
-      if (role !== 'joining') this.lacksData = false;
-      if (role === 'primary' || random.chance(0.02))
-        for (let left = random.below(3); left >= 0; left--)
-          void this.#append(log, random.pick(['quorum', 'quorum', 'local', 'all', peers ? 'replica' : 'local']));
-      if (this.#savedCursor > 0 && random.chance(0.02)) {
-        const position = random.below(committed + 1);
-        this.#model.trimmed = Math.max(this.#model.trimmed, position);
-        this.call('trims', (open) => open.trim(position));
+    const settings = this.#settings(env, random);
+    for (;;) {
+      const log = await LogHandle.open(settings).catch(expected);
+      if (log) {
+        this.program = new PodProgram(this, log, env.clock, random);
+        return this.program.run();
       }
-      await sleep(env.clock, random.below(300));
+      await sleep(env.clock, 300);
     }
   }
 
-  #follow(log: DurableLog, random: Random): Promise<void> {
-    return this.read(log, log.cursor('reader') + 1, async (position) => {
-      if (random.chance(0.1))
-        await log.saveCursor('reader', position).then(() => (this.#savedCursor = position), expected);
-      return false;
-    }).catch(async (error: EngramError) => {
-      // A refill can begin at one primary, and go on at another that had trimmed more before the disk was lost.
-      if (!(Number(error.details['first']) <= this.#trimmedAtLoss + 1)) throw error;
-      this.#model.count('refills that skipped trimmed entries');
-      await log.deleteCursor('reader').catch(expected);
+  #settings(env: SimEnv, random: Random): LogSettings {
+    const { peers, uses, isAlone, rollsEarly } = this.trial;
+    const files = slowFileSystem(this.files, env.clock, () => this.syncMs * 2 * random.float());
+    const snapshot = () => ({ position: this.disk.store.position, bytes: Buffer.from(`${this.disk.store.state}`) });
+    const settings = settingsOf({
+      directory: '/log',
+      host: simulatedHost(env, files),
+      ...(!isAlone && { name: this.id, peers, key }),
+      ...(!isAlone && uses.has('autoPromote') && { autoPromote: true }),
+      ...(uses.has('trim') && { snapshot }),
     });
+    const tuning = {
+      ...settings.tuning,
+      wal: { ...wal, ...(rollsEarly && { shortBytes: 256 }) },
+      shipping: { ...settings.tuning.shipping, ...shipping },
+      tailBytes: 512,
+    };
+    return { ...settings, tuning };
   }
-
-  async #append(log: DurableLog, ack: AckLevel): Promise<void> {
-    const text = `${this.id}${++this.#written}`;
-    try {
-      const position = await log.append(text, { ack });
-      if (ack === 'quorum' || ack === 'all') this.#model.committed(position, text);
-      else this.#model.acknowledgedWeakly(text, this.id);
-      this.#model.count('acknowledged');
-    } catch (error) {
-      expected(error);
-      if ((error as EngramError).details['indeterminate']) this.#model.count('indeterminate');
-      else this.#model.refused(text);
-    }
-  }
-}
-
-function expected(error: unknown): undefined {
-  if (!(error instanceof EngramError && expectedCodes.includes(error.code))) throw error;
 }
