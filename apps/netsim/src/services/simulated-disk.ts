@@ -20,6 +20,7 @@ export function simulatedDisk(disk: LogFileSystem) {
     lock,
     list: (path) => disk.list(resolve(path)),
     readWhole: (path) => disk.readWhole(resolve(path)),
+    sizeOf: (path) => disk.sizeOf!(resolve(path)),
     create: (path) => disk.create(resolve(path)),
     openForWriting: (path) => disk.openForWriting(resolve(path)),
     openForReading: (path) => disk.openForReading(resolve(path)),
