@@ -17,7 +17,7 @@ export async function bundleProgram(): Promise<void> {
     external: [...Object.keys(manifest.dependencies), ...peers],
     // Its default build is UMD, whose imports esbuild does not see.
     alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' },
-    plugins: [page, optionalPeers, swaggerFiles, lazyMerkleTree],
+    plugins: [page, optionalPeers, swaggerFiles],
   });
   // The same program with one command. It starts a node only as another process.
   await bundleScript('dist/remind.cjs', {
@@ -112,22 +112,6 @@ const swaggerFiles: Plugin = {
       const moved = `(__dirname + '/swagger-ui/${relative(root, dirname(path)).replaceAll(sep, '/')}')`;
       return { contents: readFileSync(path, 'utf8').replaceAll('__dirname', moved) };
     }),
-};
-
-/** It loads all of crypto-js, and only a node of a cluster computes a root. */
-const lazyMerkleTree: Plugin = {
-  name: 'lazy-merkle-tree',
-  setup({ onResolve, onLoad }) {
-    onResolve({ filter: /^merkletreejs$/, namespace: 'file' }, ({ path, resolveDir }) => ({
-      path,
-      namespace: 'lazy',
-      pluginData: resolveDir,
-    }));
-    onLoad({ filter: /./, namespace: 'lazy' }, ({ pluginData }) => ({
-      contents: "module.exports = { get MerkleTree() { return require('merkletreejs').MerkleTree; } };",
-      resolveDir: pluginData,
-    }));
-  },
 };
 
 function licensesOf({ inputs }: Metafile): string {

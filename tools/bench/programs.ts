@@ -20,6 +20,7 @@ export const programs: ReadonlyMap<string, { readonly file: string; readonly mea
     locks: { file: 'locks/main.ts', measures: 'locks, beside etcd' },
     locomo: { file: 'locomo/main.ts', measures: 'the quality of recall in conversations' },
     log: { file: 'log/main.ts', measures: 'replicated appends, beside NATS JetStream' },
+    'map-size': { file: 'gossip/size.ts', measures: 'joining and changing a large shared map, beside Yjs' },
     membership: { file: 'membership/main.ts', measures: 'failure detection, beside Serf' },
     owners: { file: 'owners.ts', measures: 'the owners of a key, beside hashring' },
     'query-replicas': { file: 'query/replicas.ts', measures: 'p99 of a search with one slow machine, in virtual time' },

@@ -1,5 +1,5 @@
 import { hash64 } from '@engram/kernel';
-import { MerkleTree } from 'merkletreejs';
+import { loadMerkleTree } from '#merkletreejs';
 
 /** Children of an inner node. Each level uses four more bits of the hash of a key. */
 export const fanOut = 16;
@@ -228,5 +228,6 @@ function deepNodeOf(key: string, level: number): number {
 function rootOf(digests: readonly bigint[]): string {
   // The library copies a lonely leaf to the next level. With 16 leaves there is none.
   const leaves = digests.map((digest) => digest.toString(16).padStart(16, '0'));
+  const MerkleTree = loadMerkleTree();
   return new MerkleTree(leaves, (bytes: Uint8Array) => hash64(bytes).toString(16).padStart(16, '0')).getHexRoot();
 }

@@ -1,0 +1,3 @@
+import type { MerkleTree } from 'merkletreejs';
+
+export function loadMerkleTree(): typeof MerkleTree;

@@ -1,2 +1,0 @@
-// The condition `module` must name an ES module.
-export * from './merkletreejs.cjs';
