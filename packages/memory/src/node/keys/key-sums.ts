@@ -2,6 +2,9 @@
  * Sums over all keys of a store, from which the keys that two stores do not share can be read back: an invertible Bloom lookup table
  * (Goodrich and Mitzenmacher, 2011). Each key is added to four of 64 cells, and a cell that is left with one key spells it out.
  * The thread that checks the pages of a store loads this file, so it imports no codec.
+ *
+ * A checksum over key and value would need a new format, and would not name the true key. A repair copies the pages into a new file
+ * with the right keys, because lmdb cannot search a page whose keys are out of order.
  */
 import { mix32 } from '@engram/kernel';
 import type { EntryVisitor } from '../database/page-check.js';
