@@ -1,6 +1,10 @@
 /**
  * What a page may ask for besides nodes, with `<!-- needs: NAME -->`. Each is real, and is started inside the machine of
  * the page by the script with its name in `machines/`.
+ *
+ * Debian has `docker.io`, `containernetworking-plugins`, `systemd-container`, `etcd-server`, `etcd-client` and
+ * `prometheus-alertmanager`; conda-forge has `kubernetes-server`, `kubernetes-node`, `kubernetes-client`, `kubernetes-helm`,
+ * `coredns`, `docker-compose`, and a `prometheus` that finds pods, which Debian's build cannot.
  */
 import { spawnSync } from 'node:child_process';
 import { join, resolve } from 'node:path';
