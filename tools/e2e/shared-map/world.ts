@@ -11,6 +11,8 @@ interface Machine {
   /** Rises with each crash, which ends all timers. */
   life: number;
   isCutOff: boolean;
+  /** Only machines on the same side reach each other. */
+  side: number;
   clockAheadMs: number;
 }
 
@@ -31,6 +33,7 @@ export class World {
       handlers: new Map(),
       life: 0,
       isCutOff: false,
+      side: 0,
       clockAheadMs: 0,
     }));
   }
@@ -125,6 +128,7 @@ export class World {
     };
     const travel = async (other: Machine): Promise<void> => {
       await wait(15);
+      if (machine.side !== other.side) throw new Error('split');
       if (machine.isCutOff || other.isCutOff || this.random.chance(this.lossRate)) throw new Error('lost');
     };
     const swim: SwimCarrier = {

@@ -125,3 +125,61 @@ test.each([false, true])('915489ee opens what a crash leaves, unless saveDeltas 
   if (saveDeltas) await expect(opened).rejects.toThrow('has format 2');
   else expect((await opened).count()).toBe(200);
 });
+
+const loadLastRelease = async () =>
+  (await import(pathToFileURL(join(buildRelease('c714e0d3'), 'packages/gossip/dist/index.js')).href)) as typeof today;
+
+function closedAtEnd<Open extends { close(): Promise<void> }>(map: Open): Open {
+  onTestFinished(() => map.close());
+  return map;
+}
+
+test('a file of c714e0d3 opens, and its map synchronizes with one of that release', async () => {
+  const released = await loadLastRelease();
+  const directory = mkdtempSync(join(tmpdir(), 'engram-map-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const before = await released.openSharedMap(Math.max, { directory });
+  for (const key of ['kept', 'deleted']) before.set(key, 1);
+  before.set('expiring', 2, { ttlMs: 3_600_000 });
+  before.delete('deleted');
+  await before.close();
+
+  const old = closedAtEnd(await released.openSharedMap(Math.max));
+  old.set('old', 3);
+  const upgraded = await today.openSharedMap(Math.max, { directory, peers: [old.address] });
+  expect(Object.fromEntries(upgraded)).toEqual({ kept: 1, expiring: 2, old: 3 });
+  upgraded.set('new', 4);
+  await upgraded.close();
+  const content = { kept: 1, expiring: 2, old: 3, new: 4 };
+  expect(Object.fromEntries(old)).toEqual(content);
+  const rolledBack = await released.openSharedMap(Math.max, { directory });
+  await rolledBack.close();
+  expect(Object.fromEntries(rolledBack)).toEqual(content);
+});
+
+test('a map without a merge does not open beside a map of c714e0d3', async () => {
+  const old = closedAtEnd(await (await loadLastRelease()).openSharedMap(Math.max));
+  old.set('key', 1);
+  await expect(today.openSharedMap({ peers: [old.address] })).rejects.toMatchObject({
+    code: 'invalid_options',
+    message: expect.stringContaining('merge'),
+  });
+  expect([...old]).toEqual([['key', 1]]);
+});
+
+test('a map without a merge reports a map of c714e0d3 that joins it, and takes none of its keys', async () => {
+  const map = closedAtEnd(await today.openSharedMap());
+  const reported = new Promise((resolve) => map.on('peer-reported', ({ reason }) => resolve(reason)));
+  const old = closedAtEnd(await (await loadLastRelease()).openSharedMap(Math.max, { peers: [map.address] }));
+  old.set('key', 1);
+  expect(await reported).toContain('merge');
+  await old.close();
+  expect(map.size).toBe(0);
+});
+
+test('c714e0d3 refuses the file of a map without a merge', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'engram-map-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  await (await today.openSharedMap({ directory })).close();
+  await expect((await loadLastRelease()).openSharedMap(Math.max, { directory })).rejects.toThrow('has format 3');
+});
