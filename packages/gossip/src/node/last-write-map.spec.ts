@@ -90,7 +90,7 @@ test('tied keys go at once when their process closes the map', async () => {
   expect([...here.keys()]).toEqual(['flag']);
 });
 
-test('a directory keeps values and deletes, but no tied key', async () => {
+test('a directory keeps values, deletes and the order of fields, but no tied key', async () => {
   const directory = await newDirectory();
   const first = await open({ directory });
   first
@@ -103,6 +103,7 @@ test('a directory keeps values and deletes, but no tied key', async () => {
   const second = await open({ directory });
   const joiner = await open({ peers: [second.address] });
   expect([...joiner]).toEqual([['kept', { z: 1, a: Uint8Array.of(1) }]]);
+  expect(Object.keys(joiner.get('kept')!)).toEqual(['z', 'a']);
 });
 
 test.each([

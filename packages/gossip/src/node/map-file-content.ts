@@ -100,7 +100,7 @@ export function lastWriteContent(records: LastWriteRecords, host: HostParts): Fi
       let lines = 0;
       for (const [tree, key, record] of linesOf(bytes, [3], name, path)) {
         try {
-          records.merge(tree, key, record);
+          records.mergeText(tree, key, JSON.stringify(record));
         } catch (error) {
           throw misfit(key, error);
         }

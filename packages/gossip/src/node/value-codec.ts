@@ -2,7 +2,6 @@ import { describeValue, frozenJson, OptionsError } from '@engram/kernel';
 import { printable } from '@engram/kernel/internal/node';
 import { isBytes } from '@engram/kernel/internal/realms';
 import type { ValueCodec } from '../core/cells.js';
-import { textOf } from '../core/map-trees.js';
 
 /** An immutable value that merges with others of its class. */
 export interface Mergeable<Value> {
@@ -91,7 +90,7 @@ export function codecOf<Value>(type: Merge<Value> | DataType<Value>): ValueCodec
 export function jsonOfValue(value: unknown): string {
   if (value === undefined) throw new OptionsError('value', 'must be JSON and not undefined; delete removes a key');
   const isPlain = value === null || typeof value === 'boolean' || Number.isFinite(value);
-  return textOf(isPlain ? value : encode(value, 'value', true));
+  return JSON.stringify(isPlain ? value : encode(value, 'value', true));
 }
 
 /** A frozen value from `jsonOfValue`. */

@@ -171,22 +171,12 @@ export class LastWriteRecords implements Records {
     this.#ties.owners.leave();
   }
 
-  get(tree: string, key: string): unknown {
-    const text = this.textOf(tree, key);
-    return text === undefined ? undefined : JSON.parse(text);
-  }
-
   textOf(tree: string, key: string): string | undefined {
     if (tree === writesTree) return this.#writes.textOf(key);
     if (tree === tiedTree) return this.#ties.table.textOf(key);
     if (tree === ownersTree) return this.#ties.owners.textOf(key);
     if (key !== horizonKey) return this.#replaced.textOf(key);
     return this.#horizon.ms === 0 ? undefined : `${this.#horizon.ms}`;
-  }
-
-  merge(tree: string, key: string, record: unknown): boolean {
-    this.mergeText(tree, key, JSON.stringify(record));
-    return true;
   }
 
   /** Merges what `textOf` has returned in another process. Changes nothing if it throws. */
