@@ -19,7 +19,7 @@ export const programs: ReadonlyMap<string, { readonly file: string; readonly mea
     kills: { file: 'kills.ts', measures: 'the time until two servers know that the third was killed' },
     locks: { file: 'locks/main.ts', measures: 'locks, beside etcd' },
     locomo: { file: 'locomo/main.ts', measures: 'the quality of recall in conversations' },
-    log: { file: 'log/main.ts', measures: 'replicated appends, beside NATS JetStream' },
+    log: { file: 'log/main.ts', measures: 'replicated appends and failover, beside NATS JetStream' },
     'map-size': { file: 'gossip/size.ts', measures: 'joining and changing a large shared map, beside Yjs' },
     membership: { file: 'membership/main.ts', measures: 'failure detection, beside Serf' },
     owners: { file: 'owners.ts', measures: 'the owners of a key, beside hashring' },

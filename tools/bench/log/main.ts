@@ -1,30 +1,26 @@
 /**
- * Appends per second to three replicas, beside NATS JetStream: `npm run bench -- log [--rounds 3] [--seconds 2]`. One client
- * sends entries of 350 bytes over TCP to the primary or the leader. Only the replicas of `openLog` encrypt.
+ * Appends per second to three replicas, and the pause after a kill of the primary, beside NATS JetStream:
+ * `npm run bench -- log [--rounds 3] [--seconds 2]`. One client sends entries of 350 bytes over TCP to the primary or to a
+ * follower. Only the replicas of `openLog` encrypt.
  */
-import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { endWithThisProcess } from '../../e2e/harness/end-with-this-process.js';
-import { freePorts } from '../../e2e/harness/free-ports.js';
 import { complaintAboutBuild } from '../build-check.js';
 import { median } from '../ratio.js';
 import { runIsolated } from '../run-isolated.js';
-import { NatsClient } from './nats-client.js';
+import { jetStreamGroup, logGroup, type Group, type Roles } from './groups.js';
+import type { NatsClient } from './nats-client.js';
 
 interface Measured {
   readonly perSecond: number;
   readonly p99Ms: number;
 }
 
-const ids = ['a', 'b', 'c'];
 const entry = 'x'.repeat(350);
-const children: ChildProcess[] = [];
 
 const { values } = parseArgs({
   options: {
@@ -54,89 +50,74 @@ function findComplaint(): string | undefined {
 
 async function compare(): Promise<void> {
   const root = mkdtempSync(join(tmpdir(), 'engram-bench-log-'));
+  const groups = [await logGroup(root), await jetStreamGroup(root, 'always'), await jetStreamGroup(root, '2m')];
   try {
-    const systems = Object.entries({
-      openLog: await startLog(root),
-      'JetStream, sync always': await startJetStream(root, 'always'),
-      'JetStream, sync every 2 minutes': await startJetStream(root, '2m'),
-    });
-    for (const inFlight of [64, 1]) {
-      const runs = systems.map((): Measured[] => []);
-      // The first round warms up.
-      for (let round = 0; round <= rounds; round++)
-        for (const [at, [, port]] of systems.entries())
-          runs[at]!.push(await withClient(port, (client) => measure(client, inFlight)));
-      const middle = (at: number, figure: keyof Measured): number =>
-        median(runs[at]!.slice(1).map((run) => run[figure]));
-      for (const [at, [name]] of systems.entries()) {
-        const [rate, p99] = [middle(at, 'perSecond'), middle(at, 'p99Ms')];
-        const ratio = at === 0 ? '' : `; openLog has ${(middle(0, 'perSecond') / rate).toFixed(2)} × its rate`;
-        console.log(`${inFlight} in flight, ${name}: ${rate.toFixed(0)}/s, p99 ${p99.toFixed(1)} ms${ratio}`);
-      }
-    }
+    for (const group of groups) await group.start();
+    await compareRates(groups, 'primary', 64);
+    await compareRates(groups, 'follower', 64);
+    await compareRates(groups, 'primary', 1);
+    await groups[2]!.stop();
+    await compareRates(groups.slice(0, 2), 'follower', 1);
+    await comparePauses(groups.slice(0, 2));
   } finally {
-    await Promise.all(children.map(async (child) => child.kill('SIGKILL') && once(child, 'exit')));
+    await Promise.all(groups.map((group) => group.stop()));
     rmSync(root, { recursive: true, force: true });
   }
 }
 
-/** Resolves to the port of the primary. */
-async function startLog(root: string): Promise<number> {
-  const ports = await freePorts(6);
-  const replicas = Object.fromEntries(ids.map((id, at) => [id, `127.0.0.1:${ports[3 + at]}`]));
-  const key = randomBytes(32).toString('base64');
-  for (const [at, id] of ids.entries()) {
-    const options = { port: ports[at], directory: join(root, id), id, replicas, key };
-    start(process.execPath, join(import.meta.dirname, 'replica.mjs'), JSON.stringify(options));
-  }
-  await onceUp(ports[0]!, (client) => client.request('entries', entry));
-  return ports[0]!;
-}
-
-/** Resolves to the port of the stream's leader. */
-async function startJetStream(root: string, sync: string): Promise<number> {
-  const ports = await freePorts(6);
-  const routes = ports.slice(3).map((port) => `nats://127.0.0.1:${port}`);
-  for (const [at, id] of ids.entries()) {
-    const path = join(root, `nats-${sync}-${id}`);
-    const config = {
-      server_name: id,
-      listen: `127.0.0.1:${ports[at]}`,
-      jetstream: { store_dir: path, sync_interval: sync },
-      cluster: { name: 'bench', listen: `127.0.0.1:${ports[3 + at]}`, routes },
-    };
-    writeFileSync(`${path}.conf`, JSON.stringify(config, undefined, 2));
-    start('nats-server', '--config', `${path}.conf`, '--log', `${path}.log`);
-  }
-  const stream = JSON.stringify({ name: 'entries', num_replicas: 3, storage: 'file' });
-  await onceUp(ports[0]!, (client) => client.request('$JS.API.STREAM.CREATE.entries', stream));
-  return onceUp(ports[0]!, async (client) => {
-    const { cluster } = await client.request('$JS.API.STREAM.INFO.entries', '');
-    if (!cluster?.leader || cluster.replicas?.filter(({ current }) => current).length !== 2)
-      throw new Error('the stream has no leader with two followers');
-    return ports[ids.indexOf(cluster.leader)]!;
-  });
-}
-
-function start(command: string, ...args: string[]): void {
-  const child = spawn(command, args, { stdio: ['ignore', 'ignore', 'inherit'] });
-  endWithThisProcess(child);
-  children.push(child);
-}
-
-async function withClient<Result>(port: number, use: (client: NatsClient) => Promise<Result>): Promise<Result> {
-  const client = await NatsClient.connect(port);
-  return use(client).finally(() => client.close());
-}
-
-async function onceUp<Result>(port: number, use: (client: NatsClient) => Promise<Result>): Promise<Result> {
-  for (const deadline = performance.now() + 30_000; ; await sleep(500)) {
-    try {
-      return await withClient(port, use);
-    } catch (error) {
-      if (performance.now() > deadline) throw error;
+async function compareRates(groups: readonly Group[], role: keyof Roles, inFlight: number): Promise<void> {
+  const runs = groups.map((): Measured[] => []);
+  // The first round warms up.
+  for (let round = 0; round <= rounds; round++)
+    for (const [at, group] of groups.entries()) {
+      const roles = await group.roles();
+      runs[at]!.push(await group.withClient(roles[role], (client) => measure(client, inFlight)));
     }
+  const middle = (at: number, figure: keyof Measured): number => median(runs[at]!.slice(1).map((run) => run[figure]));
+  for (const [at, { name }] of groups.entries()) {
+    const rate = middle(at, 'perSecond');
+    const ratio = at === 0 ? '' : `; openLog has ${(middle(0, 'perSecond') / rate).toFixed(2)} × its rate`;
+    const figures = `${rate.toFixed(0)}/s, p99 ${middle(at, 'p99Ms').toFixed(1)} ms`;
+    console.log(`${inFlight} in flight at the ${role}, ${name}: ${figures}${ratio}`);
   }
+}
+
+async function comparePauses(groups: readonly Group[]): Promise<void> {
+  const medians: number[] = [];
+  for (const group of groups) {
+    const pausesMs: number[] = [];
+    for (let round = 0; round < rounds; round++) pausesMs.push(await pauseAfterKill(group));
+    medians.push(median(pausesMs));
+    const ratio =
+      medians.length === 1 ? '' : `; openLog pauses ${(medians[0]! / medians.at(-1)!).toFixed(2)} × as long`;
+    const range = `${Math.min(...pausesMs).toFixed(0)} to ${Math.max(...pausesMs).toFixed(0)}`;
+    console.log(`pause after a kill, ${group.name}: ${medians.at(-1)!.toFixed(0)} ms (${range})${ratio}`);
+  }
+}
+
+/** The time from the kill of the primary to the next acknowledgement at a follower, which gets an entry every 10 ms. */
+async function pauseAfterKill(group: Group): Promise<number> {
+  // A primary that has just been elected is no typical case.
+  await group.roles();
+  await sleep(3_000);
+  const { primary, follower } = await group.roles();
+  const pauseMs = await group.withClient(follower, async (client) => {
+    await client.request('entries', entry);
+    const killedAt = performance.now();
+    await group.kill(primary);
+    let resumedAt: number | undefined;
+    while (resumedAt === undefined) {
+      if (performance.now() - killedAt > 30_000) throw new Error(`${group.name} has not resumed within 30 s`);
+      client.request('entries', entry).then(
+        () => (resumedAt ??= performance.now()),
+        () => undefined,
+      );
+      await sleep(10);
+    }
+    return resumedAt - killedAt;
+  });
+  group.launch(primary);
+  return pauseMs;
 }
 
 async function measure(client: NatsClient, inFlight: number): Promise<Measured> {

@@ -5,6 +5,12 @@ import { openLog } from '@engram/replication';
 const { port, ...options } = JSON.parse(process.argv[2]);
 const log = await openLog(options);
 
+function streamInfo() {
+  const { primary, peers } = log.status();
+  const replicas = peers.map(({ connected, lag }) => ({ current: connected && !lag?.entries }));
+  return { cluster: { leader: primary, replicas } };
+}
+
 createServer({ noDelay: true }, (socket) => {
   let rest = Buffer.alloc(0);
   let responses = '';
@@ -17,10 +23,11 @@ createServer({ noDelay: true }, (socket) => {
   socket.on('data', (chunk) => {
     rest = Buffer.concat([rest, chunk]);
     for (let end = rest.indexOf('\r\n'); end >= 0; end = rest.indexOf('\r\n')) {
-      const [verb, , replyTo, length] = rest.toString('latin1', 0, end).split(' ');
+      const [verb, subject, replyTo, length] = rest.toString('latin1', 0, end).split(' ');
       const next = end + 2 + (verb === 'PUB' ? Number(length) + 2 : 0);
       if (rest.length < next) return;
-      if (verb === 'PUB')
+      if (verb === 'PUB' && subject !== 'entries') respond(replyTo, streamInfo());
+      else if (verb === 'PUB')
         log.append(rest.subarray(end + 2, next - 2)).then(
           (seq) => respond(replyTo, { seq }),
           (error) => respond(replyTo, { error: error.message }),
