@@ -50,6 +50,18 @@ test('requests that are too short for the search of a detour still cause it', as
   expect(await sim.ask('n0', 'n2', 100)).toBe('n2');
 });
 
+test.each([
+  ['refuse', { streamRefuse: 1 }],
+  ['do not reach', { blocked: true }],
+])('a request finds the one relay among seven, although the others %s the caller', async (_, link) => {
+  const sim = await RouteWorld.start(9);
+  for (const name of ['n2', 'n3', 'n4', 'n5', 'n6', 'n7', 'n8']) {
+    sim.world.network.disturb('n0', name, link);
+    sim.world.network.disturb(name, 'n0', link);
+  }
+  expect(await sim.ask('n0', 'n2', 3_000)).toBe('n2');
+});
+
 test('two members need no third one if one of them can dial', async () => {
   const sim = await RouteWorld.start(2);
   sim.world.network.disturb('*', 'n1', { streamRefuse: 1 });

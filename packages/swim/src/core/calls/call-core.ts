@@ -44,7 +44,7 @@ export class CallCore implements Core<CallEvent, CallEffect> {
     this.#responder = new Responder(context);
     this.#callbacks = new Callbacks(context, this.#responder);
     this.#tunnels = new Tunnels(context, this.#dialer);
-    this.#watch = new RouteWatch(context, this.#dialer, (name) => this.#caller.isConnected(name));
+    this.#watch = new RouteWatch(context, this.#dialer, (name) => this.#isConnectedDirectly(name));
     this.#ports = new PortCheck(context, this.#dialer);
   }
 
@@ -120,6 +120,10 @@ export class CallCore implements Core<CallEvent, CallEffect> {
       default:
         return unreachable(event);
     }
+  }
+
+  #isConnectedDirectly(name: NodeId): boolean {
+    return this.#caller.isConnected(name) && this.#routes.detourTo(name) === undefined;
   }
 
   #opened({ stream, from, opening }: Extract<CallEvent, { kind: 'stream-opened' }>, now: Instant): void {

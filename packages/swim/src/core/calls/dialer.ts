@@ -46,8 +46,9 @@ export interface Search {
   /** When the callback is next requested, or given up if no asks are left. */
   askAt: Instant | undefined;
   asksLeft: number;
-  /** Undefined once relays are asked, and if none may be. */
+  /** When relays are next asked. Undefined if no more may be. */
   relayAt: Instant | undefined;
+  hasAskedRelays: boolean;
 }
 
 interface Attempt {
@@ -62,7 +63,9 @@ interface Attempt {
 const asksMax = 4;
 /** A member that has got the request has so many probe timeouts to dial back. */
 const callbackTimeouts = 4;
-const relaysPerSearch = 3;
+const relaysPerRound = 3;
+/** If half of all members cannot relay, one search in 500 asks none that can. */
+const relaysMax = 9;
 /** Further searches wait for their relays, so that a partition does not multiply the sockets of this node. */
 const relayAttemptsMax = 192;
 
@@ -119,6 +122,7 @@ export class Dialer {
       askAt: hasDetours ? detoursAt : undefined,
       asksLeft: asksMax,
       relayAt: hasDetours && purpose !== 'tunnel' ? plusMs(detoursAt, this.#stepMs) : undefined,
+      hasAskedRelays: false,
     };
     this.#searches.add(search);
     const stream = this.#context.open(isLocal ? undefined : member.address, search.hello);
@@ -164,7 +168,7 @@ export class Dialer {
       if (search.dial.purpose === 'call' && this.#routes.isLost(search.dial.member.id)) return this.#fail(search, now);
       if (search.askAt !== undefined && search.asksLeft === asksMax) search.askAt = now;
       if (search.relayAt !== undefined) search.relayAt = earliest(search.relayAt, plusMs(now, this.#stepMs));
-    }
+    } else if (!attempt.hasSentHello && search.askedRelays.size < relaysMax) this.#askNewRelays(search, 1);
     this.#proceed(search, now);
   }
 
@@ -198,9 +202,10 @@ export class Dialer {
     if (search.endAt <= now) return this.#fail(search, now);
     if (search.askAt !== undefined && search.askAt <= now) this.#askForCallback(search, now);
     if (search.relayAt !== undefined && search.relayAt <= now) this.#askRelays(search, now);
-    const nextAt = earliest(search.askAt, search.relayAt);
-    if (nextAt === undefined && search.attempts.size === 0) return this.#fail(search, now);
-    this.#deadlines.set(search, earliest(nextAt, search.endAt)!);
+    // Further relays are asked only while some attempt hangs. A crashed member refuses them all.
+    const awaitsRelays = search.relayAt !== undefined && !search.hasAskedRelays;
+    if (search.attempts.size === 0 && search.askAt === undefined && !awaitsRelays) return this.#fail(search, now);
+    this.#deadlines.set(search, earliest(search.askAt, search.relayAt, search.endAt)!);
   }
 
   #askForCallback(search: Search, now: Instant): void {
@@ -221,9 +226,14 @@ export class Dialer {
   }
 
   #askRelays(search: Search, now: Instant): void {
-    const isBusy = this.#relayAttempts >= relayAttemptsMax;
-    search.relayAt = isBusy ? plusMs(now, this.#stepMs) : undefined;
-    if (!isBusy) this.#askNewRelays(search, relaysPerSearch);
+    if (this.#relayAttempts >= relayAttemptsMax) {
+      search.relayAt = plusMs(now, this.#stepMs);
+      return;
+    }
+    this.#askNewRelays(search, relaysPerRound);
+    search.hasAskedRelays = true;
+    const nextAt = plusMs(now, 2 * this.#context.membership.options.timeoutMs);
+    search.relayAt = search.askedRelays.size < relaysMax ? nextAt : undefined;
   }
 
   #askNewRelays(search: Search, count: number): void {

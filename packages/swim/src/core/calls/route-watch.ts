@@ -30,7 +30,7 @@ const checksMax = 16;
 export class RouteWatch {
   readonly #context: CallContext;
   readonly #dialer: Dialer;
-  readonly #isConnected: (name: NodeId) => boolean;
+  readonly #isConnectedDirectly: (name: NodeId) => boolean;
   readonly #order: ProbeOrder;
   readonly #lost = new Map<NodeId, Lost>();
   readonly #retries = new Deadlines<NodeId>();
@@ -39,10 +39,10 @@ export class RouteWatch {
   readonly #checks = new Map<NodeId, Search>();
   #turnAt: Instant | undefined;
 
-  constructor(context: CallContext, dialer: Dialer, isConnected: (name: NodeId) => boolean) {
+  constructor(context: CallContext, dialer: Dialer, isConnectedDirectly: (name: NodeId) => boolean) {
     this.#context = context;
     this.#dialer = dialer;
-    this.#isConnected = isConnected;
+    this.#isConnectedDirectly = isConnectedDirectly;
     this.#order = new ProbeOrder(context.random.fork('checks'));
   }
 
@@ -125,7 +125,7 @@ export class RouteWatch {
 
   #checkNext(): void {
     const name = this.#order.next();
-    if (name !== undefined && !this.#lost.has(name) && !this.#isConnected(name)) this.#due.add(name);
+    if (name !== undefined && !this.#lost.has(name) && !this.#isConnectedDirectly(name)) this.#due.add(name);
   }
 
   #start(member: Member, now: Instant): void {
