@@ -1,5 +1,6 @@
 import type { Cell, Cells, Input } from './cells.js';
 import { DeadlineHeap } from './deadline-heap.js';
+import { LargeMap } from './large-map.js';
 import { collectedTree, creationsTree, notARecord, type Change } from './map-trees.js';
 import { clockSkewMsMax } from './peer-clocks.js';
 import { includes, packRanges, union, unpackRanges, type Ranges } from './serial-ranges.js';
@@ -38,8 +39,8 @@ export class Creations<Value> {
   readonly #origin: string;
   readonly #changed: (change: Change) => void;
   /** By the id without its key. */
-  readonly #bySerial = new Map<string, Creation<Value>>();
-  readonly #byKey = new Map<string, readonly Creation<Value>[]>();
+  readonly #bySerial = new LargeMap<Creation<Value>>();
+  readonly #byKey = new LargeMap<readonly Creation<Value>[]>();
   readonly #collected = new Map<string, Ranges>();
   readonly #deadlines = new DeadlineHeap<Creation<Value>>(({ cell }) => Boolean(cell));
   /** Expiring creations are counted apart, because they would leave gaps in the ranges. */

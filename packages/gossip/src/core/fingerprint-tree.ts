@@ -9,6 +9,8 @@ const bucketRecordsMax = 8;
 const depthMax = 5;
 /** The levels that the first 32 bits of a hash decide. */
 const prefixLevels = 8;
+/** The sums of the last level would cost more to keep than to compute. */
+const summedLevelMax = depthMax - 1;
 const digestMax = (1n << 64n) - 1n;
 
 /** A node of the tree, and so all keys whose hash begins with its digits. Level 0 is the root. */
@@ -25,20 +27,22 @@ export interface TreeNode {
  */
 export class FingerprintTree {
   /**
-   * The records are rows of these arrays, and those of a bucket form a list. A million of them are then no work for the
-   * garbage collector, and another level takes no hashing. Row 0 is unused, and ends a list.
+   * The records are rows of these arrays, in a hash table by the first bits of the hashes of their keys. A million of them are
+   * no work for the garbage collector, and the table grows without hashing. Row 0 is unused, and ends a list.
    */
-  readonly #keys: string[] = [''];
+  readonly #keys: (string | undefined)[] = [undefined];
   #fingerprints = new BigUint64Array(fanOut);
   /** The first 32 bits of the hash of each key. */
   #prefixes = new Uint32Array(fanOut);
   #next = new Uint32Array(fanOut);
-  /** The first row of each bucket. */
-  #heads = new Uint32Array(fanOut);
+  /** The first row of each slot. There are as many slots as rows. */
+  #slots = new Uint32Array(fanOut);
+  #slotBits = 4;
   /** The first of the list of rows whose records were removed. */
   #free = 0;
   /** By level, the sum of each node. */
   readonly #sums: BigUint64Array[] = [new BigUint64Array(1), new BigUint64Array(fanOut)];
+  #depth = 1;
   #size = 0;
   #root: string | undefined;
 
@@ -49,7 +53,7 @@ export class FingerprintTree {
 
   /** The level of the buckets. */
   get depth(): number {
-    return this.#sums.length - 1;
+    return this.#depth;
   }
 
   /** The sum of all fingerprints. It changes with every record, and costs nothing to read. */
@@ -69,7 +73,7 @@ export class FingerprintTree {
   /** The fingerprint of a record. Undefined if there is none. */
   get(key: string): bigint | undefined {
     const prefix = prefixOf(hash64(key));
-    for (let row = this.#heads[nodeOf(prefix, this.depth)]!; row !== 0; row = this.#next[row]!)
+    for (let row = this.#slots[this.#slotOf(prefix)]!; row !== 0; row = this.#next[row]!)
       if (this.#prefixes[row] === prefix && this.#keys[row] === key) return this.#fingerprints[row];
     return undefined;
   }
@@ -90,9 +94,9 @@ export class FingerprintTree {
     const sums = this.#sums[level + 1];
     if (sums) return [...sums.subarray(index * fanOut, (index + 1) * fanOut)];
     const digests = new Array<bigint>(fanOut).fill(0n);
-    for (const [key, fingerprint] of this.under({ level, index })) {
-      const child = deepNodeOf(key, level + 1) % fanOut;
-      digests[child] = (digests[child]! + fingerprint) & digestMax;
+    for (const row of this.#rowsUnder({ level, index })) {
+      const child = this.#nodeOf(row, level + 1) % fanOut;
+      digests[child] = (digests[child]! + this.#fingerprints[row]!) & digestMax;
     }
     return digests;
   }
@@ -103,39 +107,50 @@ export class FingerprintTree {
       for (let at = 0; at < fanOut; at++) yield* this.under({ level: level + 1, index: index * fanOut + at });
       return;
     }
-    const records: (readonly [string, bigint])[] = [];
-    const bucket = Math.floor(index / fanOut ** (level - this.depth));
-    for (let row = this.#heads[bucket]!; row !== 0; row = this.#next[row]!) {
-      const key = this.#keys[row]!;
-      const node = level <= prefixLevels ? nodeOf(this.#prefixes[row]!, level) : deepNodeOf(key, level);
-      if (node === index) records.push([key, this.#fingerprints[row]!]);
-    }
-    yield* records;
+    yield* this.#rowsUnder({ level, index }).map((row) => [this.#keys[row]!, this.#fingerprints[row]!] as const);
+  }
+
+  /** In the order in which they were added, unless records were removed. */
+  #rowsUnder({ level, index }: TreeNode): readonly number[] {
+    const slotsPerNode = this.#slots.length / fanOut ** level;
+    const rows: number[] = [];
+    for (let slot = Math.floor(index * slotsPerNode); slot < (index + 1) * slotsPerNode; slot++)
+      for (let row = this.#slots[slot]!; row !== 0; row = this.#next[row]!)
+        if (this.#nodeOf(row, level) === index) rows.push(row);
+    return rows.sort((a, b) => a - b);
+  }
+
+  #nodeOf(row: number, level: number): number {
+    return level <= prefixLevels ? nodeOf(this.#prefixes[row]!, level) : deepNodeOf(this.#keys[row]!, level);
+  }
+
+  #slotOf(prefix: number): number {
+    return prefix >>> (32 - this.#slotBits);
   }
 
   #set(key: string, prefix: number, fingerprint: bigint | undefined): void {
-    const bucket = nodeOf(prefix, this.depth);
+    const slot = this.#slotOf(prefix);
     let previous = 0;
-    let row = this.#heads[bucket]!;
+    let row = this.#slots[slot]!;
     while (row !== 0 && (this.#prefixes[row] !== prefix || this.#keys[row] !== key)) {
       previous = row;
       row = this.#next[row]!;
     }
-    if (row === 0 && fingerprint === undefined) return;
-    if (row === 0) {
-      row = this.#newRow(key, prefix);
-      this.#link(bucket, previous, row);
-    }
-    this.#replace(row, fingerprint ?? 0n);
-    if (fingerprint === undefined) {
-      this.#link(bucket, previous, this.#next[row]!);
+    if (fingerprint !== undefined) {
+      this.#replace(row || this.#newRow(key, prefix), fingerprint);
+      if (this.#depth < depthMax && this.#size > bucketRecordsMax << (4 * this.#depth)) this.#deepen();
+    } else if (row !== 0) {
+      this.#replace(row, 0n);
+      if (previous === 0) this.#slots[slot] = this.#next[row]!;
+      else this.#next[previous] = this.#next[row]!;
       this.#freeRow(row);
-    } else if (this.#size > bucketRecordsMax * this.#heads.length && this.depth < depthMax) this.#deepen();
+    }
   }
 
-  #link(bucket: number, previous: number, row: number): void {
-    if (previous === 0) this.#heads[bucket] = row;
-    else this.#next[previous] = row;
+  #link(row: number): void {
+    const slot = this.#slotOf(this.#prefixes[row]!);
+    this.#next[row] = this.#slots[slot]!;
+    this.#slots[slot] = row;
   }
 
   #replace(row: number, fingerprint: bigint): void {
@@ -154,46 +169,40 @@ export class FingerprintTree {
     const row = this.#free || this.#keys.length;
     if (row === this.#next.length) this.#grow();
     this.#free = this.#next[row]!;
-    this.#next[row] = 0;
     this.#keys[row] = key;
     this.#prefixes[row] = prefix;
+    this.#link(row);
     this.#size += 1;
     return row;
   }
 
   #freeRow(row: number): void {
-    this.#keys[row] = '';
+    this.#keys[row] = undefined;
     this.#next[row] = this.#free;
     this.#free = row;
     this.#size -= 1;
   }
 
+  /** No row is free. */
   #grow(): void {
     const rows = 2 * this.#next.length;
     this.#fingerprints = filled(new BigUint64Array(rows), this.#fingerprints);
     this.#prefixes = filled(new Uint32Array(rows), this.#prefixes);
-    this.#next = filled(new Uint32Array(rows), this.#next);
+    this.#next = new Uint32Array(rows);
+    this.#slots = new Uint32Array(rows);
+    this.#slotBits += 1;
+    for (let row = 1; row < this.#keys.length; row++) this.#link(row);
   }
 
-  /** The records of a bucket keep their order. */
   #deepen(): void {
-    const heads = this.#heads;
-    const depth = this.depth + 1;
-    const sums = new BigUint64Array(fanOut ** depth);
-    const tails = new Uint32Array(fanOut);
-    this.#heads = new Uint32Array(fanOut ** depth);
+    this.#depth += 1;
+    if (this.#depth > summedLevelMax) return;
+    const sums = new BigUint64Array(fanOut ** this.#depth);
     this.#sums.push(sums);
-    for (const head of heads) {
-      tails.fill(0);
-      for (let row = head; row !== 0; ) {
-        const bucket = nodeOf(this.#prefixes[row]!, depth);
-        const next = this.#next[row]!;
-        this.#link(bucket, tails[bucket % fanOut]!, row);
-        this.#next[row] = 0;
-        tails[bucket % fanOut] = row;
-        sums[bucket] = BigInt.asUintN(64, sums[bucket]! + this.#fingerprints[row]!);
-        row = next;
-      }
+    // The fingerprint of a free row is 0.
+    for (let row = 1; row < this.#keys.length; row++) {
+      const index = nodeOf(this.#prefixes[row]!, this.#depth);
+      sums[index] = BigInt.asUintN(64, sums[index]! + this.#fingerprints[row]!);
     }
   }
 }

@@ -1,5 +1,6 @@
 import { Cells, type Content, type Input, type ValueCodec } from './cells.js';
 import { Creations, lifeOf, sourceOfLife, type Creation, type Source } from './creations.js';
+import { LargeMap } from './large-map.js';
 import {
   collectedTree,
   creationsTree,
@@ -50,12 +51,12 @@ export class MapRecords<Value> implements Records {
   readonly #plain: Cells<Value>;
   readonly #tagged: Cells<Value>;
   readonly #collectDeletes: boolean;
-  readonly #slots = new Map<string, Slot<Value>>();
+  readonly #slots = new LargeMap<Slot<Value>>();
   /** By key, the last life that has moved. It takes no more values, or old copies would outlast the deadline. */
   readonly #moved = new Map<string, number>();
   readonly #creations: Creations<Value>;
   /** What readers get of the keys that have creations. */
-  readonly #views = new Map<string, Value>();
+  readonly #views = new LargeMap<Value>();
   /** Keys that a slower clock may still show. */
   readonly #justExpired = new RecentKeys(clockSkewMsMax);
   #size = 0;

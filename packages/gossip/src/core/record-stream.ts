@@ -19,7 +19,7 @@ type Group = [tree: string, ...keysAndLengths: (string | number)[]];
 interface Stream {
   readonly records: ReturnType<Records['all']>;
   /** The record that did not fit into the last page. */
-  next: IteratorResult<readonly [tree: string, key: string]>;
+  next: IteratorResult<readonly [tree: string, key: string, text?: string]>;
   page: number;
   /** The last page, in case it is lost. */
   bytes: Uint8Array | undefined;
@@ -74,8 +74,7 @@ export class StreamSource {
     const texts: string[] = [];
     let bytes = 0;
     for (let count = 0; !stream.next.done && count < recordsPerPageMax; count++) {
-      const [tree, key] = stream.next.value;
-      const text = this.#records.textOf(tree, key);
+      const [tree, key, text = this.#records.textOf(tree, key)] = stream.next.value;
       if (text !== undefined) {
         bytes += utf8Length(key) + utf8Length(text) + recordBytesBeside;
         if (bytes > this.#bytesMax && texts.length > 0) break;

@@ -14,9 +14,9 @@ export interface Records {
   mergeText(tree: string, key: string, text: string): void;
   /**
    * Every record, in an order in which an empty map can merge them. The iterator stays valid while the records change, and
-   * leaves out none that exists all the while.
+   * leaves out none that exists all the while. It may include the `textOf`, which saves a lookup.
    */
-  all(): IterableIterator<readonly [tree: MapTree, key: string]>;
+  all(): IterableIterator<readonly [tree: MapTree, key: string, text?: string]>;
   /** The changes since the last call. */
   takeChanges(): readonly Change[];
 

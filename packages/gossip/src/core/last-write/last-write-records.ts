@@ -192,8 +192,11 @@ export class LastWriteRecords implements Records {
     } else if (text > (this.#writes.textOf(key.slice(writerLength)) ?? '')) this.#ties.merge(key, text);
   }
 
-  *all(): IterableIterator<readonly [tree: MapTree, key: string]> {
-    for (const tree of this.trees) for (const key of this.keysOf(tree)) yield [tree, key];
+  *all(): IterableIterator<readonly [tree: MapTree, key: string, text?: string]> {
+    for (const tree of this.trees) {
+      if (tree === writesTree) for (const [key, text] of this.#writes.entries()) yield [tree, key, text];
+      else for (const key of this.keysOf(tree)) yield [tree, key];
+    }
   }
 
   /** The keys of the records of one tree. */

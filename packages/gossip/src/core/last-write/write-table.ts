@@ -1,3 +1,4 @@
+import { LargeMap } from '../large-map.js';
 import type { Remains } from './horizon.js';
 import type { Stamps } from './stamps.js';
 import { Timetable } from './timetable.js';
@@ -22,7 +23,7 @@ const weightOf = (text: string): number => Math.ceil(text.length / 1_024);
 /** The latest write of each key. Tombstones and expired sets stay until the horizon reaches them. */
 export class WriteTable implements Remains {
   readonly #context: TableContext;
-  readonly #texts = new Map<string, string>();
+  readonly #texts = new LargeMap<string>();
   readonly #expired = new Set<string>();
   readonly #deadlines = new Timetable();
   readonly #remains = new Timetable();
@@ -47,6 +48,10 @@ export class WriteTable implements Remains {
 
   keys(): IterableIterator<string> {
     return this.#texts.keys();
+  }
+
+  entries(): Iterable<readonly [key: string, text: string]> {
+    return this.#texts;
   }
 
   textOf(key: string): string | undefined {
