@@ -2,6 +2,7 @@ import { Driver, EngramError, unreachable, type Clock, type Instant, type NodeId
 import { batchTopic, decodeReceipt, encodeBatch, type Batch, type Receipt } from '../core/broadcasts/batch.js';
 import {
   BroadcastCore,
+  broadcastLimits,
   type BroadcastCoreEvent,
   type BroadcastEffect,
   type BroadcastLimits,
@@ -16,6 +17,9 @@ import type { CallDriver } from './call-driver.js';
 import type { BroadcastEvent } from './swim-events.js';
 import { TurnBudget } from './turn-budget.js';
 import { WaitingLine } from './waiting-line.js';
+
+/** A larger broadcast could be dropped from memory before it is sent. */
+const storableBytesMax = broadcastLimits.keptBytesMax / 4;
 
 /** What broadcasts use of their node. */
 export interface BroadcastParts {
@@ -97,6 +101,7 @@ export class BroadcastDriver {
 
   /** Resolves when the links have the broadcasts that this node holds, or at `deadline`. Undefined if they do. */
   drain(deadline: Instant): Promise<void> | undefined {
+    if (this.#parts.membership.phase !== 'joined') return undefined;
     this.#dispatch({ kind: 'leaving' });
     if (this.#isDrained || this.#driver.stopped) return undefined;
     return new Promise((resolve) => {
@@ -129,7 +134,7 @@ export class BroadcastDriver {
     if (phase !== 'joined') return notJoined();
     if (!isTopic(topic)) return new EngramError('invalid_argument', `a topic has 1 to ${topicBytesMax} bytes of UTF-8`);
     if (length <= options.broadcastBytesMax) return undefined;
-    const bytesMax = Math.max(options.messageBytesMax, options.broadcastBytesMax);
+    const bytesMax = Math.min(Math.max(options.messageBytesMax, options.broadcastBytesMax), storableBytesMax);
     if (length > bytesMax) return new EngramError('payload_too_large', tooLarge('a broadcast', length, bytesMax));
     const member = this.#core.gossipingMember;
     if (member === undefined) return undefined;
