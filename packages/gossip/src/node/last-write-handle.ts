@@ -61,7 +61,7 @@ export class LastWriteHandle<Value> implements LastWriteMap<Value> {
       throw error;
     }
     records.opened();
-    if (hasStoredKeys) await this.#deleteObsolete();
+    if (hasStoredKeys) await this.#dropObsolete();
     this.#advance();
     this.#scheduleExpiry();
     records.onValue = (key, before, after) => this.#valueChanged(key, before, after);
@@ -196,8 +196,8 @@ export class LastWriteHandle<Value> implements LastWriteMap<Value> {
     this.#driver.written(this.#records.takeChanges());
   }
 
-  async #deleteObsolete(): Promise<void> {
-    const steps = this.#records.deleteObsolete();
+  async #dropObsolete(): Promise<void> {
+    const steps = this.#records.dropObsolete();
     while (!steps.next().done) {
       this.#written();
       await this.#host.nextTurn();

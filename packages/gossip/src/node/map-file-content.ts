@@ -108,6 +108,9 @@ export function lastWriteContent(records: LastWriteRecords, host: HostParts): Fi
         lines += 1;
         if (lines % linesPerTurn === 0) await host.nextTurn();
       }
+      // The horizon comes after the tombstones that it has passed.
+      while (records.collect()) await host.nextTurn();
+      records.takeChanges();
       records.takeMissed();
     },
   };

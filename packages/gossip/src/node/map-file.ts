@@ -10,6 +10,8 @@ type MapHost = HostParts & { readonly mapDisk?: MapDisk };
 
 /** The file is rewritten when it has grown to twice its size, and by this much. */
 const growthBytesMin = 256 * 1024;
+/** A file of format 3 is also rewritten when so many of its records were dropped, and they are a quarter of its lines. */
+const droppedMin = 1_024;
 /** While more than this waits for a slow disk, further changes are saved as whole records. */
 const deltasLengthMax = 16 * 1024 * 1024;
 /** Characters that one turn encodes. */
@@ -32,6 +34,8 @@ export class MapFile {
   #file: AppendedFile | undefined;
   #bytes = 0;
   #rewriteAtBytes = 0;
+  #lines = 0;
+  #dropped = 0;
   #unsaved = new Map<string, Unsaved>();
   #deltasLength = 0;
   #format: Format = 1;
@@ -86,7 +90,10 @@ export class MapFile {
       const earlier = this.#unsaved.get(name);
       // A write may be cut off, so a delete goes after the creation that has taken over its value.
       if (isDropped || tree !== creationsTree) this.#unsaved.delete(name);
-      if (isDropped) continue;
+      if (isDropped) {
+        this.#dropped += 1;
+        continue;
+      }
       const deltas =
         delta === undefined || this.#deltasLength > deltasLengthMax ? undefined : earlier ? earlier.deltas : [];
       if (deltas) {
@@ -113,6 +120,11 @@ export class MapFile {
       await this.#file?.close();
       await this.#unlock();
     }
+  }
+
+  get #isWasteful(): boolean {
+    if (this.#bytes > this.#rewriteAtBytes) return true;
+    return this.#format === 3 && this.#dropped > Math.max(droppedMin, this.#lines / 4);
   }
 
   async #load(): Promise<void> {
@@ -145,7 +157,7 @@ export class MapFile {
     this.#isWriteQueued = false;
     try {
       const isOutdated = this.#content.format() > this.#format;
-      if (file === undefined || isOutdated || this.#bytes > this.#rewriteAtBytes) return await this.#rewrite();
+      if (file === undefined || isOutdated || this.#isWasteful) return await this.#rewrite();
       const actor = this.#content.actorLine();
       this.#bytes += await this.#append(
         file,
@@ -166,6 +178,8 @@ export class MapFile {
   async #rewrite(): Promise<void> {
     const format = this.#content.format();
     const actor = this.#content.actorLine();
+    this.#lines = 0;
+    this.#dropped = 0;
     const temporary = `${this.#path}.new`;
     const guard = guardOfLock(this.#unlock);
     guard?.check();
@@ -204,6 +218,7 @@ export class MapFile {
     };
     for (const line of lines) {
       chunk += line;
+      this.#lines += 1;
       if (chunk.length >= chunkLength) await writeChunk();
     }
     await writeChunk();

@@ -155,7 +155,7 @@ describe('after tombstones were dropped', () => {
     a.delete('deleted');
     forget(a);
     send(a, old);
-    Array.from(old.deleteObsolete());
+    Array.from(old.dropObsolete());
     expect(old.size).toBe(0);
   });
 

@@ -154,13 +154,13 @@ export class LastWriteRecords implements Records {
     this.#isOpen = true;
   }
 
-  /** Deletes the sets that were replaced and forgotten while their file was away. It yields after each turn's work. */
-  *deleteObsolete(): Generator<void> {
+  /** Drops the sets that were replaced and forgotten while their file was away. It yields after each turn's work. */
+  *dropObsolete(): Generator<void> {
     if (this.#horizon.ms === 0) return;
     let checks = 0;
     for (const key of this.#writes.keys()) {
       const text = this.#writes.live(key);
-      if (text !== undefined && this.#isObsolete(text)) this.#writes.deletePresent(key);
+      if (text !== undefined && this.#isObsolete(text)) this.#writes.drop(key);
       checks += 1;
       if (checks % checksPerTurn === 0) yield;
     }
