@@ -1,7 +1,7 @@
 /** The bytes with which 100 shared maps heal a split, in virtual time. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { SwimCarrier } from '@engram/gossip';
-import { after, ManualClock, msBetween, Random } from '@engram/kernel';
+import { after, EngramError, ManualClock, msBetween, Random } from '@engram/kernel';
 import { createHost } from '@engram/kernel/internal/node';
 import { openReplica, type Replica, type Subject } from './subjects.js';
 
@@ -78,8 +78,9 @@ class Members {
       request: async (to, bytes) => {
         this.bytes += bytes.length;
         await wait(stepMs);
-        const handler = reaches(to) ? this.#handlers.get(to) : undefined;
-        if (!handler) throw new Error('No map is reachable there.');
+        const handler = this.#handlers.get(to);
+        if (!reaches(to)) throw new Error(`${to} is in the other half.`);
+        if (!handler) throw new EngramError('route_not_found', `${to} has no map yet.`);
         await Promise.resolve(handler(bytes, { from: name }));
         await wait(stepMs);
         return new Uint8Array();

@@ -161,7 +161,9 @@ export class Contacts {
     const { heardAt, transfer } = contact;
     const before = transfer?.progress;
     if (step()) this.#responded(contact, now, 0);
-    contact.heardAt = transfer?.progress === before ? heardAt : now;
+    const hasAdvanced = transfer?.progress !== before;
+    contact.heardAt = hasAdvanced ? now : heardAt;
+    if (hasAdvanced) contact.tries = Math.min(contact.tries, 1);
   }
 
   #responded(contact: Contact, now: Instant, pauseMs: number): void {

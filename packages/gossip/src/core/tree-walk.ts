@@ -133,6 +133,10 @@ export class FetchingWalk extends TreeWalk {
   readonly #merge: MergeRecord;
   /** The records that have come for the current nodes. Their merge may have another fingerprint, or none. */
   readonly #fetched = new Set<bigint>();
+  /** The most records that a request asks for. Large ones can make a response that no link takes. */
+  #wantedMax = Infinity;
+  #progressAtRequest = -1;
+  #hasAskedForRecords = false;
 
   constructor(map: Walked, merge: MergeRecord) {
     super(map);
@@ -141,6 +145,8 @@ export class FetchingWalk extends TreeWalk {
 
   override request(): Uint8Array {
     if (this.visits.size === 0) this.#fetched.clear();
+    this.#wantedMax = this.progress === this.#progressAtRequest && this.#hasAskedForRecords ? 1 : 2 * this.#wantedMax;
+    this.#progressAtRequest = this.progress;
     return super.request();
   }
 
@@ -149,13 +155,20 @@ export class FetchingWalk extends TreeWalk {
   }
 
   protected settles(tree: string, node: TreeNode, fingerprints: readonly bigint[]): boolean {
-    return this.#held(tree, node, fingerprints).length === fingerprints.length;
+    return this.#missing(tree, node, fingerprints).size === 0;
   }
 
   protected override recordRequests(): readonly Part[] {
-    return [...this.visits.values()].flatMap(({ tree, node, fingerprints }): Part[] =>
-      fingerprints ? [{ kind: 'fingerprints', tree, node, fingerprints: this.#held(tree, node, fingerprints) }] : [],
-    );
+    const parts: Part[] = [];
+    let left = this.#wantedMax;
+    for (const { tree, node, fingerprints } of this.visits.values()) {
+      if (!fingerprints || left === 0) continue;
+      const wanted = new Set([...this.#missing(tree, node, fingerprints)].slice(0, left));
+      left -= wanted.size;
+      parts.push({ kind: 'fingerprints', tree, node, fingerprints: fingerprints.filter((each) => !wanted.has(each)) });
+    }
+    this.#hasAskedForRecords = parts.length > 0;
+    return parts;
   }
 
   protected override receivedRecords({ tree, records }: Extract<Part, { kind: 'records' }>): void {
@@ -166,12 +179,12 @@ export class FetchingWalk extends TreeWalk {
     if (records.length > 0) this.progress += 1;
   }
 
-  #held(tree: string, node: TreeNode, fingerprints: readonly bigint[]): readonly bigint[] {
+  #missing(tree: string, node: TreeNode, fingerprints: readonly bigint[]): ReadonlySet<bigint> {
     const missing = new Set(fingerprints.filter((fingerprint) => !this.#fetched.has(fingerprint)));
     const own = this.map.treeOf(tree);
     // Where the own tree is far larger than the peer's, a search would take longer than to fetch the few records.
     if (own.depth <= node.level + 2) for (const [, fingerprint] of own.under(node)) missing.delete(fingerprint);
-    return fingerprints.filter((fingerprint) => !missing.has(fingerprint));
+    return missing;
   }
 }
 

@@ -1,3 +1,4 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -64,4 +65,34 @@ test('a connection is replaced after ten seconds, so that a balanced address can
     clock.advance(5_000);
   }
   expect(connections).toBe(2);
+});
+
+test('later messages go over an upgraded connection, however large they are, and get their replies', async () => {
+  let requests = 0;
+  const count = () => requests++;
+  subscribe('http.server.request.start', count);
+  onTestFinished(() => void unsubscribe('http.server.request.start', count));
+  const [echo, sender] = [await linkOf('map'), await linkOf('map')];
+  const replies: Uint8Array[] = [];
+  const listener = { maySend: () => true, peersChanged() {}, refused() {} };
+  echo.start({ ...listener, received: (from, bytes) => void echo.send(from, bytes) });
+  sender.start({ ...listener, received: (_from, bytes) => replies.push(bytes) });
+  for (let before = -1; before < requests; await sender.send(echo.address, message)) before = requests;
+
+  const sent = Array.from({ length: 40 }, (_, at) => Buffer.alloc(at % 20 === 1 ? 300_000 : 3, at));
+  const before = requests;
+  replies.length = 0;
+  await Promise.all(sent.map((bytes) => sender.send(echo.address, bytes)));
+  expect(Buffer.concat(replies).equals(Buffer.concat(sent))).toBe(true);
+  expect(requests).toBe(before);
+});
+
+test('a message that no process accepts is told from one that gets no response', async () => {
+  const peer = createServer(({ socket }) => socket.destroy());
+  await once(peer.listen(0, '127.0.0.1'), 'listening');
+  const address = `127.0.0.1:${(peer.address() as AddressInfo).port}`;
+  const link = await linkOf('map');
+  expect(await link.send(address, message)).toBe('unanswered');
+  await once(peer.close(), 'close');
+  expect(await link.send(address, message)).toBe('absent');
 });

@@ -18,7 +18,7 @@ import type { Outcome } from '../core/contacts.js';
 import { channelProtocol, serveChannel } from './channel.js';
 import { frame, framesOf } from './frames.js';
 import { bodyOf, channelHeader, HttpClient, path, type Response } from './http-client.js';
-import { requestMs, type Link, type LinkListener } from './link.js';
+import { messageBytesMax, requestMs, type Link, type LinkListener } from './link.js';
 import { sealOf, unsealed, type Seal } from './message-seal.js';
 import { readPeers, warnOfIgnored } from './peer-list.js';
 import { machineLookup, PeerNames, type Lookup } from './peer-names.js';
@@ -212,7 +212,16 @@ export class HttpLink implements Link {
     const replies: Uint8Array[] = [];
     if (!(await this.#receive(from, messages, replies))) return undefined;
     if (replies.length > 0 && !(await this.#listener?.maySend())) replies.length = 0;
-    return frame(replies.map((reply) => this.#seal.seal(reply)));
+    const sealed: Uint8Array[] = [];
+    let bytes = 0;
+    for (const reply of replies) {
+      const next = this.#seal.seal(reply);
+      bytes += 4 + next.length;
+      // The peer would refuse the whole response. It asks again for what is left out.
+      if (bytes > messageBytesMax) break;
+      sealed.push(next);
+    }
+    return frame(sealed);
   }
 
   /** Where pushes for the sender go. It may listen on `0.0.0.0`, and its header must not direct them to a third host. */

@@ -226,7 +226,7 @@ export class MapDriver {
     this.#dispatch({ kind: 'closing' });
     const [{ heir, silent }] = await Promise.all([handedOver, this.#until(() => this.#core.isSettled, lastPushesMs)]);
     release();
-    this.#isHandedOver = heir !== undefined;
+    this.#isHandedOver = heir !== undefined || this.#records.all().next().done === true;
     if (this.#isHandedOver) return;
     // The last process of a service has nobody to hand over to, and says nothing unless its own writes have reached nobody.
     const hasPeers = this.#listed.some((peer) => !this.#core.isSelf(peer));

@@ -6,6 +6,6 @@ export interface MapStatus {
   readonly loadedFrom: string | undefined;
   /** The listed peers, and the processes that list this one. A peer is `reachable` if the last message to or from it has arrived. */
   readonly peers: readonly { readonly name: string; readonly reachable: boolean }[];
-  /** After `close()`, whether a peer that stays open has confirmed all the content of this map. */
+  /** After `close()`, whether a peer that stays open has confirmed all the content of this map, or it had none. */
   readonly handedOver: boolean;
 }

@@ -3,7 +3,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { ManualClock } from '@engram/kernel';
+import { createHost, partsOf } from '@engram/kernel/internal/node';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { openSharedMap } from '../index.js';
 
 test('an abort ends the wait for a silent peer, and unlocks the directory', async () => {
@@ -36,4 +38,99 @@ test('a URL among the peers is left out with a warning, and the map syncs with t
   await using second = await openSharedMap(Math.max, { peers: [first.address, `http://${first.address}`] });
   expect(second.get('home')).toBe(1);
   expect((await warned)[0].message).toContain('openSharedMap ignores a peer: option peers[1] must be');
+});
+
+/** The process warnings of a code, from now until the end of the test. */
+function warningsOf(code: string): string[] {
+  const messages: string[] = [];
+  const spy = vi.spyOn(process, 'emitWarning').mockImplementation((message, options) => {
+    if (options?.code === code) messages.push(message);
+  });
+  onTestFinished(() => spy.mockRestore());
+  return messages;
+}
+
+async function closedAddress(): Promise<string> {
+  await using map = await openSharedMap();
+  return map.address;
+}
+
+test('the status names the peer that was copied, and those that are reached', async () => {
+  await using first = await openSharedMap();
+  first.set('home', 1);
+  const down = await closedAddress();
+  await using second = await openSharedMap({ peers: [down, first.address] });
+  expect(second.status()).toMatchObject({ loaded: true, loadedFrom: first.address });
+  expect(second.status().peers).toEqual([
+    { name: down, reachable: false },
+    { name: first.address, reachable: true },
+  ]);
+});
+
+test('a map that has opened alone counts as loaded once it is equal to a peer', async () => {
+  await using first = await openSharedMap();
+  await using second = await openSharedMap();
+  expect(second.status().loaded).toBe(false);
+  second.setPeers([first.address]);
+  await new Promise((resolve) => second.on('equal', resolve));
+  expect(second.status().loadedFrom).toBe(first.address);
+});
+
+test('a map is neither its own source nor its own heir under another address', async () => {
+  warningsOf('ENGRAM_NOT_HANDED_OVER');
+  const listen = await closedAddress();
+  const map = await openSharedMap({ listen, peers: [listen.replace('127.0.0.1', 'localhost')] });
+  map.set('home', 1);
+  await map.close();
+  expect(map.status()).toEqual({ loaded: false, loadedFrom: undefined, peers: [], handedOver: false });
+});
+
+test('a peer that accepts the connection and then stops fails the opening', async () => {
+  const dying = createServer((socket) => {
+    dying.close();
+    socket.destroy();
+  });
+  await once(dying.listen(0, '127.0.0.1'), 'listening');
+  const peer = `127.0.0.1:${dying.address().port}`;
+  await expect(openSharedMap({ peers: [peer] })).rejects.toMatchObject({ code: 'unavailable', details: { peer } });
+});
+
+test('a peer that never responds causes one warning', async () => {
+  const warnings = warningsOf('ENGRAM_PEER_SILENT');
+  await using running = await openSharedMap();
+  const down = await closedAddress();
+  const backgroundClock = new ManualClock();
+  const host = createHost({ ...partsOf(undefined), backgroundClock }, Math);
+  await using _ = await openSharedMap({ peers: [down, running.address], host });
+  backgroundClock.advance(60_000);
+  expect(warnings).toEqual([expect.stringContaining(`no response from its peer ${down}`)]);
+});
+
+test('a map that closes gives a peer what it wrote before they met', async () => {
+  await using staying = await openSharedMap();
+  const leaving = await openSharedMap();
+  for (let key = 0; key < 600; key++) leaving.set(`${key}`, key);
+  leaving.setPeers([staying.address]);
+  await leaving.close();
+  expect(staying.size).toBe(600);
+  expect(leaving.status().handedOver).toBe(true);
+});
+
+test('a map whose writes have reached no peer warns when it closes', async () => {
+  const warnings = warningsOf('ENGRAM_NOT_HANDED_OVER');
+  const map = await openSharedMap({ peers: [await closedAddress()] });
+  map.set('home', 1);
+  await map.close();
+  expect(warnings).toEqual([expect.stringContaining('What only this process had is lost')]);
+});
+
+test('the last maps of a service close without a warning', async () => {
+  const warnings = warningsOf('ENGRAM_NOT_HANDED_OVER');
+  const first = await openSharedMap();
+  const last = await openSharedMap({ peers: [first.address] });
+  last.set('home', 1);
+  await new Promise((resolve) => first.on('change', resolve));
+  await first.close();
+  await last.close();
+  expect(warnings).toEqual([]);
 });
