@@ -1,14 +1,15 @@
-import { EngramError, type Clock, type Random } from '@engram/kernel';
+import { after, EngramError, type Clock, type Random } from '@engram/kernel';
 import { sleep } from '@engram/kernel/node';
-import type { AckLevel, DurableLog } from '../../src/index.js';
+import type { AckLevel, CommittedEntry, DurableLog } from '../../src/index.js';
 import { applied } from './log-model.js';
 import type { ReplicaMachine } from './replica-machine.js';
 
 /** What a trial does beside appending and following. */
-export const operations = ['lists', 'read', 'cursors', 'consume', 'trim', 'growth', 'autoPromote'] as const;
+export const operations = ['lists', 'read', 'cursors', 'consume', 'trim', 'aborts', 'growth', 'autoPromote'] as const;
 export type Operation = (typeof operations)[number];
 
 const expectedCodes = ['unavailable', 'not_primary', 'disk_full', 'shutting_down'];
+const aborted = new Error('the program has aborted the call');
 
 export function expected(error: unknown): undefined {
   if (!(error instanceof EngramError && expectedCodes.includes(error.code))) throw error;
@@ -46,9 +47,10 @@ export class PodProgram {
       const { role, problem = '' } = this.log.status();
       model.check(machine.wasRestored || !problem.includes('older copy'), `${machine.id} says that ${problem}`);
       if (role === 'primary' || random.chance(0.4))
-        for (let left = random.below(3); left >= 0; left--) void this.append(this.#anyLevel());
+        for (let left = random.below(3); left >= 0; left--) void this.append(this.#anyLevel(), true);
       if (uses.has('read') && random.chance(0.1)) this.call('reads', () => this.#readToEnd());
       if (uses.has('cursors') && random.chance(0.1)) this.call('replicated cursors', () => this.#saveAudit());
+      if (uses.has('cursors') && random.chance(0.03)) this.call('deleted cursors', () => this.#saveAndDelete());
       const mayTrim = uses.has('trim') && (consumer.finished > 0 || !uses.has('consume'));
       if (mayTrim && random.chance(0.05)) this.call('trims', () => this.#trim());
       await sleep(this.clock, random.below(500));
@@ -64,7 +66,7 @@ export class PodProgram {
   }
 
   /** Resolves to the last position, or to undefined if the append fails. */
-  async append(ack: AckLevel): Promise<number | undefined> {
+  async append(ack: AckLevel, mayAbort = false): Promise<number | undefined> {
     if (this.#isClosing) return undefined;
     const machine = this.#machine;
     const { model, uses } = machine.trial;
@@ -72,12 +74,17 @@ export class PodProgram {
     const texts = Array.from({ length: isList ? 1 + this.#random.below(5) : 1 }, () => machine.nextText());
     const append = model.began(this, texts, ack);
     const wasPrimary = this.isPrimary;
+    const options = { ack, signal: mayAbort ? this.#abortsAtTimes(0.05, 300) : undefined };
     this.calls++;
     try {
-      const positions = isList ? await this.log.append(texts, { ack }) : [await this.log.append(texts[0]!, { ack })];
+      const positions = isList ? await this.log.append(texts, options) : [await this.log.append(texts[0]!, options)];
       model.acknowledged(append, positions, wasPrimary && this.isPrimary ? machine.id : undefined);
       return positions.at(-1);
     } catch (error) {
+      if (error === aborted) {
+        model.rejected(append, true, this.isPrimary);
+        return undefined;
+      }
       expected(error);
       const { details, message } = error as EngramError;
       model.rejected(append, details['indeterminate'] === true, this.isPrimary);
@@ -103,6 +110,13 @@ export class PodProgram {
   close(): Promise<void> {
     this.#isClosing = true;
     return this.log.close();
+  }
+
+  #abortsAtTimes(chance: number, withinMs: number): AbortSignal | undefined {
+    if (!this.#machine.trial.uses.has('aborts') || !this.#random.chance(chance)) return undefined;
+    const controller = new AbortController();
+    after(this.clock, this.#random.below(withinMs), () => controller.abort(aborted));
+    return controller.signal;
   }
 
   #anyLevel(): AckLevel {
@@ -179,13 +193,21 @@ export class PodProgram {
   }
 
   async #consume(): Promise<void> {
-    const { consumer } = this.#machine.trial;
-    await this.log.consume('mailer', async ({ position }) => {
-      consumer.began(position);
+    const { id, trial } = this.#machine;
+    const handler = async ({ position }: CommittedEntry): Promise<void> => {
+      trial.consumer.began(position);
       await sleep(this.clock, this.#random.below(10));
-      consumer.ended(position);
-    });
-    this.#machine.trial.model.check(this.#isClosing, `the consumer of ${this.#machine.id} has ended by itself`);
+      trial.consumer.ended(position);
+    };
+    while (!this.#isClosing) {
+      try {
+        await this.log.consume('mailer', handler, { signal: this.#abortsAtTimes(0.5, 4_000) });
+        trial.model.check(this.#isClosing, `the consumer of ${id} has ended by itself`);
+      } catch (error) {
+        if (error !== aborted) throw error;
+        trial.model.count('aborted consumers');
+      }
+    }
   }
 
   async #readToEnd(): Promise<void> {
@@ -232,6 +254,20 @@ export class PodProgram {
     } finally {
       this.#isSavingAudit = false;
     }
+  }
+
+  async #saveAndDelete(): Promise<void> {
+    const machine = this.#machine;
+    const name = machine.nextText();
+    const { committed } = this.log.status();
+    try {
+      await this.log.saveCursor(name, committed, { replicated: true });
+    } catch (error) {
+      if (committed >= machine.trial.model.trimmed) throw error;
+    }
+    await this.log.deleteCursor(name);
+    const isGone = this.log.cursor(name) === this.log.cursor('never saved');
+    machine.trial.model.check(isGone, `${machine.id} still has the deleted cursor ${name}`);
   }
 
   /** Trims what the stores of a majority have applied, so that a snapshot survives the loss of the other disks. */
