@@ -68,6 +68,14 @@ test('two members need no third one if one of them can dial', async () => {
   expect(await sim.ask('n0', 'n1', 50)).toBe('n1');
 });
 
+test('a message arrives although its sender leaves without waiting for it', async () => {
+  const sim = await RouteWorld.start(2);
+  sim.world.network.disturb('*', 'n1', { streamHang: 1 });
+  const sent = sim.node('n0').send('n1', 'bye');
+  await sim.outcome(Promise.all([sent, sim.node('n0').leave()]));
+  expect(sim.received).toEqual(['n0 > n1: bye']);
+});
+
 test('a rare message leaves no connection open', async () => {
   const sim = await RouteWorld.start(2);
   await sim.outcome(sim.node('n0').send('n1', 'note'));

@@ -60,7 +60,7 @@ export class CallDriver {
     this.#core = new CallCore(parts);
     this.#driver = new Driver(this.#core, parts.clock, (effect) => {
       this.#perform(effect);
-      if (this.#onDrained && !this.#core.owesReplies) this.#onDrained();
+      if (this.#onDrained && this.#core.mayLeave) this.#onDrained();
     });
   }
 
@@ -137,12 +137,12 @@ export class CallDriver {
   }
 
   /**
-   * Refuses new requests until `resume`. Resolves when those that have begun are answered, or after `limitMs`. Undefined if
+   * Refuses new requests until `resume`. Resolves when those that have begun are answered and rare messages are sent, or after `limitMs`. Undefined if
    * there are none.
    */
   drain(limitMs: number): Promise<void> | undefined {
     this.#dispatch({ kind: 'leaving', isLeaving: true });
-    if (!this.#core.owesReplies) return undefined;
+    if (this.#core.mayLeave) return undefined;
     return new Promise((resolve) => {
       const cancel = after(this.#parts.clock, limitMs, () => this.#onDrained?.());
       this.#onDrained = () => {

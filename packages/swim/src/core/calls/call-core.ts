@@ -64,9 +64,9 @@ export class CallCore implements Core<CallEvent, CallEffect> {
     return this.#caller.isConnected(name);
   }
 
-  /** Whether a handler runs, or its reply waits to be sent. */
-  get owesReplies(): boolean {
-    return this.#responder.owesReplies;
+  /** False while a handler runs, its reply waits to be sent, or a rare message, such as a last word, is on its way. */
+  get mayLeave(): boolean {
+    return !this.#responder.owesReplies && !this.#caller.hasRareMessages;
   }
 
   handle(event: CallEvent | Wake, now: Instant): readonly CallEffect[] {

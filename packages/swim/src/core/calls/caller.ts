@@ -69,6 +69,7 @@ export class Caller {
   readonly #lineDeadlines = new Deadlines<StreamId>();
   /** The end of a peer's idle time, or its next search. */
   readonly #peerDeadlines = new Deadlines<Peer>();
+  readonly #rareMessages = new Set<Call>();
   #waitingBytes = 0;
 
   constructor(context: CallContext, dialer: Dialer, routes: RouteTable) {
@@ -79,6 +80,10 @@ export class Caller {
 
   get nextDeadline(): Instant | undefined {
     return earliest(this.#callDeadlines.next, this.#lineDeadlines.next, this.#peerDeadlines.next);
+  }
+
+  get hasRareMessages(): boolean {
+    return this.#rareMessages.size > 0;
   }
 
   isConnected(name: NodeId): boolean {
@@ -98,6 +103,7 @@ export class Caller {
     this.#calls.set(id, call);
     this.#callDeadlines.set(call, call.deadline);
     peer.isKept ||= start.isRare !== true;
+    if (start.isRare && topic === undefined) this.#rareMessages.add(call);
     peer.waiting.add(call);
     this.#countWaiting(peer, bytes.length);
     this.#proceed(peer, now);
@@ -421,6 +427,7 @@ export class Caller {
   #remove(call: Call): void {
     this.#calls.delete(call.id);
     this.#callDeadlines.delete(call);
+    this.#rareMessages.delete(call);
     (call.line?.sent ?? call.peer.waiting).delete(call);
     this.#countWaiting(call.peer, -(call.bytes?.length ?? 0));
   }
