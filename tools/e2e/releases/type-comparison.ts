@@ -61,6 +61,9 @@ export class TypeComparison {
       return;
     }
     if (this.#typeArguments(was, is, maker, path)) return;
+    // The generic methods of an array lead to ever new types.
+    if (this.#checker.isArrayType(is) && !this.#checker.isTypeAssignableTo(was, is))
+      return this.#report(path, `is not ${this.#describe(was)}`);
     this.#properties(was, is, maker, path);
     for (const kind of [ts.SignatureKind.Call, ts.SignatureKind.Construct])
       this.#signatures(was, is, kind, maker, path);
