@@ -30,7 +30,7 @@ interface Parts {
 /** A peer counts as opening for this long after its last request. */
 const openerMs = 2_000;
 const openersMax = 1_024;
-/** A receiver passes a handover on like a repair: to all its peers, and with no spare copies. */
+/** A receiver passes a handover on like a repair: to its neighbours, and with no spare copies. */
 const handoverHops = 3;
 
 /** Copies a whole map: from a peer when this map opens, to a peer when it closes, and for peers that open. */

@@ -4,6 +4,7 @@ import type { FingerprintTree } from './fingerprint-tree.js';
 import { encodeMessage, encodePart, type Part } from './gossip-messages.js';
 import { GossipCore, type GossipEffect, type GossipEvent, type GossipOptions } from './gossip.js';
 import { collectedTree, mapTrees, type Change, type MapTree } from './map-trees.js';
+import { PacedPeers } from './paced-peers.js';
 import type { Records } from './records.js';
 
 /** Bounds the turn that handles a message of a comparison: a few hundred small records. */
@@ -27,6 +28,7 @@ export const baseOf = (tree: string): MapTree => (tree.endsWith('#') ? tree.slic
 export class MapComparison {
   readonly #core: GossipCore<unknown>;
   readonly #peers: DeltaPeers;
+  readonly #paced = new PacedPeers();
   readonly #hasDeltas: boolean;
   /** The trees that peers of this release compare. */
   readonly preferred: readonly string[];
@@ -116,7 +118,14 @@ export class MapComparison {
       if (this.#hashAt === undefined) this.#wanted = new Set(this.preferred);
       this.#core.expectDifferences(now);
     }
-    return this.#core.handle(event, now);
+    if (event.kind !== 'peers') return [...this.#core.handle(event, now), ...this.#admit(now)];
+    this.#paced.setPeers(event.peers);
+    return [...this.#core.handle({ kind: 'peers', peers: this.#paced.admitted }, now), ...this.#admit(now)];
+  }
+
+  /** A comparison has brought records. */
+  repaired(now: Instant): void {
+    this.#paced.repaired(now);
   }
 
   /** `isEqual` says that the message ends a comparison which found no difference. */
@@ -136,14 +145,17 @@ export class MapComparison {
       parts.length > 0 && parts.every((part) => 'root' in part && part.root === this.#core.root(part.tree));
     if (isSame) this.#peers.setInStep(from, true);
     const bytes = parts.length === all.length ? message : encodeMessage(parts.map(encodePart));
-    return {
-      effects: this.#core.handle({ kind: 'received', from, bytes }, now),
-      isEqual: isSame && parts[0]!.kind === 'equal',
-    };
+    const isEqual = isSame && parts[0]!.kind === 'equal';
+    if (isEqual) this.#paced.equal(from);
+    return { effects: [...this.#core.handle({ kind: 'received', from, bytes }, now), ...this.#admit(now)], isEqual };
   }
 
   nextWake(): Instant | undefined {
-    return earlier(this.#core.nextWake(), this.#hashAt);
+    return earlier(this.#core.nextWake(), earlier(this.#hashAt, this.#paced.nextWake()));
+  }
+
+  #admit(now: Instant): readonly GossipEffect[] {
+    return this.#paced.admitDue(now) ? this.#core.handle({ kind: 'peers', peers: this.#paced.admitted }, now) : [];
   }
 
   #mark(tree: string, key: string, isUrgent: boolean): void {

@@ -3,6 +3,7 @@ import { isError } from '@engram/kernel/internal/realms';
 import type { Outcome } from './contacts.js';
 import { Copies, type CopyEffect } from './copies.js';
 import { copyMessageOf } from './copy-messages.js';
+import { DeferredMessages, type TreeMessage } from './deferred-messages.js';
 import { DeltaPeers } from './delta-peers.js';
 import { EarlyDeltas } from './early-deltas.js';
 import { decodeMessage, type Part } from './gossip-messages.js';
@@ -43,21 +44,10 @@ export type MapEffect =
   /** Reports with the same `subject` repeat each other, although their reasons differ. */
   | { readonly kind: 'peer-reported'; readonly peer: string; readonly reason: string; readonly subject?: string };
 
-/** A message that waits for the trees that it is about. */
-interface Deferred {
-  readonly from: string;
-  readonly bytes: Uint8Array;
-  readonly parts: readonly Part[];
-  readonly lateAt: Instant;
-}
-
 export const otherKindReason = (records: Records): string =>
   `its map of this name has ${records.trees.includes(plainTree) ? 'no merge, and this map has one' : 'a merge, and this map has none'}`;
 
 const callersMax = 256;
-const deferredMax = 64;
-/** Writes may come faster than they are hashed between them. */
-const deferredMsMax = 1_000;
 /** A comparison that brings more is a process catching up, and its peers probably have the records. */
 const repairsPushedMax = 32;
 /** The silence after which an unfinished comparison begins again. */
@@ -91,8 +81,9 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   #mayFollowUp = new Set<string>();
   readonly #followUps = new Map<string, Instant>();
   #burst: { readonly since: Instant; readonly until: Instant } | undefined;
-  /** Messages of comparisons that wait for changes to be hashed. */
-  readonly #deferred: Deferred[] = [];
+  readonly #deferred: DeferredMessages;
+  /** The records that comparisons have brought without a pause. */
+  #repairs: { readonly count: number; readonly until: Instant } | undefined;
   #awaitsTurn = false;
   #effects: MapEffect[] = [];
 
@@ -100,6 +91,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   constructor(self: string, records: Records, random: Random, options: GossipOptions = {}) {
     this.#records = records;
     this.#comparison = new MapComparison(records, this.#deltaPeers, random, options);
+    this.#deferred = new DeferredMessages(this.#comparison);
     this.#queue = new PushQueue(
       self,
       records.trees,
@@ -161,6 +153,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
         for (const name of event.peers) if (!this.#listed.has(name)) this.#notify(name, ['hello']);
         this.#listed = new Set(event.peers);
         this.#compared = event.compared;
+        this.#queue.setDistant(event.peers.filter((name) => !event.compared.includes(name)));
         for (const name of event.peers) this.#callers.delete(name);
         this.#updateTargets(now);
         if (this.#copies.phase === 'open') this.#compare({ kind: 'peers', peers: event.compared }, now);
@@ -244,8 +237,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     }
     if (copy?.kind === 'ask' ? copy.isOpening : !copy && parts[0]?.kind === 'root') this.#calledBy(from, now);
     if (noticeOf(parts[0])) return this.#receivedNotices(from, parts);
-    if (copy?.kind === 'walk')
-      return this.#deferOrRespond({ from, bytes, parts, lateAt: plusMs(now, deferredMsMax) }, now);
+    if (copy?.kind === 'walk') return this.#deferOrRespond({ from, bytes, parts, isWalk: true }, now);
     if (copy || this.#copies.phase !== 'open') {
       const response = copy ? this.#copies.received(from, copy, parts, now) : this.#copies.responded(from, parts, now);
       if (response) this.#effects.push({ kind: 'send', to: from, bytes: response });
@@ -253,7 +245,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     }
     // A comparison would fetch what the next pushes bring. The process that began it tries again.
     if (this.#burst && now < this.#burst.until && now < plusMs(this.#burst.since, burstMaxMs)) return;
-    this.#deferOrRespond({ from, bytes, parts, lateAt: plusMs(now, deferredMsMax) }, now);
+    this.#deferOrRespond({ from, bytes, parts, isWalk: false }, now);
   }
 
   #isOfOtherKind([first]: readonly Part[]): boolean {
@@ -270,26 +262,17 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     this.#retryEarly(records, now);
   }
 
-  #deferOrRespond(message: Deferred, now: Instant): void {
-    // A peer that begins again while it waits would be sent everything twice.
-    const isRepeated = (other: Deferred): boolean => other.from === message.from && isWalk(other) === isWalk(message);
-    if (message.parts[0]?.kind === 'root' && this.#deferred.some(isRepeated)) return;
-    if (this.#deferred.length < deferredMax && this.#mustWait(message, now)) this.#deferred.push(message);
-    else this.#respond(message, now);
-  }
-
-  #mustWait(message: Deferred, now: Instant): boolean {
-    const trees = isWalk(message) ? message.parts.map(({ tree }) => tree) : this.#comparison.preferred;
-    return this.#comparison.needsTime(trees, message.lateAt <= now, now);
+  #deferOrRespond(message: TreeMessage, now: Instant): void {
+    if (!this.#deferred.defers(message, now)) this.#respond(message, now);
   }
 
   #resume(now: Instant): void {
-    while (this.#deferred[0] && !this.#mustWait(this.#deferred[0], now)) this.#respond(this.#deferred.shift()!, now);
+    for (let message = this.#deferred.take(now); message; message = this.#deferred.take(now))
+      this.#respond(message, now);
   }
 
-  #respond(message: Deferred, now: Instant): void {
-    const { from, bytes, parts } = message;
-    if (isWalk(message)) this.#perform(this.#comparison.respondToWalk(from, parts, now));
+  #respond({ from, bytes, parts, isWalk }: TreeMessage, now: Instant): void {
+    if (isWalk) this.#perform(this.#comparison.respondToWalk(from, parts, now));
     else this.#receivedComparison(from, bytes, parts, now);
   }
 
@@ -341,8 +324,12 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     for (const change of records) this.#comparison.changed(change, now);
     this.#effects.push({ kind: 'merged', from, records });
     const news = records.filter(isNews);
-    if (news.length > repairsPushedMax) this.#compare({ kind: 'hurry' }, now);
-    else {
+    const before = this.#repairs && now < this.#repairs.until ? this.#repairs.count : 0;
+    this.#repairs = { count: before + news.length, until: plusMs(now, followUpMs) };
+    this.#comparison.repaired(now);
+    if (this.#repairs.count > repairsPushedMax) {
+      if (before <= repairsPushedMax) this.#compare({ kind: 'hurry' }, now);
+    } else {
       this.#queue.passOn(news, from, undefined);
       this.#awaitTurn();
     }
@@ -386,7 +373,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     if (isBurst) {
       const since = this.#burst && now < this.#burst.until ? this.#burst.since : now;
       this.#burst = { since, until: plusMs(now, burstGapMs) };
-      if (this.#deferred.length === 0) this.#comparison.postponeHashing(now);
+      if (this.#deferred.isEmpty) this.#comparison.postponeHashing(now);
       // In case the writer cannot reach it.
       if (this.#queue.successor !== undefined) this.#followUps.set(this.#queue.successor, plusMs(now, afterBurstMs));
     }
@@ -472,7 +459,6 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   }
 }
 
-const isWalk = ({ parts }: Deferred): boolean => copyMessageOf(parts[0])?.kind === 'walk';
 const isNews = ({ isDropped, isQuiet }: Change): boolean => !isDropped && !isQuiet;
 
 function partsOf(bytes: Uint8Array): readonly Part[] {

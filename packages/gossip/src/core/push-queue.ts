@@ -68,6 +68,7 @@ export class PushQueue {
   readonly #takesDeltas: (peer: string) => boolean;
   readonly #peers = new Map<string, Peer>();
   #successor: string | undefined;
+  #distant: ReadonlySet<string> = new Set();
   #entries: Entry[] = [];
   /** The position of the first entry. */
   #start = 0;
@@ -132,6 +133,11 @@ export class PushQueue {
     this.#own = undefined;
   }
 
+  /** Names the peers that are no neighbours. Many processes find the same repair at once, so each tells only its neighbours. */
+  setDistant(names: readonly string[]): void {
+    this.#distant = new Set(names);
+  }
+
   /** Queues a write of this process. */
   write(change: Change): void {
     if (this.#peers.size === 0) return;
@@ -155,7 +161,7 @@ export class PushQueue {
         ([name, { mark }]) => !covered.has(mark) || (name === this.#successor && hops <= spareHopsMax && !isBurst),
       )
       .map(([name]) => name)
-      .filter((name) => name !== from);
+      .filter((name) => name !== from && (hops <= spareHopsMax || !this.#distant.has(name)));
     if (targets.length === 0) return;
     const batch = this.#batchOf(hops, covered, targets);
     for (const change of records) this.#append(change, batch);
