@@ -1,14 +1,37 @@
 import { assert, instant, msBetween, type Instant, type NodeId } from '@engram/kernel';
 import { encodedBytesMax, type Broadcast } from './batch.js';
 
-export interface LogEntry extends Broadcast {
+/** Entries share slabs, because a buffer for each would take several times the memory of a small payload. */
+export class LogEntry implements Broadcast {
+  readonly topic: string;
   /** When it was sent, by `clockMs`. An estimate that may be too late, but is never too early. */
   readonly sentMs: number;
   /** The memory of all earlier entries of its log. */
   readonly offset: number;
   /** Gossip has been given a copy, for the members that take nothing else. */
-  isCopied: boolean;
+  isCopied = false;
+  readonly #slab: Uint8Array;
+  readonly #start: number;
+  readonly #end: number;
+
+  /** Copies the payload into the slab. */
+  constructor({ topic, bytes }: Broadcast, sentMs: number, offset: number, slab: Uint8Array, start: number) {
+    slab.set(bytes, start);
+    this.topic = topic;
+    this.sentMs = sentMs;
+    this.offset = offset;
+    this.#slab = slab;
+    this.#start = start;
+    this.#end = start + bytes.length;
+  }
+
+  get bytes(): Uint8Array {
+    return this.#slab.subarray(this.#start, this.#end);
+  }
 }
+
+const slabBytesMax = 65_536;
+const noSlab = new Uint8Array(0);
 
 /** About what an entry takes in memory besides its topic and payload. */
 const entryOverheadBytes = 256;
@@ -25,6 +48,8 @@ export class BroadcastLog {
   /** The length of the arc of the ring in which this node passes the log on. */
   arc = 0;
   readonly #entries = new Map<number, LogEntry>();
+  #slab = noSlab;
+  #slabUsed = 0;
   #first = 0;
   #endOffset = 0;
   /** When the entry before `first` was sent. */
@@ -62,9 +87,12 @@ export class BroadcastLog {
     return this.get(sequence)?.sentMs ?? this.#droppedMs;
   }
 
-  append({ topic, bytes }: Broadcast, sentMs: number): LogEntry {
+  append(broadcast: Broadcast, sentMs: number): LogEntry {
+    const { topic, bytes } = broadcast;
+    if (this.#slabUsed + bytes.length > this.#slab.length) this.#renewSlab(bytes.length);
     const orderedMs = Math.max(sentMs, this.sentMs(this.end - 1));
-    const entry = { topic, bytes, sentMs: orderedMs, offset: this.#endOffset, isCopied: false };
+    const entry = new LogEntry(broadcast, orderedMs, this.#endOffset, this.#slab, this.#slabUsed);
+    this.#slabUsed += bytes.length;
     this.#entries.set(this.end, entry);
     this.#endOffset += entryOverheadBytes + topic.length + bytes.length;
     return entry;
@@ -77,6 +105,7 @@ export class BroadcastLog {
     for (let sequence = Math.min(first, this.end) - 1; sequence >= this.#first; sequence--)
       this.#entries.delete(sequence);
     this.#first = first;
+    if (this.#entries.size === 0) this.#renewSlab(0);
   }
 
   /** The first kept entry that was sent at or after this time, or `end`. */
@@ -101,5 +130,12 @@ export class BroadcastLog {
       entries.push(entry);
     }
     return entries;
+  }
+
+  /** A slab grows with the log, and holds a whole number of such payloads, so that little of it stays unused. */
+  #renewSlab(payloadBytes: number): void {
+    const count = Math.floor(Math.min(slabBytesMax, this.bytes / 8) / payloadBytes);
+    this.#slab = payloadBytes === 0 ? noSlab : new Uint8Array(Math.max(1, count) * payloadBytes);
+    this.#slabUsed = 0;
   }
 }

@@ -77,9 +77,8 @@ export class BroadcastStore {
         log.dropBefore(first, receivedMs - ageFactor * droppedAgeMs!);
         if (log.sentMs(first - 1) >= joinedMs) deliveries.push({ from, broadcast: undefined });
       }
-      for (const { topic, bytes, ageMs } of entries.slice(log.end - first)) {
-        // A view would keep the whole request in memory.
-        const broadcast = log.append({ topic, bytes: new Uint8Array(bytes) }, receivedMs - ageFactor * ageMs);
+      for (const entry of entries.slice(log.end - first)) {
+        const broadcast = log.append(entry, receivedMs - ageFactor * entry.ageMs);
         if (broadcast.sentMs >= joinedMs) deliveries.push({ from, broadcast });
       }
     });
