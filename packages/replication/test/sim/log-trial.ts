@@ -85,8 +85,6 @@ async function finish(trial: Trial): Promise<void> {
   await trial.reach('a standby does not reach the end', () =>
     machines.every(({ disk }) => disk.store.position >= last!),
   );
-  for (const { id, disk } of machines)
-    model.check(disk.store.state === model.stateAt(last!), `the standby of ${id} differs from the log`);
   for (const machine of machines)
     machine.call('replicas read', async (log) => {
       let previous = log.status().first - 1;
@@ -98,6 +96,8 @@ async function finish(trial: Trial): Promise<void> {
     });
   await trial.reach('a reader does not reach the end', () => model.facts['replicas read'] === machines.length);
   model.finish(last!);
+  for (const { id, disk } of machines)
+    model.check(disk.store.state === model.stateAt(last!), `the standby of ${id} differs from the log`);
   if (!uses.has('consume')) return;
   await trial.consumeUpTo(last!);
   consumer.finish(trial.faults);

@@ -43,6 +43,20 @@ describe('read', () => {
     expect(await c.call(read())).toMatchObject({ code: 'unavailable' });
   });
 
+  test('a primary that restarts on an older disk does not hide the entries of a slower replica', async () => {
+    const { a, c, world, network } = await threeReplicas();
+    const older = a.copyDisk();
+    network.block(['a'], ['c']);
+    await a.append('two');
+    a.kill();
+    network.heal();
+    network.disturb('b', '*', { delay: 50 });
+    let reading;
+    world.at(world.nowMs + 40, () => (reading = c.begin(read())));
+    await a.start(older);
+    expect(await reading()).toEqual(['one', 'two']);
+  });
+
   test('it ends after a promotion, and status() names the last entry', async () => {
     const { a, b } = await threeReplicas();
     a.kill();

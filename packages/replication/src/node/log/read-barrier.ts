@@ -1,12 +1,14 @@
 import { EngramError, nowMs, type NodeId } from '@engram/kernel';
 import { unlessAborted } from '@engram/kernel/node';
 import { comparePositions, type Position } from '../../core/index.js';
-import type { ReplicaReport } from '../../core/log/replica-set.js';
+import { highestPromise, type ReplicaReport } from '../../core/log/replica-set.js';
 import type { ReplicaParts } from './replica-parts.js';
 
 /** How long a wait goes on without progress. It outlasts a failover. */
 export const patienceMs = 10_000;
 const askAgainMs = 200;
+/** How long a majority without the primary waits for the other replicas, as a restarted primary does. */
+const graceMs = 200;
 
 /**
  * Waits until this replica has everything that was committed before the call.
@@ -51,8 +53,11 @@ export class ReadBarrier {
     for (const other of replicas.ids) if (other !== id) void ask(other);
     try {
       const isEnough = (): boolean => replicas.canElect(reports());
-      if (await this.#until(isEnough, deadlineMs - nowMs(clock), signal)) return reports();
-      throw this.#unavailable(`${what} needs a majority of the replicas`);
+      if (!(await this.#until(isEnough, deadlineMs - nowMs(clock), signal)))
+        throw this.#unavailable(`${what} needs a majority of the replicas`);
+      // One of this majority may run on an older disk. Only a primary has compared its log with the others already.
+      await this.#until(() => replicas.areAll(reports()) || includePrimary(reports()), graceMs, signal);
+      return reports();
     } finally {
       isAsking = false;
     }
@@ -103,4 +108,9 @@ export class ReadBarrier {
       hint: 'Start the other replicas, and promote one if the primary is lost. follow() reads what this replica has.',
     });
   }
+}
+
+function includePrimary(reports: readonly ReplicaReport[]): boolean {
+  const epoch = highestPromise(reports);
+  return reports.some(({ isPrimary, promised }) => isPrimary && promised === epoch);
 }
