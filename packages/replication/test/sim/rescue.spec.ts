@@ -1,6 +1,6 @@
 /** Which entries of a deposed primary come behind those of its successor. */
 import { expect, test } from 'vitest';
-import { threeReplicas } from './three-replicas.js';
+import { newReplicas, threeReplicas } from './three-replicas.js';
 
 /** Cuts off the primary, lets it append, and heals the cut after its successor has appended `newer`. */
 async function afterCut(append) {
@@ -72,4 +72,12 @@ test('more lists than the primary remembers are rescued once, from a replica tha
   network.heal();
   await wait(15_000);
   expect(b.texts.slice(10_001)).toEqual(lists.flat());
+});
+
+test('a new log has format 3 from the moment at which each replica has joined it', async () => {
+  const { a, b, c, wait } = newReplicas();
+  await wait(1_000, () => [a, b, c].every((one) => one.log !== undefined && one.role !== 'joining'));
+  a.kill();
+  await b.call((log) => log.promote());
+  expect(await b.append(['x', 'y'])).toHaveLength(2);
 });

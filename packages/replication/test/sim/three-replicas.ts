@@ -98,15 +98,21 @@ export class StagedReplica {
   }
 }
 
-/** Three replicas with links of 1 ms. `a` is the primary, and all have the entry `one`. */
-export async function threeReplicas(options: Partial<DurableLogOptions> = {}) {
+/** Three replicas with links of 1 ms, which have yet to meet. */
+export function newReplicas(options: Partial<DurableLogOptions> = {}) {
   const world = new SimWorld({ seed: 1, link: { delay: 1 } });
   const [a, b, c] = Object.keys(peers).map((name) => new StagedReplica(world, name, options));
   const wait = (ms: number, until?: () => boolean) => runAsync(world, { untilMs: world.nowMs + ms, until });
-  await wait(200);
-  await a.append('one', { ack: 'all' });
-  await wait(100);
   const cutOff = ({ name }: StagedReplica): void =>
     world.network.partition([[name], Object.keys(peers).filter((other) => other !== name)]);
   return { world, network: world.network, a, b, c, wait, cutOff };
+}
+
+/** The same once `a` is the primary, and all have the entry `one`. */
+export async function threeReplicas(options: Partial<DurableLogOptions> = {}) {
+  const replicas = newReplicas(options);
+  await replicas.wait(200);
+  await replicas.a.append('one', { ack: 'all' });
+  await replicas.wait(100);
+  return replicas;
 }

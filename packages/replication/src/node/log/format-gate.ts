@@ -1,5 +1,6 @@
 import { EngramError, type NodeId } from '@engram/kernel';
 import { nextStage, stages, type FormatStage } from '../../core/log/format-stage.js';
+import type { Admission } from '../../core/log/replica-set.js';
 import type { Changes } from './changes.js';
 import type { LogStorage } from './log-storage.js';
 import type { ReplicaLinks } from './replica-links.js';
@@ -48,6 +49,23 @@ export class FormatGate {
     return true;
   }
 
+  /**
+   * Saves the first state of an empty directory, with its stage. The creator of a log uses format 3 at once unless it has met an
+   * earlier release, because no other directory holds the log yet, and none can join it without this replica.
+   */
+  async join(admission: Admission): Promise<void> {
+    const storage = this.#storage;
+    if (admission.logId === undefined && storage.stage > stages.known) storage.stage = stages.used;
+    const { stage } = storage;
+    await storage.join(admission);
+    this.stage = stage;
+  }
+
+  /** Whether it is decided which format new entries get. */
+  get isSettled(): boolean {
+    return this.isOpen || this.blockers.length > 0;
+  }
+
   /** A call needs format 3. */
   want(): void {
     if (this.#isWanted) return;
@@ -58,7 +76,7 @@ export class FormatGate {
   /** Resolves once format 3 is in use. It waits for replicas that are away, but not for one that runs an earlier release. */
   async require(what: string, waitMs: number): Promise<void> {
     this.want();
-    await this.#changes.until(() => this.isOpen || this.blockers.length > 0, waitMs);
+    await this.#changes.until(() => this.isSettled, waitMs);
     if (!this.isOpen) throw this.#changes.ended ?? this.refusal(what);
   }
 

@@ -44,7 +44,7 @@ export class Promotions {
   /** Starts the driver once the replica has joined. A new log gets its first primary when all replicas have. */
   async start(): Promise<void> {
     const { id, founder, replicas } = this.#settings;
-    const { changes, gate } = this.#driver;
+    const { changes } = this.#driver;
     const { isGrowing } = this.#storage;
     this.isFounding = isGrowing || (founder === id && this.#storage.replica.durable === 0);
     for (let tries = 0, hasJoined = !!this.#storage.logId; !hasJoined && !changes.ended; tries++) {
@@ -61,9 +61,7 @@ export class Promotions {
     for (let tries = 0; this.isFounding && !changes.ended; tries++) {
       const reports = await this.survey(false);
       if (reports.some(({ position }) => position.seq > 0)) break;
-      // A new log has format 3 from its first entry on, unless a replica runs an earlier release.
-      const hasFormat = gate.isOpen || gate.blockers.length > 0;
-      if (replicas.areAll(reports) && hasFormat && (await this.#elect(reports, false))) break;
+      if (replicas.areAll(reports) && (await this.#elect(reports, false))) break;
       await this.#pause(tries);
     }
     this.isFounding = false;
@@ -136,7 +134,7 @@ export class Promotions {
     // A candidate may have won and lost its disk during the first round. Those that it fenced tell so in the second.
     const admission = replicas.admit(id, await this.#links.askEach({ kind: 'report' }));
     if (!admission || this.#driver.changes.ended) return false;
-    this.#driver.problem = await this.#storage.join(admission).then(() => undefined, messageOf);
+    this.#driver.problem = await this.#driver.gate.join(admission).then(() => undefined, messageOf);
     return this.#driver.problem === undefined;
   }
 
@@ -244,6 +242,9 @@ export class Promotions {
   async #elect(reports: readonly ReplicaReport[], isInterim: boolean): Promise<boolean> {
     const { id, replicas } = this.#settings;
     if (this.#driver.isElecting) return false;
+    // Without voters, as in a growing log, a promotion needs all replicas. So it can wait until they have taken format 3.
+    if (!reports.some(({ isVoter }) => isVoter) && replicas.ids.length > 1 && !this.#driver.gate.isSettled)
+      return false;
     this.#driver.isElecting = true;
     try {
       const epoch = replicas.nextEpoch(id, [...reports, this.#driver.report()], isInterim);
