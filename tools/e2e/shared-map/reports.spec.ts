@@ -61,3 +61,15 @@ test.each([
     );
   },
 );
+
+test('maps without a merge report clocks that make a key expire on arrival', async () => {
+  const world = new World(1, 2);
+  world.machines[1]!.clockAheadMs = 60_000;
+  const reasons: string[] = [];
+  const slow = await world.settle(openSharedMap(world.optionsOf(0)));
+  const fast = await world.settle(openSharedMap(world.optionsOf(1)));
+  for (const map of [slow, fast]) map.on('peer-reported', ({ reason }) => reasons.push(reason));
+  slow.set('key', 1, { ttlMs: 30_000 });
+  await world.run(500);
+  expect(reasons).toEqual([expect.stringContaining('ms ahead of'), expect.stringContaining('ms behind')]);
+});

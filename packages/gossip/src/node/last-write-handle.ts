@@ -115,6 +115,11 @@ export class LastWriteHandle<Value> implements LastWriteMap<Value> {
     for (const [key, value] of this) visit.call(thisArg, value, key, this);
   }
 
+  /** `console.log` shows the content. */
+  [Symbol.for('nodejs.util.inspect.custom')](): Map<string, Value> {
+    return new Map(this);
+  }
+
   set(key: string, value: Value, options?: SetOptions): this {
     checkWritable(key, this.#driver);
     checkSendable(key);

@@ -1,6 +1,7 @@
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { inspect } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { openSharedMap, type LastWriteMapOptions } from '../index.js';
 
@@ -30,6 +31,7 @@ test('the map reads like a Map', async () => {
   expect(map.delete('gone')).toBe(expected.delete('gone'));
   expect(map.delete('never')).toBe(false);
   expect(new Map(map)).toEqual(expected);
+  expect(inspect(map)).toBe(inspect(expected));
   expect(map.size).toBe(2);
   expect([...map.keys()]).toEqual([...expected.keys()]);
   expect([...map.values()]).toEqual([...expected.values()]);
