@@ -15,15 +15,14 @@ export function hash64(input: string | Uint8Array, seed = 0n): bigint {
   if (!ArrayBuffer.isView(bytes)) throw wrongArgument(`hash64 takes text or bytes, not ${describeValue(input)}`);
   const length = isShort ? input.length : bytes.length;
   const stripesEnd = length - (length % 32);
-  halves.setBigInt64(0, seed);
-  if (stripesEnd > 0) hashStripes(bytes, stripesEnd, halves.getInt32(0), halves.getInt32(4));
-  else hash.set(halves.getInt32(0), halves.getInt32(4)).add(prime5);
-  hash.add(other.set(Math.floor(length / 2 ** 32), length | 0));
+  hash[0] = seed;
+  if (stripesEnd > 0) hashStripes(bytes, stripesEnd);
+  else hash[0] = BigInt.asUintN(64, hash[0]! + prime5);
+  setWord(length, Math.floor(length / 2 ** 32));
+  hash[0] = BigInt.asUintN(64, hash[0]! + word[0]!);
   hashTail(bytes, stripesEnd, length);
   avalanche();
-  halves.setInt32(0, hash.high);
-  halves.setInt32(4, hash.low);
-  return halves.getBigUint64(0);
+  return hash[0]!;
 }
 
 /**
@@ -37,58 +36,21 @@ export function mix32(value: number): number {
   return (h ^ (h >>> 16)) >>> 0;
 }
 
-/** An integer of 64 bits that changes in place. Each operation on a bigint would allocate. */
-class Word {
-  high = 0;
-  low = 0;
+const prime1 = 0x9e3779b185ebca87n;
+const prime2 = 0xc2b2ae3d27d4eb4fn;
+const prime3 = 0x165667b19e3779f9n;
+const prime4 = 0x85ebca77c2b2ae63n;
+const prime5 = 0x27d4eb2f165667c5n;
 
-  set(high: number, low: number): this {
-    this.high = high | 0;
-    this.low = low | 0;
-    return this;
-  }
-
-  add({ high, low }: Word): this {
-    const sum = (this.low >>> 0) + (low >>> 0);
-    return this.set(this.high + high + (sum > 0xffffffff ? 1 : 0), sum);
-  }
-
-  xor({ high, low }: Word): this {
-    return this.set(this.high ^ high, this.low ^ low);
-  }
-
-  multiply({ high, low }: Word): this {
-    const a0 = this.low & 0xffff;
-    const a1 = this.low >>> 16;
-    const b0 = low & 0xffff;
-    const b1 = low >>> 16;
-    const first = (Math.imul(a1, b0) + (Math.imul(a0, b0) >>> 16)) | 0;
-    const second = (Math.imul(a0, b1) + (first & 0xffff)) | 0;
-    const carry = Math.imul(a1, b1) + (first >>> 16) + (second >>> 16);
-    return this.set(carry + Math.imul(this.high, low) + Math.imul(this.low, high), Math.imul(this.low, low));
-  }
-
-  /** @param bits From 1 to 31. */
-  rotateLeft(bits: number): this {
-    const { high, low } = this;
-    return this.set((high << bits) | (low >>> (32 - bits)), (low << bits) | (high >>> (32 - bits)));
-  }
-}
-
-const word = (high = 0, low = 0): Word => new Word().set(high, low);
-const prime1 = /* @__PURE__ */ word(0x9e3779b1, 0x85ebca87);
-const prime2 = /* @__PURE__ */ word(0xc2b2ae3d, 0x27d4eb4f);
-const prime3 = /* @__PURE__ */ word(0x165667b1, 0x9e3779f9);
-const prime4 = /* @__PURE__ */ word(0x85ebca77, 0xc2b2ae63);
-const prime5 = /* @__PURE__ */ word(0x27d4eb2f, 0x165667c5);
-const minusPrime1 = /* @__PURE__ */ word(0x61c8864e, 0x7a143579);
-
-// All calls share these, because each runs to its end before the next begins.
-const hash = /* @__PURE__ */ word();
-const other = /* @__PURE__ */ word();
-const lanes = [/* @__PURE__ */ word(), /* @__PURE__ */ word(), /* @__PURE__ */ word(), /* @__PURE__ */ word()] as const;
-const laneRotations = [1, 7, 12, 18] as const;
-const halves = /* @__PURE__ */ new DataView(/* @__PURE__ */ new ArrayBuffer(8));
+// V8 computes with machine words and allocates no bigint, as long as each value comes from a typed array and goes through
+// `asUintN` into one within a function. So no bigint is passed to a helper. All calls share these arrays, because each runs to
+// its end before the next begins.
+const hash = /* @__PURE__ */ new BigUint64Array(1);
+const lanes = /* @__PURE__ */ new BigUint64Array(4);
+const word = /* @__PURE__ */ BigUint64Array.of(1n);
+const halves = /* @__PURE__ */ (() => new Int32Array(word.buffer))();
+/** The place of the low half, by the byte order of the machine. */
+const low = /* @__PURE__ */ halves.indexOf(1);
 const shortText = /* @__PURE__ */ new Uint8Array(512);
 
 /** Whether the text is ASCII, and now at the start of `shortText`. */
@@ -103,51 +65,62 @@ function copiesAscii(text: string): boolean {
 }
 
 /** Stripes of 32 bytes run through four independent lanes, which are then folded into one. */
-function hashStripes(bytes: Uint8Array, end: number, seedHigh: number, seedLow: number): void {
-  lanes[0].set(seedHigh, seedLow).add(prime1).add(prime2);
-  lanes[1].set(seedHigh, seedLow).add(prime2);
-  lanes[2].set(seedHigh, seedLow);
-  lanes[3].set(seedHigh, seedLow).add(minusPrime1);
-  for (let at = 0; at < end; at += 8)
-    lanes[(at >>> 3) & 3]!.add(wordAt(bytes, at).multiply(prime2)).rotateLeft(31).multiply(prime1);
-  hash.set(0, 0);
-  for (let at = 0; at < 4; at++) hash.add(other.set(lanes[at]!.high, lanes[at]!.low).rotateLeft(laneRotations[at]!));
-  for (const lane of lanes) hash.xor(round(lane)).multiply(prime1).add(prime4);
+function hashStripes(bytes: Uint8Array, end: number): void {
+  lanes[0] = BigInt.asUintN(64, hash[0]! + prime1 + prime2);
+  lanes[1] = BigInt.asUintN(64, hash[0]! + prime2);
+  lanes[2] = hash[0]!;
+  lanes[3] = BigInt.asUintN(64, hash[0]! - prime1);
+  for (let at = 0; at < end; at += 8) {
+    const lane = (at >>> 3) & 3;
+    setWord(halfAt(bytes, at), halfAt(bytes, at + 4));
+    const sum = BigInt.asUintN(64, lanes[lane]! + word[0]! * prime2);
+    lanes[lane] = BigInt.asUintN(64, ((sum << 31n) | (sum >> 33n)) * prime1);
+  }
+  const first = lanes[0]!;
+  const second = lanes[1]!;
+  const third = lanes[2]!;
+  const fourth = lanes[3]!;
+  hash[0] = BigInt.asUintN(64, ((first << 1n) | (first >> 63n)) + ((second << 7n) | (second >> 57n)));
+  hash[0] = BigInt.asUintN(64, hash[0]! + ((third << 12n) | (third >> 52n)) + ((fourth << 18n) | (fourth >> 46n)));
+  for (let lane = 0; lane < 4; lane++) {
+    const product = BigInt.asUintN(64, lanes[lane]! * prime2);
+    hash[0] = BigInt.asUintN(64, (hash[0]! ^ (((product << 31n) | (product >> 33n)) * prime1)) * prime1 + prime4);
+  }
 }
 
 /** Hashes what is left after the stripes, at most 31 bytes: 8 bytes at a time, then 4, then single bytes. */
 function hashTail(bytes: Uint8Array, start: number, end: number): void {
   let at = start;
-  for (; at + 8 <= end; at += 8)
-    hash
-      .xor(round(wordAt(bytes, at)))
-      .rotateLeft(27)
-      .multiply(prime1)
-      .add(prime4);
+  for (; at + 8 <= end; at += 8) {
+    setWord(halfAt(bytes, at), halfAt(bytes, at + 4));
+    const product = BigInt.asUintN(64, word[0]! * prime2);
+    const mixed = BigInt.asUintN(64, hash[0]! ^ (((product << 31n) | (product >> 33n)) * prime1));
+    hash[0] = BigInt.asUintN(64, ((mixed << 27n) | (mixed >> 37n)) * prime1 + prime4);
+  }
   if (at + 4 <= end) {
-    hash
-      .xor(other.set(0, halfAt(bytes, at)).multiply(prime1))
-      .rotateLeft(23)
-      .multiply(prime2)
-      .add(prime3);
+    setWord(halfAt(bytes, at), 0);
+    const mixed = BigInt.asUintN(64, hash[0]! ^ (word[0]! * prime1));
+    hash[0] = BigInt.asUintN(64, ((mixed << 23n) | (mixed >> 41n)) * prime2 + prime3);
     at += 4;
   }
-  for (; at < end; at++) hash.xor(other.set(0, bytes[at]!).multiply(prime5)).rotateLeft(11).multiply(prime1);
+  for (; at < end; at++) {
+    setWord(bytes[at]!, 0);
+    const mixed = BigInt.asUintN(64, hash[0]! ^ (word[0]! * prime5));
+    hash[0] = BigInt.asUintN(64, ((mixed << 11n) | (mixed >> 53n)) * prime1);
+  }
 }
 
-/** Every input bit ends up affecting every output bit. The shifts are by 33, 29 and 32 bits. */
+/** Every input bit ends up affecting every output bit. */
 function avalanche(): void {
-  hash.xor(other.set(0, hash.high >>> 1)).multiply(prime2);
-  hash.xor(other.set(hash.high >>> 29, (hash.high << 3) | (hash.low >>> 29))).multiply(prime3);
-  hash.xor(other.set(0, hash.high));
+  const first = hash[0]!;
+  const second = BigInt.asUintN(64, (first ^ (first >> 33n)) * prime2);
+  const third = BigInt.asUintN(64, (second ^ (second >> 29n)) * prime3);
+  hash[0] = BigInt.asUintN(64, third ^ (third >> 32n));
 }
 
-function round(input: Word): Word {
-  return input.multiply(prime2).rotateLeft(31).multiply(prime1);
-}
-
-function wordAt(bytes: Uint8Array, at: number): Word {
-  return other.set(halfAt(bytes, at + 4), halfAt(bytes, at));
+function setWord(lowHalf: number, highHalf: number): void {
+  halves[low] = lowHalf;
+  halves[1 - low] = highHalf;
 }
 
 function halfAt(bytes: Uint8Array, at: number): number {

@@ -1,6 +1,7 @@
 /** One process of the benchmark of sizes. */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
+import { FingerprintTree } from '@engram/gossip';
 import { requirePackage } from '../search/peer-packages.js';
 import { openReplica, type Replica, type Subject } from './subjects.js';
 
@@ -48,7 +49,9 @@ const commands = {
 };
 export type Command = keyof typeof commands;
 
+// The CPU of loading code counts for no subject. A shared map loads a library at its first root.
 if (subject === 'yjs') requirePackage('yjs');
+else void new FingerprintTree().root;
 process.on('message', ([command, argument]: [Command, never]) => {
   void Promise.resolve(commands[command](argument)).then((answer) => process.send!([answer]));
 });

@@ -165,7 +165,7 @@ async function healing(): Promise<void> {
   const members = quick ? 10 : 100;
   const rows = [];
   for (const subject of ours)
-    for (const keys of quick ? [100] : [1_000, 10_000])
+    for (const keys of quick ? [100] : subject === 'latest' ? [1_000, 10_000] : [1_000])
       for (const { differing, bytes, ms } of await heals(subject, members, keys, [0, 10, 100, 1_000]))
         rows.push({ map: subjects[subject], keys, differing, 'kB per member': rounded(bytes / members / 1e3, 1), ms });
   console.log(

@@ -137,6 +137,7 @@ export class FingerprintTree {
       row = this.#next[row]!;
     }
     if (fingerprint !== undefined) {
+      if (row !== 0 && this.#fingerprints[row] === fingerprint) return;
       this.#replace(row || this.#newRow(key, prefix), fingerprint);
       if (this.#depth < depthMax && this.#size > bucketRecordsMax << (4 * this.#depth)) this.#deepen();
     } else if (row !== 0) {
@@ -154,14 +155,15 @@ export class FingerprintTree {
   }
 
   #replace(row: number, fingerprint: bigint): void {
-    const difference = BigInt.asUintN(64, fingerprint - this.#fingerprints[row]!);
-    if (difference === 0n) return;
+    // Sums of the elements of typed arrays allocate no bigint.
+    word[0] = fingerprint;
+    word[0] = BigInt.asUintN(64, word[0]! - this.#fingerprints[row]!);
     this.#root = undefined;
     this.#fingerprints[row] = fingerprint;
     for (let level = 0; level < this.#sums.length; level++) {
       const sums = this.#sums[level]!;
       const index = nodeOf(this.#prefixes[row]!, level);
-      sums[index] = BigInt.asUintN(64, sums[index]! + difference);
+      sums[index] = BigInt.asUintN(64, sums[index]! + word[0]!);
     }
   }
 
@@ -217,11 +219,14 @@ function filled<Items extends { set(items: Items): void }>(larger: Items, items:
   return larger;
 }
 
-const scratch = /* @__PURE__ */ new DataView(/* @__PURE__ */ new ArrayBuffer(8));
+const word = /* @__PURE__ */ new BigUint64Array(1);
+const halves = /* @__PURE__ */ (() => new Uint32Array(word.buffer))();
 
+/** Unlike `Number`, this allocates nothing. Both halves get the prefix, so the byte order does not matter. */
 function prefixOf(hash: bigint): number {
-  scratch.setBigUint64(0, hash);
-  return scratch.getUint32(0);
+  word[0] = hash;
+  word[0] = BigInt.asUintN(64, (word[0]! >> 32n) * 0x1_0000_0001n);
+  return halves[0]!;
 }
 
 /** The node that a key belongs to, on a level up to `prefixLevels`. */

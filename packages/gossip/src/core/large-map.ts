@@ -1,6 +1,7 @@
 /** Up to this size there is one `Map`, and so the order of insertion. */
 const firstSizeMax = 65_536;
 const shardCount = 32;
+const filterBits = 20;
 
 /**
  * A `Map` that never stalls the event loop for long. A `Map` rehashes all its keys at once when it doubles, which takes 100 ms
@@ -9,6 +10,8 @@ const shardCount = 32;
 export class LargeMap<Value> {
   readonly #first = new Map<string, Value>();
   readonly #shards: Map<string, Value>[] = [];
+  /** Once there are shards, a bit for the hash of each key of the first map. It saves most lookups there. */
+  #firstHashes: Uint8Array | undefined;
   #size = 0;
 
   get size(): number {
@@ -16,7 +19,7 @@ export class LargeMap<Value> {
   }
 
   get(key: string): Value | undefined {
-    return this.#first.get(key) ?? (this.#shards.length === 0 ? undefined : this.#shardOf(key).get(key));
+    return this.#mapOf(key).get(key);
   }
 
   has(key: string): boolean {
@@ -25,8 +28,7 @@ export class LargeMap<Value> {
 
   /** @param value Not undefined. */
   set(key: string, value: Value): void {
-    if (this.#shards.length === 0 && this.#first.size === firstSizeMax)
-      for (let at = 0; at < shardCount; at++) this.#shards.push(new Map());
+    if (!this.#firstHashes && this.#first.size === firstSizeMax) this.#addShards();
     const map = this.#mapOf(key);
     const before = map.size;
     map.set(key, value);
@@ -54,14 +56,27 @@ export class LargeMap<Value> {
   }
 
   #mapOf(key: string): Map<string, Value> {
-    return this.#shards.length === 0 || this.#first.has(key) ? this.#first : this.#shardOf(key);
+    if (!this.#firstHashes) return this.#first;
+    const hash = hashOf(key);
+    const bit = hash >>> (32 - filterBits);
+    const mayBeFirst = (this.#firstHashes[bit >>> 3]! & (1 << (bit & 7))) !== 0;
+    return mayBeFirst && this.#first.has(key) ? this.#first : this.#shards[shardByPrefix[hash >>> 20]!]!;
   }
 
-  #shardOf(key: string): Map<string, Value> {
-    let hash = 0;
-    for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x9e3779b1);
-    return this.#shards[shardByPrefix[hash >>> 20]!]!;
+  #addShards(): void {
+    for (let at = 0; at < shardCount; at++) this.#shards.push(new Map());
+    this.#firstHashes = new Uint8Array(2 ** filterBits / 8);
+    for (const key of this.#first.keys()) {
+      const bit = hashOf(key) >>> (32 - filterBits);
+      this.#firstHashes[bit >>> 3]! |= 1 << (bit & 7);
+    }
   }
+}
+
+function hashOf(key: string): number {
+  let hash = 0;
+  for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x9e3779b1);
+  return hash;
 }
 
 /** The last shard gets about twice as many keys as the first. */
