@@ -9,7 +9,8 @@ import { simulateService } from '../index.js';
 const ttlMs = 30 * 86_400_000;
 
 async function start({ name, address, peers }) {
-  const swim = await createSwim({ cluster: 'shop', name, listen: address, peers });
+  // With its own address among the peers, the last pod can start again by itself.
+  const swim = await createSwim({ cluster: 'shop', name, listen: address, peers: [...peers, address] });
   await swim.join();
   const flags = await openSharedMap<number>({ swim, name: 'flags', directory: 'data' });
   const blocked = await openSharedMap<number>({ swim, name: 'blocked', directory: 'data' });
