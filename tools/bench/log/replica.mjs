@@ -21,7 +21,7 @@ createServer({ noDelay: true }, (socket) => {
   };
   socket.on('error', () => socket.destroy());
   socket.on('data', (chunk) => {
-    rest = Buffer.concat([rest, chunk]);
+    rest = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
     for (let end = rest.indexOf('\r\n'); end >= 0; end = rest.indexOf('\r\n')) {
       const [verb, subject, replyTo, length] = rest.toString('latin1', 0, end).split(' ');
       const next = end + 2 + (verb === 'PUB' ? Number(length) + 2 : 0);

@@ -1,6 +1,9 @@
 import { isDiskFull } from '@engram/kernel/internal/node';
 import { writeAll, type LogFile } from './file-system.js';
 
+/** Shared by all logs, because new memory costs a page fault for each page, and hastens the next full garbage collection. */
+let zeros = new Uint8Array(0);
+
 /**
  * A segment that is open for writing. It preallocates space: if a group ends after the preallocated space, more zeros
  * are written behind it, and the next groups overwrite them. The sync of a growing file also writes its length and
@@ -77,11 +80,16 @@ export class SegmentFile {
   async #preallocate(): Promise<void> {
     this.#hasGrown = true;
     try {
-      await writeAll(this.#file, new Uint8Array(this.#preallocateBytes), this.#preallocated);
+      await writeAll(this.#file, zerosOf(this.#preallocateBytes), this.#preallocated);
       this.#preallocated += this.#preallocateBytes;
     } catch (error) {
       if (!isDiskFull(error)) throw error;
       await this.#file.truncate(this.#preallocated);
     }
   }
+}
+
+function zerosOf(length: number): Uint8Array {
+  if (zeros.length < length) zeros = new Uint8Array(length);
+  return zeros.subarray(0, length);
 }

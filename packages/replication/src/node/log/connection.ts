@@ -4,6 +4,8 @@ import type { LogSocket } from './sockets.js';
 
 const lengthBytes = 4;
 const greetingBytesMax = 4_096;
+/** A copy of a longer message would need memory of its own, which hastens the next full garbage collection. */
+const copiedBytesMax = 4_096;
 const otherKey = 'check that all replicas have the same key';
 
 export interface Receiver {
@@ -22,7 +24,7 @@ export class Connection {
   #bytes = 0;
   #wanted = lengthBytes;
   #bytesMax = greetingBytesMax;
-  #held: Uint8Array[] = [];
+  readonly #held: Uint8Array[] = [];
 
   /** @param open Holds the connection until it is closed. */
   constructor(socket: LogSocket, open: Set<Connection>) {
@@ -35,20 +37,25 @@ export class Connection {
     socket.on('close', () => this.close(`it closed the connection; ${otherKey}`));
   }
 
-  /** @param hasMore Holds the message back, so that it leaves in one write with the next one. */
+  /**
+   * The bytes of the message must not change afterwards.
+   * @param hasMore Holds the message back, so that it leaves in one write with the next one.
+   */
   send(message: Uint8Array, hasMore = false): void {
     if (!this.#open.has(this)) return;
-    this.#held.push(message);
+    const length = Buffer.allocUnsafe(lengthBytes);
+    length.writeUInt32BE(message.length);
+    this.#held.push(length, message);
     if (hasMore) return;
-    const frames = Buffer.allocUnsafe(this.#held.reduce((sum, { length }) => sum + lengthBytes + length, 0));
-    let at = 0;
-    for (const each of this.#held) {
-      frames.writeUInt32BE(each.length, at);
-      frames.set(each, at + lengthBytes);
-      at += lengthBytes + each.length;
+    const socket = this.#socket;
+    const pieces = this.#held.splice(0);
+    if (!socket.cork || message.length <= copiedBytesMax) {
+      socket.write(Buffer.concat(pieces));
+      return;
     }
-    this.#held = [];
-    this.#socket.write(frames);
+    socket.cork();
+    for (const piece of pieces) socket.write(piece);
+    socket.uncork!();
   }
 
   close(reason = 'the connection was closed'): void {

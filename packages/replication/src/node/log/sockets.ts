@@ -10,6 +10,9 @@ export interface LogSocket {
   on(event: 'error', listener: (error: Error) => void): unknown;
   on(event: 'close', listener: () => void): unknown;
   write(bytes: Uint8Array): unknown;
+  /** Gathers the writes until `uncork`, so that they leave together. */
+  cork?(): void;
+  uncork?(): void;
   destroy(): unknown;
 }
 
