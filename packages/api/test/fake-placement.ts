@@ -72,10 +72,6 @@ export class FakePlacement implements PlacementView {
 
   readonly unwritable = new Map<NodeId, string>();
 
-  canWrite(node: NodeId): boolean {
-    return this.isAlive(node) && !this.unwritable.has(node);
-  }
-
   whyCannotWrite(node: NodeId): string | undefined {
     return this.unwritable.get(node);
   }

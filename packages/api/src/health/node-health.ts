@@ -1,6 +1,7 @@
 /** Health and readiness of a node, from the state of its engine and its role in the cluster. */
 import {
   balanceOf,
+  countsIn,
   copiesWantedOf,
   fewestCopies,
   fillingReason,
@@ -127,7 +128,7 @@ export function durabilityOf(placement: PlacementView, membership: Membership): 
   return map
     ? {
         ack: map.policies.ack,
-        copies: fewestCopies(map, (node) => placement.canWrite(node)),
+        copies: fewestCopies(map, countsIn(placement)),
         copiesWanted: copiesWantedOf(map),
       }
     : { ack: 'local', copies: 1, copiesWanted: 1 };
@@ -144,7 +145,7 @@ export interface ClusterSummary extends ClusterHealth {
 export function clusterSummaryOf(membership: Membership, placement: PlacementView): ClusterSummary {
   const health = healthOfCluster(membership);
   const map = placement.map();
-  const underReplicated = map ? balanceOf(map, (node) => placement.canWrite(node)).underReplicated.length : 0;
+  const underReplicated = map ? balanceOf(map, countsIn(placement)).underReplicated.length : 0;
   const isForming = membership.formation()?.state === 'forming';
   const lacks = lacksQuorum(membership, placement);
   // Others take the partitions over at once, if any can.
@@ -182,7 +183,7 @@ function reasonsUnderReplicated(membership: Membership, placement: PlacementView
 function reasonsUnwritable(placement: PlacementView): readonly string[] {
   const holders = new Set(placement.map()?.table.flatMap(replicasOf));
   return [...holders].sort().flatMap((node) => {
-    const why = placement.whyCannotWrite(node);
+    const why = placement.whyCannotWrite?.(node);
     return why === undefined ? [] : [`the copies on ${node} do not count, because ${why}`];
   });
 }

@@ -138,8 +138,6 @@ export const unplaced: PlacementView = {
   hasQuorum: () => true,
   coordinator: undefined,
   isAlive: () => true,
-  canWrite: () => true,
-  whyCannotWrite: () => undefined,
   problemWith: () => undefined,
   isInMinorityMode: false,
   formats: undefined,

@@ -17,7 +17,7 @@ import type { MemberState, SwimMetrics } from '@engram/swim';
 import type { ModelStatus } from '../models/models.js';
 import type { SpanCounts } from '../tracing/otlp-spans.js';
 import type { BackupCounters } from '@engram/backup/node';
-import { balanceOf, type PlacementView } from '@engram/cluster/internal/node';
+import { balanceOf, countsIn, type PlacementView } from '@engram/cluster/internal/node';
 import type { CertificateState } from '../tls/node-certificates.js';
 import {
   metricDefinitions,
@@ -349,7 +349,7 @@ export class ServerMetrics {
     gauges.engram_cluster_lacks_room.set(placement?.lackOfRoom ? 1 : 0);
     gauges.engram_cluster_stalled_move_targets.set(placement?.stalledTargets?.().size ?? 0);
     if (placement && map) {
-      const { imbalance, underReplicated } = balanceOf(map, (node) => placement.canWrite(node));
+      const { imbalance, underReplicated } = balanceOf(map, countsIn(placement));
       gauges.engram_cluster_imbalance_ratio.set(imbalance);
       gauges.engram_cluster_under_replicated_partitions.set(underReplicated.length);
       gauges.engram_cluster_moves_paused.set(map.movesPaused === true ? 1 : 0);

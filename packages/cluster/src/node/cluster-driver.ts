@@ -349,9 +349,6 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       this.core.hears(node, this.#clock.now())
     );
   }
-  canWrite(node: NodeId): boolean {
-    return this.isAlive(node) && this.whyCannotWrite(node) === undefined;
-  }
   whyCannotWrite(node: NodeId): string | undefined {
     const lack = node === this.#card.id ? this.lackOfRoom : this.core?.lackOfRoomOf(node);
     return lack?.cannotWrite === true ? lack.reason : undefined;

@@ -27,6 +27,7 @@ export { minorityModeHint, minorityModeReason, refusedInMinorityMode } from './a
 export { MoveProgress } from './admin/move-progress.js';
 export {
   balanceOf,
+  countsIn,
   placementOf,
   unsplit,
   type Balance,

@@ -1,6 +1,6 @@
 /** Converts the state of admin commands to JSON. */
 import { isAliveIn, type Membership } from '@engram/cluster/internal/membership';
-import { balanceOf, type ClusterAdmin, type PlacementView } from '@engram/cluster/internal/node';
+import { balanceOf, countsIn, type ClusterAdmin, type PlacementView } from '@engram/cluster/internal/node';
 import type { NodeId } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import type { ClusterMap } from '@engram/placement';
@@ -159,7 +159,7 @@ export async function repairFields(
   spaces: readonly { readonly space: Parameters<PlacementView['partitionOf']>[0] }[],
 ): Promise<Static<typeof schemas.RepairStarted>> {
   // A node that came back with another disk is alive, and its copies are gone.
-  const short = new Set(balanceOf(map, (node) => placement.canWrite(node)).underReplicated);
+  const short = new Set(balanceOf(map, countsIn(placement)).underReplicated);
   return {
     status: short.size === 0 ? 'nothing_to_repair' : 'repairing',
     partitions_affected: short.size,

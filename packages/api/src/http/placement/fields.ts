@@ -1,6 +1,6 @@
 /** Converts placement and replication to JSON. */
 import { isKeptOutside } from '@engram/cluster';
-import { balanceOf, placementOf, type PlacementView } from '@engram/cluster/internal/node';
+import { balanceOf, countsIn, placementOf, type PlacementView } from '@engram/cluster/internal/node';
 import type { SpaceSummary } from '@engram/memory';
 import type { PartitionPlacement } from '@engram/placement';
 import type { Static } from 'typebox';
@@ -48,7 +48,7 @@ export function balanceFields(view: PlacementView, self: string): Static<typeof 
       under_replicated: 0,
       nodes: [{ node: self, copies: 0, primaries: 0 }],
     };
-  const { imbalance, primaryImbalance, nodes, underReplicated } = balanceOf(map, (node) => view.canWrite(node));
+  const { imbalance, primaryImbalance, nodes, underReplicated } = balanceOf(map, countsIn(view));
   return {
     max_imbalance: imbalance,
     imbalance,
@@ -83,7 +83,7 @@ export function replicationFields(view: PlacementView, runsAlone: boolean): Stat
     partitions: map?.partitions ?? 0,
     leading: roles.filter(({ role }) => role === 'primary').length,
     following: roles.filter(({ role }) => role === 'replica').length,
-    under_replicated: map ? [...balanceOf(map, (node) => view.canWrite(node)).underReplicated] : [],
+    under_replicated: map ? [...balanceOf(map, countsIn(view)).underReplicated] : [],
     unshipped_entries: status?.unshippedEntries ?? 0,
     entries_set_aside: roles.reduce((sum, { entriesSetAside }) => sum + entriesSetAside, 0),
     replicas: lagFields(view),

@@ -31,10 +31,8 @@ export interface PlacementView {
   steward(): NodeId | undefined;
   /** Whether a node is alive, has its disk, and replicates. It can then respond to reads. */
   isAlive(node: NodeId): boolean;
-  /** Whether a node is alive and can make a write durable. Only the replicas and votes of such nodes count. */
-  canWrite(node: NodeId): boolean;
   /** Why a node says that it cannot write, such as a full disk. Undefined if it says nothing of the kind. */
-  whyCannotWrite(node: NodeId): string | undefined;
+  whyCannotWrite?(node: NodeId): string | undefined;
   /** Why this node cannot call another one, for example because of a certificate. Undefined while it can. */
   problemWith(node: NodeId): CallProblem | undefined;
   /**
@@ -69,6 +67,11 @@ export interface PlacementView {
   readonly formats: FormatStatus | undefined;
   /** Whether this node was decommissioned. It then forwards requests to other nodes, and its own data is not used. */
   readonly isRemoved: boolean;
+}
+
+/** Returns the test of whether the replicas and the vote of a node count: it is alive, and can make a write durable. */
+export function countsIn(view: Pick<PlacementView, 'isAlive' | 'whyCannotWrite'>): (node: NodeId) => boolean {
+  return (node) => view.isAlive(node) && view.whyCannotWrite?.(node) === undefined;
 }
 
 /** The split status of a node that reaches everything, as one that runs alone does. */

@@ -1,6 +1,7 @@
 import type { Clock, Log, NodeId } from '@engram/kernel';
 import { replicasOf, type ClusterMap } from '@engram/placement';
 import type { SwimMetrics } from '@engram/swim';
+import { countsIn } from '../admin/placement-view.js';
 import { Advice } from '../advice/advice.js';
 import type { NodeEvents } from '../node-events.js';
 import { partitionsShortOf, partitionsWithoutMajority } from '../replicas/replica-count.js';
@@ -58,6 +59,10 @@ export class NodeWatch {
   readonly #node: ReplicatingNode;
   readonly #events: NodeEvents;
   readonly #redundancy: RedundancyWatch;
+  readonly #counts = countsIn({
+    isAlive: (node) => this.#isAlive(node),
+    whyCannotWrite: (node) => this.#node.driver.whyCannotWrite(node),
+  });
   #wasFailed = false;
 
   constructor(node: ReplicatingNode, events: NodeEvents, clock: Clock, advice = new Advice(), log?: Log) {
@@ -81,10 +86,10 @@ export class NodeWatch {
         total: table.length,
         primary: table.filter(({ primary }) => primary === id).length,
         replica: table.filter((placement) => replicasOf(placement).includes(id)).length,
-        underReplicated: map ? partitionsShortOf(map, (node) => this.#counts(node)).length : 0,
+        underReplicated: map ? partitionsShortOf(map, this.#counts).length : 0,
         withoutMajority: this.#withoutMajority(map),
       },
-      redundancy: this.#redundancy.of(map, (node) => this.#counts(node)),
+      redundancy: this.#redundancy.of(map, this.#counts),
       replication: {
         lagEntries: Math.max(0, ...followers.map(({ entries }) => entries)),
         lagSeconds: Math.max(0, ...followers.map(({ seconds }) => seconds)),
@@ -142,12 +147,8 @@ export class NodeWatch {
   #withoutMajority(map: ClusterMap | undefined): number {
     const { driver } = this.#node;
     if (map?.roster.some(({ id }) => driver.whyCannotWrite(id) !== undefined))
-      return partitionsWithoutMajority(map, (node) => this.#counts(node)).length;
+      return partitionsWithoutMajority(map, this.#counts).length;
     return driver.majority.lost?.partitions.length ?? 0;
-  }
-
-  #counts(node: NodeId): boolean {
-    return this.#isAlive(node) && this.#node.driver.whyCannotWrite(node) === undefined;
   }
 
   /** A leaving node counts until it has gone. */
