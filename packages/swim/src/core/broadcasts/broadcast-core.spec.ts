@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { alive } from '../../../test/call-fixtures.js';
 import { CoreHarness } from '../../../test/swim-fixtures.js';
 import { BroadcastCore, broadcastLimits } from './broadcast-core.js';
+import { askLater } from './update.js';
 
 const bytes = new Uint8Array(0);
 
@@ -80,6 +81,25 @@ test('a period after a broadcast, a neighbour is asked about it, and gets it if 
   expect(node.wait(599)).toEqual([]);
   expect(node.wait(2)).toEqual(['b: ']);
   expect(node.gets('b', [1, 0])).toEqual(['b: y']);
+});
+
+test('a neighbour that puts a repair off is asked again', () => {
+  const node = nodeOf('b');
+  node.receive('x', 1_000);
+  expect(node.gets('b', [askLater])).toEqual([]);
+  expect(node.wait(500)).toEqual(['b: ']);
+});
+
+test('a node puts repairs off while the tree brings it the log', () => {
+  const { core } = nodeOf('');
+  const endsAt = (ms, fields) => {
+    const at = plusMs(instant(0), ms);
+    const segments = [{ origin: 'z', session: 1, first: 0, entries: [], ...fields }];
+    return core.handle({ kind: 'update-received', segments, at }, at)[0].ends;
+  };
+  endsAt(0, { arc: 0, entries: [{ topic: 'x', bytes, ageMs: 0 }] });
+  expect(endsAt(999, { first: 5 })).toEqual([askLater]);
+  expect(endsAt(1_000, { first: 5 })).toEqual([1]);
 });
 
 test('once the broadcasts have expired, a node has nothing to wake for', () => {

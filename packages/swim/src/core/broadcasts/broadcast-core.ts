@@ -1,6 +1,7 @@
 import {
   assert,
   instant,
+  msBetween,
   plusMs,
   unreachable,
   type Core,
@@ -21,7 +22,7 @@ import type { Link } from './link.js';
 import { Links } from './links.js';
 import { Repairs } from './repairs.js';
 import { ringSize } from './ring.js';
-import type { Segment, UpdateResult } from './update.js';
+import { askLater, type Segment, type UpdateResult } from './update.js';
 
 export type BroadcastCoreEvent =
   | ({ readonly kind: 'broadcast' } & Broadcast)
@@ -169,7 +170,7 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
         this.#store.appendOwn(event, clockMs(now));
         return this.#grew(this.#store.own, this.#store.own.end - 1);
       case 'update-received':
-        return this.#receive(event.segments, event.at);
+        return this.#receive(event.segments, event.at, now);
       case 'update-finished':
         return this.#finishUpdate(this.#takeCall(event.id), event.result, now);
       case 'batch-finished':
@@ -187,7 +188,7 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
     }
   }
 
-  #receive(segments: readonly Segment[], at: Instant): void {
+  #receive(segments: readonly Segment[], at: Instant, now: Instant): void {
     const joinedMs = clockMs(this.#membership.joinedAt);
     const deliveries: Delivery[][] = [];
     const ends: number[] = [];
@@ -195,15 +196,31 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
       const endBefore = this.#store.find(segment)?.end ?? 0;
       deliveries.push(this.#store.accept(segment, clockMs(at), joinedMs));
       const log = this.#store.find(segment);
-      ends.push(log?.end ?? 0);
+      ends.push(log ? this.#responseTo(segment, log, now) : 0);
       if (!log || log === this.#store.own) continue;
       if (segment.arc !== undefined && segment.arc !== log.arc) {
         log.arc = segment.arc;
         this.#passOn(log, endBefore);
       }
+      if (segment.arc !== undefined) this.#expectMore(log, segment, at, now);
       if (log.end > endBefore) this.#grew(log, endBefore);
     }
     this.#effects.push({ kind: 'deliver', deliveries: deliveries.flat(), ends });
+  }
+
+  /**
+   * An overloaded member must not get everything from its neighbours too. So the later the tree brings a log, the
+   * longer it may take for the next segment.
+   */
+  #expectMore(log: BroadcastLog, { entries }: Segment, at: Instant, now: Instant): void {
+    if (entries.length === 0) return;
+    const lateMs = Math.min(entries[0]!.ageMs + msBetween(at, now), this.#limits.keptMs / 8);
+    log.fedUntilMs = clockMs(now) + this.#membership.options.periodMs + 2 * lateMs;
+  }
+
+  #responseTo({ arc, first, entries }: Segment, log: BroadcastLog, now: Instant): number {
+    const isRepair = arc === undefined && (entries.length > 0 || first > log.end);
+    return isRepair && clockMs(now) < log.fedUntilMs ? askLater : log.end;
   }
 
   #grew(log: BroadcastLog, from: number): void {
@@ -315,8 +332,16 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
       return this.#finish(link, true, now);
     }
     const isConfirmed = result !== 'failed' && result.length === logs.length;
-    if (isConfirmed) for (const [index, log] of logs.entries()) link.confirm(log, result[index]!);
+    if (isConfirmed) for (const [index, log] of logs.entries()) this.#confirm(link, log, result[index]!, now);
     this.#finish(link, isConfirmed, now);
+  }
+
+  #confirm(link: Link, log: BroadcastLog, end: number, now: Instant): void {
+    if (end !== askLater) return link.confirm(log, end);
+    // The link has become a branch for this log during the call. Its next segment is no repair.
+    if (link.carries(log)) return;
+    this.#repairs.askAgain(log, link.debts.get(log)?.goal ?? log.end, clockMs(now));
+    link.debts.delete(log);
   }
 
   #finishBatch({ link, at, logs: [log], end }: Call, receipt: Receipt, now: Instant): void {

@@ -10,6 +10,8 @@ export class LogEntry implements Broadcast {
   readonly offset: number;
   /** Gossip has been given a copy, for the members that take nothing else. */
   isCopied = false;
+  /** An upper bound of what it adds to a call. */
+  readonly encodedBytes: number;
   readonly #slab: Uint8Array;
   readonly #start: number;
   readonly #end: number;
@@ -20,6 +22,7 @@ export class LogEntry implements Broadcast {
     this.topic = topic;
     this.sentMs = sentMs;
     this.offset = offset;
+    this.encodedBytes = encodedBytesMax({ topic, bytes });
     this.#slab = slab;
     this.#start = start;
     this.#end = start + bytes.length;
@@ -47,6 +50,8 @@ export class BroadcastLog {
   readonly session: number;
   /** The length of the arc of the ring in which this node passes the log on. */
   arc = 0;
+  /** Until when the tree counts as working for this copy, by `clockMs`. */
+  fedUntilMs = -Infinity;
   readonly #entries = new Map<number, LogEntry>();
   #slab = noSlab;
   #slabUsed = 0;
@@ -125,7 +130,7 @@ export class BroadcastLog {
     const entries: LogEntry[] = [];
     let bytes = 0;
     for (let entry = this.get(first); entry; entry = this.get(first + entries.length)) {
-      bytes += encodedBytesMax(entry);
+      bytes += entry.encodedBytes;
       if (bytes > bytesMax && entries.length > 0) break;
       entries.push(entry);
     }

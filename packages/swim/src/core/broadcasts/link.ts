@@ -1,5 +1,4 @@
 import { instant, msBetween, plusMs, type Instant, type NodeId } from '@engram/kernel';
-import { encodedBytesMax } from './batch.js';
 import type { BroadcastLog } from './broadcast-log.js';
 import type { EarlierMember } from './earlier-member.js';
 import { segmentBytesMax, type Segment } from './update.js';
@@ -88,7 +87,7 @@ export class Link {
     for (const [log, { next, goal }] of this.debts) {
       const first = Math.max(next, log.first);
       const entries = next < goal ? log.read(first, room - segmentBytesMax) : [];
-      room -= entries.reduce((sum, entry) => sum + encodedBytesMax(entry), segmentBytesMax);
+      room -= entries.reduce((sum, entry) => sum + entry.encodedBytes, segmentBytesMax);
       if (room < 0 && segments.size > 0) break;
       segments.set(log, {
         origin: log.origin,

@@ -23,6 +23,12 @@ export class Repairs {
     if (!this.#unchecked.has(log)) this.#plan(log, from);
   }
 
+  /** A neighbour has put off the question whether its copy reaches `goal`. */
+  askAgain(log: BroadcastLog, goal: number, nowMs: number): void {
+    this.#unchecked.set(log, Math.min(goal - 1, this.#unchecked.get(log) ?? goal));
+    this.#dueMs = Math.min(this.#dueMs, nowMs + this.#periodMs / 2);
+  }
+
   /** How far each log must have reached the neighbours. It includes half a period more, so that checks are shared. */
   takeDue(nowMs: number): Map<BroadcastLog, number> {
     return this.#takeBefore(nowMs - this.#periodMs / 2);

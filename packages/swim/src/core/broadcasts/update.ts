@@ -39,6 +39,9 @@ export type EarlierForm = 'batches' | 'gossip';
 /** What became of an update: the end of each of its logs at the receiver, or why there is none. */
 export type UpdateResult = readonly number[] | EarlierForm | 'failed';
 
+/** In place of an end: the tree is still bringing this log, so a repair would only repeat it. */
+export const askLater = -1;
+
 /** An upper bound of what a segment without entries adds to an update. */
 export const segmentBytesMax = 112;
 
@@ -77,7 +80,7 @@ export function encodeEnds(ends: readonly number[]): Uint8Array {
 export function decodeUpdateResult(encoded: Uint8Array): UpdateResult {
   const [head, ...ends] = unpack(encoded);
   if (head === 'failed') return 'batches';
-  return head === format && ends.every(isWhole) ? ends : 'failed';
+  return head === format && ends.every(isEnd) ? ends : 'failed';
 }
 
 function readSegment(items: readonly unknown[], start: number): Segment | undefined {
@@ -93,6 +96,10 @@ function readSegment(items: readonly unknown[], start: number): Segment | undefi
     entries.push({ ageMs, topic, bytes });
   }
   return { origin, session, first, droppedAgeMs: unlessAbsent(dropped), arc: unlessAbsent(arc), entries };
+}
+
+function isEnd(value: unknown): value is number {
+  return value === askLater || isWhole(value);
 }
 
 function isWholeOrAbsent(value: unknown): value is number {
