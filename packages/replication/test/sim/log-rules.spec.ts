@@ -329,3 +329,9 @@ test.for([1, 600])(
     expect([await c.read(2), a.status().problem]).toEqual([['one', 'other'], undefined]);
   },
 );
+
+test('a follower leaves the old stream of a restarted primary before it tells its position', async () => {
+  const { b, c } = await founded();
+  await c.ask('b', { kind: 'report', isResuming: true }, { id: 'a' });
+  expect(b.status().primary).toBeUndefined();
+});

@@ -54,3 +54,10 @@ test('only the first primary creates a log', () => {
 
   expect([set.admit(a, reports), set.admit(b, reports)]).toEqual([{ promised: 0, isVoter: true }, undefined]);
 });
+
+test('a majority does not win without a replica that has reported entries which their own primary has lost', () => {
+  const at = (id: NodeId, seq: number) => report(id, { position: { epoch: 1, seq } });
+
+  expect(set.areFencedEnough([at(a, 5), at(c, 5)], [at(a, 5), at(b, 6), at(c, 5)])).toBe(false);
+  expect(set.areFencedEnough([at(b, 5), at(c, 5)], [at(a, 6), at(b, 5), at(c, 5)])).toBe(true);
+});

@@ -92,6 +92,20 @@ export class ReplicaSet {
     return this.areAll(reports) || 2 * reports.filter(({ isVoter }) => isVoter).length > this.ids.length;
   }
 
+  /**
+   * Whether a promotion may go on with the replicas that it has fenced. A replica that has reported entries which their own primary
+   * lacks must be among them, because that primary's disk may have gone back in time. A full disk cannot be waited for.
+   */
+  areFencedEnough(fenced: readonly ReplicaReport[], surveyed: readonly ReplicaReport[]): boolean {
+    const isFenced = (id: NodeId | undefined): boolean => fenced.some((one) => one.id === id);
+    const isMissed = ({ id, position, isFull }: ReplicaReport): boolean =>
+      !isFenced(id) &&
+      !isFull &&
+      isFenced(this.ownerOf(position.epoch)) &&
+      fenced.every((one) => comparePositions(position, one.position) > 0);
+    return this.canElect(fenced) && !surveyed.some(isMissed);
+  }
+
   /** Whether an append at this level is acknowledged before it is committed. */
   isBelowQuorum(level: AckLevel): boolean {
     return (level === 'local' && this.ids.length > 1) || (level === 'replica' && this.ids.length > 3);

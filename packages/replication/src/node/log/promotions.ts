@@ -99,6 +99,8 @@ export class Promotions {
   async respond(request: Request, from: NodeId): Promise<ReplicaReport> {
     const driver = this.#driver;
     if (driver.changes.ended) throw driver.changes.ended;
+    // What the dead process has sent must not arrive after this response.
+    if (request.kind === 'report' && request.isResuming === true) driver.closeStreamTo(from);
     if (request.kind !== 'stream') driver.dispatch({ kind: 'peer-back', peer: from });
     if (request.kind !== 'report' && !driver.core) throw new Error('it is new, and has yet to reach all replicas');
     if (request.kind === 'fence') return driver.fence(request.epoch);
@@ -148,7 +150,7 @@ export class Promotions {
     let isAsking = true;
     const ask = async (other: NodeId): Promise<void> => {
       for (let tries = 0; isAsking; tries++) {
-        const report = await this.#links.ask(other, { kind: 'report' });
+        const report = await this.#links.ask(other, { kind: 'report', isResuming: true });
         if (report?.logId) return (others.set(other, report), driver.changes.notify());
         await this.#pause(Math.min(tries, 3));
       }
@@ -221,21 +223,23 @@ export class Promotions {
 
   /** The reports of the replicas that have joined. */
   async survey(isUrgent = this.#settings.autoPromote): Promise<ReplicaReport[]> {
-    const all = await this.#ask({ kind: 'report' }, this.#settings.replicas.ids, isUrgent);
+    const { replicas } = this.#settings;
+    const all = await this.#ask({ kind: 'report' }, replicas.ids, isUrgent, (some) => replicas.canElect(some));
     const reports = all.filter(({ logId }) => logId);
     this.#driver.checkForLoss(reports);
     return reports.map((one) => (one.id === this.#settings.id && this.#driver.loss ? this.#driver.report() : one));
   }
 
   /** An urgent round does not wait for the timeout of a replica that the promotion can do without. */
-  #ask(request: Request, ids: readonly NodeId[], isUrgent: boolean): Promise<ReplicaReport[]> {
-    const { id, replicas } = this.#settings;
+  #ask(
+    request: Request,
+    ids: readonly NodeId[],
+    isUrgent: boolean,
+    areEnough: (reports: readonly ReplicaReport[]) => boolean,
+  ): Promise<ReplicaReport[]> {
     if (!isUrgent) return this.#links.askEach(request, ids);
-    return this.#links.askEnough(
-      request,
-      ids,
-      (reports) => replicas.canElect(reports) && reports.some((one) => one.id === id),
-    );
+    const isOwn = ({ id }: ReplicaReport): boolean => id === this.#settings.id;
+    return this.#links.askEnough(request, ids, (reports) => reports.some(isOwn) && areEnough(reports));
   }
 
   /** Fences the replicas that have reported. Resolves to whether this one has become the primary. */
@@ -249,9 +253,10 @@ export class Promotions {
     try {
       const epoch = replicas.nextEpoch(id, [...reports, this.#driver.report()], isInterim);
       const ids = reports.map((report) => report.id);
-      const fenced = await this.#ask({ kind: 'fence', epoch }, ids, this.#settings.autoPromote);
+      const areEnough = (some: readonly ReplicaReport[]): boolean => replicas.areFencedEnough(some, reports);
+      const fenced = await this.#ask({ kind: 'fence', epoch }, ids, this.#settings.autoPromote, areEnough);
       const own = fenced.find((report) => report.id === id);
-      if (!own || !replicas.canElect(fenced)) return false;
+      if (!own || !areEnough(fenced)) return false;
       const best = replicas.mostAdvanced(own, fenced);
       if (best === own) this.#driver.assign(epoch);
       else if (!isInterim) await this.#links.ask(best.id, { kind: 'ship', epoch });

@@ -12,8 +12,8 @@ import type { LogSocket } from './sockets.js';
  * the messages of the shipping core. After the others, the caller closes it.
  */
 export type Request =
-  /** With `cursor`, the report has the position of that local cursor. */
-  | { readonly kind: 'report'; readonly cursor?: string }
+  /** With `cursor`, the report has the position of that local cursor. A restarted primary sets `isResuming`. */
+  | { readonly kind: 'report'; readonly cursor?: string; readonly isResuming?: boolean }
   | { readonly kind: 'stream' }
   /** The primary is closing: promote yourself. */
   | { readonly kind: 'take-over' }

@@ -156,6 +156,11 @@ export class ShippingDriver {
     this.dispatch(peer ? { kind: 'stream-opened', peer, stream } : { kind: 'stream-accepted', stream });
   }
 
+  closeStreamTo(peer: NodeId): void {
+    const stream = this.core?.streamTo(peer);
+    if (stream !== undefined) this.#streams.get(stream)?.close();
+  }
+
   dispatch(event: ShippingEvent): void {
     if (!this.#driver || this.changes.ended) return;
     try {
