@@ -6,10 +6,7 @@
  * ```ts
  * const log = await openLog({ directory: './data/outbox' });
  * await log.append('order 7 is paid');
- * for await (const { position, bytes } of log.follow(log.cursor('mailer') + 1)) {
- *   console.log(bytes.toString());
- *   await log.saveCursor('mailer', position);
- * }
+ * await log.consume('mailer', ({ bytes }) => console.log(bytes.toString()));
  * ```
  *
  * @packageDocumentation
