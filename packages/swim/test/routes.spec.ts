@@ -189,6 +189,18 @@ describe('a running member that no route reaches', () => {
     expect(await sim.outcome(query.then(({ answers, failed }) => [...answers.keys(), ...failed.keys()]))).toBe('n0,n1');
   });
 
+  test('stays out although this node keeps declaring it dead, and the others keep reviving it', async () => {
+    const sim = await RouteWorld.start(4, 1, 'fast');
+    sim.blockUdp('n2');
+    sim.blockTcp('n0');
+    await sim.ask('n0', 'n2');
+    await sim.run(30_000);
+    const revived = [];
+    sim.node('n0').on('joined', ({ member }) => member.name === 'n2' && revived.push(member.unreachable));
+    await sim.run(20_000);
+    expect(new Set(revived)).toEqual(new Set([true]));
+  });
+
   test('is reachable again when it restarts', async () => {
     const sim = await RouteWorld.start(3);
     sim.blockTcp('n2');

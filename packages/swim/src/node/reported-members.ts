@@ -17,7 +17,7 @@ export interface ReportParts<M> {
 export class ReportedMembers<M> {
   readonly #parts: ReportParts<M>;
   readonly #formerMembers = new FormerMembers();
-  /** The generation of each member that has no route. */
+  /** The generation of each member that has no route. An entry outlasts a death, but shows only while the member lives. */
   readonly #unreachable = new Map<NodeId, number>();
   /** Each raises the version, like a change of the core. */
   #routeChanges = 0;
@@ -43,16 +43,19 @@ export class ReportedMembers<M> {
   memberChanged(change: CoreMemberChange): MemberChange<M> | undefined {
     const { kind, member, version } = change;
     this.#coreVersion = version;
-    if (!this.#isUnreachable(member)) this.#unreachable.delete(member.id);
+    const isGone = kind === 'member-forgotten' || member.state === 'left';
+    if (isGone || this.#unreachable.get(member.id) !== member.generation) this.#unreachable.delete(member.id);
     if (this.#isOfFormerMember(change)) return undefined;
     return this.#change(kind.slice('member-'.length) as MemberChangeType, member);
   }
 
   routeChanged(name: NodeId, hasRoute: boolean): MemberChange<M> | undefined {
     const member = this.#parts.core.member(name);
-    if (!member || !isReachable(member) || this.#isUnreachable(member) !== hasRoute) return undefined;
+    if (!member) return undefined;
+    const wasUnreachable = this.#isUnreachable(member);
     if (hasRoute) this.#unreachable.delete(name);
     else this.#unreachable.set(name, member.generation);
+    if (this.#isUnreachable(member) === wasUnreachable) return undefined;
     this.#routeChanges += 1;
     return this.#change('updated', member);
   }

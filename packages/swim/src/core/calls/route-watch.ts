@@ -52,8 +52,8 @@ export class RouteWatch {
 
   memberChanged(member: Member, now: Instant): void {
     const lost = this.#lost.get(member.id);
-    if (!isReachable(member) || (lost && lost.member.generation !== member.generation)) this.#forget(member.id);
-    else if (lost && member.incarnation > lost.member.incarnation) this.answered(member.id);
+    if (lost) this.#lostMemberChanged(lost, member);
+    else if (!isReachable(member)) this.#pause(member.id);
     if (isReachable(member)) this.#order.add(member.id);
     else this.#order.remove(member.id);
     this.resume(now);
@@ -105,7 +105,7 @@ export class RouteWatch {
       if (this.#checks.size >= checksMax || membership.phase !== 'joined') return;
       this.#due.delete(name);
       const member = membership.member(name);
-      if (member && !this.#checks.has(name)) this.#start(member, now);
+      if (member && isReachable(member) && !this.#checks.has(name)) this.#start(member, now);
     }
   }
 
@@ -115,6 +115,16 @@ export class RouteWatch {
     for (const name of this.#checks.keys()) this.#cancelCheck(name);
     this.#due.clear();
     this.#turnAt = undefined;
+  }
+
+  /** A loss outlasts a death, because other members keep reviving one that only this node cannot reach. */
+  #lostMemberChanged(lost: Lost, member: Member): void {
+    const { id, state, generation, incarnation } = member;
+    const isGone = state === 'left' || generation !== lost.member.generation || !this.#context.membership.member(id);
+    if (isGone) return this.#forget(id);
+    if (state === 'dead') return this.#pause(id);
+    if (incarnation > lost.member.incarnation) this.answered(id);
+    if (!this.#checks.has(id) && !this.#retries.has(id)) this.#due.add(id);
   }
 
   #planTurn(now: Instant): void {
@@ -162,6 +172,10 @@ export class RouteWatch {
 
   #forget(name: NodeId): void {
     this.#lost.delete(name);
+    this.#pause(name);
+  }
+
+  #pause(name: NodeId): void {
     this.#retries.delete(name);
     this.#due.delete(name);
     this.#cancelCheck(name);
