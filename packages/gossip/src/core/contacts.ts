@@ -1,5 +1,5 @@
 import { plusMs, type Instant } from '@engram/kernel';
-import { earlierOfferOf, type Offer } from './copy-messages.js';
+import { earlierOfferOf, encodeAsk, type Offer } from './copy-messages.js';
 import type { Part } from './gossip-messages.js';
 import type { Transfer } from './transfer.js';
 
@@ -61,15 +61,17 @@ export const isAdvancing = (contact: Contact, ms: number, now: Instant): boolean
 /** Asks each peer for its offer again and again, or runs a transfer with it. Repeats requests that get no response. */
 export class Contacts {
   readonly #all = new Map<string, Contact>();
+  readonly #isOpening: boolean;
   readonly #ask: Uint8Array;
   readonly #answerMs: number;
   #calls: number;
 
-  /** @param firstCall Keeps the numbers apart from those of an earlier phase. */
-  constructor(ask: Uint8Array, answerMs: number, firstCall: number) {
-    this.#ask = ask;
+  constructor(isOpening: boolean, answerMs: number) {
+    this.#isOpening = isOpening;
+    this.#ask = encodeAsk(isOpening);
     this.#answerMs = answerMs;
-    this.#calls = firstCall;
+    // The outcome of a call of the opening may come while the map closes.
+    this.#calls = isOpening ? 0 : 2 ** 40;
   }
 
   get all(): readonly Contact[] {
@@ -77,7 +79,9 @@ export class Contacts {
   }
 
   setPeers(names: ReadonlySet<string>, now: Instant): void {
-    for (const contact of this.#all.values()) contact.isListed = names.has(contact.name);
+    // A source that shuts down may leave the DNS before the copy has ended.
+    for (const contact of this.#all.values())
+      contact.isListed = names.has(contact.name) || (this.#isOpening && contact.transfer !== undefined);
     for (const name of names)
       if (!this.#all.has(name))
         this.#all.set(name, {

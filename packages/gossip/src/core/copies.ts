@@ -1,6 +1,6 @@
 import { msBetween, type Instant } from '@engram/kernel';
 import { Contacts, type Call, type Outcome } from './contacts.js';
-import { encodeAsk, encodeCopy, type CopyMessage, type Offer } from './copy-messages.js';
+import { encodeCopy, type CopyMessage, type Offer } from './copy-messages.js';
 import type { Part } from './gossip-messages.js';
 import { Handover, type HandoverResult } from './handover.js';
 import { baseOf, type MapComparison } from './map-comparison.js';
@@ -60,7 +60,7 @@ export class Copies {
   /** The opening waits for the first list of peers. */
   open(): void {
     const { id, records, answerMs } = this.#parts;
-    const contacts = new Contacts(encodeAsk(true), answerMs, 0);
+    const contacts = new Contacts(true, answerMs);
     const decider = new Opening(contacts, {
       id,
       tree: records.trees[0]!,
@@ -76,7 +76,7 @@ export class Copies {
 
   close(peers: ReadonlySet<string>, now: Instant): void {
     const { id, records, answerMs } = this.#parts;
-    const contacts = new Contacts(encodeAsk(false), answerMs, 2 ** 40);
+    const contacts = new Contacts(false, answerMs);
     const openers = new Set([...this.#openers].filter(([, at]) => msBetween(at, now) < openerMs).map(([name]) => name));
     const walkTo = (offer: Offer): GivingWalk => this.#walkTo(offer);
     this.phase = 'closing';

@@ -111,3 +111,12 @@ test.each([0, 250])('writes that never pause do not delay a map that opens with 
   expect(opening.size).toBe(320);
   expect(opening.atMs).toBeLessThan(100);
 });
+
+test('a copy goes on although its source is struck from the list', () => {
+  const { world } = worldWith();
+  const opener = world.start('new', { peers: ['old'] });
+  world.until(() => opener.records.size > 0, 1);
+  opener.driver.dispatch({ kind: 'peers', peers: [], compared: [] });
+  world.until(() => opener.opening);
+  expect(opener.opening).toMatchObject({ kind: 'opened', size: 300 });
+});
