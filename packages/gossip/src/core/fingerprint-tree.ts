@@ -11,6 +11,9 @@ const depthMax = 5;
 const prefixLevels = 8;
 /** The sums of the last level would cost more to keep than to compute. */
 const summedLevelMax = depthMax - 1;
+/** To link more rows anew would take a long turn, so the slots then go to their final number at once. */
+const lastDoubledSlotBits = 17;
+const slotBitsMax = 4 * depthMax;
 const digestMax = (1n << 64n) - 1n;
 
 /** A node of the tree, and so all keys whose hash begins with its digits. Level 0 is the root. */
@@ -35,7 +38,7 @@ export class FingerprintTree {
   /** The first 32 bits of the hash of each key. */
   #prefixes = new Uint32Array(fanOut);
   #next = new Uint32Array(fanOut);
-  /** The first row of each slot. There are as many slots as rows. */
+  /** The first row of each slot. */
   #slots = new Uint32Array(fanOut);
   #slotBits = 4;
   /** The first of the list of rows whose records were removed. */
@@ -190,9 +193,10 @@ export class FingerprintTree {
     const rows = 2 * this.#next.length;
     this.#fingerprints = filled(new BigUint64Array(rows), this.#fingerprints);
     this.#prefixes = filled(new Uint32Array(rows), this.#prefixes);
-    this.#next = new Uint32Array(rows);
-    this.#slots = new Uint32Array(rows);
-    this.#slotBits += 1;
+    this.#next = filled(new Uint32Array(rows), this.#next);
+    if (this.#slotBits === slotBitsMax) return;
+    this.#slotBits = this.#slotBits < lastDoubledSlotBits ? this.#slotBits + 1 : slotBitsMax;
+    this.#slots = new Uint32Array(2 ** this.#slotBits);
     for (let row = 1; row < this.#keys.length; row++) this.#link(row);
   }
 
