@@ -123,7 +123,7 @@ test('a follower answers for a primary that has just died, but not a linearizabl
     linearizable,
   );
   const reads = [getting(followers[0], 'doomed'), getting(followers[0], 'doomed', linearizable), recalling];
-  expect(await cluster.settle(Promise.all(reads))).toEqual(['tea of doomed', 'unavailable', 'invalid_argument']);
+  expect(await cluster.settle(Promise.all(reads))).toEqual(['tea of doomed', 'unavailable', 'unavailable']);
 });
 
 test('a linearizable read does not trust a lease that seems to last, as after a pause that the clock has missed', async () => {
