@@ -31,8 +31,9 @@ export class PeerWatch {
 
   /** A message of the peer counts as `delivered`. */
   note(name: string, outcome: Outcome): void {
-    const peer = this.#peerOf(name);
-    if (peer.outcome === outcome) return;
+    // A failure may come after the peer has left the list.
+    const peer = outcome === 'delivered' ? this.#peerOf(name) : this.#peers.get(name);
+    if (!peer || peer.outcome === outcome) return;
     peer.outcome = outcome;
     if (outcome === 'delivered') peer.stopWaiting();
   }
