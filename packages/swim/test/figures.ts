@@ -1,4 +1,4 @@
-/** The simulated figures of the manual: `npm run figures -w @engram/swim -- stalls`, or `-- 100` for broadcasts among 100 members. */
+/** The simulated figures of the manual: `npm run figures -w @engram/swim -- stalls`, or `-- 100` for broadcasts among 100 members. 1000 take five minutes and 3 GB. */
 import { simulateSwim } from '../src/testing/index.js';
 import { BroadcastWorld } from './broadcast-world.js';
 
