@@ -88,3 +88,17 @@ test('a hand-over fails no append of a follower, not even at local', async () =>
   await c.append('end');
   expect(c.texts.filter((text) => texts.includes(text))).toEqual(texts);
 });
+
+test('a follower that has missed a promotion does not hold up the next one', async () => {
+  const { a, b, c, network, wait } = await threeReplicas({ autoPromote: true });
+  network.partition([
+    ['a', 'b'],
+    ['a', 'c'],
+  ]);
+  await b.call((log) => log.promote());
+  b.kill();
+
+  await wait(5_000, () => a.role === 'primary' || c.role === 'primary');
+
+  expect([a.role, c.role]).toContain('primary');
+});

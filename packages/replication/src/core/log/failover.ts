@@ -31,7 +31,7 @@ export class Failover {
     const isLed =
       owner?.promised === promised && (owner.hasPrimary ?? (owner.isPrimary && !replicas.isInterim(promised)));
     // A replica of 0.6.0 does not say whether it has a primary.
-    const orphans = reports.filter(({ hasPrimary }) => !(hasPrimary ?? isLed));
+    const orphans = reports.filter((one) => !(one.hasPrimary ?? isLed) || this.#followsDeposed(one, reports));
     const rank = candidatesAmong(orphans).findIndex(({ id }) => id === this.#id);
     // The first primary of a log is named by the options.
     if (promised === 0 || rank < 0 || !replicas.canElect(orphans)) {
@@ -40,6 +40,13 @@ export class Failover {
     }
     if (this.#vacancy?.promised !== promised) this.#vacancy = { promised, since: now };
     return msBetween(this.#vacancy.since, now) >= (isLed ? patienceMs : 0) + rank * turnMs;
+  }
+
+  /** A follower that has missed a promotion keeps its stream to the former primary until the new one reaches it. */
+  #followsDeposed({ promised }: ReplicaReport, reports: readonly ReplicaReport[]): boolean {
+    const replicas = this.#replicas;
+    const primary = reports.find(({ id }) => id === replicas.ownerOf(promised));
+    return primary !== undefined && primary.promised > promised && primary.hasPrimary === false;
   }
 }
 
