@@ -117,6 +117,24 @@ describe('trim', () => {
     expect(await c.call((log) => log.follow(log.cursor('lost') + 1).next())).toMatchObject(trimmedBefore(2));
   });
 
+  test('a new cursor begins at the oldest entry on a replica that has missed nothing', async () => {
+    const { a } = await threeReplicas();
+    await a.append('two', { ack: 'all' });
+    await a.call(trim(1));
+    expect(a.log.cursor('new')).toBe(1);
+  });
+
+  test('a cursor that was lost with its disk skips nothing after a further restart', async () => {
+    const { a, c, wait } = await threeReplicas();
+    c.kill();
+    await c.start(new SimulatedFileSystem());
+    c.kill();
+    await a.call(trim(1));
+    await c.start();
+    await wait(1_000);
+    expect(c.log.cursor('lost')).toBe(0);
+  });
+
   test('a reader that has all entries goes on after a trim beyond them', async () => {
     const { a } = await threeReplicas();
     await a.call(saveReplicated('gone', 1));
@@ -163,6 +181,15 @@ describe('a replicated cursor', () => {
     await a.call(saveReplicated('mailer', 1));
     a.kill();
     await b.call((log) => log.promote());
+    expect(b.log.cursor('mailer')).toBe(1);
+  });
+
+  test('a replica that has crashed knows it before it reaches the others', async () => {
+    const { a, b, c, wait } = await threeReplicas();
+    await b.call(saveReplicated('mailer', 1));
+    await wait(200);
+    for (const each of [a, b, c]) each.kill();
+    await b.start();
     expect(b.log.cursor('mailer')).toBe(1);
   });
 

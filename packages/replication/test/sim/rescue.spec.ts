@@ -61,6 +61,23 @@ test.for([
   expect(a.texts).toEqual(['one', 'newer', ...kept]);
 });
 
+test('acknowledged entries are rescued from a primary that was idle when it crashed', async () => {
+  const { a, b, c, wait } = await threeReplicas();
+  c.kill();
+  const older = b.copyDisk();
+  await a.append('kept');
+  await wait(2_000);
+  a.kill();
+  b.kill();
+  await c.start();
+  await b.start(older);
+  await b.call((log) => log.promote());
+  await b.append('newer');
+  await a.start();
+  await wait(1_000);
+  expect(b.texts).toEqual(['one', 'newer', 'kept']);
+});
+
 test('more lists than the primary remembers are rescued once, from a replica that catches up slowly @slow', async () => {
   const { a, b, cutOff, network, wait } = await threeReplicas();
   const lists = Array.from({ length: 1_100 }, (_, at) => [`x${at}`, `y${at}`]);

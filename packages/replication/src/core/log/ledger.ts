@@ -103,6 +103,16 @@ export class Ledger {
     this.applied = seq;
   }
 
+  /** The cursors as they will be once the log is applied up to `seq`. */
+  cursorsUpTo(seq: number): ReadonlyMap<string, ReplicatedCursor> {
+    if (seq <= this.applied) return this.cursors;
+    const later = new Ledger();
+    later.restore(this.stored());
+    later.#pending = [...this.#pending];
+    later.commit(seq);
+    return later.cursors;
+  }
+
   /** The position of the last entry of the user up to a durable `seq`. */
   lastEntryUpTo(seq: number): number {
     if (seq <= this.applied) return Math.min(this.lastEntry, positionOf(seq));

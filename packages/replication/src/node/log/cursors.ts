@@ -22,10 +22,11 @@ export class Cursors {
   }
 
   get(name: string): number {
-    const { settings, storage } = this.#parts;
-    // With replicas, the cursor may have been lost with a disk, so its reader must not skip what is trimmed.
-    const unknown = settings.replicas.ids.length > 1 ? 0 : storage.firstPosition - 1;
-    return storage.ledger.cursors.get(name)?.position ?? storage.cursors.get(name) ?? unknown;
+    const { storage } = this.#parts;
+    // The cursor may have been lost with a disk, and then its reader must not skip what is trimmed.
+    const unknown = storage.mayHaveMissed ? 0 : storage.firstPosition - 1;
+    const replicated = storage.ledger.cursorsUpTo(storage.knownCommitted);
+    return replicated.get(name)?.position ?? storage.cursors.get(name) ?? unknown;
   }
 
   /** The position that all cursors of this replica have passed. One whose entries are gone already keeps no others. */
@@ -45,7 +46,7 @@ export class Cursors {
 
   async save(name: string, position: number, replicated: boolean | undefined): Promise<void> {
     const { storage } = this.#parts;
-    const isReplicated = storage.ledger.cursors.has(name);
+    const isReplicated = storage.ledger.cursorsUpTo(storage.knownCommitted).has(name);
     if (isReplicated && replicated === false)
       throw new OptionsError('replicated', `cannot be false for the replicated cursor ${name}; delete it first`);
     if (isReplicated || replicated) return this.#saveReplicated(name, position);
@@ -92,7 +93,7 @@ export class Cursors {
   }
 
   #checkRange(position: number, least: number): void {
-    const most = positionOf(this.#parts.storage.committed);
+    const most = positionOf(this.#parts.storage.knownCommitted);
     if (position < least || position > most)
       throw wrongArgument(`saveCursor takes a committed position, here from ${least} to ${most}, not ${position}`);
   }

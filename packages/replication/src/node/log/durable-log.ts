@@ -45,7 +45,7 @@ export interface DurableLogStatus {
   readonly primary: string | undefined;
   /** The oldest position that was not trimmed. */
   readonly first: number;
-  /** The position of the last entry that readers of this replica see. */
+  /** The position of the last entry that this replica has, and knows to be committed. */
   readonly committed: number;
   /** The position of the last entry on the disk of this replica. */
   readonly last: number;
@@ -97,8 +97,8 @@ export interface DurableLog extends AsyncDisposable {
    */
   consume(name: string, handler: EntryHandler, options?: Waiting): Promise<void>;
   /**
-   * The position that was saved under this name, as far as this replica knows. Without one it is 0, or in a log without replicas the
-   * position before the oldest entry.
+   * The position that was saved under this name, as far as this replica knows. Without one it is the position before the oldest
+   * entry, or 0 on a replica that has replaced its disk or has returned too late for a trim.
    */
   cursor(name: string): number;
   /** Stores a committed position under a name: on the disk of this replica, or with `replicated` on a majority. A name stays replicated. */

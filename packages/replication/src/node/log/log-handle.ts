@@ -168,7 +168,7 @@ export class LogHandle implements DurableLog {
 
   status(): DurableLogStatus {
     const { id: self, replicas, clock } = this.#settings;
-    const { isVoter, committed, firstPosition, ledger, replica, wal } = this.#storage;
+    const { isVoter, knownCommitted, firstPosition, ledger, replica, wal } = this.#storage;
     const { core, problem, loss, changes } = this.#driver;
     const primary = changes.ended ? undefined : this.#driver.primary;
     const known = changes.ended ? undefined : core?.status(clock.now()).peers;
@@ -184,7 +184,7 @@ export class LogHandle implements DurableLog {
       role: primary === self ? 'primary' : isVoter ? 'follower' : 'joining',
       primary,
       first: firstPosition,
-      committed: ledger.lastEntryUpTo(committed),
+      committed: ledger.lastEntryUpTo(knownCommitted),
       last: ledger.lastEntryUpTo(replica.durable),
       problem:
         problem ??

@@ -36,6 +36,8 @@ export class LogStorage {
   commitMark!: CommitMark;
   logId: string | undefined;
   isVoter: boolean;
+  /** Whether this replica has joined a log that had begun, or has skipped entries. Its readers may then lack what is trimmed. */
+  mayHaveMissed: boolean;
   /** The next save stores it. `FormatGate` advances it. */
   stage: FormatStage;
   /** The oldest entry that is not trimmed, and a position from which a reader reaches it. */
@@ -114,6 +116,7 @@ export class LogStorage {
     if (state && grows(state, settings)) this.#single = { id: state.id, replicas: state.replicas, isVoter: true };
     this.#wasSingle = this.#single !== undefined || state?.isGrowing === true;
     this.isVoter = this.#single === undefined && state?.isVoter === true;
+    this.mayHaveMissed = state?.mayHaveMissed === true;
     this.stage = state?.stage ?? stages.known;
     this.first = state?.first ?? { seq: 1, lsn: lsn(1) };
     this.#restoreLedger(state?.ledger);
@@ -148,15 +151,20 @@ export class LogStorage {
     return Math.max(Math.min(this.replica.confirmed, this.replica.durable), this.first.seq - 1);
   }
 
+  /** The last entry that is known to be committed. After a crash, readers see it only once a primary has confirmed it. */
+  get knownCommitted(): number {
+    return Math.max(this.committed, Math.min(this.replica.onceCommitted, this.replica.durable));
+  }
+
   save(): Promise<void> {
     return this.#file.save(() => {
-      const { logId, isVoter, stage, committed, first } = this;
+      const { logId, isVoter, mayHaveMissed, stage, committed, first } = this;
       const { id, replicas } = this.#settings;
       const record = this.replica.record();
       this.dropSupersededCursors();
       const cursors = [...this.cursors];
       const ledger = this.ledger.stored();
-      const content = { logId, stage, record, committed, first, cursors, ledger };
+      const content = { logId, mayHaveMissed, stage, record, committed, first, cursors, ledger };
       // Until its first promise to the others, the directory still opens without them, or with other names.
       if (this.#single && record.promised <= singleEpoch) return { ...this.#single, ...content };
       return { id, replicas: replicas.ids, isVoter, ...(this.isGrowing && { isGrowing: true }), ...content };
@@ -172,6 +180,7 @@ export class LogStorage {
     const { random } = this.#settings;
     this.logId = logId ?? `${random.uint32().toString(16)}-${random.uint32().toString(16)}`;
     this.isVoter = isVoter;
+    this.mayHaveMissed = promised > 0;
     this.replica.promisedEpoch = promised;
     return this.save();
   }
@@ -240,6 +249,7 @@ export class LogStorage {
 
   /** A snapshot has moved the replica past entries that the primary had trimmed. */
   skipped(): void {
+    this.mayHaveMissed = true;
     this.first = { seq: this.replica.durable + 1, lsn: this.wal.status().nextLsn };
     this.#restoreLedger(undefined);
   }

@@ -10,7 +10,7 @@ import type { ReplicaParts } from './replica-parts.js';
 import { Snapshots } from './snapshots.js';
 import { Trims } from './trims.js';
 
-const quietMs = 300;
+const savePauseMs = 300;
 const unsavedEntriesMax = 100_000;
 
 /** Everything of a replica that serves its readers. */
@@ -37,7 +37,7 @@ export class ReadSide {
   /** Runs the background jobs until the driver stops. */
   async run(): Promise<void> {
     const hasReplicas = this.#parts.settings.replicas.ids.length > 1;
-    await Promise.all([this.consumers.run(), ...(hasReplicas ? [this.trims.run(), this.#saveCommits()] : [])]);
+    await Promise.all([this.consumers.run(), ...(hasReplicas ? [this.trims.run(), this.#saveLedger()] : [])]);
   }
 
   /** What the read side adds to the response to a request. */
@@ -48,22 +48,18 @@ export class ReadSide {
   }
 
   /**
-   * Saves the committed position and the ledger: at a quiet primary, so that it shows its entries at once after a crash, and now and
-   * then everywhere, so that the next start has few records to keep in memory.
+   * Saves the ledger now and then, so that the next start has few records to keep in memory. A replica gives up no entry that its
+   * state shows as committed, so saving more often would keep it from rescuing those that the others have lost.
    */
-  async #saveCommits(): Promise<void> {
+  async #saveLedger(): Promise<void> {
     const { storage, driver } = this.#parts;
     const { changes } = driver;
-    let saved = storage.ledger.stored();
-    const isFarBehind = (): boolean => storage.ledger.applied - saved.applied >= unsavedEntriesMax;
-    const hasNews = (): boolean => !!storage.replica.reign && storage.ledger.lastEntry > saved.lastEntry;
-    while (await changes.until(() => hasNews() || isFarBehind())) {
-      const { lastEntry } = storage.ledger;
-      await changes.sleep(quietMs);
+    let saved = storage.ledger.applied;
+    while (await changes.until(() => storage.ledger.applied - saved >= unsavedEntriesMax)) {
+      await changes.sleep(savePauseMs);
       if (changes.ended) return;
-      if (storage.ledger.lastEntry > lastEntry && !isFarBehind()) continue;
-      saved = storage.ledger.stored();
-      // Without it, readers only have to wait for a majority after a crash.
+      saved = storage.ledger.applied;
+      // After a failure, the next start only takes more memory.
       await storage.save().catch(() => undefined);
     }
   }

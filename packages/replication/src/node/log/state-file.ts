@@ -18,6 +18,8 @@ export interface StoredState {
   readonly isVoter: boolean;
   /** See `LogStorage.isGrowing`. */
   readonly isGrowing?: boolean;
+  /** See `LogStorage.mayHaveMissed`. */
+  readonly mayHaveMissed?: boolean;
   /** From `stored` on, the file has format 3. Earlier releases wrote none. */
   readonly stage?: FormatStage;
   readonly record: ReplicaRecord;
