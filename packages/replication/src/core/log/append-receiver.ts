@@ -4,6 +4,7 @@ import type { AckLevel } from '../shipping/partition-assignment.js';
 import type { PartitionReplica } from '../shipping/partition-replica.js';
 import { filler, fillersOf, writeUncommitted } from './entry-forms.js';
 import type { AppendFailure, ForwardedAppend, FromPrimary, ToPrimary } from './forward-messages.js';
+import type { Headroom } from './headroom.js';
 import { RecentAppends } from './recent-appends.js';
 import type { ReplicaSet } from './replica-set.js';
 
@@ -38,6 +39,7 @@ export class AppendReceiver {
   readonly recent: RecentAppends;
   readonly #replica: PartitionReplica;
   readonly #replicas: ReplicaSet;
+  readonly #headroom: Headroom;
   readonly #stampOffset: number;
   readonly #send: (route: number, message: FromPrimary) => void;
   readonly #sessions = new Map<number, Session>();
@@ -48,12 +50,14 @@ export class AppendReceiver {
   constructor(
     replica: PartitionReplica,
     replicas: ReplicaSet,
+    headroom: Headroom,
     stampOffset: number,
     send: (route: number, message: FromPrimary) => void,
   ) {
     this.recent = new RecentAppends(replica.durable);
     this.#replica = replica;
     this.#replicas = replicas;
+    this.#headroom = headroom;
     this.#stampOffset = stampOffset;
     this.#send = send;
   }
@@ -122,7 +126,12 @@ export class AppendReceiver {
     let writeLevel: AckLevel | undefined;
     let entries: NewEntry[] = [];
     let bytes = 0;
+    const refused: number[] = [];
     for (const { serial, level, operation } of appends) {
+      if (!this.#headroom.take(operation)) {
+        refused.push(serial);
+        continue;
+      }
       if (!write || level !== writeLevel || entries.length >= writeEntriesMax || bytes >= writeBytesMax) {
         write = { session, serials: [], seqs: [] };
         writeLevel = level;
@@ -142,6 +151,7 @@ export class AppendReceiver {
       write.serials.push(serial);
       write.seqs.push(seq);
     }
+    this.#fail(session, refused, { reason: 'headroom', copies: 0 });
     return events;
   }
 

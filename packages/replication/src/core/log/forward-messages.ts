@@ -15,9 +15,9 @@ export interface ForwardedAppend {
   readonly operation: Uint8Array;
 }
 
-const failureReasons = ['overloaded', 'disk', 'disk-in-doubt', 'timeout', 'deposed'] as const;
+const failureReasons = ['overloaded', 'headroom', 'disk', 'disk-in-doubt', 'timeout', 'deposed'] as const;
 
-/** Why the primary has not acknowledged an append. Only after `overloaded` and `disk` is the entry certainly not in the log. */
+/** Why the primary has not acknowledged an append. Only after `overloaded`, `headroom` and `disk` is the entry certainly not in the log. */
 export interface AppendFailure {
   readonly reason: (typeof failureReasons)[number];
   /** How many replicas are known to have the entry. */

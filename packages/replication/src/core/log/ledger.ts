@@ -16,6 +16,8 @@ export interface ReplicatedCursor {
   /** The `seq` of the last record that set the position. */
   readonly savedAt: number;
   readonly claim?: Claim | undefined;
+  /** Whether it was claimed since it was last saved, even if that claim has ended. */
+  readonly hasConsumer?: true;
 }
 
 /** Where a cursor begins that does not exist yet. */
@@ -164,10 +166,10 @@ export class Ledger {
       case 'claim': {
         const { replica, call, start } = record;
         const claim = { replica, call, token: seq };
-        if (cursor) return cursor.claim ? cursor : { ...cursor, claim };
+        if (cursor) return cursor.claim ? cursor : { ...cursor, claim, hasConsumer: true };
         if (!start) return undefined;
         const position = start.isOldest ? Math.max(start.position, this.trimmed) : start.position;
-        return { position, savedAt: seq, claim };
+        return { position, savedAt: seq, claim, hasConsumer: true };
       }
       case 'advance':
         return cursor?.claim?.token === record.token ? { ...cursor, position: record.position, savedAt: seq } : cursor;

@@ -13,6 +13,7 @@ import {
   localRoute,
   type ForwardMessage,
 } from './forward-messages.js';
+import type { Headroom } from './headroom.js';
 import type { ReplicaSet } from './replica-set.js';
 import { isRescued, reviewRescued } from './rescue.js';
 
@@ -56,7 +57,7 @@ export class LogShipping implements Core<ShippingEvent, ShippingEffect> {
   readonly #local: ForwardMessage[] = [];
   #effects: ShippingEffect[] = [];
 
-  constructor(core: ReplicationCore, replica: PartitionReplica, { replicas, autoPromote, random }: ShippingSettings) {
+  constructor(core: ReplicationCore, replica: PartitionReplica, { replicas, autoPromote, random }: ShippingSettings, headroom: Headroom) {
     this.#core = core;
     this.#replica = replica;
     this.#replicas = replicas;
@@ -69,7 +70,7 @@ export class LogShipping implements Core<ShippingEvent, ShippingEffect> {
       conclude: (serial, outcome) => this.#effects.push({ kind: 'append-concluded', serial, outcome }),
     });
     this.#sender.expectsFailovers = autoPromote;
-    this.#receiver = new AppendReceiver(replica, replicas, random.below(2 ** 31), send);
+    this.#receiver = new AppendReceiver(replica, replicas, headroom, random.below(2 ** 31), send);
     core.earlyShipping.policy = { allows: (epoch) => replicas.canRenew(epoch), announcesSyncs: false, lagEntriesMax };
     replica.isRescued = isRescued;
   }

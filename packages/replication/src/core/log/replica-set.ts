@@ -23,6 +23,8 @@ export interface ReplicaReport {
   readonly trimmed?: number;
   /** Whether its disk refuses entries. */
   readonly isFull?: boolean;
+  /** What its disk has left for the log, if the request has asked. */
+  readonly roomBytes?: number | undefined;
   /** The position of the local cursor that the request has named. */
   readonly cursor?: number | undefined;
 }

@@ -86,6 +86,7 @@ export class Appends {
 
   #errorOf({ reason, copies, isRemote }: AppendFailure & { readonly isRemote: boolean }, level: AckLevel): Error {
     if (reason === 'overloaded') return overloaded();
+    if (reason === 'headroom') return noHeadroom();
     if (reason === 'disk') return this.#diskFailure(isRemote);
     if (reason === 'disk-in-doubt')
       return this.#diskFailure(isRemote, {
@@ -112,6 +113,11 @@ export function notPrimary(primary: string | undefined, more = ''): EngramError 
 }
 
 const overloaded = (): EngramError => new EngramError('overloaded', 'too many appends wait for the disks');
+
+const noHeadroom = (): EngramError =>
+  new EngramError('disk_full', 'the disks are almost full, and the rest is kept for consumers and replicated cursors', {
+    hint: 'Let them catch up, or remove them with deleteCursor. Then call trim.',
+  });
 
 const unknownResult = (): EngramError =>
   new EngramError('unavailable', 'the primary was lost, and this replica cannot tell whether it had taken the entry', {

@@ -71,7 +71,7 @@ export class LogHandle implements DurableLog {
         respond: async (request, from) => {
           if (request.kind === 'snapshot') this.#readSide.snapshots.checkCanSend();
           const report = await this.#promotions.respond(request, from);
-          return { ...report, ...this.#readSide.report(request) };
+          return { ...report, ...(await this.#readSide.report(request)) };
         },
         sendSnapshot: (connection) => void this.#readSide.snapshots.send(connection),
         acceptStream: (connection) => this.#driver.attach(connection),

@@ -7,6 +7,7 @@ import { ReaderHolds } from './reader-holds.js';
 import { Readers } from './readers.js';
 import type { Request } from './replica-links.js';
 import type { ReplicaParts } from './replica-parts.js';
+import { RoomWatch } from './room-watch.js';
 import { Snapshots } from './snapshots.js';
 import { Trims } from './trims.js';
 
@@ -21,12 +22,14 @@ export class ReadSide {
   readonly trims: Trims;
   readonly snapshots: Snapshots;
   readonly #parts: ReplicaParts;
+  readonly #roomWatch: RoomWatch;
 
   constructor(parts: ReplicaParts) {
     const barrier = new ReadBarrier(parts);
     const holds = new ReaderHolds(parts.settings.clock);
     const contact = new QuorumContact(parts, barrier);
     this.#parts = parts;
+    this.#roomWatch = new RoomWatch(parts);
     this.readers = new Readers(parts, barrier, holds);
     this.cursors = new Cursors(parts, barrier);
     this.consumers = new Consumers({ ...parts, readers: this.readers, cursors: this.cursors, contact });
@@ -37,14 +40,19 @@ export class ReadSide {
   /** Runs the background jobs until the driver stops. */
   async run(): Promise<void> {
     const hasReplicas = this.#parts.settings.replicas.ids.length > 1;
-    await Promise.all([this.consumers.run(), ...(hasReplicas ? [this.trims.run(), this.#saveLedger()] : [])]);
+    const jobs = [this.consumers.run(), this.#roomWatch.run()];
+    if (hasReplicas) jobs.push(this.trims.run(), this.#saveLedger());
+    await Promise.all(jobs);
   }
 
   /** What the read side adds to the response to a request. */
-  report(request: Request): Pick<ReplicaReport, 'trimmed' | 'isFull' | 'cursor'> {
+  async report(request: Request): Promise<Pick<ReplicaReport, 'trimmed' | 'isFull' | 'cursor' | 'roomBytes'>> {
+    const wantsRoom = request.kind === 'report' && request.wantsRoom === true;
+    const roomBytes = wantsRoom ? await this.#roomWatch.roomBytes() : undefined;
     const { cursors, isFull } = this.#parts.storage;
     const name = request.kind === 'report' ? request.cursor : undefined;
-    return { trimmed: this.trims.target, isFull, cursor: name === undefined ? undefined : cursors.get(name) };
+    const cursor = name === undefined ? undefined : cursors.get(name);
+    return { trimmed: this.trims.target, isFull, cursor, roomBytes };
   }
 
   /**

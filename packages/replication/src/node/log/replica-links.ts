@@ -13,7 +13,7 @@ import type { LogSocket } from './sockets.js';
  */
 export type Request =
   /** With `cursor`, the report has the position of that local cursor. A restarted primary sets `isResuming`. */
-  | { readonly kind: 'report'; readonly cursor?: string; readonly isResuming?: boolean }
+  | { readonly kind: 'report'; readonly cursor?: string; readonly isResuming?: boolean; readonly wantsRoom?: boolean }
   | { readonly kind: 'stream' }
   /** The primary is closing: promote yourself. */
   | { readonly kind: 'take-over' }
@@ -185,7 +185,8 @@ function decode(bytes: Buffer): Record<string, unknown> {
 }
 
 function isReport(given: unknown, from: NodeId): given is ReplicaReport {
-  const { id, logId, promised, committed, position, trimmed = 0, cursor = 0 } = (given ?? {}) as Partial<ReplicaReport>;
+  const report = (given ?? {}) as Partial<ReplicaReport>;
+  const { id, logId, promised, committed, position, trimmed = 0, cursor = 0, roomBytes = 0 } = report;
   const counts = [promised, committed, position?.epoch, position?.seq, trimmed, cursor];
-  return id === from && (logId === undefined || isClusterId(logId)) && counts.every(isCount);
+  return id === from && (logId === undefined || isClusterId(logId)) && counts.every(isCount) && roomBytes >= 0;
 }

@@ -1,5 +1,6 @@
 import { Driver, EngramError, parseClusterId, type Instant, type NodeId } from '@engram/kernel';
 import { ReplicationCore, type ReplicationEffect } from '../../core/index.js';
+import { Headroom } from '../../core/log/headroom.js';
 import { LogShipping, type ShippingEffect, type ShippingEvent } from '../../core/log/log-shipping.js';
 import { storageId, type ReplicaReport } from '../../core/log/replica-set.js';
 import { witnessOfLoss } from '../../core/log/resumption.js';
@@ -21,6 +22,7 @@ const saveAgainMs = 500;
 /** Runs the shipping core for one partition that has no store and no coordinator. */
 export class ShippingDriver {
   readonly appends = new Appends();
+  readonly headroom = new Headroom();
   readonly changes: Changes;
   readonly gate: FormatGate;
   /** Undefined until the replica has joined its log. */
@@ -64,7 +66,7 @@ export class ShippingDriver {
     this.core = new ReplicationCore(self, random, checksum, start, { ...tuning.shipping, partitions: 1 });
     // A simulated host may give each opening the same random numbers.
     const settings = { ...this.#settings, random: random.fork(`appends ${clock.now()}`) };
-    this.#shipping = new LogShipping(this.core, replica, settings);
+    this.#shipping = new LogShipping(this.core, replica, settings, this.headroom);
     this.#driver = new Driver(this.#shipping, clock, (effect) => this.#perform(effect));
     void this.gate.run(this.#links, () => this.#useFormat3());
     // No lease is needed: a fenced primary commits nothing, and readers see only what is committed.
