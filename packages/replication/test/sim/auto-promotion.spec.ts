@@ -102,3 +102,27 @@ test('a follower that has missed a promotion does not hold up the next one', asy
 
   expect([a.role, c.role]).toContain('primary');
 });
+
+test('a primary whose disk hangs hands over within 5 seconds, and says why', async () => {
+  const { a, b, world } = await threeReplicas({ autoPromote: true });
+  a.syncMs = 60_000;
+  const beganAtMs = world.nowMs;
+  expect(await b.append('two')).toBeTypeOf('number');
+  expect(world.nowMs - beganAtMs).toBeLessThan(5_000);
+  expect(a.log.status().problem).toContain('disk');
+});
+
+test('a primary whose disk is full hands over', async () => {
+  const { a, b } = await threeReplicas({ autoPromote: true });
+  a.files.isFull = true;
+  await b.append('x'.repeat(5_000));
+  expect(await b.append('two')).toBeTypeOf('number');
+});
+
+test('a primary stays if the disks of the others are as slow as its own', async () => {
+  const { a, b, c, wait } = await threeReplicas({ autoPromote: true });
+  for (const each of [a, b, c]) each.syncMs = 4_500;
+  await b.append('two');
+  await wait(5_000);
+  expect(b.log.status().primary).toBe('a');
+});

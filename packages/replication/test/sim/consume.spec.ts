@@ -81,6 +81,19 @@ test.for(['a', 'b'])('if %s is cut off, its handler is told before another one b
   expect(stage.texts()).toEqual(['one', 'two', 'two']);
 });
 
+test.for(['a', 'b'])('if the disk of %s hangs, its handler is told before another one begins', async (name) => {
+  const stage = await mailers(name);
+  stage.stall(stage[name]);
+  await stage.c.append('two');
+  await stage.wait(100);
+  stage[name].syncMs = 60_000;
+  stage.c.begin((log) => log.append('three'));
+  await stage.wait(10_000, () => stage.signals[name].aborted);
+  expect(stage.texts()).toEqual(['one', 'two']);
+  await stage.wait(4_000);
+  expect(stage.texts()).toEqual(['one', 'two', 'two', 'three']);
+});
+
 test('a deposed consumer neither moves the cursor back nor begins another entry', async () => {
   const { a, b, network, cutOff, stall, texts, wait } = await mailers('b');
   const resume = stall(b);

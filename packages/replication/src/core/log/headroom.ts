@@ -1,3 +1,4 @@
+import { utf8Length } from '@engram/kernel';
 import { entryOverheadBytes } from '../shipping/log-writer.js';
 import { fillersOf, kindOf } from './entry-forms.js';
 import type { ReplicatedCursor } from './ledger.js';
@@ -54,7 +55,7 @@ export class Headroom {
     const consumed = behindFirst.filter(([, { hasConsumer }]) => hasConsumer);
     const saved = behindFirst.filter(([, { hasConsumer }]) => !hasConsumer);
     for (const [name, { position }] of [...consumed, ...saved.slice(0, 1)]) {
-      const bytes = recordBytes + new TextEncoder().encode(JSON.stringify(name)).length;
+      const bytes = recordBytes + utf8Length(JSON.stringify(name));
       this.#recordBytesPerEntry += bytes;
       owedBytes += bytes * Math.max(0, lastEntry - position);
     }

@@ -57,7 +57,12 @@ export class LogShipping implements Core<ShippingEvent, ShippingEffect> {
   readonly #local: ForwardMessage[] = [];
   #effects: ShippingEffect[] = [];
 
-  constructor(core: ReplicationCore, replica: PartitionReplica, { replicas, autoPromote, random }: ShippingSettings, headroom: Headroom) {
+  constructor(
+    core: ReplicationCore,
+    replica: PartitionReplica,
+    { replicas, autoPromote, random }: ShippingSettings,
+    headroom: Headroom,
+  ) {
     this.#core = core;
     this.#replica = replica;
     this.#replicas = replicas;

@@ -139,7 +139,8 @@ export class Appender {
     const { state, reason } = this.#storage.wal.status();
     if (this.#promotions.isFounding) return needsAll('a new log', this.#links);
     if (state === 'full') return new EngramError('disk_full', reason!);
-    const why = [loss ?? [], this.#links.describeProblems()].flat().join('; ') || 'it is catching up';
+    const why =
+      [loss ?? [], this.#links.describeProblems()].flat().join('; ') || 'it is catching up, or its disk is full';
     if (isResuming)
       return new EngramError('unavailable', `a majority has yet to confirm the log of this restarted primary: ${why}`, {
         hint: 'Start the other replicas.',

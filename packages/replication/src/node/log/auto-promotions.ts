@@ -1,3 +1,4 @@
+import { comparePositions } from '../../core/index.js';
 import { candidatesAmong, Failover } from '../../core/log/failover.js';
 import type { Promotions } from './promotions.js';
 import type { ReplicaLinks } from './replica-links.js';
@@ -6,8 +7,9 @@ import type { ShippingDriver } from './shipping-driver.js';
 
 const pauseMsMin = 10;
 const pauseMsMax = 300;
+const diskCheckMs = 500;
 
-/** The option `autoPromote`: a replica takes the place of a lost primary, and a closing primary hands over. */
+/** The option `autoPromote`: a replica takes the place of a lost primary, and a primary that closes or cannot write hands over. */
 export class AutoPromotions {
   readonly #settings: LogSettings;
   readonly #links: ReplicaLinks;
@@ -27,6 +29,7 @@ export class AutoPromotions {
     const driver = this.#driver;
     if (!this.#settings.autoPromote || this.#isClosing) return;
     driver.isCandidate = true;
+    void this.#watchDisk();
     while (await driver.changes.until(() => driver.primary === undefined)) {
       if (!this.#isWatching) return;
       await this.#findPrimary();
@@ -48,6 +51,23 @@ export class AutoPromotions {
 
   get #isWatching(): boolean {
     return !this.#isClosing && !this.#driver.changes.ended;
+  }
+
+  /** A primary whose disk is full or hangs still sends heartbeats, so its followers would never replace it. */
+  async #watchDisk(): Promise<void> {
+    const { id, replicas } = this.#settings;
+    const driver = this.#driver;
+    const isUseless = (): boolean => this.#isWatching && driver.primary === id && !driver.canWrite;
+    while (this.#isWatching) {
+      await driver.changes.sleep(diskCheckMs);
+      if (!isUseless()) continue;
+      const able = candidatesAmong(await this.#promotions.survey()).filter(({ isVoter }) => isVoter);
+      if (!isUseless() || !replicas.canElect(able)) continue;
+      const successor = able[0]!;
+      // A successor that is behind would need this replica to open an interim epoch.
+      if (comparePositions(successor.position, driver.report().position) >= 0)
+        await this.#links.ask(successor.id, { kind: 'take-over' });
+    }
   }
 
   async #findPrimary(): Promise<void> {

@@ -3,6 +3,7 @@ import { onAbort } from '@engram/kernel/internal/node';
 import type { Claim } from '../../core/log/ledger.js';
 import { Consumer, type ConsumerParts } from './consumer.js';
 import { commitRecord } from './control-records.js';
+import { stallMs } from './disk-stall.js';
 import type { EntryHandler } from './durable-log.js';
 import { isAttached } from './quorum-contact.js';
 
@@ -21,6 +22,8 @@ export class Consumers {
   readonly #running = new Map<Consumer, Promise<void>>();
   /** Since when this primary has missed each follower. */
   readonly #absentSinceMs = new Map<NodeId, number>();
+  /** What each follower had acknowledged when it was last seen to have everything, or to advance. */
+  readonly #progress = new Map<NodeId, { readonly acked: number; readonly atMs: number }>();
   /** The tokens whose release is on its way. */
   readonly #releasing = new Set<number>();
   #isStopping = false;
@@ -80,12 +83,27 @@ export class Consumers {
     const { reign } = storage.replica;
     const now = settings.clock.now();
     // Without a majority, a release could not be committed now, and would depose a consumer that has returned.
-    if (!reign || !this.#parts.contact.isHeard(silenceMsMax)) return this.#absentSinceMs.clear();
+    if (!reign || !this.#parts.contact.isHeard(silenceMsMax)) {
+      this.#absentSinceMs.clear();
+      this.#progress.clear();
+      return;
+    }
     for (const [node, follower] of reign.cursors) {
-      const isPresent = isAttached(follower) && !driver.core!.isSilent(node, silenceMsMax, now);
+      const isStalled = this.#isStalled(node, follower.acked);
+      const isPresent = isAttached(follower) && !isStalled && !driver.core!.isSilent(node, silenceMsMax, now);
       if (isPresent) this.#absentSinceMs.delete(node);
       else if (!this.#absentSinceMs.has(node)) this.#absentSinceMs.set(node, nowMs(settings.clock));
     }
+  }
+
+  /** A follower whose disk hangs still responds, but its consumer gets no entries. */
+  #isStalled(node: NodeId, acked: number): boolean {
+    const { settings, storage } = this.#parts;
+    const atMs = nowMs(settings.clock);
+    const last = this.#progress.get(node);
+    if (last?.acked === acked && acked < storage.committed) return atMs - last.atMs >= stallMs;
+    this.#progress.set(node, { acked, atMs });
+    return false;
   }
 
   #isUnused({ replica, call }: Claim): boolean {

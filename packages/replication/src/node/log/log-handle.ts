@@ -189,6 +189,7 @@ export class LogHandle implements DurableLog {
       problem:
         problem ??
         wal.status().reason ??
+        this.#driver.stall.problem ??
         disputeOf(replica.disputed) ??
         differenceIn(replica.reign) ??
         loss ??

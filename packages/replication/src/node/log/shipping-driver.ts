@@ -8,6 +8,7 @@ import { checksum } from '../log-directory.js';
 import { Appends } from './appends.js';
 import { Changes } from './changes.js';
 import type { Connection } from './connection.js';
+import { DiskStall } from './disk-stall.js';
 import { messageOf } from './errors.js';
 import { FormatGate } from './format-gate.js';
 import type { LogStorage } from './log-storage.js';
@@ -25,6 +26,7 @@ export class ShippingDriver {
   readonly headroom = new Headroom();
   readonly changes: Changes;
   readonly gate: FormatGate;
+  readonly stall: DiskStall;
   /** Undefined until the replica has joined its log. */
   core: ReplicationCore | undefined;
   /** Why the state could not be saved, or the entries for a follower could not be read. */
@@ -55,6 +57,7 @@ export class ShippingDriver {
     this.#storage = storage;
     this.#links = links;
     this.changes = new Changes(settings.clock);
+    this.stall = new DiskStall(settings.clock);
     this.gate = new FormatGate(settings, storage, this.changes);
   }
 
@@ -110,6 +113,11 @@ export class ShippingDriver {
     return epoch === undefined || replicas.isInterim(epoch) ? undefined : replicas.ownerOf(epoch);
   }
 
+  /** False while the disk is full or hangs. */
+  get canWrite(): boolean {
+    return !this.#storage.isFull && !this.stall.isStalled;
+  }
+
   report(): ReplicaReport {
     const { id, founder } = this.#settings;
     const { logId, replica, committed, isVoter } = this.#storage;
@@ -124,7 +132,7 @@ export class ShippingDriver {
       isVoter,
       isPrimary: !!reign,
       hasPrimary: this.primary !== undefined || this.isElecting || this.#storage.isGrowing,
-      isCandidate: this.isCandidate && this.#storage.wal.status().state !== 'full',
+      isCandidate: this.isCandidate && this.canWrite,
     };
   }
 
@@ -276,12 +284,15 @@ export class ShippingDriver {
   }
 
   #append({ id, entries }: EffectOf<'append-log'>): void {
+    this.stall.began();
     this.#storage.wal.append(entries, { now: true }).then(
       ({ first }) => {
+        this.stall.ended();
         this.#storage.appended(entries, first);
         this.dispatch({ kind: 'log-appended', id, first });
       },
       (error: EngramError) => {
+        this.stall.ended();
         if (error.code === 'log_failed') return this.#fail(error);
         this.appends.diskError = error;
         this.dispatch({ kind: 'log-append-failed', id, indeterminate: false, message: error.message });
