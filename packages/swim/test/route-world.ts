@@ -35,12 +35,12 @@ export class RouteWorld {
     return started;
   }
 
-  async add(release = today): Promise<void> {
+  async add(release = today, advertise?: string): Promise<void> {
     const name = `n${this.#count}`;
     const address = addressOf(this.#count);
     this.#count += 1;
     const boot = (env: SimEnv): object => {
-      void this.#boot(name, env, release);
+      void this.#boot(name, env, release, advertise);
       return {};
     };
     this.world.addNode(name, boot, { address });
@@ -94,9 +94,10 @@ export class RouteWorld {
     return this.outcome(this.node(from).request(to, 'hello', { timeoutMs }));
   }
 
-  async #boot(name: string, env: SimEnv, release: Release): Promise<void> {
+  async #boot(name: string, env: SimEnv, release: Release, advertise: string | undefined): Promise<void> {
     const options = { cluster: 'test', name, bind: env.address, seeds: [0, 1].map(addressOf), preset: this.#preset };
-    const node = await release.createSwim({ ...options, clock: env.clock, machine: release.simulatedMachine(env) });
+    const machine = release.simulatedMachine(env);
+    const node = await release.createSwim({ ...options, ...(advertise && { advertise }), clock: env.clock, machine });
     const note = (from: string, bytes: Uint8Array): void => {
       this.received.push(`${from} > ${name}: ${Buffer.from(bytes).toString()}`);
     };

@@ -230,6 +230,14 @@ describe('the warning', () => {
     expect(told(sim)).toEqual(expected);
   });
 
+  test('of a wrong advertised address comes although that member keeps dying and coming back', async () => {
+    const sim = await RouteWorld.start(2);
+    await sim.add(undefined, '10.9.9.9:8000');
+    await sim.run(60_000);
+    expect(told(sim)).toEqual(['n0 TCP,UDP 8000', 'n1 TCP,UDP 8000']);
+    expect(sim.warnings[0].message).toContain('check the option advertise of n2');
+  });
+
   test.each<[string, (sim: RouteWorld) => void]>([
     ['loss', ({ world }) => world.network.disturb('*', '*', { loss: 0.3, streamRefuse: 0.2 })],
     ['a pause', ({ world }) => world.node('n2').pause(20_000)],

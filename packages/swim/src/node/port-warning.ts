@@ -16,6 +16,7 @@ export function blockedEvent(self: string, { id, address }: Member, protocols: r
     `${self} cannot reach ${names} port ${port} of ${id} (${address}), although that member is running.`,
     ...protocols.map((protocol) => consequences[protocol]),
     `Allow ${names} on that port between all members, in the firewalls and port mappings of both machines.`,
+    ...(protocols.length > 1 ? [`If that is not its address, check the option advertise of ${id}.`] : []),
   ].join(' ');
   return { member: id, protocols, port, message };
 }

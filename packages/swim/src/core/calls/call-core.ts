@@ -179,7 +179,7 @@ export class CallCore implements Core<CallEvent, CallEffect> {
     this.#caller.memberChanged(member, now);
     this.#responder.memberChanged(member);
     this.#watch.memberChanged(member, now);
-    this.#ports.memberChanged(member);
+    this.#ports.memberChanged(member, now);
   }
 
   #stop(error: CallError): void {

@@ -8,7 +8,7 @@ import { encodePing } from './hello.js';
 import type { Protocol } from './messages.js';
 
 interface Check {
-  readonly member: Member;
+  member: Member;
   /** The protocol whose failure began the check. The check ends when it works. */
   readonly doubted: Protocol;
   /** The protocols that have not worked since the check began. */
@@ -18,6 +18,8 @@ interface Check {
   steps: number;
   /** The steps in which the member has shown that it runs. */
   livingSteps: number;
+  /** The steps since the last of those. */
+  silentSteps: number;
   hasAnswered: boolean;
   search: Search | undefined;
 }
@@ -25,11 +27,12 @@ interface Check {
 /** With these pings, a path that loses half of its datagrams passes for a blocked one in one check of 100 000. */
 const livingStepsNeeded = 10;
 const pingsPerStep = 4;
-const stepsMax = 60;
+const silentStepsMax = 60;
 
 /**
  * Tells a blocked protocol from loss, a pause and a partition. It pings and dials one member in each period. A protocol is
- * blocked if it never works, although the member shows in ten periods that it runs.
+ * blocked if it never works, although the member shows in ten periods that it runs. A check outlasts a death, because a
+ * member that can send but cannot be contacted, such as one that advertises a wrong address, keeps dying and coming back.
  *
  * A protocol is reported once, whatever the number of members that it concerns. It can be reported again after it has
  * worked for the member that was named, or that member has been replaced.
@@ -39,6 +42,7 @@ export class PortCheck {
   readonly #dialer: Dialer;
   readonly #reported = new Map<Protocol, Member>();
   #check: Check | undefined;
+  #lastDead: Member | undefined;
 
   constructor(context: CallContext, dialer: Dialer) {
     this.#context = context;
@@ -55,9 +59,11 @@ export class PortCheck {
 
   failed(name: NodeId, protocol: Protocol, now: Instant): void {
     const { membership, random, watchesRoutes } = this.#context;
-    if (!watchesRoutes || this.#check || this.#reported.has(protocol)) return;
+    const isBusy = this.#check !== undefined && isReachable(this.#check.member);
+    if (!watchesRoutes || isBusy || this.#reported.has(protocol)) return;
     const member = membership.member(name);
     if (!member || !isReachable(member)) return;
+    this.stop();
     this.#check = {
       member,
       doubted: protocol,
@@ -66,6 +72,7 @@ export class PortCheck {
       stepAt: plusMs(now, membership.options.periodMs),
       steps: 0,
       livingSteps: 0,
+      silentSteps: 0,
       hasAnswered: false,
       search: undefined,
     };
@@ -90,12 +97,16 @@ export class PortCheck {
     if (messages.some((message) => message.kind === 'ack' && message.seq === token)) this.worked(from.id, 'UDP');
   }
 
-  memberChanged(member: Member): void {
+  memberChanged(member: Member, now: Instant): void {
     const replaces = (earlier: Member): boolean =>
       earlier.id === member.id && (member.state === 'left' || member.generation !== earlier.generation);
     for (const [protocol, named] of this.#reported) if (replaces(named)) this.#reported.delete(protocol);
-    const checked = this.#check?.member;
-    if (checked?.id === member.id && (replaces(checked) || !isReachable(member))) this.stop();
+    this.#noticeRevival(member, now);
+    const check = this.#check;
+    if (check?.member.id !== member.id) return;
+    if (replaces(check.member)) return this.stop();
+    check.hasAnswered ||= member.incarnation > check.member.incarnation;
+    check.member = member;
   }
 
   wake(now: Instant): void {
@@ -103,9 +114,10 @@ export class PortCheck {
     if (!check || check.stepAt > now) return;
     check.steps += 1;
     if (check.hasAnswered) check.livingSteps += 1;
+    check.silentSteps = check.hasAnswered ? 0 : check.silentSteps + 1;
     check.hasAnswered = false;
     if (check.livingSteps === livingStepsNeeded) this.#report(check);
-    else if (check.steps === stepsMax) this.stop();
+    else if (check.silentSteps === silentStepsMax) this.stop();
     else this.#step(check, now);
   }
 
@@ -114,9 +126,19 @@ export class PortCheck {
     this.#check = undefined;
   }
 
+  /** A member that cannot be contacted dies before a search for it can fail, so its return begins the check. */
+  #noticeRevival(member: Member, now: Instant): void {
+    if (member.state === 'dead') this.#lastDead = member;
+    if (member.state !== 'alive' || member.id !== this.#lastDead?.id) return;
+    const isSameProcess = member.generation === this.#lastDead.generation;
+    this.#lastDead = undefined;
+    if (isSameProcess && member.id !== this.#check?.member.id) this.failed(member.id, 'UDP', now);
+  }
+
   #step(check: Check, now: Instant): void {
     const { member } = check;
     check.stepAt = plusMs(now, this.#context.membership.options.periodMs);
+    if (!isReachable(member) && check.silentSteps > 0) return;
     const bytes = encodePing(this.#context, member.id, check.token);
     const pings = check.failing.has('UDP') ? pingsPerStep : 1;
     for (let sent = 0; sent < pings; sent++) this.#context.emit({ kind: 'send-datagram', to: member.address, bytes });
