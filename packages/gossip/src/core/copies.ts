@@ -65,8 +65,8 @@ export class Copies {
       id,
       tree: records.trees[0]!,
       wantsAll: records.actor?.isInDoubt ?? false,
-      // Programs with a merge rely on opening beside a peer with another key, which is then reported.
-      needsKey: !records.trees.includes(plainTree),
+      // Programs with a merge rely on opening beside a peer with another key, which is then reported, or a member that has just died.
+      isStrict: !records.trees.includes(plainTree),
       transferFrom: (peer, offer) => this.#transferFrom(peer, offer),
     });
     this.phase = 'opening';

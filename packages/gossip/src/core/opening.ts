@@ -20,8 +20,8 @@ export interface Opener {
   readonly tree: string;
   /** Whether it is of use to know of every peer that it has nothing more. */
   readonly wantsAll: boolean;
-  /** Whether a peer with another key fails the opening. */
-  readonly needsKey: boolean;
+  /** Whether the opening also fails for a peer with another key, and for one that leaves the list without a word. */
+  readonly isStrict: boolean;
   transferFrom(peer: string, offer: Offer): Transfer;
 }
 
@@ -93,20 +93,22 @@ export class Opening {
   }
 
   #failureOf(peers: readonly Contact[], now: Instant): OpeningResult | undefined {
+    // Swim strikes a busy member from the list like a dead one. Only an open map can say that there is no content to miss.
+    const countsUnlisted = this.#opener.isStrict && !peers.some(({ offer }) => offer?.phase === 'open');
     for (const contact of peers) {
-      const cause = this.#causeAt(contact, now);
+      const cause = this.#causeAt(contact, countsUnlisted, now);
       if (cause) return { kind: 'not-opened', peer: contact.name, cause };
     }
     return undefined;
   }
 
   /** Why a peer that is no source keeps this map from opening without a copy. */
-  #causeAt(contact: Contact, now: Instant): OpeningFailure | undefined {
+  #causeAt(contact: Contact, countsUnlisted: boolean, now: Instant): OpeningFailure | undefined {
     const { name, offer, outcome, hasAccepted, isListed } = contact;
     if (offer && offer.tree !== this.#opener.tree) return 'other-kind';
-    if (outcome === 'denied') return this.#opener.needsKey ? 'denied' : undefined;
-    // A peer that is struck from the list before it has offered anything, as swim does with a dead member, was never there.
-    const mayHoldContent = this.#holders.has(name) || (!offer && isListed && (hasAccepted || outcome === undefined));
+    if (outcome === 'denied') return this.#opener.isStrict ? 'denied' : undefined;
+    const isThere = (isListed || countsUnlisted) && (hasAccepted || outcome === undefined);
+    const mayHoldContent = this.#holders.has(name) || (!offer && isThere);
     if (!mayHoldContent) return undefined;
     return mayRespond(contact) && isSilentFor(contact, openingSilenceMs, now) ? 'silent' : 'gone';
   }

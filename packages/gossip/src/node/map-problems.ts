@@ -17,7 +17,7 @@ export function openingError(name: string, records: Records, peer: string, cause
       return new EngramError('unavailable', message, { details, hint });
     }
     case 'gone': {
-      const message = `${start}: it stopped before the copy was complete, and no other peer has content.`;
+      const message = `${start}: it stopped responding before the copy was complete, and no other peer has content.`;
       return new EngramError('unavailable', message, { details, hint });
     }
     case 'denied':

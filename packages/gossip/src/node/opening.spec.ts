@@ -95,6 +95,26 @@ test('a peer that accepts the connection and then stops fails the opening', asyn
   await expect(openSharedMap({ peers: [peer] })).rejects.toMatchObject({ code: 'unavailable', details: { peer } });
 });
 
+test('a map does not open empty when swim gives up on the only other member, which may be busy', async () => {
+  const members = { reachable: [{ name: 'busy' }] };
+  let changed;
+  const swim = {
+    name: 'new',
+    members,
+    handle: () => () => undefined,
+    on(_type, listener) {
+      changed = listener;
+      return () => undefined;
+    },
+    async request() {
+      members.reachable = [];
+      changed();
+      throw Object.assign(new Error('busy is dead'), { code: 'unavailable' });
+    },
+  };
+  await expect(openSharedMap({ swim })).rejects.toMatchObject({ code: 'unavailable', details: { peer: 'busy' } });
+});
+
 test('a peer that never responds causes one warning', async () => {
   const warnings = warningsOf('ENGRAM_PEER_SILENT');
   await using running = await openSharedMap();
