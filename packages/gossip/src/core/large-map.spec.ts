@@ -14,6 +14,7 @@ test('keys are found, replaced and deleted before and after the map has begun to
     -1,
     undefined,
   ]);
+  expect(map.has(undefined)).toBe(false);
   expect(map.size).toBe(65_998);
   expect([...map.keys()]).toHaveLength(65_998);
 });

@@ -56,7 +56,8 @@ export class LargeMap<Value> {
   }
 
   #mapOf(key: string): Map<string, Value> {
-    if (!this.#firstHashes) return this.#first;
+    // A user may look up anything, such as the undefined address of a closed socket.
+    if (!this.#firstHashes || typeof key !== 'string') return this.#first;
     const hash = hashOf(key);
     const bit = hash >>> (32 - filterBits);
     const mayBeFirst = (this.#firstHashes[bit >>> 3]! & (1 << (bit & 7))) !== 0;

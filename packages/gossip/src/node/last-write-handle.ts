@@ -53,7 +53,7 @@ export class LastWriteHandle<Value> implements LastWriteMap<Value> {
 
   async start(signal: AbortSignal | undefined): Promise<void> {
     const records = this.#records;
-    const hasStoredKeys = records.size > 0;
+    const hasStoredRecords = records.all().next().done !== true;
     try {
       await this.#driver.open(signal);
     } catch (error) {
@@ -61,7 +61,7 @@ export class LastWriteHandle<Value> implements LastWriteMap<Value> {
       throw error;
     }
     records.opened();
-    if (hasStoredKeys) await this.#dropObsolete();
+    if (hasStoredRecords) await this.#dropObsolete();
     this.#advance();
     this.#scheduleExpiry();
     records.onValue = (key, before, after) => this.#valueChanged(key, before, after);
@@ -137,6 +137,8 @@ export class LastWriteHandle<Value> implements LastWriteMap<Value> {
   }
 
   delete(key: string): boolean {
+    // Closing has ended the tie. The connection that it stood for may end later.
+    if (this.#driver.isClosed && this.#records.hasTied(key)) return false;
     checkWritable(key, this.#driver);
     // No map has such a key. At peers, the tombstone would delete another one.
     if (!isWellFormed(key)) return false;

@@ -1,9 +1,11 @@
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
+import { LastWriteRecords } from '../core/last-write/last-write-records.js';
 import { openSharedMap, type LastWriteMapOptions } from '../index.js';
+import { headerOf, lineOf } from './map-file-format.js';
 
 const quickly = { interval: 5 };
 
@@ -38,6 +40,12 @@ test('the map reads like a Map', async () => {
   const visited = new Map();
   map.forEach((value, key) => visited.set(key, value));
   expect(visited).toEqual(expected);
+});
+
+test('a key that is deleted and set again comes last, as in a Map', async () => {
+  const map = await open();
+  map.set('used', 1).set('oldest', 1).delete('used');
+  expect([...map.set('used', 1).keys()]).toEqual(['oldest', 'used']);
 });
 
 test('a value is a frozen copy, which stays the same object until the key changes', async () => {
@@ -90,6 +98,31 @@ test('tied keys go at once when their process closes the map', async () => {
   await expect.poll(() => here.size, quickly).toBe(2);
   await there.close();
   expect([...here.keys()]).toEqual(['flag']);
+});
+
+test('a connection that ends after the map has closed may still delete its tied key', async () => {
+  const map = await open();
+  await map.set('ann', 1, { tied: true }).set('flag', 1).close();
+  expect(map.delete('ann')).toBe(false);
+  expect(() => map.delete('flag')).toThrow('The map is closed');
+});
+
+test('a map whose keys were all deleted long ago takes none back from a peer with an old directory', async () => {
+  const records = new LastWriteRecords('0000000001', 0);
+  const save = async () => {
+    const directory = await newDirectory();
+    const lines = Array.from(records.all(), ([tree, key]) => lineOf(tree, key, records.textOf(tree, key)!));
+    await writeFile(join(directory, 'map.map'), headerOf('map', 3) + lines.join(''));
+    return directory;
+  };
+  records.advance(Date.now() - 60_000);
+  records.set('deleted', '1');
+  const old = await open({ directory: await save() });
+  records.delete('deleted');
+  records.advance(Date.now());
+  for (let tick = 0; tick < 30; tick++) records.tick();
+  records.collect();
+  expect(await open({ directory: await save(), peers: [old.address] })).toHaveProperty('size', 0);
 });
 
 test('a directory keeps values, deletes and the order of fields, but no tied key', async () => {

@@ -30,6 +30,9 @@ export class Horizon {
   /** How far the present collection may go, and how much it has yet to drop. */
   #limitMs = 0;
   #excess = 0;
+  /** The time of the latest remains that this map has dropped, or has noticed as missed. */
+  #droppedMs = 0;
+  #hasMissed = false;
 
   constructor(stamps: Stamps, remains: readonly Remains[], kept: number, raised: () => void) {
     this.#stamps = stamps;
@@ -62,14 +65,29 @@ export class Horizon {
     while (dropped < dropsPerTurn) {
       const oldest = this.#remains.reduce((a, b) => (b.oldestRemainsMs < a.oldestRemainsMs ? b : a));
       const atMs = oldest.oldestRemainsMs;
+      if (atMs > ms && this.#droppedMs < ms) {
+        this.#hasMissed = true;
+        this.#droppedMs = ms;
+      }
       if (atMs > ms && (this.#excess <= 0 || atMs > this.#limitMs)) break;
       ms = Math.max(ms, atMs);
+      this.#droppedMs = Math.max(this.#droppedMs, atMs);
       const weight = oldest.dropOldestRemains();
       this.#excess -= weight;
       dropped += weight;
     }
     this.#raise(ms);
     return dropped >= dropsPerTurn;
+  }
+
+  /**
+   * Whether peers have dropped remains that this map never had, since the last call. The horizon is the time of a dropped record,
+   * which a map that was in touch has too.
+   */
+  takeMissed(): boolean {
+    const hasMissed = this.#hasMissed;
+    this.#hasMissed = false;
+    return hasMissed;
   }
 
   #raise(ms: number): void {

@@ -159,6 +159,18 @@ describe('after tombstones were dropped', () => {
     expect(old.size).toBe(0);
   });
 
+  test('a running copy drops its deleted keys, although the only peer that knew of them has left', () => {
+    const a = replica();
+    const cutOff = replica();
+    for (const key of ['deleted', 'kept']) a.set(key, '1');
+    send(a, cutOff);
+    a.delete('deleted');
+    forget(a);
+    send(a, cutOff);
+    pass(16, cutOff);
+    expect(keysOf(cutOff)).toEqual(['kept']);
+  });
+
   test('a set that was later than the delete, and had not heard of it, stays', () => {
     const a = replica();
     const cutOff = replica(1);

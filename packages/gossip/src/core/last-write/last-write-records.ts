@@ -47,6 +47,9 @@ export class LastWriteRecords implements Records {
   #size = 0;
   #ticks = 0;
   #isOpen = false;
+  /** The tick at which a map that has missed tombstones looks for the sets that they deleted. Later writes arrive before it. */
+  #sweepAtTick: number | undefined;
+  #sweep: Generator<void> | undefined;
 
   /** @param self Names this start of the map, in `writerLength` digits. */
   constructor(self: string, kept = keptRemains) {
@@ -98,6 +101,11 @@ export class LastWriteRecords implements Records {
     return this.#live(key) !== undefined;
   }
 
+  /** Whether this process has tied the key, even if it has deleted it since. */
+  hasTied(key: string): boolean {
+    return this.#ties.isOwn(key);
+  }
+
   /** The JSON of the value of a key. */
   json(key: string): string | undefined {
     const text = this.#live(key);
@@ -142,11 +150,16 @@ export class LastWriteRecords implements Records {
     this.#ties.owners.tick();
     this.#ticks += 1;
     if (this.#ticks % ticksPerMark === 0) this.#horizon.mark();
+    if (this.#ticks !== this.#sweepAtTick) return;
+    this.#sweepAtTick = undefined;
+    this.#sweep = this.dropObsolete();
   }
 
-  /** Drops some remains, and returns whether there may be more. */
+  /** Drops some remains or obsolete sets, and returns whether there may be more. */
   collect(): boolean {
-    return this.#horizon.collect();
+    if (this.#horizon.collect()) return true;
+    if (this.#sweepAtTick === undefined && this.#horizon.takeMissed()) this.#sweepAtTick = this.#ticks + ticksPerMark;
+    return this.#sweep?.next().done === false;
   }
 
   /** The map has the content of its peers, or has found none. */
@@ -154,7 +167,7 @@ export class LastWriteRecords implements Records {
     this.#isOpen = true;
   }
 
-  /** Drops the sets that were replaced and forgotten while their file was away. It yields after each turn's work. */
+  /** Drops the sets that were replaced and forgotten while this map or its file was away. It yields after each turn's work. */
   *dropObsolete(): Generator<void> {
     if (this.#horizon.ms === 0) return;
     let checks = 0;

@@ -143,8 +143,10 @@ export class WriteTable implements Remains {
     if (before !== undefined) this.#deadlines.remove(deadlineOf(before), key);
     else if (present !== undefined) this.#removeRemains(key, present);
 
+    // As in a `Map`, a key that returns goes to the end.
+    const hasReturned = present !== undefined && before === undefined && after !== undefined;
+    if (!isKept || hasReturned) this.#texts.delete(key);
     if (isKept) this.#texts.set(key, text);
-    else this.#texts.delete(key);
     const deadline = after === undefined ? 0 : deadlineOf(after);
     if (deadline !== 0) this.#deadlines.add(deadline, key);
     if (isKept && after === undefined) this.#addRemains(key, text);
