@@ -97,6 +97,19 @@ describe('a broadcast', () => {
     expect(sim.texts(newcomer)).toEqual([]);
   });
 
+  test('is handed over by its only holder, which leaves just after the sender has crashed', async () => {
+    const sim = await BroadcastWorld.start(3);
+    await sim.node('n0').broadcast('t', 'first');
+    await sim.run(50);
+    sim.world.network.block(['n0'], ['n2']);
+    await sim.node('n0').broadcast('t', 'last');
+    await sim.run(50);
+    sim.crash('n0');
+    void sim.leave('n1');
+    await sim.run(6_000);
+    expect(sim.texts('n2')).toEqual(['first', 'last']);
+  });
+
   test('goes down a tree in order, and around a member that has crashed', async () => {
     const sim = await BroadcastWorld.start(16, { limits: { nearest: 1 } });
     await sim.node('n0').broadcast('t', 'first');

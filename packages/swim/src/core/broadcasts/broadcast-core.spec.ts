@@ -86,7 +86,7 @@ test('a period after a broadcast, a neighbour is asked about it, and gets it if 
 test('a neighbour that puts a repair off is asked again', () => {
   const node = nodeOf('b');
   node.receive('x', 1_000);
-  expect(node.gets('b', [askLater])).toEqual([]);
+  expect(node.gets('b', [askLater(0)])).toEqual([]);
   expect(node.wait(500)).toEqual(['b: ']);
 });
 
@@ -98,7 +98,7 @@ test('a node puts repairs off while the tree brings it the log', () => {
     return core.handle({ kind: 'update-received', segments, at }, at)[0].ends;
   };
   endsAt(0, { arc: 0, entries: [{ topic: 'x', bytes, ageMs: 0 }] });
-  expect(endsAt(999, { first: 5 })).toEqual([askLater]);
+  expect(endsAt(999, { first: 5 })).toEqual([askLater(1)]);
   expect(endsAt(1_000, { first: 5 })).toEqual([1]);
 });
 

@@ -220,7 +220,7 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
 
   #responseTo({ arc, first, entries }: Segment, log: BroadcastLog, now: Instant): number {
     const isRepair = arc === undefined && (entries.length > 0 || first > log.end);
-    return isRepair && clockMs(now) < log.fedUntilMs ? askLater : log.end;
+    return isRepair && clockMs(now) < log.fedUntilMs ? askLater(log.end) : log.end;
   }
 
   #grew(log: BroadcastLog, from: number): void {
@@ -336,8 +336,10 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
     this.#finish(link, isConfirmed, now);
   }
 
-  #confirm(link: Link, log: BroadcastLog, end: number, now: Instant): void {
-    if (end !== askLater) return link.confirm(log, end);
+  #confirm(link: Link, log: BroadcastLog, response: number, now: Instant): void {
+    const end = response < 0 ? askLater(response) : response;
+    // A node that leaves cannot ask later, and may be the only one that has these entries.
+    if (response >= 0 || end < (this.#handOver.get(log) ?? 0)) return link.confirm(log, end);
     // The link has become a branch for this log during the call. Its next segment is no repair.
     if (link.carries(log)) return;
     this.#repairs.askAgain(log, link.debts.get(log)?.goal ?? log.end, clockMs(now));

@@ -39,8 +39,13 @@ export type EarlierForm = 'batches' | 'gossip';
 /** What became of an update: the end of each of its logs at the receiver, or why there is none. */
 export type UpdateResult = readonly number[] | EarlierForm | 'failed';
 
-/** In place of an end: the tree is still bringing this log, so a repair would only repeat it. */
-export const askLater = -1;
+/**
+ * In place of an end: the tree is still bringing this log, so a repair would only repeat it. The result is negative,
+ * and this function turns it back into the end.
+ */
+export function askLater(end: number): number {
+  return -1 - end;
+}
 
 /** An upper bound of what a segment without entries adds to an update. */
 export const segmentBytesMax = 112;
@@ -99,7 +104,7 @@ function readSegment(items: readonly unknown[], start: number): Segment | undefi
 }
 
 function isEnd(value: unknown): value is number {
-  return value === askLater || isWhole(value);
+  return Number.isSafeInteger(value);
 }
 
 function isWholeOrAbsent(value: unknown): value is number {
