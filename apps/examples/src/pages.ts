@@ -24,9 +24,8 @@ if (ROLE === 'worker') node.handle((path) => `${path} rendered by ${NAME} at ${D
 // It holds promises, so that an invalidation also removes a page that is still being rendered.
 const cache = new Map<string, Promise<Uint8Array>>();
 node.on('broadcast', ({ bytes }) => cache.delete(bytes.toString()));
-// A member may have invalidated pages while it was apart.
-node.on('joined', () => cache.clear());
-node.on('broadcasts-missed', () => cache.clear());
+// A member may have invalidated pages while it was apart, or just before it crashed.
+for (const type of ['joined', 'dead', 'restarted', 'broadcasts-missed'] as const) node.on(type, () => cache.clear());
 
 async function render(path: string, untried = workers()): Promise<Uint8Array> {
   if (untried.length === 0) throw new Error('no worker answers');
