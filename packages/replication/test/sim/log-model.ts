@@ -163,8 +163,9 @@ export class LogModel {
     const firstPosition = this.#firstPositions.get(texts[0]!);
     if (firstPosition !== undefined) this.count('rescued entries');
     if (outcome !== 'acknowledged') return;
+    // A caller whose response was lost may find its entry only after the rescue, and then gets the new position.
     this.check(
-      (firstPosition ?? position) === append.position,
+      append.position === position || append.position === firstPosition,
       `${texts} was acknowledged at ${append.position}, and is at ${position} with the first position ${firstPosition}`,
     );
   }
