@@ -56,6 +56,16 @@ export async function overlappingFaults(trial: Trial): Promise<void> {
       later(2_000, () => (one.syncMs = 1));
     },
     (one) => {
+      one.syncMs = 4_000;
+      later(1_000, () => (one.syncMs = 1));
+    },
+    // The disk has room for a few more entries, or only for the records of cursors.
+    (one) => {
+      one.files.sizeBytes = 1e9;
+      one.files.sizeBytes -= one.files.freeBytes - random.below(8_000);
+      later(3_000, () => (one.files.sizeBytes = Infinity));
+    },
+    (one) => {
       one.files.isFull = true;
       later(2_000, () => (one.files.isFull = false));
     },
