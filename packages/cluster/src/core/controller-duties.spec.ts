@@ -66,6 +66,15 @@ test('primaries move for balance once membership is stable, each second those of
   expect([9_000, 10_000, 10_999, 11_000].map(doneBy)).toEqual([[], one, [], one]);
 });
 
+test.each([
+  [64, 16],
+  [256, 64],
+  [1_024, 192],
+])('one plan for %i partitions hands over %i of them', (partitions, handOvers) => {
+  const { doneBy } = dutiesOf('a', ledBy('a'.repeat(partitions)));
+  expect(doneBy(10_000)).toHaveLength(handOvers);
+});
+
 test('no primary moves to a slow disk', () => {
   expect(dutiesOf('a', ledBy('aab'), { c: { hasSlowDisk: true } }).doneBy(10_000)).toEqual([]);
 });

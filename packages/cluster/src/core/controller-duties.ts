@@ -32,6 +32,11 @@ const hurriedPlanEveryMs = 150;
 /** How long membership must be unchanged before missing replicas are created. Balance waits for `stabilizationMs`. */
 const missingCalmMs = 1_000;
 
+/** A plan hands over a share of the partitions, so that a large table takes no more plans than a small one, up to a bound. */
+function handOversFor({ partitions }: ClusterMap): number {
+  return Math.min(Math.max(16, Math.ceil(partitions / 4)), 192);
+}
+
 type DutyOptions = Required<
   Pick<ClusterCoreOptions, 'founding' | 'lostMs' | 'stabilizationMs' | 'gathersPrimaries' | 'seating'>
 >;
@@ -191,6 +196,7 @@ export class ControllerDuties {
     const seen = [mayBalance, ...map.roster.map(({ id }) => [id, isThere(id), isLost(id), standingOf(id)])].join();
     if (this.#inPlace?.map === map && this.#inPlace.seen === seen) return;
     const { content, handOvers } = nextMoves(map, isThere, map.policies.strategy ?? founding.strategy, {
+      handOvers: handOversFor(map),
       missingOnly: !mayBalance,
       leaversOnly: isHurried,
       gathersPrimaries,
