@@ -2,6 +2,7 @@ import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { expect } from 'vitest';
 import { closedPort } from './scripted-server.js';
 
 /** The etcd program for the tests. `ETCD_BIN` replaces the one in `PATH`. */
@@ -62,6 +63,8 @@ export class EtcdServer implements AsyncDisposable {
 
   /** Adds a learner to the cluster of this single member. */
   async addLearner(): Promise<EtcdServer> {
+    // A member exits if it joins before the cluster has decided on its version.
+    await expect.poll(() => this.#versions(), { timeout: 20_000 }).not.toContain('not_decided');
     const peerPort = await closedPort();
     const peer = `http://127.0.0.1:${peerPort}`;
     await this.ask('cluster/member/add', { peerURLs: [peer], isLearner: true });
@@ -70,6 +73,11 @@ export class EtcdServer implements AsyncDisposable {
     const learner = new EtcdServer(await closedPort(), peerPort, 'http', flags);
     await learner.up();
     return learner;
+  }
+
+  async #versions(): Promise<string> {
+    const response = await fetch(`http://${this.address}/version`);
+    return await response.text();
   }
 
   /** Stops the process. Its connections stay open, and it accepts new ones. */
