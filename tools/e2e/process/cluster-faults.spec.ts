@@ -101,7 +101,10 @@ describe.runIf(missingSmallDisk === undefined)(
       await copies.waitForReplicas(copies.others(full));
       expect((await copies.nodesWithMemory(full)).size).toBeLessThan(copies.acknowledged.size);
       expect((await status(full)).status).toBe('degraded');
-      expect((await status(leading)).status).toBe('healthy');
+      await expect
+        .poll(async () => (await status(leading)).reasons, { timeout: limitMs })
+        .toEqual(['the copies on engram-3 do not count, because its disk is full']);
+      expect((await copies.ask(leading, 'GET', '/readyz')).status).toBe(200);
       // During that time it cannot write its votes to disk.
       for (const verb of ['pause', 'resume'])
         expect((await copies.ask(leading, 'POST', `/api/v1/cluster/rebalance/${verb}`)).status).toBe(202);
