@@ -15,6 +15,7 @@ import { filteredParts, measureFiltered } from './figures/filtered.js';
 import { measureMillion, millionParts } from './figures/million.js';
 import { measureMixed } from './figures/mixed.js';
 import { measureNodes } from './figures/nodes.js';
+import { measureOverhead } from './figures/overhead.js';
 import { measureOverload, overloadParts } from './figures/overload.js';
 import { measurePeers, peerParts } from './figures/peers.js';
 import { measurePatterns } from './figures/patterns.js';
@@ -54,6 +55,7 @@ const measurements: Readonly<Record<string, (world: BenchContext, parts: readonl
   'rolling-restart': measureRollingRestart,
   'half-lost': measureHalfLost,
   'cluster-writes': measureClusterWrites,
+  overhead: measureOverhead,
   nodes: measureNodes,
   'longest-turn': measureLongestTurn,
   purge: measurePurge,

@@ -22,6 +22,7 @@ export const programs: ReadonlyMap<string, { readonly file: string; readonly mea
     log: { file: 'log/main.ts', measures: 'replicated appends and failover, beside NATS JetStream' },
     'map-size': { file: 'gossip/size.ts', measures: 'joining and changing a large shared map, beside Yjs' },
     membership: { file: 'membership/main.ts', measures: 'failure detection, beside Serf' },
+    moves: { file: 'moves/main.ts', measures: 'adding, decommissioning and upgrading servers under a client' },
     owners: { file: 'owners.ts', measures: 'the owners of a key, beside hashring' },
     'query-replicas': { file: 'query/replicas.ts', measures: 'p99 of a search with one slow machine, in virtual time' },
     'query-streams': { file: 'query/streams.ts', measures: 'the CPU time of streamed hits, beside arrays' },

@@ -108,7 +108,6 @@ async function compareWrites(
     await new Series(ours.recalls, CONNECTIONS).round(2 * warmUpMs);
     await inTurns(world, [recalls], 3, (one) => one.round(roundMs * 0.3));
   }
-  const tail = `p99 at ${TAIL_PER_SECOND} writes per second`;
   return {
     slowest,
     bars: [...closed, ...open, ...(recalls ? [recalls] : [])].map((one) => one.bar()),
@@ -118,8 +117,8 @@ async function compareWrites(
       ...rateAndCpu('to the primary ÷ JSON gateway of the leader', direct, gatewayDirect),
       ...rateAndCpu('to any node ÷ JSON gateway', any, gatewayAny),
       ...rateAndCpu('@engram/client ÷ raw connections to any node', client, any, { atLeast: 1.2 }),
-      ...p99(`to the primary ÷ etcd at its leader: ${tail}`, paced[0], paced[1]),
-      ...p99(`to any node ÷ etcd: ${tail}`, paced[2], paced[3]),
+      ...latencies('to the primary ÷ etcd at its leader', paced[0], paced[1]),
+      ...latencies('to any node ÷ etcd', paced[2], paced[3]),
       ...(recalls && direct ? projection(direct, recalls, await ours.memoriesPerSpace()) : []),
     ],
   };
@@ -185,11 +184,16 @@ function rateAndCpu(label: string, ours?: Series, theirs?: Series, rate?: Aim): 
 }
 
 /** Of all rounds together, because the median of the rounds would hide a pause that comes every few seconds. */
-function p99(label: string, ours?: Series, theirs?: Series): Finding[] {
+function latencies(label: string, ours?: Series, theirs?: Series): Finding[] {
   if (!ours || !theirs) return [];
-  const sides = { ours: ours.latency.summary().p99Ms, theirs: theirs.latency.summary().p99Ms, unit: 'ms' } as const;
+  const sidesOf = (quantile: 'p50Ms' | 'p99Ms'): Pick<Finding, 'value' | 'sides'> => {
+    const sides = { ours: ours.latency.summary()[quantile], theirs: theirs.latency.summary()[quantile] };
+    return { value: sides.ours / sides.theirs, sides: { ...sides, unit: 'ms' } };
+  };
+  const rate = `at ${TAIL_PER_SECOND} writes per second`;
   return [
-    { ...ratioOf(label, ours.p99Ms, theirs.p99Ms, 'ms', { atMost: 1.5 }), value: sides.ours / sides.theirs, sides },
+    { label: `${label}: p50 ${rate}`, unit: '×', aim: { atMost: 1.2 }, ...sidesOf('p50Ms') },
+    { ...ratioOf(`${label}: p99 ${rate}`, ours.p99Ms, theirs.p99Ms, 'ms', { atMost: 1.5 }), ...sidesOf('p99Ms') },
   ];
 }
 
