@@ -1,5 +1,6 @@
 import type { BinaryReader } from '@bufbuild/protobuf/wire';
 import { EngramError, nowMs, type NodeId } from '@engram/kernel';
+import { InFlight } from '@engram/kernel/internal/in-flight';
 import { wallClockMs as machineWallClockMs } from '@engram/kernel/node';
 import { decodeMessage, encodeMessage } from './codec.js';
 import { errorToDetail, asEngramError, type FailureContext } from './error-detail.js';
@@ -36,7 +37,7 @@ const answerBytesBeside = 16;
 export function serveForwardedCalls(stream: FrameStream, options: ServeForwardedOptions): FrameListener {
   const { peer, answer, metadata, stopping, callsMax = 1_024, wallClockMs = machineWallClockMs } = options;
   const { answerBytesMax = 64 * 1024 * 1024 } = options;
-  const atWork = new Map<number, ReceivedCall>();
+  const atWork = new InFlight<number, ReceivedCall>();
   const delay = new TransitDelay(nowMs(stream.clock));
   let waitingBytes = 0;
   const say = (answers: ForwardedAnswer[], isStopping = false): void => {
@@ -129,7 +130,7 @@ export function serveForwardedCalls(stream: FrameStream, options: ServeForwarded
     writable: () => parcels.flush(),
     closed() {
       stopping?.removeEventListener('abort', stop);
-      for (const call of atWork.values()) call.cancel();
+      for (const call of [...atWork.view.values()]) call.cancel();
     },
   };
 }

@@ -1,4 +1,5 @@
 import { assert, EngramError, msBetween, plusMs, type Instant, type NodeId } from '@engram/kernel';
+import { InFlight } from '@engram/kernel/internal/in-flight';
 import { decodeMessage, encodeMessage } from './codec.js';
 import { detailToError, asEngramError } from './error-detail.js';
 import type { CloseReason, FrameListener, FrameStream } from './frame-stream.js';
@@ -56,7 +57,7 @@ export class CallSender {
   readonly #options: CallSenderOptions;
   readonly #stream: FrameStream;
   readonly #beganAt: Instant;
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new InFlight<number, Waiting>();
   readonly #parcels: FrameBatcher<Waiting>;
   /** One timer serves all calls. It is due at the earliest deadline, or before if that call was answered. */
   #timer: { readonly at: Instant; readonly cancel: () => void } | undefined;
@@ -157,7 +158,7 @@ export class CallSender {
   #expire(): void {
     this.#timer = undefined;
     const now = this.#stream.clock.now();
-    for (const waiting of this.#waiting.values()) {
+    for (const waiting of [...this.#waiting.view.values()]) {
       if (waiting.deadline <= now) waiting.settle({ kind: 'timeout', written: waiting.written });
       else this.#wakeBy(waiting.deadline);
     }
@@ -225,7 +226,7 @@ export class CallSender {
   #closed(end: CloseReason): void {
     this.#retire();
     this.#timer?.cancel();
-    for (const waiting of [...this.#waiting.values()])
+    for (const waiting of [...this.#waiting.view.values()])
       waiting.settle({ kind: 'disconnected', written: waiting.written, end });
   }
 }
