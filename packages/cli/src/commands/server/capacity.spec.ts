@@ -52,7 +52,7 @@ describe('docs/operations/capacity.md', () => {
         .split('\n')
         .find((line) => line.startsWith(`| ${row} |`))!
         .match(/\d+/)![0];
-    const [three, alone] = ['CPU per write, sent to any node', 'CPU per write'].map(microsOf);
+    const [three, alone] = ['CPU per write, sent to any node', 'CPU per write, on a single server'].map(microsOf);
     expect(measured.writeThreeCopiesMs).toBeCloseTo(Number(three) / 1_000, 2);
     expect(measured.writeAloneMs).toBeCloseTo(Number(alone) / 1_000, 2);
     const { recalls, memoryBytes, vectorRecall } = measured;

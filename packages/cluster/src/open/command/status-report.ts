@@ -35,7 +35,7 @@ export function statusReport(status: NodeStatus): { readonly lines: readonly str
   // A follower applies its last batch late, so its count of keys would look like a loss.
   if (total > 0)
     lines.push(
-      `Format: ${format ?? 'unknown'}. Partitions: ${total}, of which ${underReplicated} lack a live replica. Clients of this node: ${clients}.`,
+      `Format: ${format ?? 'unknown'}. Partitions: ${total}, of which ${underReplicated} have too few working replicas. Clients of this node: ${clients}.`,
     );
   if (!metrics.hasQuorum && members.some(({ state }) => state === 'dead'))
     lines.push('Start the dead nodes with their disks. If those are lost, run `engram-cluster recover`.');
