@@ -4,9 +4,9 @@ import { promisify } from 'node:util';
 import type { BenchContext } from '../bench-context.js';
 import type { Figure } from '../figure.js';
 import { httpCallers } from '../http-load.js';
-import { usedSeconds } from '../node-cost.js';
 import { engramSystem, primariesOf } from '../peers/engram-system.js';
 import { PeerCluster } from '../peers/peer-cluster.js';
+import { loadOn } from '../peers/write-loads.js';
 import { inTurns, ratioOf, Series, type Caller } from '../rounds.js';
 
 const body = JSON.stringify({ content: 'The delivery has left the depot.' });
@@ -21,15 +21,10 @@ export async function measureOverhead(world: BenchContext): Promise<Figure> {
   const one = await PeerCluster.start(await engramSystem(world, 1));
   const three = await PeerCluster.start(await engramSystem(world, 3));
   try {
-    const seriesOf = (client: string, { servers }: PeerCluster, ack: string, at = 0): Series =>
-      new Series(
-        {
-          label: `${client}, ${servers.length} × Engram, ${ack}`,
-          cpuSeconds: () => servers.reduce((sum, server) => sum + usedSeconds(server), 0),
-          open: () => clients[client]!(servers[at]!.url, `/api/v1/memory?ack=${ack}`),
-        },
-        1,
-      );
+    const seriesOf = (client: string, cluster: PeerCluster, ack: string, at = 0): Series => {
+      const open = () => clients[client]!(cluster.servers[at]!.url, `/api/v1/memory?ack=${ack}`);
+      return new Series(loadOn(cluster, `${client}, ${ack}`, open), 1);
+    };
     const [primary] = await primariesOf(three.servers[0]!, ['default']);
     await seriesOf('one connection', one, 'local').round(warmUpMs);
     await seriesOf('one connection', three, 'quorum', primary).round(warmUpMs);

@@ -95,7 +95,7 @@ export function etcdLoads(cluster: PeerCluster, memories: readonly Buffer[]) {
   };
 }
 
-function loadOn({ servers, system }: PeerCluster, how: string, open: Load['open']): Load {
+export function loadOn({ servers, system }: PeerCluster, how: string, open: Load['open']): Load {
   return {
     label: `${servers.length} × ${system.name}, ${how}`,
     cpuSeconds: () => servers.reduce((sum, server) => sum + usedSeconds(server), 0),
