@@ -49,6 +49,8 @@ export class Assignments {
   readonly #ports: AssignmentPorts;
   /** Partitions that the map assigns to this primary, while leases of earlier primaries may still be valid or its log is unconfirmed. */
   readonly #heldBack = new Set<number>();
+  /** Replication takes one assignment for each epoch of a partition. */
+  readonly #assignedEpochs = new Map<number, number>();
 
   constructor(self: NodeId, ports: AssignmentPorts) {
     this.#self = self;
@@ -61,9 +63,10 @@ export class Assignments {
 
   /** Passes on the changed assignments, except those that earlier leases still forbid. */
   mapChanged(map: ClusterMap, before: ClusterMap | undefined, now: Instant): void {
-    const storagesChanged = before?.roster !== map.roster;
     const changed = [];
-    for (const [partition, placement] of map.table.entries()) {
+    for (let partition = 0; partition < map.table.length; partition++) {
+      const placement = map.table[partition]!;
+      if (this.#assignedEpochs.get(partition) === placement.epoch) continue;
       const earlier = before?.table[partition];
       // Includes replicas that now belong to other nodes: this one may be the only replica with a certain write.
       if (
@@ -72,7 +75,6 @@ export class Assignments {
         !this.#ports.hasReplica(partition)
       )
         continue;
-      if (earlier === placement && !storagesChanged) continue;
       if (this.#mustHoldBack(map, partition, now)) this.#heldBack.add(partition);
       else changed.push(partition);
     }
@@ -93,7 +95,10 @@ export class Assignments {
   }
 
   #assign(map: ClusterMap, partitions: readonly number[], now: Instant): void {
-    for (const partition of partitions) this.#heldBack.delete(partition);
+    for (const partition of partitions) {
+      this.#heldBack.delete(partition);
+      this.#assignedEpochs.set(partition, map.table[partition]!.epoch);
+    }
     const entries = partitions.map((partition) => assignmentOf(map, partition, this.#ports.storages()));
     if (entries.length > 0) this.#ports.assign(entries, now);
   }

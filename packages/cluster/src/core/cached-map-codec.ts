@@ -1,4 +1,4 @@
-import { clusterMapCodec, type MapContent, type ValueCodec } from '@engram/placement/core';
+import { clusterMapCodec, decodeMapAfter, type MapContent, type ValueCodec } from '@engram/placement/core';
 
 /** A change involves the present map and the next one. */
 const decodedMax = 2;
@@ -17,13 +17,18 @@ export const cachedMapCodec: ValueCodec<MapContent> = {
   decode(bytes) {
     const entry = decoded.find((each) => isEqual(each.bytes, bytes)) ?? {
       bytes,
-      content: clusterMapCodec.decode(bytes),
+      content: decodeMapAfter(bytes, decoded[0]?.content),
     };
     decoded = [entry, ...decoded.filter((each) => each !== entry)].slice(0, decodedMax);
     if (entry.content) encoded.set(entry.content, entry.bytes);
     return entry.content;
   },
 };
+
+/** An equal map that shares its unchanged placements with the maps before it, so that comparing them costs little. */
+export function sharedContent(content: MapContent): MapContent {
+  return cachedMapCodec.decode(cachedMapCodec.encode(content)) ?? content;
+}
 
 function isEqual(a: Uint8Array, b: Uint8Array): boolean {
   if (a.length !== b.length) return false;

@@ -55,6 +55,7 @@ import { TableBatches } from './leaving/table-batches.js';
 import { Leaves, type LeavesPorts } from './leaving/leaves.js';
 import { NamedMembers, type MemberRules } from './members/named-members.js';
 import { mayVote } from './members/seats.js';
+import { sharedContent } from './cached-map-codec.js';
 import { ControllerDuties } from './controller-duties.js';
 import { AdminDispatcher } from './admin-dispatcher.js';
 import { MoveTargets, type StalledTarget } from './move-targets.js';
@@ -710,7 +711,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     if (this.#source.isVoterChangePending(state, now)) return;
     if (this.#state?.version === state.version) return this.#votersSettled(state, now);
     const before = this.#map;
-    const map = clusterMapOf(state);
+    const map = clusterMapOf({ ...state, value: sharedContent(state.value) });
     this.#state = state;
     this.#map = map;
     this.#neighbours.updateMap(map);
@@ -733,6 +734,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     for (const node of this.#targets.learned(map, changes, now))
       this.#outbox.report('warn', 'moves to a node made no progress and were abandoned', { node });
     if (!this.#start.fresh) this.#replicas.restart.mapChanged(map, this.#neighbours.isInRoster);
+    this.#succession.reconciler.mapChanged(map, changes, now);
     // Assignments come first: a lease granted under this map must not cover partitions of which only the previous map
     // made this node primary.
     this.#replicas.assignments.mapChanged(this.#map, before, now);

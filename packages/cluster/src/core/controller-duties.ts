@@ -32,6 +32,9 @@ const hurriedPlanEveryMs = 150;
 /** How long membership must be unchanged before missing replicas are created. Balance waits for `stabilizationMs`. */
 const missingCalmMs = 1_000;
 
+/** Once a new node has received these replicas, the empty ones among the others move to it in one step. */
+const firstCopies = 32;
+
 /** A plan hands over a share of the partitions, so that a large table takes no more plans than a small one, up to a bound. */
 function handOversFor({ partitions }: ClusterMap): number {
   return Math.min(Math.max(16, Math.ceil(partitions / 4)), 192);
@@ -196,7 +199,8 @@ export class ControllerDuties {
     const seen = [mayBalance, ...map.roster.map(({ id }) => [id, isThere(id), isLost(id), standingOf(id)])].join();
     if (this.#inPlace?.map === map && this.#inPlace.seen === seen) return;
     const { content, handOvers } = nextMoves(map, isThere, map.policies.strategy ?? founding.strategy, {
-      handOvers: handOversFor(map),
+      handOvers: Infinity,
+      firstCopies,
       missingOnly: !mayBalance,
       leaversOnly: isHurried,
       gathersPrimaries,
@@ -207,7 +211,8 @@ export class ControllerDuties {
     // Handovers of one node share one map change. Those of several nodes would refuse each other's changes, while
     // the partitions accept no writes.
     const first = handOvers[0]?.from;
-    for (const { partition, from, to } of handOvers.filter((handOver) => handOver.from === first))
+    const ofFirst = handOvers.filter(({ from }) => from === first);
+    for (const { partition, from, to } of ofFirst.slice(0, handOversFor(map)))
       this.#ports.handOver(map, partition, from, to, now);
     if (content) writer.change(content, undefined, now);
   }

@@ -249,6 +249,23 @@ describe('moves', () => {
   });
 });
 
+describe('moves for balance to a node', () => {
+  const movesIn = (table) => {
+    const { content } = nextMoves(mapOf(['a', 'b', 'c', 'd'], table), everybody, 'random', { firstCopies: 2 });
+    return (content?.table ?? table).filter(({ moving }) => moving).length;
+  };
+  const table = Array.from({ length: 16 }, () => abc);
+
+  test('are few while it has no replica, those under way included', () => {
+    const underWay = placed('a', ['b', 'c'], { moving: { from: node('c'), to: node('d') } });
+    expect(movesIn(table.with(0, underWay))).toBe(2);
+  });
+
+  test('are not held back once it has one', () => {
+    expect(movesIn(table.with(0, placed('a', ['b', 'd'])))).toBeGreaterThan(2);
+  });
+});
+
 describe('several decommissioned nodes', () => {
   const leaving = (map: ClusterMap, names: string): ClusterMap => ({
     ...map,

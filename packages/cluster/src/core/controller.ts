@@ -196,6 +196,8 @@ export interface MoveLimits {
   readonly missingOnly?: boolean;
   /** Leaves primaries where they are, for those of leaving nodes hand over by themselves. @default false @internal */
   readonly leaversOnly?: boolean;
+  /** Maximum number of replicas in transfer for balance to a node that has none yet. @default copies @internal */
+  readonly firstCopies?: number;
   /** As in `ClusterCoreOptions`. @default false @internal */
   readonly gathersPrimaries?: boolean;
   /** Nodes that have been unreachable for long. Their replicas are created on other nodes. @default none */
@@ -238,7 +240,7 @@ export function nextMoves(
     avoided: nodes.filter((id) => !isSound(id)),
   });
   const preview = previewMoves(map.table, targets);
-  const underWay = map.table.flatMap(({ moving, primary }) => (moving ? [{ ...moving, primary }] : []));
+  const underWay = map.table.flatMap(({ moving, primary }) => (moving ? [{ primary, ...moving }] : []));
   const repairs = underWay.filter(({ from, primary }) => isRepair(from) && isAlive(primary));
   // A move needs a free place in its own class, and takes one in all. So no move keeps a more urgent one waiting.
   const free = {
@@ -246,6 +248,7 @@ export function nextMoves(
     repair: copies - repairs.length,
     soundRepair: copies - repairs.filter(({ to }) => isSound(to)).length,
   };
+  const firstFree = firstCopiesLeft(map, limits.firstCopies ?? copies);
   const table = [...map.table];
   const handOvers: PlannedHandover[] = [];
   const isActive = (node: NodeId): boolean => planned.roster.some(({ id, state }) => id === node && state === 'active');
@@ -268,6 +271,7 @@ export function nextMoves(
     const { moving, ...still } = placement;
     const kind = !isRepair(from) ? 'balance' : isSound(to) ? 'soundRepair' : 'repair';
     if (free[kind] <= 0 || (missingOnly && from !== undefined)) continue;
+    if (kind === 'balance' && (firstFree.get(to) ?? Infinity) <= 0) continue;
     if (kind === 'balance' ? isResting(to) : standings.get(to) === 'paused') continue;
     const replaces = kind === 'soundRepair' && moving !== undefined && !isSound(moving.to);
     if (
@@ -289,6 +293,7 @@ export function nextMoves(
       table[partition] = { ...placement, epoch: placement.epoch + 1, moving: { from: undefined, to } };
     } else table[partition] = { ...placement, epoch: placement.epoch + 1, moving: { from, to } };
     free.balance--;
+    if (firstFree.has(to)) firstFree.set(to, firstFree.get(to)! - 1);
     if (kind !== 'balance') free.repair--;
     if (kind === 'soundRepair') free.soundRepair--;
   }
@@ -307,6 +312,17 @@ export function nextMoves(
   }
   const isSame = table.every((placement, partition) => placement === map.table[partition]);
   return { content: isSame ? undefined : { ...contentOf(map), table }, handOvers };
+}
+
+/** How many more moves may begin to each node that has no replica yet. */
+function firstCopiesLeft({ roster, table }: ClusterMap, most: number): Map<NodeId, number> {
+  const left = new Map(roster.map(({ id }) => [id, most]));
+  for (const { primary, followers, moving } of table) {
+    left.delete(primary);
+    for (const id of followers) left.delete(id);
+    if (moving && left.has(moving.to)) left.set(moving.to, left.get(moving.to)! - 1);
+  }
+  return left;
 }
 
 /** Failed nodes that are primary of at least one partition. */

@@ -4,12 +4,14 @@ import {
   followersBehind,
   replicasOf,
   type ClusterMap,
+  type MapChange,
   type MapContent,
   type PartitionPlacement,
   type RosterNode,
 } from '@engram/placement/core';
 import { comparePositions, type AckLevel, type Position } from '@engram/replication/core';
 import type { LackOfRoom } from './cluster-messages.js';
+import { EmptyPartitions } from './empty-partitions.js';
 import { HandoverTimeout } from './handover-timeout.js';
 import { hasDeparted, isVacating } from './leaving/leave-marks.js';
 import { MoveWatch } from './move-watch.js';
@@ -32,6 +34,8 @@ export interface ReconcilerPorts {
   hasUnconfirmed(partition: number): boolean;
   /** Whether no follower is known to have all entries that may have been acknowledged. */
   isOnlyHolder?(partition: number): boolean;
+  /** As in `EmptyPartitionPorts`. */
+  followersOfEmpty?(partition: number, epoch: number): readonly NodeId[] | undefined;
   /** Whether enough replicas have handed their diverged entries to this provisional primary. */
   hasRecovered(partition: number): boolean;
   /** Whether a follower has diverged entries that only a comparison of the stores can hand over. */
@@ -99,7 +103,8 @@ const nodeIn = ({ roster }: ClusterMap, node: NodeId): RosterNode | undefined =>
  * ```
  *
  * If there is one replica too many, the last one in the list is removed, or a failed one if the others need the last
- * one for their majority. A primary that is drained or decommissioned hands over instead.
+ * one for their majority. A primary that is drained or decommissioned hands over instead. `EmptyPartitions` has a shorter way
+ * for partitions that were never written.
  */
 export class ReplicaReconciler {
   readonly #self: NodeId;
@@ -123,6 +128,8 @@ export class ReplicaReconciler {
   readonly #handedOverAt = new Map<number, Instant>();
   readonly #moves = new MoveWatch();
   readonly #timeout = new HandoverTimeout();
+  readonly #empty: EmptyPartitions;
+  #map: ClusterMap | undefined;
   #nextRequest = -1;
   /** The last map of which this node has asked whether its table leaves anything to do, and the answer. */
   #looked: { readonly map: ClusterMap; readonly isDone: boolean } | undefined;
@@ -130,6 +137,13 @@ export class ReplicaReconciler {
   constructor(self: NodeId, ports: ReconcilerPorts) {
     this.#self = self;
     this.#ports = ports;
+    this.#empty = new EmptyPartitions(self, {
+      followersOfEmpty: (partition, epoch) => ports.followersOfEmpty?.(partition, epoch),
+      isAlive: (node) => ports.isAlive(node),
+      isReceiving: (node) => this.#isReceiving(node),
+      takesReplicas: (node) => ports.isActive(node) && this.#takesReplicas(this.#map!, node),
+      fenceSelf: (partition, epoch) => ports.fence(partition, epoch, [self]),
+    });
   }
 
   get held(): number {
@@ -140,20 +154,39 @@ export class ReplicaReconciler {
       this.#handovers.size,
       this.#handedOverAt.size,
       this.#moves.held,
+      this.#empty.held,
     );
   }
 
   isHandingOver(partition: number): boolean {
-    return this.#handovers.has(partition);
+    return this.#handovers.has(partition) || this.#empty.has(partition);
   }
 
   get handingOver(): number {
-    return this.#handovers.size;
+    return this.#handovers.size + this.#empty.held;
   }
 
   /** Whether the next primary is known for every handover in progress. */
   get isDecided(): boolean {
-    return this.#decided.size === this.#handovers.size;
+    return this.#decided.size === this.#handovers.size && this.#empty.areAllFenced;
+  }
+
+  /** Must be called for each new map, before replication gets its assignments. */
+  mapChanged(map: ClusterMap, changes: readonly MapChange[], now: Instant): void {
+    this.#map = map;
+    this.#empty.review(map, now);
+    const begun = changes.flatMap((change) => (change.kind === 'move-started' ? [change.partition] : []));
+    this.#empty.beginMoves(map, begun, plusMs(now, this.#timeout.ms(now)));
+  }
+
+  #isReceiving(node: NodeId): boolean {
+    const { follows, progressOf } = this.#ports;
+    return this.#map!.table.some((_, partition) => progressOf(node, partition) > 0 && follows(node, partition));
+  }
+
+  #takesReplicas(map: ClusterMap, node: NodeId): boolean {
+    const target = nodeIn(map, node);
+    return !this.#ports.lackOfRoom(node) && !isVacating(target) && !hasDeparted(target);
   }
 
   learnerReady(partition: number, epoch: number, node: NodeId, storage: string): void {
@@ -167,10 +200,20 @@ export class ReplicaReconciler {
     if (asked?.isForHandover === true) this.#fence(asked.partition, now);
   }
 
-  /** Starts a handover of the primary role to `to`, or to the most advanced replica. At most 64 run at once. */
+  /** Starts a handover of the primary role to `to`, or to the most advanced replica. At most 64 hold writes up at once. */
   handOver(map: ClusterMap, partition: number, to: NodeId | undefined, now: Instant): void {
-    if (this.#handovers.size < underWayMax)
-      this.#beginHandOver(map, partition, to, plusMs(now, this.#timeout.ms(now)), now);
+    const until = plusMs(now, this.#timeout.ms(now));
+    if (this.#handsOverEmpty(map, partition, to, until)) this.#handedOverAt.set(partition, now);
+    else if (this.#handovers.size < underWayMax) this.#beginHandOver(map, partition, to, until, now);
+  }
+
+  #handsOverEmpty(map: ClusterMap, partition: number, to: NodeId | undefined, until: Instant): boolean {
+    const placement = map.table[partition];
+    if (placement?.primary !== this.#self || this.isHandingOver(partition) || !this.#ports.leads(partition))
+      return false;
+    const heir = to ?? this.#heirsAmong(placement.followers)[0];
+    if (heir === undefined || !this.#ports.isAlive(heir) || !this.#ports.follows(heir, partition)) return false;
+    return this.#empty.beginHandOver(partition, placement, heir, until);
   }
 
   /** Hands over every partition of this node, each to its most advanced replica. Is called repeatedly until `until`. */
@@ -243,6 +286,7 @@ export class ReplicaReconciler {
    */
   fenced(map: ClusterMap, partition: number, epoch: number, node: NodeId, position: Position): boolean {
     this.#timeout.answered(partition, epoch);
+    if (node === this.#self && this.#empty.fenced(partition, epoch)) return this.isDecided;
     const handover = this.#handovers.get(partition);
     if (handover?.epoch !== epoch) return false;
     handover.answers.set(node, position);
@@ -253,40 +297,49 @@ export class ReplicaReconciler {
 
   /** The map with all changes that are due. Undefined if there are none. */
   reconcile(map: ClusterMap, now: Instant): MapContent | undefined {
-    if (this.#isAtRest(map)) return undefined;
+    const unusual = this.#unusualNodes(map);
+    if (unusual.length === 0 && this.#isAtRest(map)) return undefined;
     this.#dropStale(map, now);
-    const table = [...map.table];
-    let changed = false;
-    for (const [partition, placement] of map.table.entries()) {
+    let table: PartitionPlacement[] | undefined;
+    for (let partition = 0; partition < map.table.length; partition++) {
+      const placement = map.table[partition]!;
       if (placement.primary !== this.#self) continue;
-      const handover = this.#handovers.get(partition);
-      if (handover) this.#askAgain(partition, placement, handover, now);
-      const next = handover
-        ? this.#successor(placement, handover)
-        : this.#ports.leads(partition)
-          ? this.#step(map, partition, placement, now)
-          : undefined;
+      const isUsual = this.#isDone(placement, map) && !placement.followers.some((id) => unusual.includes(id));
+      if (isUsual && !this.isHandingOver(partition)) continue;
+      const next = this.#next(map, partition, placement, now);
       if (!next) continue;
+      table ??= [...map.table];
       table[partition] = { ...next, epoch: placement.epoch + 1 };
-      changed = true;
     }
-    return changed ? { ...contentOf(map), table } : undefined;
+    return table && { ...contentOf(map), table };
   }
 
-  /**
-   * True if no partition can need a step: nothing is under way, the table is as it should be, and no node has a new disk or
-   * is leaving.
-   */
+  #next(
+    map: ClusterMap,
+    partition: number,
+    placement: PartitionPlacement,
+    now: Instant,
+  ): PartitionPlacement | undefined {
+    if (this.#empty.has(partition)) return this.#empty.next(partition);
+    const handover = this.#handovers.get(partition);
+    if (!handover) return this.#ports.leads(partition) ? this.#step(map, partition, placement, now) : undefined;
+    this.#askAgain(partition, placement, handover, now);
+    return this.#successor(placement, handover);
+  }
+
+  /** The nodes that have a new disk or are leaving. A partition may need a step because of such a follower alone. */
+  #unusualNodes({ roster }: ClusterMap): readonly NodeId[] {
+    const { hasOtherDisk, isDecommissioning, isDispensable } = this.#ports;
+    const isUnusual = (node: RosterNode): boolean =>
+      hasOtherDisk(node.id) || isDecommissioning(node.id) || isDispensable?.(node.id) || isVacating(node);
+    return roster.filter(isUnusual).map(({ id }) => id);
+  }
+
+  /** True if nothing is under way, and the table is as it should be. */
   #isAtRest(map: ClusterMap): boolean {
     if (this.held > 0) return false;
     if (this.#looked?.map !== map) this.#looked = { map, isDone: map.table.every((each) => this.#isDone(each, map)) };
-    const { hasOtherDisk, isDecommissioning, isDispensable } = this.#ports;
-    return (
-      this.#looked.isDone &&
-      !map.roster.some(
-        (node) => hasOtherDisk(node.id) || isDecommissioning(node.id) || isDispensable?.(node.id) || isVacating(node),
-      )
-    );
+    return this.#looked.isDone;
   }
 
   #isDone({ primary, followers, moving, provisional }: PartitionPlacement, { policies }: ClusterMap): boolean {
@@ -343,8 +396,7 @@ export class ReplicaReconciler {
       );
     if (!moving) return provisional && this.#haveAllOffered(partition, placement, now) ? recovered : undefined;
     const { from, to } = moving;
-    const target = nodeIn(map, to);
-    if (this.#ports.lackOfRoom(to) || isVacating(target) || hasDeparted(target)) return still;
+    if (!this.#takesReplicas(map, to)) return still;
     this.#moves.observe(
       partition,
       placement.epoch,
@@ -539,6 +591,7 @@ export class ReplicaReconciler {
     for (const [partition, { epoch }] of this.#confirmed)
       if (isPast(partition, epoch)) this.#confirmed.delete(partition);
     this.#moves.dropStale(isPast);
+    this.#empty.review(map, now);
     for (const [partition, { epoch, until }] of this.#handovers) {
       // While nodes vacate, the map is busy. To give up a decided handover would take another change of it.
       const waitsForMap = this.#decided.has(partition) && map.roster.some(isVacating);

@@ -319,6 +319,7 @@ describe('the succession on node a', () => {
             hasFollower: (_, id) => !behind.includes(id),
             unheardFor: (ms) => new Map([...unheard].map((id) => [id, ms])),
             hasUnconfirmed: () => false,
+            followersOfEmpty: () => undefined,
             isOnlyHolder: () => false,
           },
         },

@@ -57,6 +57,10 @@ export class Succession {
       isStoreAhead: (node, partition) => replicas.core?.isStoreAhead(partition, node) === true,
       hasUnconfirmed: (partition) => replicas.core?.hasUnconfirmed(partition) === true,
       isOnlyHolder: (partition) => replicas.core?.isOnlyHolder(partition) === true,
+      followersOfEmpty: (partition, epoch) =>
+        room.cannotWrite(id) || !room.mayChange(ports.map()!)
+          ? undefined
+          : replicas.core?.followersOfEmpty(partition, epoch),
       hasRecovered: (partition) => replicas.core?.hasRecovered(partition) === true,
       hasOtherDisk: (node) => neighbours.hasOtherDisk(node, ports.now()),
       storageOf: (node) => neighbours.storages.get(node),
@@ -151,7 +155,8 @@ export class Succession {
       case 'fenced-by-epoch':
         return this.#fencedBy(finding, now);
       case 'cannot-be-primary':
-        if (finding.reason === 'promised-higher') this.#fencedEpochs.add(finding.partition, finding.promised);
+        if (finding.reason === 'promised-higher' && !this.reconciler.isHandingOver(finding.partition))
+          this.#fencedEpochs.add(finding.partition, finding.promised);
         return;
       case 'learner-ready': {
         const { partition, node, storage } = finding;

@@ -1,4 +1,4 @@
-import { utf8Encode, type NodeId, type Random } from '@engram/kernel';
+import { utf8Encode, type NodeId, type Random, type SpaceId } from '@engram/kernel';
 import type { AckLevel } from '@engram/replication/core';
 import type { AdminCommand } from '../../src/core/index.js';
 import { repeated, type CheckedCluster } from './core-checks.js';
@@ -13,6 +13,8 @@ export class Clients {
   readonly #untilMs: number;
   readonly #known: Set<string>;
   readonly #checked: CheckedCluster;
+  /** The partitions that nobody writes to yet. */
+  readonly #empty = new Set<number>();
   #writes = 0;
 
   constructor(cluster: TestCluster, random: Random, known: Set<string>, checked: CheckedCluster, untilMs: number) {
@@ -27,6 +29,21 @@ export class Clients {
     const { nowMs } = this.#cluster;
     for (let client = 0; client < 2; client++)
       this.#repeat(nowMs + 1 + client, 40, () => (this.#random.chance(0.15) ? this.#appendAnywhere() : this.#append()));
+  }
+
+  /** Leaves these partitions empty. Some get their first write as soon as their primary has begun to move them. */
+  leaveEmpty(partitions: readonly number[]): void {
+    for (const partition of partitions) this.#empty.add(partition);
+    const raced = partitions.filter(() => this.#random.chance(0.5));
+    this.#repeat(this.#cluster.nowMs + 1, 10, () => {
+      for (const partition of raced) {
+        const { primary, epoch, moving } = this.#cluster.map!.table[partition]!;
+        const isFenced = (this.#cluster.core(primary)?.partition(partition)?.promised ?? 0) > epoch;
+        if (!this.#empty.has(partition) || !(moving || isFenced)) continue;
+        this.#empty.delete(partition);
+        this.#append(partition);
+      }
+    });
   }
 
   /** Drains, decommissions, pauses and promotes through random nodes, during all other faults. */
@@ -70,10 +87,11 @@ export class Clients {
   }
 
   /** Asks a node for the primary and sends the entries there, and sometimes to any node. */
-  #append(): void {
+  #append(wanted?: number): void {
     const asked = this.#random.pick(this.#cluster.nodes);
     const map = this.#cluster.driver(asked.id)?.map();
-    const partition = this.#random.below(this.#cluster.agreed.partitions);
+    const drawn = wanted ?? this.#random.below(this.#cluster.agreed.partitions);
+    const partition = this.#empty.has(drawn) ? 0 : drawn;
     const primary = map?.table[partition]?.primary;
     const node = primary !== undefined && this.#random.chance(0.9) ? this.#cluster.node(primary) : asked;
     if (this.#cluster.driver(node.id) === undefined) return;
@@ -90,6 +108,7 @@ export class Clients {
     const driver = this.#cluster.driver(node.id);
     if (driver === undefined) return;
     const name = `${repeated}${++this.#writes}`;
+    if (this.#empty.has(driver.partitionOf(name as SpaceId))) return;
     this.#known.add(name);
     const ack = this.#random.pick(levels);
     node.append(name, utf8Encode(name), { ack, timeoutMs: 2_000 }).then(

@@ -33,6 +33,8 @@ describe('a cluster keeps every guarantee under kills, cuts, pauses, lost and fu
       'open-snapshot',
       'a copy is served from the log',
       'a window is full',
+      'an empty partition moves',
+      'an empty partition is handed over',
     ];
     expect(rare.filter((what) => (seen.get(what) ?? 0) === 0)).toEqual([]);
   });

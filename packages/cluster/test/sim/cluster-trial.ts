@@ -46,7 +46,7 @@ const settleMs = 60_000;
 const levelMs = 60_000;
 
 /** What the seed decides before the run. */
-export type TrialSettings = ReturnType<typeof draw>;
+export type TrialSettings = ReturnType<typeof withEmptyPartitions>;
 
 function draw(random: Random) {
   const isOperated = random.chance(0.4);
@@ -95,6 +95,19 @@ function draw(random: Random) {
   };
 }
 
+/** Every eighth seed adds partitions that stay empty until they move, and a new node and an operator that make them move. */
+function withEmptyPartitions(drawn: ReturnType<typeof draw>, hasAny: boolean) {
+  if (!hasAny) return { ...drawn, emptyPartitions: 0 };
+  return {
+    ...drawn,
+    partitions: drawn.partitions + 64,
+    emptyPartitions: 64,
+    isOperated: !drawn.mayLoseDisk,
+    hasJoiner: true,
+    stabilizationMs: Math.min(drawn.stabilizationMs, 1_000),
+  };
+}
+
 /** Runs a cluster of library nodes under faults from a seed, ends the faults, and checks every guarantee. */
 export async function runTrial(options: TrialOptions): Promise<TrialReport> {
   const trial = new ClusterTrial(options);
@@ -115,7 +128,8 @@ class ClusterTrial implements CheckedCluster {
   constructor(options: TrialOptions) {
     const { seed, transcript = 0, bug, isExternal = bug?.isExternal === true } = options;
     this.#options = options;
-    this.#drawn = { ...draw(Random.fromSeed(`trial ${seed}`)), ...bug?.settings };
+    const drawn = withEmptyPartitions(draw(Random.fromSeed(`trial ${seed}`)), bug === undefined && seed % 8 === 2);
+    this.#drawn = { ...drawn, ...bug?.settings };
     this.#cluster = new TestCluster({ ...this.#drawn, seed, transcript, isExternal });
     this.#random = this.#cluster.world.random('trial');
     const cluster = this.#cluster;
@@ -187,7 +201,7 @@ class ClusterTrial implements CheckedCluster {
 
   async #live(): Promise<void> {
     const cluster = this.#cluster;
-    const { mayLoseDisk, hasJoiner, isOperated, partitions, tuning } = this.#drawn;
+    const { mayLoseDisk, hasJoiner, isOperated, partitions, emptyPartitions, tuning } = this.#drawn;
     const hasFormed = (): boolean => cluster.everyPartitionLeads && (!mayLoseDisk || cluster.isSettled);
     if (!(await cluster.until(hasFormed, healMs))) return this.violation(`no cluster: ${cluster.described()}`);
     const fromMs = Math.ceil(cluster.nowMs) + this.#random.below(1_500);
@@ -198,6 +212,7 @@ class ClusterTrial implements CheckedCluster {
     if (faults === undefined) this.#muteNodes(fromMs, untilMs);
     if (hasJoiner) cluster.world.at(fromMs + this.#random.below(8_000), () => void cluster.join());
     const clients = new Clients(cluster, this.#random.fork('clients'), this.#checks.known, this, untilMs);
+    if (emptyPartitions > 0) clients.leaveEmpty([...cluster.agreed.table.keys()].slice(-emptyPartitions));
     clients.write();
     if (isOperated) clients.operate();
     watchBounds(cluster, partitions, tuning.replication ?? {}, this.violation);

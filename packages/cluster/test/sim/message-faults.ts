@@ -36,6 +36,7 @@ function damaged(bytes: Uint8Array, random: Random): Uint8Array {
   const { message } = decoded;
   if (message.kind !== 'entries' && message.kind !== 'snapshot-chunk') return bytes;
   const content = message.kind === 'entries' ? random.pick(random.pick(message.groups).entries).payload : message.bytes;
+  if (content.length === 0) return bytes;
   const at = random.below(content.length);
   content[at] = content[at]! ^ (1 << random.below(8));
   return encodeMessage(message);

@@ -185,7 +185,8 @@ export const partitionsMax = 65_536;
 /** Returns the cluster map that a state of the register contains. */
 export function clusterMapOf(state: RegisterState<MapContent>): ClusterMap {
   const { value, version, voters } = state;
-  return aliasedMap({ ...value, version, partitions: value.table.length, voters });
+  // On Node.js 20, adding fields to a spread gives each map a hidden class of its own, which deoptimizes every reader.
+  return aliasedMap(Object.assign({}, value, { version, partitions: value.table.length, voters }));
 }
 
 /** Returns the part of a map that is stored as the value of the register. */
@@ -247,7 +248,13 @@ export function checkMap(content: MapContent): void {
 }
 
 /** Returns why a map is invalid, as a sentence, or undefined if it is valid. */
-export function mapProblem({ policies, roster, removed = [], values = {}, table }: MapContent): string | undefined {
+export function mapProblem(content: MapContent): string | undefined {
+  return mapProblemAfter(content, undefined);
+}
+
+/** The same, without another look at the placements that the map shares with a valid one. */
+export function mapProblemAfter(content: MapContent, valid: MapContent | undefined): string | undefined {
+  const { policies, roster, removed = [], values = {}, table } = content;
   const ids = new Set(roster.map(({ id }) => id));
   if (roster.length === 0 || roster.length > rosterMax)
     return `a cluster has 1 to ${rosterMax} nodes, not ${roster.length}`;
@@ -280,7 +287,10 @@ export function mapProblem({ policies, roster, removed = [], values = {}, table 
   const long = names.find((name) => name.length > labelLengthMax || values[name]!.length > valueLengthMax);
   if (long !== undefined)
     return `the value ${describeValue(long)} is too long: ${labelLengthMax} characters for a name and ${valueLengthMax} for a value are the most`;
-  for (const [partition, placement] of table.entries()) {
+  const checked = valid?.roster.every(({ id }) => ids.has(id)) ? valid.table : [];
+  for (let partition = 0; partition < table.length; partition++) {
+    const placement = table[partition]!;
+    if (partition < checked.length && placement === checked[partition]) continue;
     const problem = placementProblem(currentPlacement(placement), ids);
     if (problem !== undefined) return `partition ${partition} ${problem}`;
   }
@@ -374,7 +384,8 @@ export function mapChanges(before: ClusterMap, after: ClusterMap): readonly MapC
     changes.push({ kind: after.movesPaused ? 'moves-paused' : 'moves-resumed' });
   if (after.format && before.format?.number !== after.format.number)
     changes.push({ kind: 'format-raised', format: after.format });
-  for (const [partition, placement] of after.table.entries()) {
+  for (let partition = 0; partition < after.table.length; partition++) {
+    const placement = after.table[partition]!;
     const earlier = before.table[partition];
     if (earlier !== undefined && earlier !== placement)
       changes.push(...placementChanges(partition, earlier, placement));

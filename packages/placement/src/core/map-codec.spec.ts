@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { mapProblem, rosterNode } from './cluster-map.js';
-import { clusterMapCodec, mapBytesProblem } from './map-codec.js';
+import { clusterMapCodec, decodeMapAfter, mapBytesProblem } from './map-codec.js';
 import { packPlain, unpackPlain } from './plain-msgpack.js';
 
 const node = rosterNode('a', { storageId: 'disk' });
@@ -52,4 +52,32 @@ test.each<[string, number, (size: number) => object]>([
 ])('the limit for %s is %i, and a map at the limit can be read', (what, limit, change) => {
   expect(mapBytesProblem(clusterMapCodec.encode({ ...map, ...change(limit) }))).toBeUndefined();
   expect(mapProblem({ ...map, ...change(limit + 1) })).toContain(what);
+});
+
+const usual = { epoch: 3, primary: 'a', followers: ['b'] };
+const bytesOf = (placement: object, names = ['a', 'b', 'c']) =>
+  clusterMapCodec.encode({ ...map, roster: names.map((name) => rosterNode(name)), table: [placement] });
+
+test('a map shares an unchanged placement with the one before it', () => {
+  const earlier = clusterMapCodec.decode(bytesOf(usual))!;
+  expect(decodeMapAfter(bytesOf(usual, ['c', 'b', 'a']), earlier)!.table[0]).toBe(earlier.table[0]);
+});
+
+test.each([
+  { epoch: 4 },
+  { primary: 'c' },
+  { followers: ['c'] },
+  { followers: ['b', 'c'] },
+  { provisional: true },
+  { moving: { from: 'b', to: 'c' } },
+  { previousPrimaries: { nodes: ['c'], since: 2 } },
+])('a placement that differs only in %j is not taken for the earlier one, in either order', (difference) => {
+  const other = { ...usual, ...difference };
+  const after = (earlier, later) => decodeMapAfter(bytesOf(later), clusterMapCodec.decode(bytesOf(earlier)))!.table[0];
+  expect(after(usual, other)).toEqual(other);
+  expect(after(other, usual)).toEqual(usual);
+});
+
+test('an unchanged placement is refused once its node has left the roster', () => {
+  expect(decodeMapAfter(bytesOf(usual, ['a', 'c']), clusterMapCodec.decode(bytesOf(usual)))).toBeUndefined();
 });

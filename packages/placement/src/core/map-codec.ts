@@ -8,6 +8,7 @@ import {
   followersMax,
   labelLengthMax,
   mapProblem,
+  mapProblemAfter,
   partitionsMax,
   removedMax,
   rosterMax,
@@ -105,8 +106,13 @@ function encodeMap({
 
 /** Returns undefined for bytes that are not a valid map. */
 function decodeMap(bytes: Uint8Array): MapContent | undefined {
-  const content = readMap(bytes);
-  return content !== undefined && mapProblem(content) === undefined ? content : undefined;
+  return decodeMapAfter(bytes, undefined);
+}
+
+/** Decodes a map, which shares its unchanged placements with an earlier result. @internal */
+export function decodeMapAfter(bytes: Uint8Array, earlier: MapContent | undefined): MapContent | undefined {
+  const content = readMap(bytes, earlier?.table);
+  return content !== undefined && mapProblemAfter(content, earlier) === undefined ? content : undefined;
 }
 
 /** Returns why bytes are not a valid map, as a sentence, or undefined if they are. */
@@ -120,7 +126,7 @@ export function mapBytesProblem(bytes: Uint8Array): string | undefined {
 }
 
 /** Decodes a map without checking its consistency. */
-function readMap(bytes: Uint8Array): MapContent | undefined {
+function readMap(bytes: Uint8Array, earlier: MapContent['table'] = []): MapContent | undefined {
   const items = unpackPlain(bytes, depthMax);
   if (items === undefined || items.length < 8 || items.length > 12 || items[0] !== mapVersion) return undefined;
   const [
@@ -156,7 +162,8 @@ function readMap(bytes: Uint8Array): MapContent | undefined {
   const format = formatItems === undefined ? undefined : formatOf(formatItems);
   if (values === undefined || (formatItems !== undefined && format === undefined)) return undefined;
   if (policies === undefined || removed === undefined || !roster.every((node) => node !== undefined)) return undefined;
-  const table = readTable(tableBytes, partitions, [...roster.map(({ id }) => id), ...(strangers as NodeId[])]);
+  const ids = [...roster.map(({ id }) => id), ...(strangers as NodeId[])];
+  const table = readTable(tableBytes, partitions, ids, earlier);
   const movesPaused = (policyItems as unknown[])[3] === 1;
   return (
     table && {
@@ -281,47 +288,85 @@ function writePlacement(bytes: number[], placement: PartitionPlacement, indexOf:
   if (moving?.from) writeNumber(bytes, indexOf(moving.from));
 }
 
-function readTable(bytes: Uint8Array, partitions: number, ids: readonly NodeId[]): PartitionPlacement[] | undefined {
-  const reader = { bytes, at: 0 };
-  const node = (): NodeId | undefined => ids[readNumber(reader)];
-  const nodes = (count: number): (NodeId | undefined)[] => {
-    const read = [];
-    while (read.length < count) read.push(node());
-    return read;
-  };
+interface TableReader {
+  readonly bytes: Uint8Array;
+  readonly ids: readonly NodeId[];
+  at: number;
+}
+
+function readTable(
+  bytes: Uint8Array,
+  partitions: number,
+  ids: readonly NodeId[],
+  earlier: MapContent['table'],
+): PartitionPlacement[] | undefined {
+  const reader = { bytes, ids, at: 0 };
   const table: PartitionPlacement[] = [];
   for (let partition = 0; partition < partitions; partition++) {
-    const head = bytes[reader.at++] ?? 0;
-    const epoch = readNumber(reader);
-    const primary = head & 0x07 ? node() : undefined;
-    const replicas = nodes((head & 0x07) - 1);
-    const deposed =
-      head & flags.deposed
-        ? {
-            since: readNumber(reader),
-            nodes: nodes(Math.min(rosterMax, readNumber(reader) || 0)),
-          }
-        : undefined;
-    const to = head & flags.moving ? node() : undefined;
-    const from = head & flags.movingFrom ? node() : undefined;
-    if (primary === undefined || !replicas.every((id) => id !== undefined)) return undefined;
-    if (
-      (deposed && !(deposed.since >= 1 && deposed.nodes.every((id) => id !== undefined))) ||
-      (head & flags.moving && to === undefined) ||
-      (head & flags.movingFrom && from === undefined)
-    )
-      return undefined;
-    const placement: PartitionPlacement = {
-      epoch,
-      primary,
-      followers: replicas,
-      ...(deposed && { previousPrimaries: deposed as { nodes: NodeId[]; since: number } }),
-      ...(head & flags.provisional && { provisional: true as const }),
-      ...(to && { moving: { from, to } }),
-    };
-    table.push(aliasedPlacement(placement));
+    const known = earlier[partition];
+    const placement = known !== undefined && skipsIfSame(reader, known) ? known : readPlacement(reader);
+    if (placement === undefined) return undefined;
+    table.push(placement);
   }
   return reader.at === bytes.length ? table : undefined;
+}
+
+/** Moves past the next placement if it has nothing but the epoch and the replicas of `known`. */
+function skipsIfSame(reader: TableReader, known: PartitionPlacement): boolean {
+  if (known.moving || known.provisional || known.previousPrimaries) return false;
+  const start = reader.at;
+  let isSame =
+    reader.bytes[reader.at++] === 1 + known.followers.length &&
+    readNumber(reader) === known.epoch &&
+    readNode(reader) === known.primary;
+  for (const id of known.followers) isSame &&= readNode(reader) === id;
+  if (!isSame) reader.at = start;
+  return isSame;
+}
+
+function readPlacement(reader: TableReader): PartitionPlacement | undefined {
+  const head = reader.bytes[reader.at++] ?? 0;
+  const epoch = readNumber(reader);
+  const primary = head & 0x07 ? readNode(reader) : undefined;
+  const followers = readNodes(reader, (head & 0x07) - 1);
+  const previousPrimaries = head & flags.deposed ? readPreviousPrimaries(reader) : undefined;
+  const to = head & flags.moving ? readNode(reader) : undefined;
+  const from = head & flags.movingFrom ? readNode(reader) : undefined;
+  if (primary === undefined || followers === undefined) return undefined;
+  if (
+    (head & flags.deposed && previousPrimaries === undefined) ||
+    (head & flags.moving && to === undefined) ||
+    (head & flags.movingFrom && from === undefined)
+  )
+    return undefined;
+  return aliasedPlacement({
+    epoch,
+    primary,
+    followers,
+    ...(previousPrimaries && { previousPrimaries }),
+    ...(head & flags.provisional && { provisional: true as const }),
+    ...(to && { moving: { from, to } }),
+  });
+}
+
+function readPreviousPrimaries(reader: TableReader): PartitionPlacement['previousPrimaries'] {
+  const since = readNumber(reader);
+  const nodes = readNodes(reader, Math.min(rosterMax, readNumber(reader) || 0));
+  return nodes && since >= 1 ? { since, nodes } : undefined;
+}
+
+function readNode(reader: TableReader): NodeId | undefined {
+  return reader.ids[readNumber(reader)];
+}
+
+function readNodes(reader: TableReader, count: number): NodeId[] | undefined {
+  const nodes: NodeId[] = [];
+  while (nodes.length < count) {
+    const node = readNode(reader);
+    if (node === undefined) return undefined;
+    nodes.push(node);
+  }
+  return nodes;
 }
 
 function writeNumber(bytes: number[], value: number): void {
@@ -335,13 +380,15 @@ function writeNumber(bytes: number[], value: number): void {
  * Returns NaN if the number does not end within eight bytes, the length of the highest number, or within the table.
  * NaN is neither a valid node index nor a valid epoch.
  */
-function readNumber(reader: { readonly bytes: Uint8Array; at: number }): number {
+function readNumber(reader: TableReader): number {
   let value = 0;
+  let weight = 1;
   for (let i = 0; i < 8; i++) {
     const byte = reader.bytes[reader.at++];
     if (byte === undefined) return NaN;
-    value += (byte & 0x7f) * 128 ** i;
+    value += (byte & 0x7f) * weight;
     if (byte < 128) return value;
+    weight *= 128;
   }
   return NaN;
 }

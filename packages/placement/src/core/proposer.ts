@@ -376,8 +376,8 @@ export class Proposer<V> implements Core<ProposerEvent<V>, ProposerEffect<V>> {
   #newRound(round: Pick<Round<V>, 'phase' | 'ballot' | 'proposal'>, now: Instant): Round<V> {
     const { roundTimeoutMs: repeatMs } = this.#options;
     return {
-      ...round,
       openedAt: now,
+      ...round,
       repeatAt: plusMs(now, repeatMs),
       repeatMs,
       asked: new Map(),

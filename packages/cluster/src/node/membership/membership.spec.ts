@@ -29,6 +29,6 @@ test.each([
   ['dead', Infinity, false, false],
   [undefined, 0, false, false],
 ])('a node that is %s since %d is alive: %s, and lost: %s', (state, changedAtMs, ...expected) => {
-  const membership = { node: () => state && { state, changedAtMs } };
+  const membership = { node: () => state && { state, changedAtMs }, stateOf: () => state };
   expect([isAliveIn(membership)('a'), isLostIn(membership)('a')]).toEqual(expected);
 });

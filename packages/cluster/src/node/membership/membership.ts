@@ -104,7 +104,7 @@ export function peersOf(membership: Membership): Record<MemberState, number> {
 
 /** Returns a test whether a node is alive or suspect, as the local node sees it. */
 export function isAliveIn(membership: Membership): (node: NodeId) => boolean {
-  return (node) => ['alive', 'suspect'].includes(membership.node(node)?.state ?? 'dead');
+  return (node) => ['alive', 'suspect'].includes(membership.stateOf(node) ?? 'dead');
 }
 
 /** Returns a test whether a node has been dead for so long that its replicas are placed on other nodes. */

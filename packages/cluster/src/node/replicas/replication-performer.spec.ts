@@ -30,7 +30,7 @@ function performer(state: object = {}) {
 
 test.each([
   ['append-log', 'log-appended', [{ kind: 'log-append-failed', indeterminate: true }]],
-  ['persist-replica', 'replica-persisted', []],
+  ['persist-replica', 'replicas-persisted', []],
   ['finish-snapshot', 'snapshot-merged', [{ kind: 'snapshot-merge-failed' }]],
   ['remove-replica', 'replica-removed', []],
 ])('%s is answered with %s only when the disk has it', async (kind, answer, afterFailure) => {
@@ -70,7 +70,8 @@ test('a record that arrives while another one is written waits for a write of it
   for (const id of [1, 2]) await perform({ kind: 'persist-replica', id });
   work[0]!.resolve(undefined);
   await settled();
-  expect([events, work.length]).toEqual([[{ kind: 'replica-persisted', id: 1 }], 2]);
+  expect(events).toEqual([{ kind: 'replicas-persisted', ids: [1] }]);
+  expect(work).toHaveLength(2);
 });
 
 test('the retry of a record does not undo the later one of a checkpoint', async () => {

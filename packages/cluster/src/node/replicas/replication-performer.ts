@@ -248,7 +248,7 @@ export class ReplicationPerformer {
         await sleep(this.#clock, this.#options.retryMs ?? 1_000);
         if (this.#stopped) return;
       }
-      for (const { id } of records) this.#dispatch({ kind: 'replica-persisted', id });
+      this.#dispatch({ kind: 'replicas-persisted', ids: records.map(({ id }) => id) });
     }
   }
 

@@ -112,6 +112,8 @@ export type CurrentEvent =
       readonly message: string;
     }
   | { readonly kind: 'replica-persisted'; readonly id: number }
+  /** The same for several records, in order. The answers that wait for them share messages. */
+  | { readonly kind: 'replicas-persisted'; readonly ids: readonly number[] }
   /**
    * Entries from the requested position on, in order. `next` is the position to continue from. `end` means that the
    * log has no more entries at present.

@@ -187,6 +187,12 @@ export class PartitionReplica {
     return this.lineage.seq === 0 && this.diverged.ranges.length === 0;
   }
 
+  /** True if the first entry of each epoch is all that the log has, and nothing waits to be added to it. @internal */
+  get isUnwritten(): boolean {
+    const { lineage, diverged } = this;
+    return lineage.seq === lineage.steps.length && diverged.ranges.length === 0 && !this.provisional;
+  }
+
   /** True if the store may hold data of the partition. */
   get hasData(): boolean {
     return this.keepsData || this.isBeingRemoved;

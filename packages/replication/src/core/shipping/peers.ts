@@ -1,5 +1,6 @@
 import { plusMs, type Instant, type NodeId } from '@engram/kernel';
 import { encodeMessage } from './codec.js';
+import { GatheredMessages } from './gathered-messages.js';
 import type { LoggedEntry } from './messages.js';
 import type { Lsn } from '../lsn.js';
 import type { Position } from './epoch-history.js';
@@ -78,6 +79,7 @@ export class Peers {
   readonly #unidentifiedStreams = new Map<number, Instant>();
   /** Called when a stream has ended for any reason, after it was removed from its peer. */
   readonly #lost: (peer: Peer, stream: number) => void;
+  readonly #gathered = new GatheredMessages();
   #tickedAt: Instant | undefined;
   /** No stream counts as silent before this time. */
   #readUntil: Instant | undefined;
@@ -146,8 +148,9 @@ export class Peers {
 
   /** The same for a message that is encoded already. */
   sendEncoded({ stream, storage }: Peer, bytes: Uint8Array): void {
-    if (stream !== undefined && storage !== undefined)
-      this.#shared.effects.push({ kind: 'send-stream', stream, bytes });
+    if (stream === undefined || storage === undefined) return;
+    this.sendGathered();
+    this.#shared.effects.push({ kind: 'send-stream', stream, bytes });
   }
 
   /** Sends a message on this stream if it is still open. */
@@ -236,6 +239,7 @@ export class Peers {
 
   /** Closes the stream. */
   drop(stream: number, reason: string, now: Instant): void {
+    this.sendGathered();
     this.#shared.effects.push({ kind: 'close-stream', stream, reason });
     this.closed(stream, now);
   }
@@ -299,7 +303,16 @@ export class Peers {
     peer.backoffMs = Math.min(peer.backoffMs * 2, reconnectMaxMs);
   }
 
+  /** Must be called at the end of each event. */
+  sendGathered(): void {
+    if (this.#gathered.isEmpty) return;
+    for (const { stream, message } of this.#gathered.take())
+      this.#shared.effects.push({ kind: 'send-stream', stream, bytes: encodeMessage(message) });
+  }
+
   #sendOn(stream: number, message: WireMessage): void {
+    if (this.#gathered.add(stream, message)) return;
+    this.sendGathered();
     this.#shared.effects.push({ kind: 'send-stream', stream, bytes: encodeMessage(message) });
   }
 

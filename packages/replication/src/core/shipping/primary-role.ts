@@ -35,9 +35,6 @@ type MessageOf<K extends WireMessage['kind']> = Extract<WireMessage, { kind: K }
 /** Maximum number of ack timeouts that a write waits if the replicas it needs are reachable but slow. */
 const roundsMax = 5;
 
-/** Maximum number of epoch starts in one message, far below what a message may hold. */
-const stepsPerMessage = 16_384;
-
 /**
  * What this node does as a primary: it opens epochs, accepts writes, counts durable replicas, and answers clients.
  *
@@ -657,20 +654,12 @@ export class PrimaryRole {
 
   /** Sends the peer the epoch histories of the partitions that it does not follow at present. */
   #announce(peer: Peer): void {
-    let items: EpochHistoryItem[] = [];
-    let steps = 0;
     for (const copy of this.#shared.replicas.values()) {
       const cursor = copy.reign?.open === true ? copy.reign.cursors.get(peer.node) : undefined;
       if (cursor === undefined || (cursor.mode !== 'detached' && cursor.mode !== 'halted')) continue;
       cursor.mode = 'detached';
-      items.push(lineageItem(copy));
-      steps += 1 + copy.lineage.steps.length;
-      if (steps < stepsPerMessage) continue;
-      this.#peers.send(peer, { kind: 'epoch-histories', items });
-      items = [];
-      steps = 0;
+      this.#peers.send(peer, { kind: 'epoch-histories', items: [lineageItem(copy)] });
     }
-    if (items.length > 0) this.#peers.send(peer, { kind: 'epoch-histories', items });
   }
 
   #heartbeatItems(peer: Peer): readonly HeartbeatItem[] {

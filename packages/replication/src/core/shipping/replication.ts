@@ -22,6 +22,7 @@ import { EntryChecksum } from './entry-checksum.js';
 import { EpochChecks } from './epoch-checks.js';
 import { Follower } from './follower.js';
 import { lagOf, watchLag, type PeerLag } from './lag.js';
+import type { ReplicaCursor } from './primary-state.js';
 import { PrimaryRole } from './primary-role.js';
 import type { Position } from './epoch-history.js';
 import { LogReplay } from './log-replay.js';
@@ -44,7 +45,13 @@ import { RecentEntries } from './recent-entries.js';
 import { confirmAsFollower, progressOf, type ReplicaProgress } from './replica-progress.js';
 import { persist, replicaOf, type Identity, type ReplicationContext } from './context.js';
 import { Shipper } from './shipper.js';
-import { assignmentProblem, holdersOf, isHolder, type PartitionAssignment } from './partition-assignment.js';
+import {
+  assignmentProblem,
+  holdersOf,
+  isHolder,
+  type ReplicaHolder,
+  type PartitionAssignment,
+} from './partition-assignment.js';
 import { PositionWaiters } from './position-waiters.js';
 import { protocolVersion, type AppendedItem, type WireMessage } from './wire.js';
 
@@ -241,6 +248,9 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
         break;
       case 'replica-persisted':
         this.#persisted(event.id);
+        break;
+      case 'replicas-persisted':
+        for (const id of event.ids) this.#persisted(id);
         break;
       case 'log-read':
         this.#logRead(event, now);
@@ -467,6 +477,18 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     return [...reign.cursors.values()].every(({ learner, acked }) => learner || acked < seq);
   }
 
+  /**
+   * The followers that have every entry of a partition. Undefined unless this node is its primary in that epoch, and its entries
+   * have only opened epochs. @internal
+   */
+  followersOfEmpty(partition: number, epoch: number): readonly NodeId[] | undefined {
+    const copy = this.#shared.replicas.get(partition);
+    if (copy?.reign?.epoch !== epoch || !copy.isUnwritten) return undefined;
+    const isComplete = ({ mode, learner, countsTowardQuorum, acked }: ReplicaCursor): boolean =>
+      mode === 'live' && !learner && countsTowardQuorum && acked === copy.lineage.seq;
+    return [...copy.reign.cursors.values()].filter(isComplete).map(({ node }) => node);
+  }
+
   /** Whether no connected follower has all entries that may have been acknowledged, and this primary can still ship them. @internal */
   isRefilling(partition: number): boolean {
     const reign = this.#shared.replicas.get(partition)?.reign;
@@ -577,14 +599,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
       this.#follower.runContinuations(copy);
       this.#leader.updateRole(copy, now);
     }
-    if (changed)
-      this.#peers.retainPeers(
-        new Set(
-          [...this.#shared.replicas.values()].flatMap(({ entry }) =>
-            entry === undefined ? [] : holdersOf(entry).map(({ node }) => node),
-          ),
-        ),
-      );
+    if (changed) this.#peers.retainPeers(this.#assignedNodes());
     this.#heartbeatAt ??= plusMs(now, this.#shared.options.heartbeatMs);
   }
 
@@ -594,6 +609,17 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
       if (peer === undefined) this.#follower.fence(undefined, partition, epoch);
       else this.#peers.send(peer, { kind: 'fence', partition, epoch });
     }
+  }
+
+  #assignedNodes(): ReadonlySet<NodeId> {
+    const nodes = new Set<NodeId>();
+    const add = ({ node }: ReplicaHolder): unknown => nodes.add(node);
+    for (const { entry } of this.#shared.replicas.values()) {
+      entry?.replicas.forEach(add);
+      entry?.next?.forEach(add);
+      entry?.learners?.forEach(add);
+    }
+    return nodes;
   }
 
   /**
@@ -830,6 +856,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     const append = this.#shared.writer.next(appendEntries, appendBytes);
     if (append !== undefined) this.earlyShipping.appendBegins(append.entries, now);
     for (const peer of this.#peers.all) this.#shipper.pump(peer, now);
+    this.#peers.sendGathered();
     if (append === undefined) return;
     this.#shared.effects.push({ kind: 'append-log', id: append.id, entries: append.entries });
   }

@@ -411,12 +411,13 @@ export class Shipper {
     }
   }
 
+  /** Followers come before learners, because their partitions are short of a replica meanwhile. */
   #nextSnapshot(peer: Peer): void {
-    for (const partition of peer.snapshots) {
-      const copy = this.#shared.replicas.get(partition);
-      if (copy?.reign?.cursors.get(peer.node)?.mode === 'snapshot') return this.#beginSnapshot(peer, copy, undefined);
-      peer.snapshots.delete(partition);
-    }
+    for (const partition of peer.snapshots)
+      if (this.#cursor(peer, partition)?.mode !== 'snapshot') peer.snapshots.delete(partition);
+    const waiting = [...peer.snapshots];
+    const next = waiting.find((partition) => !this.#cursor(peer, partition)!.learner) ?? waiting[0];
+    if (next !== undefined) this.#beginSnapshot(peer, this.#shared.replicas.get(next)!, undefined);
   }
 
   #beginSnapshot(peer: Peer, copy: PartitionReplica, resume: SnapshotResume | undefined): void {
