@@ -168,6 +168,11 @@ export class ReplicatedValues {
 
   async #read<Value>(name: string): Promise<Stored<Value>> {
     await this.#driver.execute({ kind: 'read-map' });
+    return this.#known(name);
+  }
+
+  /** The value in the newest chosen map that this node knows. */
+  #known<Value>(name: string): Stored<Value> {
     const text = storedIn(this.#driver.map()?.values, name);
     const [value, ...changes] = text === undefined ? [] : (JSON.parse(text) as [Value, ...string[]]);
     return { text, value, changes };
@@ -178,13 +183,16 @@ export class ReplicatedValues {
     next: (present: Value | undefined) => Value | undefined,
     isLate: () => boolean,
   ): Promise<Value | undefined> {
-    const open: OpenAttempt<Value>[] = [];
+    let open: OpenAttempt<Value>[] = [];
     for (;;) {
       // Later changes push an open attempt out of the value's history, so its outcome is looked up without a rest.
       await sleep(this.#clock, open.length > 0 ? 0 : Math.max(0, this.#restsUntilMs - nowMs(this.#clock)));
+      // The map that has overtaken an attempt shows its outcome. A read would wait for its turn, while the history moves on.
+      const known = this.#known(name).changes;
       const { text: expected, value: present, changes } = await this.#read<Value>(name);
-      const made = open.find(({ change }) => changes.includes(change));
+      const made = open.find(({ change }) => known.includes(change) || changes.includes(change));
       if (made) return made.value;
+      open = open.filter((attempt) => !hasFailed(attempt, known) && !hasFailed(attempt, changes));
       // So many changes have followed that nobody knows any more.
       const unclear = open.find(
         ({ after: base }) => base !== undefined && !changes.includes(base) && changes.length > 0,
@@ -274,4 +282,9 @@ function checkValue(name: string, value: unknown): void {
       `The value ${name} has ${length} characters as JSON; the limit is ${lengthMax}.`,
       { hint: 'Store what is large elsewhere, and keep its name or its address here.' },
     );
+}
+
+/** Whether another change has followed the one on which an attempt builds, so that it can never be made. */
+function hasFailed({ change, after }: OpenAttempt<unknown>, changes: readonly string[]): boolean {
+  return after !== undefined && changes.slice(0, -1).includes(after) && !changes.includes(change);
 }

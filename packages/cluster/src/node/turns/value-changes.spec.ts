@@ -8,8 +8,8 @@ import { ReplicatedValues } from './replicated-value.js';
 function cluster() {
   const agreed: Record<string, string | undefined> = {};
   let nodes = 0;
-  /** @param around Runs the first change of this node. */
-  return (around?: (set: () => void) => Promise<void>) => {
+  /** @param around Runs the first change of this node. `learn` gives the node the agreed map. */
+  return (around?: (set: () => void, learn: () => void) => Promise<void>) => {
     let [values, first] = [{}, around];
     const driver = {
       map: () => ({ values, roster: [{}] }),
@@ -21,7 +21,7 @@ function cluster() {
         if (kind === 'read-map') return void (values = { ...agreed });
         const run = first ?? ((work) => work());
         first = undefined;
-        await run(set);
+        await run(set, () => (values = { ...agreed }));
       },
     };
     return new ReplicatedValues(
@@ -62,6 +62,20 @@ test('a change without an answer is indeterminate once too many others have foll
     throw noAnswer;
   });
   await expect(unanswered.change(increment)).rejects.toMatchObject({ details: { indeterminate: true } });
+});
+
+test.each([true, false])('the map that overtakes a change shows for good whether it was made: %s', async (wasMade) => {
+  const node = cluster();
+  await node().change(increment);
+  const overtaken = node(async (set, learn) => {
+    if (wasMade) set();
+    await node().change(increment);
+    learn();
+    for (let others = 0; others < 8; others++) await node().change(increment);
+    throw noAnswer;
+  });
+  await overtaken.change(increment);
+  expect(await overtaken.read()).toBe(11);
 });
 
 test('a change that the node stops in is indeterminate', async () => {
