@@ -263,8 +263,8 @@ describe('records', () => {
       [7, record(1, 2)],
     ] as const)
       performer.perform({ kind: 'persist-replica', id, record: one });
-    await until(() => events.length === 3);
-    expect(events).toEqual([5, 6, 7].map((id) => ({ kind: 'replica-persisted', id })));
+    await until(() => events.length > 0);
+    expect(events).toEqual([{ kind: 'replicas-persisted', ids: [5, 6, 7] }]);
     expect(written).toEqual([record(1, 2), record(2, 1)]);
   });
 
@@ -274,8 +274,8 @@ describe('records', () => {
       if (refusals-- > 0) throw new EngramError('disk_full', 'no room');
     };
     expect(await performed({ kind: 'persist-replica', id: 1, record: record(1, 1) })).toEqual({
-      kind: 'replica-persisted',
-      id: 1,
+      kind: 'replicas-persisted',
+      ids: [1],
     });
     expect(failures).toEqual([]);
   });

@@ -320,8 +320,7 @@ test.each([
 
 describe('diverged entries', () => {
   /** `a` has a write that no other replica has, and is cut off while `b` takes over. */
-  function deposed(names: string[], provisional?: true): CoreCluster {
-    const cluster = led(names);
+  function deposed(names: string[], provisional?: true, cluster = led(names)): CoreCluster {
     tamper(cluster, (message, from, to) => (from === 'a' || to === 'a' ? undefined : message));
     cluster.append('a', 1, 'alone', 'local');
     cluster.lead({ ...entryOf(2, 'b', names), ...(provisional && { provisional }) });
@@ -368,17 +367,20 @@ describe('diverged entries', () => {
   });
 
   test('do not count as reappended in a snapshot that ends before them', () => {
-    const cluster = deposed(five);
+    const written = led(five);
+    written.append('a', 9, 'first', 'all');
+    const cluster = deposed(five, undefined, written);
     stallDisks(cluster, 'a', 'c', 'd', 'e');
     heal(cluster);
     const begun: WireMessage[] = [];
     tamper(cluster, (message) => (message.kind === 'snapshot-begin' ? void begun.push(message) : message));
-    cluster.dispatch('b', { kind: 'log-trimmed', first: lsn(2) });
+    cluster.dispatch('b', { kind: 'log-trimmed', first: lsn(3) });
     for (const name of five) cluster.cut(name, 'e');
     cluster.replace('e');
     cluster.lead(entryOf(2, 'b', five));
     cluster.advance(2_000);
-    expect([cluster.position('b'), begun[0]]).toMatchObject(['2/3', { seq: 2, takenUp: [] }]);
+    expect(cluster.position('b')).toBe('2/4');
+    expect(begun[0]).toMatchObject({ seq: 3, takenUp: [] });
   });
 
   test('are not reappended on the strength of a review from an earlier epoch', () => {

@@ -112,6 +112,11 @@ export class PartitionReplica {
   shippedEarly = 0;
   /** The epoch that the record promises while this primary ships early, and the first record that does. See `EarlyShipping`. */
   crashFence: { readonly epoch: number; record: number } | undefined;
+  /**
+   * The log begins with this many entries that only open an epoch. It counts those that this process has seen. Positions alone do
+   * not tell, because a node that ran alone has begun with an operation.
+   */
+  #openings = 0;
   /** The last `seq` that was read from the log during the start. */
   #replayed = 0;
   /** Steps that wait, run in order. */
@@ -187,10 +192,14 @@ export class PartitionReplica {
     return this.lineage.seq === 0 && this.diverged.ranges.length === 0;
   }
 
-  /** True if the first entry of each epoch is all that the log has, and nothing waits to be added to it. @internal */
+  /** @internal */
+  get openings(): number {
+    return this.#openings;
+  }
+
+  /** True if the log is known to have no operation, and nothing waits to be added to it. @internal */
   get isUnwritten(): boolean {
-    const { lineage, diverged } = this;
-    return lineage.seq === lineage.steps.length && diverged.ranges.length === 0 && !this.provisional;
+    return this.#openings === this.lineage.seq && this.diverged.ranges.length === 0 && !this.provisional;
   }
 
   /** True if the store may hold data of the partition. */
@@ -238,6 +247,7 @@ export class PartitionReplica {
       end: this.lineage.seq,
     });
     this.lineage.extend(entry.epoch);
+    this.#countOpening(entry);
     const payload = readPayload(entry.payload);
     if (payload.kind !== 'reappended') return;
     // An escaped operation is at its own position. Its range would push out those of entries that have moved.
@@ -245,10 +255,15 @@ export class PartitionReplica {
     if (original.epoch !== entry.epoch || original.seq !== entry.seq) this.reappended.add(original, entry.seq);
   }
 
+  #countOpening({ seq, payload }: LogEntry): void {
+    if (seq === this.#openings + 1 && readPayload(payload).kind === 'epoch-open') this.#openings = seq;
+  }
+
   /** Removes the entries in flight, because the log refused them. */
   dropQueued(): void {
     this.lineage.cut(this.durable);
     this.reappended.cut(this.durable);
+    this.#openings = Math.min(this.#openings, this.durable);
   }
 
   /**
@@ -289,6 +304,7 @@ export class PartitionReplica {
     if (entry.seq > this.#replayed + 1) this.logIndex.clear();
     this.#replayed = Math.max(this.#replayed, entry.seq);
     if (known) {
+      this.#countOpening(entry);
       this.stamps.add(entry.seq, entry.hlc);
       return this.logIndex.add(entry.seq, at);
     }
@@ -309,6 +325,7 @@ export class PartitionReplica {
       partition: this.partition,
     });
     this.lineage.replace([], 0);
+    this.#openings = 0;
     this.reappended.replace([]);
     this.offeredAway = [];
     this.stamps.clear();
@@ -385,6 +402,7 @@ export class PartitionReplica {
     }
     this.diverged.add(tail);
     this.lineage.cut(seq);
+    this.#openings = Math.min(this.#openings, seq);
     this.reappended.cut(seq);
     this.logIndex.cut(seq);
     this.durable = seq;

@@ -1,4 +1,4 @@
-import { assert, plusMs, sometimes, type Instant, type NodeId } from '@engram/kernel';
+import { assert, hlcZero, plusMs, sometimes, type Instant, type NodeId } from '@engram/kernel';
 import type { LogEntry } from '../entry.js';
 import { lsn } from '../lsn.js';
 import { encodeMessage } from './codec.js';
@@ -8,6 +8,7 @@ import { EpochHistory, type Position } from './epoch-history.js';
 import { weightOf } from './log-writer.js';
 import type { LoggedEntry } from './messages.js';
 import type { PartitionReplica } from './partition-replica.js';
+import { epochOpenPayload } from './payload.js';
 import type { CatchUpCursor, Peer, Peers } from './peers.js';
 import type { ReplicaCursor } from './primary-state.js';
 import { ReappendedEntries } from './diverged-entries.js';
@@ -251,10 +252,7 @@ export class Shipper {
     peer.logging.delete(copy.partition);
     peer.snapshots.delete(copy.partition);
     const usesLog = !skipsLog && !cursor.needsSnapshot;
-    if (
-      (next > copy.durable && !cursor.needsSnapshot) ||
-      (usesLog && this.#shared.recent.get(copy.partition, next) !== undefined)
-    ) {
+    if ((next > copy.durable && !cursor.needsSnapshot) || (usesLog && this.#isInMemoryFrom(copy, next))) {
       cursor.mode = 'live';
       peer.ready.add(copy.partition);
     } else if (usesLog && copy.logIndex.searchFrom(next) !== undefined) {
@@ -267,6 +265,18 @@ export class Shipper {
     }
   }
 
+  #isInMemoryFrom(copy: PartitionReplica, seq: number): boolean {
+    const afterOpenings = copy.hasStore ? Math.max(seq, copy.openings + 1) : seq;
+    return afterOpenings > copy.durable || this.#shared.recent.get(copy.partition, afterOpenings) !== undefined;
+  }
+
+  /** The first entries of a log can be built if they only open epochs. An empty replica thus waits for no other one's transfer. */
+  #opening({ partition, lineage, hasStore, openings }: PartitionReplica, seq: number): LogEntry | undefined {
+    if (!hasStore || seq > openings) return undefined;
+    const origin = this.#shared.self.nodeId;
+    return { partition, epoch: lineage.epochAt(seq), seq, hlc: hlcZero, origin, payload: epochOpenPayload };
+  }
+
   #takeRecent(peer: Peer, batch: Batch): void {
     for (const partition of peer.ready) {
       const copy = this.#shared.replicas.get(partition);
@@ -275,7 +285,7 @@ export class Shipper {
       peer.ready.delete(partition);
       if (copy === undefined || cursor?.mode !== 'live') continue;
       while (cursor.sent < Math.max(copy.durable, copy.shippedEarly)) {
-        const entry = this.#shared.recent.get(partition, cursor.sent + 1);
+        const entry = this.#shared.recent.get(partition, cursor.sent + 1) ?? this.#opening(copy, cursor.sent + 1);
         if (entry === undefined) {
           if (cursor.sent < copy.durable) this.#route(peer, copy, cursor);
           break;

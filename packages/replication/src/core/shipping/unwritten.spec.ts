@@ -1,6 +1,8 @@
+import { hlcOf } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { CoreCluster, entryOf } from '../../../test/core-cluster.js';
 import { lsn } from '../lsn.js';
+import { operationPayload } from './payload.js';
 
 const three = ['a', 'b', 'c'];
 const followersOfEmpty = (cluster: CoreCluster, epoch: number, name = 'a') =>
@@ -21,6 +23,36 @@ test('a partition is never empty again after a write', () => {
   cluster.append('a', 1, 'x', 'all');
   cluster.lead(entryOf(2, 'a', three));
   expect(followersOfEmpty(cluster, 2)).toBeUndefined();
+});
+
+test('a partition is not empty if its only entry is the operation of a node that ran alone', () => {
+  const cluster = new CoreCluster(three);
+  const payload = operationPayload({ epoch: 1, seq: 1 }, Uint8Array.of(120));
+  const entry = { partition: 7, epoch: 1, seq: 1, hlc: hlcOf(1, 0), origin: 'a', payload };
+  Object.assign(cluster.members.get('a')!, { log: [{ lsn: lsn(1), entry }], next: 2 });
+  cluster.restart('a');
+  cluster.lead(entryOf(2, 'a', three));
+  cluster.advance(2_000);
+  expect(cluster.position('b')).toBe('2/2');
+  expect(followersOfEmpty(cluster, 2)).toBeUndefined();
+});
+
+test('a restarted primary knows from its log that a partition is empty', () => {
+  const cluster = led(1, 2);
+  cluster.restart('a', cluster.members.get('a')!.core.records());
+  cluster.lead(entryOf(3, 'a', three));
+  cluster.advance(10_000);
+  expect(followersOfEmpty(cluster, 3)).toEqual(['b', 'c']);
+});
+
+test('a new follower of an empty partition needs neither the log nor a snapshot', () => {
+  const cluster = new CoreCluster(three);
+  for (const epoch of [1, 2]) cluster.lead(entryOf(epoch, 'a', ['a', 'b']));
+  cluster.dispatch('a', { kind: 'log-trimmed', first: lsn(3) });
+  cluster.pause = (_, effect) => effect.kind === 'read-log' || effect.kind === 'read-snapshot';
+  cluster.lead(entryOf(3, 'a', three));
+  cluster.advance(2_000);
+  expect(cluster.position('c')).toBe('3/3');
 });
 
 test('a write on its way to the disk counts', () => {
