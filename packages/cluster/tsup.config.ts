@@ -43,8 +43,8 @@ function threadCode(): string {
   const print = "process.stdout.write((await import('./src/open/thread/thread-code.ts')).threadCode())";
   const flags = ['--import=../../tools/workspace/typescript.mjs', '--input-type=module', '--eval', print];
   const code = execFileSync(process.execPath, flags, { maxBuffer: 2 ** 24 });
-  // The highest quality would add seconds to each build.
-  const packed = brotliCompressSync(code, { params: { [constants.BROTLI_PARAM_QUALITY]: 10 } }).toString('base64');
+  // A higher quality would add seconds to each build.
+  const packed = brotliCompressSync(code, { params: { [constants.BROTLI_PARAM_QUALITY]: 9 } }).toString('base64');
   return `import { brotliDecompressSync } from 'node:zlib';
     export const threadCode = () => brotliDecompressSync(Buffer.from('${packed}', 'base64')).toString();`;
 }

@@ -1,5 +1,6 @@
 /** The files of other products are data: only Engram's exact names of fields have effects. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { someOf } from '../../../tools/testing/test-tier.js';
 import { startNotesLab, type NotesLab } from './notes-lab.js';
 
 let lab: NotesLab;
@@ -27,14 +28,17 @@ function newSpace() {
 
 const expiry = 'engram.expires_at';
 
-test.each(['Expiration Date', 'Expiry', 'expires', 'Expires At'])('a column %s deletes no row', async (name) => {
-  const { importing, stored } = newSpace();
-  const { notes } = await importing(`note,${name}\nshop.example,2001-01-01\n`);
-  expect(notes).toEqual([expect.stringContaining('only one named expires_at')]);
-  const [row] = await stored();
-  expect(row.content).toBe(`shop.example (${name}: 2001-01-01)`);
-  expect(row.metadata).not.toHaveProperty([expiry]);
-});
+test.each(someOf(['Expiration Date', 'Expiry', 'expires', 'Expires At']))(
+  'a column %s deletes no row',
+  async (name) => {
+    const { importing, stored } = newSpace();
+    const { notes } = await importing(`note,${name}\nshop.example,2001-01-01\n`);
+    expect(notes).toEqual([expect.stringContaining('only one named expires_at')]);
+    const [row] = await stored();
+    expect(row.content).toBe(`shop.example (${name}: 2001-01-01)`);
+    expect(row.metadata).not.toHaveProperty([expiry]);
+  },
+);
 
 test.each([
   'note,Updated Price\nPrice change,5\nPrice change,6\n',

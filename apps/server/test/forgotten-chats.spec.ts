@@ -176,7 +176,7 @@ test.each(['id', 'tool'])(
   },
 );
 
-test('a link of release 0.5.0 removes nothing, and --restore brings back what that release has removed', async () => {
+test('a link of release 0.5.0 removes nothing, and --restore brings back what that release has removed @slow', async () => {
   const [first, { space, engram, texts, capture, tools }] = [await newChat(), await newChat()];
   const all = await first.capture([question, answer]);
   const [{ id, content, metadata }] = await lab.list(first.space);

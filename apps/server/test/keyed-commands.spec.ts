@@ -67,7 +67,7 @@ test('an interrupted import completes, a later export updates, and an earlier on
   expect(await to.values()).toEqual({ a: '3', b: 'own', c: '1' });
 });
 
-test('in a cluster, an imported version does not bring the count of its source', async () => {
+test('in a cluster, an imported version does not bring the count of its source @slow', async () => {
   const cluster = await startNotesLab({
     ENGRAM_CLUSTER_ENABLED: 'true',
     ENGRAM_CLUSTER_SWIM_BIND: '127.0.0.1:0',

@@ -51,7 +51,7 @@ interface Listed {
   readonly keys: string[];
 }
 
-test('a key is added, used and removed while nodes run, and no step that would part them is possible too early', async () => {
+test('a key is added, used and removed while nodes run, and no step that would part them is possible too early @slow', async () => {
   const [, old = ''] = /added key (\w+)/.exec((await keyring('add', keysFile)).out) ?? [];
   const behind = join(directory, 'keys-of-two');
   writeFileSync(behind, readFileSync(keysFile));

@@ -71,7 +71,7 @@ test.each([true, false])(
   },
 );
 
-test('the user hears of facts that a clone has left behind, until a merge or a split, which no copy inherits', async () => {
+test('the user hears of facts that a clone has left behind, until a merge or a split, which no copy inherits @slow', async () => {
   const { at, engram, remote, facts, projectId } = await newMill();
   const notice = async () =>
     (await engram('review', 'remind', '--for', 'claude-code')).out.includes(`merge ${projectId}`);

@@ -10,6 +10,7 @@ import { EngramError } from '@engram/kernel';
 import { openLog } from '@engram/replication';
 import { createSwim, generateKey } from '@engram/swim';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { someOf } from '../../../tools/testing/test-tier.js';
 
 const key = generateKey();
 
@@ -72,12 +73,14 @@ const almostAddresses = ['http://127.0.0.1:7950', '127.0.0.1:7950,127.0.0.1:7951
 describe.each(Object.keys(libraries))('%s', (library) => {
   const open = libraries[library];
 
-  test.each([
-    ['plain addresses', (address) => address],
-    ['white space around addresses', (address) => ` ${address}\n`],
-    ['a name with a final dot', (address) => address.replace('127.0.0.1', 'localhost.')],
-    ['another notation of the IP address', (address) => address.replace('127.0.0.1', '[::FFFF:7f00:1]')],
-  ])('connects two processes with the common options and %s', async (_, spell) => {
+  test.each(
+    someOf([
+      ['plain addresses', (address) => address],
+      ['white space around addresses', (address) => ` ${address}\n`],
+      ['a name with a final dot', (address) => address.replace('127.0.0.1', 'localhost.')],
+      ['another notation of the IP address', (address) => address.replace('127.0.0.1', '[::FFFF:7f00:1]')],
+    ]),
+  )('connects two processes with the common options and %s', async (_, spell) => {
     const [ofA, ofB] = await commonOptions(spell);
     await using a = await open(ofA);
     await using b = await open(ofB);

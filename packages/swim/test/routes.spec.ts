@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { someOf } from '../../../tools/testing/test-tier.js';
 import { RouteWorld } from './route-world.js';
 
 const faults: Record<string, (sim: RouteWorld) => void> = {
@@ -14,7 +15,7 @@ const faults: Record<string, (sim: RouteWorld) => void> = {
 
 const openStreams = (sim: RouteWorld, name: string): number => sim.node(name).metrics().streams.open;
 
-describe.each(Object.keys(faults))('a member that %s', (fault) => {
+describe.each(someOf(Object.keys(faults)))('a member that %s', (fault) => {
   test('gets the first request and the first message once, from their sender', async () => {
     const sim = await RouteWorld.start(3);
     faults[fault](sim);
@@ -189,7 +190,7 @@ describe('a running member that no route reaches', () => {
     expect(await sim.outcome(query.then(({ answers, failed }) => [...answers.keys(), ...failed.keys()]))).toBe('n0,n1');
   });
 
-  test('stays out although this node keeps declaring it dead, and the others keep reviving it', async () => {
+  test('stays out although this node keeps declaring it dead, and the others keep reviving it @slow', async () => {
     const sim = await RouteWorld.start(4, 1, 'fast');
     sim.blockUdp('n2');
     sim.blockTcp('n0');
@@ -230,7 +231,7 @@ describe('the warning', () => {
     expect(told(sim)).toEqual(expected);
   });
 
-  test('of a wrong advertised address comes although that member keeps dying and coming back', async () => {
+  test('of a wrong advertised address comes although that member keeps dying and coming back @slow', async () => {
     const sim = await RouteWorld.start(2);
     await sim.add(undefined, '10.9.9.9:8000');
     await sim.run(60_000);

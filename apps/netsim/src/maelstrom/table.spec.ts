@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { encodeRegisterMessage, initialState, registerBytesMax } from '@engram/placement';
 import { keyLengthMax, keysMax, tableCodec, valueLengthMax } from './table.js';
 
-test('the largest table fits in a message of the register', () => {
+test('the largest table fits in a message of the register @slow', () => {
   // No character takes more bytes for its length than this one.
   const keys = Array.from({ length: keysMax }, (_, index) => String(index).padEnd(keyLengthMax, '€'));
   const table = new Map(keys.map((key) => [key, '€'.repeat(valueLengthMax)]));

@@ -52,7 +52,7 @@ const shortStorm = (seed: number): ClusterPlan => ({
 /** These need a further node, a second cluster or a long outage. */
 const lengthy: readonly Operation[] = ['resolve', 'purge', 'backup', 'restore', 'join', 'removal'];
 
-test('whole nodes agree with the model through two seconds of faults', async () => {
+test('whole nodes agree with the model through two seconds of faults @slow', async () => {
   let missing = [
     ...operations.filter((operation) => !lengthy.includes(operation)),
     ...['stop', 'jump-wall-clock', 'full-disk', 'one-way', 'power-cut', 'lost-disk', 'lie by send-control'],

@@ -27,7 +27,7 @@ const simulate = (parts: Partial<ServiceTest<unknown>>, options: SimulateService
     ...options,
   });
 
-test('a failure has its seed, only the fault that it needs and a page, and the seed repeats it', async () => {
+test('a failure has its seed, only the fault that it needs and a page, and the seed repeats it @slow', async () => {
   const dislikesPauses: Partial<ServiceTest<unknown>> = {
     async workload(_service, { host }) {
       const before = host.now();

@@ -1,5 +1,6 @@
 /** A named consumer runs on one replica at a time. */
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { someOf } from '../../../../tools/testing/test-tier.js';
 import { SimulatedFileSystem } from '../../src/testing/index.js';
 import { threeReplicas } from './three-replicas.js';
 
@@ -37,7 +38,7 @@ test('one replica gets each entry, and it need not be the primary', async () => 
   expect(mails).toEqual(['b one', 'b two', 'b three']);
 });
 
-test.for(['a', 'b'])('after the death of %s, only the entry in hand repeats', async (name) => {
+test.for(someOf(['a', 'b']))('after the death of %s, only the entry in hand repeats', async (name) => {
   const stage = await mailers(name);
   stage.stall(stage[name]);
   await stage.c.append(['two', 'three']);
@@ -47,7 +48,7 @@ test.for(['a', 'b'])('after the death of %s, only the entry in hand repeats', as
   expect(stage.texts()).toEqual(['one', 'two', 'two', 'three']);
 });
 
-test.for(['a', 'b'])('a close of %s finishes the entry in hand, and repeats none', async (name) => {
+test.for(someOf(['a', 'b']))('a close of %s finishes the entry in hand, and repeats none', async (name) => {
   const stage = await mailers(name);
   const resume = stage.stall(stage[name]);
   await stage.c.append(['two', 'three']);
@@ -69,7 +70,7 @@ test('a handler that hangs is told, and does not keep the log from closing', asy
   expect(signals.b.aborted).toBe(true);
 });
 
-test.for(['a', 'b'])('if %s is cut off, its handler is told before another one begins', async (name) => {
+test.for(someOf(['a', 'b']))('if %s is cut off, its handler is told before another one begins', async (name) => {
   const stage = await mailers(name);
   stage.stall(stage[name]);
   await stage.c.append('two');
@@ -81,7 +82,7 @@ test.for(['a', 'b'])('if %s is cut off, its handler is told before another one b
   expect(stage.texts()).toEqual(['one', 'two', 'two']);
 });
 
-test.for(['a', 'b'])('if the disk of %s hangs, its handler is told before another one begins', async (name) => {
+test.for(someOf(['a', 'b']))('if the disk of %s hangs, its handler is told before another one begins', async (name) => {
   const stage = await mailers(name);
   stage.stall(stage[name]);
   await stage.c.append('two');

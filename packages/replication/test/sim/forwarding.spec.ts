@@ -1,5 +1,6 @@
 /** Appends on any replica. */
 import { expect, test } from 'vitest';
+import { someOf } from '../../../../tools/testing/test-tier.js';
 import { threeReplicas } from './three-replicas.js';
 
 const appendAll = (texts) => (log) => Promise.all(texts.map((text) => log.append(text)));
@@ -38,7 +39,7 @@ test('an append whose request is lost is sent again, ahead of later ones', async
   expect(b.texts).toEqual(['one', 'x', 'y']);
 });
 
-test.for([1, 2, 3, 4, 5])('a kill of the primary %i ms into an append adds the entry once', async (ms) => {
+test.for(someOf([3, 1, 2, 4, 5]))('a kill of the primary %i ms into an append adds the entry once', async (ms) => {
   const { a, b, wait } = await threeReplicas({ autoPromote: true });
   const appended = b.begin((log) => log.append(['x', 'y']));
   await wait(ms);

@@ -60,7 +60,7 @@ test.each([
   expect((await sync(after)).includes('It is Sam')).toBe(!yields);
 });
 
-test('a correction that has yielded stays outdated without its line, until the corrected text returns', async () => {
+test('a correction that has yielded stays outdated without its line, until the corrected text returns @slow', async () => {
   const { sync, correct, list } = withFile('a.md');
   const file = (port: number) => `- Ask Bo\n- The port is ${port}`;
   await sync(file(5433));

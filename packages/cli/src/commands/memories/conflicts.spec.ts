@@ -47,7 +47,7 @@ test.each(['n1', 'n2'])(
   },
 );
 
-test('a primary whose answer is filled by other spaces is named', async () => {
+test('a primary whose answer is filled by other spaces is named @slow', async () => {
   nodes.place('zoo', 'n2');
   give('n1', []);
   give('n2', [...crowd, conflict('zoo', 'menu')]);

@@ -23,7 +23,7 @@ test('the flags of engram-cluster reach its node, as options of openCluster', as
   });
 });
 
-test('a node keeps the name that it is given, and gets its data back under it after the loss of its disk', async () => {
+test('a node keeps the name that it is given, and gets its data back under it after the loss of its disk @slow', async () => {
   const world = new Processes(1, 0);
   const names = ['one', 'two', 'three'];
   const nodes = names.map((name, at) =>

@@ -92,7 +92,7 @@ test('a read under the lease sees a write that has arrived, and an expiry', asyn
   expect(await world.settle(read())).toBeUndefined();
 });
 
-test('no hit is lost in a rolling restart', async () => {
+test('no hit is lost in a rolling restart @slow', async () => {
   const { world, nodes, limiter } = await started({ hasPeers: true, partitions: 3 });
   const [{ store, admitted }, users] = [limiter(1_000), [...'abcdefgh']];
   let rounds = 0;

@@ -65,7 +65,7 @@ test.each([2, 3])(
   },
 );
 
-test('before the upgrade is finalized, a node that lacks a checkpoint does not start', async () => {
+test('before the upgrade is finalized, a node that lacks a checkpoint does not start @slow', async () => {
   const { cluster, primary, refusals } = await killed(1, { formats });
   primary.disk.overwrite('/data/checkpoints/1', undefined);
   primary.restart();

@@ -51,7 +51,7 @@ test('a bug that needs four replicas is found', async () => {
   expect(await verdictOn(vectorOf(3), { runs: 30 })).toContain('This history has four replicas.');
 });
 
-test('a message that has room for three actors is found', async () => {
+test('a message that has room for three actors is found @slow', async () => {
   const send = (counts) => [...counts].slice(0, 3);
   expect(await verdictOn({ ...vectorOf(9), send }, { runs: 60 })).toContain('This history has four replicas.');
 });
