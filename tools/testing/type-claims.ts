@@ -1,4 +1,4 @@
-/** Claims about types that no source file depends on. Tests are not type-checked, but `npm test -- types` checks this file. */
+/** Claims about types that no source file depends on. Tests are not type-checked, but `npm test -- tool-types` checks this file. */
 import type { EngramClient } from '@engram/client';
 import type { MemoryNode } from '@engram/engine';
 import { assert } from '@engram/kernel';

@@ -32,6 +32,7 @@ const tiers = {
     sync: 'sync',
     format: 'format',
     layers: 'layers',
+    'tool-types': 'tool-types',
     'unit-slow': 'test-slow',
     simulations: 'simulations',
     api: 'api',
