@@ -130,7 +130,7 @@ test.each([
   expect(await seenBy('clinic')).toHaveLength(1);
 });
 
-test('the rows of an import in the checkout take no places in recalls elsewhere', async () => {
+test('the rows of an import in the checkout take no places in recalls elsewhere @slow', async () => {
   const { engram, seenBy, optOut } = newProjects();
   await optOut();
   const rows = Array.from({ length: 30 }, (_, at) => `zebra,${at}\n`).join('');
@@ -145,7 +145,7 @@ test('an opt-out says that it cannot cover the rows of an earlier release', asyn
   expect((await optOut()).err).toContain('whose place is not recorded (1 in all)');
 });
 
-test('an export keeps the opt-out, and is restored unchanged in any directory', async () => {
+test('an export keeps the opt-out, and is restored unchanged in any directory @slow', async () => {
   const { space, engram, seenBy, optOut } = newProjects();
   await lab.client(space).remember('A zebra is striped');
   await engram('clinic', ['store', 'The zebra contract ends in June']);

@@ -172,7 +172,7 @@ test("a submodule and a subfolder get their parent's facts, and another reposito
 });
 
 test.each(someOf([false, true]))(
-  'a project that opts out is neither captured nor seen elsewhere (in Git: %s)',
+  'a project that opts out is neither captured nor seen elsewhere (in Git: %s) @slow',
   async (isGit) => {
     const { space, at, engram, remote, remember } = await newMill();
     for (const path of ['bank', 'bank/old']) if (isGit) remote(path, path);

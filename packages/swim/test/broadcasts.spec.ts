@@ -236,7 +236,7 @@ describe('a flood', () => {
     expect(late.length).toBeLessThan(100);
   });
 
-  test('waits while no member keeps up, within limits of number and time, until its signal or the end of the node', async () => {
+  test('waits while no member keeps up, within limits of number and time, until its signal or the end of the node @slow', async () => {
     const sim = await BroadcastWorld.start(2, { protocol: { suspicionMult: 100 }, limits });
     const node = sim.node('n0');
     const stop = new AbortController();

@@ -1,6 +1,7 @@
 import { runAsync } from '@engram/kernel/node';
 import { SimWorld } from '@engram/kernel/sim';
 import { expect, test } from 'vitest';
+import { someOf } from '../../../tools/testing/test-tier.js';
 import { createSwim, EngramError } from '../src/index.js';
 import { simulatedMachine } from '../src/testing/index.js';
 import { SimulatedProcess } from '../src/testing/simulated-process.js';
@@ -273,7 +274,7 @@ test('a member that receives nothing dies in the usual time and stays dead, alth
   expect(new Set(states.slice(16))).toEqual(new Set(['dead']));
 });
 
-test.each([3, 40])(
+test.each(someOf([3, 40]))(
   'the last of %i values that a deaf member published arrives once it receives again',
   async (steps) => {
     const { world, a, run } = await withDeafPublisher(steps);

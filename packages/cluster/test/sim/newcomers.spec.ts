@@ -116,7 +116,7 @@ test('two nodes are as before once a script has gone @slow', async () => {
 });
 
 test.each(someOf(['await', 'replace']))(
-  'one node that keeps absent ones (%s) can remove a vanished script',
+  'one node that keeps absent ones (%s) can remove a vanished script @slow',
   async (absentNodes) => {
     const cluster = await TestCluster.formed({ seed: 1, nodes: 1, partitions: 1, tuning: { core: { absentNodes } } });
     const [first, script, warnings] = [cluster.nodes[0], cluster.join(), []];

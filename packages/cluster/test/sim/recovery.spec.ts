@@ -13,7 +13,7 @@ async function withEmptyDisks(partitions = 2) {
   return { world, a };
 }
 
-test('one call begins one era, however slowly the others enter it', async () => {
+test('one call begins one era, however slowly the others enter it @slow', async () => {
   const { world, a } = await withEmptyDisks(1);
   const reports = new RecoveryReports();
   reports.listenTo(a);

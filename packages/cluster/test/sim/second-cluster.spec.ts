@@ -47,7 +47,7 @@ test.for(someOf([1, 2, 3]))(
   },
 );
 
-test('it also fails if it has restarted before the others call', async () => {
+test('it also fails if it has restarted before the others call @slow', async () => {
   const { cluster } = await grown(1, 2);
   const [first, ...others] = cluster.nodes;
   cluster.partition([first], others);

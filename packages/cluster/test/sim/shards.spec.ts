@@ -68,7 +68,7 @@ test('a follower responds through a failover, and a dead node leaves the list', 
   await until(() => !follower.node.shards()[0].machines.includes(primary.id));
 });
 
-test('a node that has given its replica away refuses a caller with an earlier list', async () => {
+test('a node that has given its replica away refuses a caller with an earlier list @slow', async () => {
   const { sim, until, ask, primary, others } = await formed(2);
   const shard = primary.node.shards()[0];
   const follower = others[0];

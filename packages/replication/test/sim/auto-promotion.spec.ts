@@ -1,5 +1,6 @@
 /** The option `autoPromote`. */
 import { expect, test } from 'vitest';
+import { someOf } from '../../../../tools/testing/test-tier.js';
 import { SimulatedFileSystem } from '../../src/testing/index.js';
 import { threeReplicas } from './three-replicas.js';
 
@@ -13,7 +14,7 @@ const faults = {
   'a cut of what it receives': [({ network }) => network.block(['b', 'c'], ['a']), 5_000],
 };
 
-test.for(Object.keys(faults))('a follower appends again soon after the primary has had %s', async (fault) => {
+test.for(someOf(Object.keys(faults)))('a follower appends again soon after the primary has had %s', async (fault) => {
   const replicas = await promoting();
   const { world, c } = replicas;
   const [cause, limitMs] = faults[fault];

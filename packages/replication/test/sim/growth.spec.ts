@@ -2,6 +2,7 @@
 import { runAsync } from '@engram/kernel/node';
 import { SimWorld } from '@engram/kernel/sim';
 import { expect, test } from 'vitest';
+import { someOf } from '../../../../tools/testing/test-tier.js';
 import { StagedReplica } from './three-replicas.js';
 
 /** `single` has trimmed `one`, has `two`, and is stopped. At its next start it has peers, unless `setAlone` says otherwise. */
@@ -51,7 +52,7 @@ test('two newcomers do not begin without the single log', async () => {
   expect(await a.call((log) => log.promote())).toMatchObject({ code: 'unavailable' });
 });
 
-test.for([20, 40, 60])('the entries outlast a crash %i ms after all have started', async (ms) => {
+test.for(someOf([20, 40, 60]))('the entries outlast a crash %i ms after all have started', async (ms) => {
   const { single, addNewcomers, wait } = await singleLog('c', { autoPromote: true });
   await single.start();
   const [a] = addNewcomers();

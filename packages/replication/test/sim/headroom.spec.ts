@@ -1,5 +1,6 @@
 /** Disks that fill while a consumer is behind. */
 import { expect, test } from 'vitest';
+import { someOf } from '../../../../tools/testing/test-tier.js';
 import { threeReplicas } from './three-replicas.js';
 
 const order = 'x'.repeat(1_000);
@@ -22,7 +23,7 @@ async function filled(small: string) {
   return { ...stage, last, refusal: result, resume };
 }
 
-test.for(['abc', 'bc'])('the disks of %s keep the room that a consumer needs to catch up', async (small) => {
+test.for(someOf(['abc', 'bc']))('the disks of %s keep the room that a consumer needs to catch up', async (small) => {
   const { a, b, last, resume, wait } = await filled(small);
   await b.call(async () => resume());
   await wait(1_000);

@@ -124,7 +124,7 @@ test('a burst of keys reaches a new node in a snapshot, beside the entries of a 
   expect([...added.state.of(0)]).toEqual(['entry']);
 });
 
-test('a replica that has run writes which a majority has lost stops, and keeps them for a recovery', async () => {
+test('a replica that has run writes which a majority has lost stops, and keeps them for a recovery @slow', async () => {
   const { cluster, on, primary, follower, third, ready } = await formed();
   await on(primary, (store) => store.set('early', 1));
   await cluster.run(100);

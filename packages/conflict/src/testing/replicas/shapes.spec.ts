@@ -47,7 +47,7 @@ test('a long story is printed without its middle @slow', async () => {
   expect(await verdictOn(windowOf(200))).toMatch(/^.*(\n.*){40}\n {2}… \d+ more steps …(\n.*){40}\nRepeat/);
 });
 
-test('a bug that needs four replicas is found', async () => {
+test('a bug that needs four replicas is found @slow', async () => {
   expect(await verdictOn(vectorOf(3), { runs: 30 })).toContain('This history has four replicas.');
 });
 
