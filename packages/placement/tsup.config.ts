@@ -1,3 +1,3 @@
 import { library } from '../../tools/workspace/tsup.library.mjs';
 
-export default library(['src/index.ts', 'src/core/index.ts', 'src/core/node-shares.ts']);
+export default library(['src/index.ts', 'src/core/index.ts', 'src/core/map-codec.ts', 'src/core/node-shares.ts']);

@@ -1,4 +1,5 @@
-import { clusterMapCodec, decodeMapAfter, type MapContent, type ValueCodec } from '@engram/placement/core';
+import { clusterMapCodec, type MapContent, type ValueCodec } from '@engram/placement/core';
+import { decodeMapAfter } from '@engram/placement/internal/map-codec';
 
 /** A change involves the present map and the next one. */
 const decodedMax = 2;

@@ -90,7 +90,7 @@ export {
   type RosterNode,
   type NodeIds,
 } from './cluster-map.js';
-export { clusterMapCodec, decodeMapAfter, mapBytesProblem } from './map-codec.js';
+export { clusterMapCodec, mapBytesProblem } from './map-codec.js';
 
 // Leases: which node may act as primary, and for how long.
 export {

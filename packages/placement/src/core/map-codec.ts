@@ -109,7 +109,7 @@ function decodeMap(bytes: Uint8Array): MapContent | undefined {
   return decodeMapAfter(bytes, undefined);
 }
 
-/** Decodes a map, which shares its unchanged placements with an earlier result. @internal */
+/** Decodes a map, which shares its unchanged placements with an earlier result. */
 export function decodeMapAfter(bytes: Uint8Array, earlier: MapContent | undefined): MapContent | undefined {
   const content = readMap(bytes, earlier?.table);
   return content !== undefined && mapProblemAfter(content, earlier) === undefined ? content : undefined;
