@@ -3,10 +3,10 @@ import { runTrial } from './cluster-trial.js';
 import { noticed, plantedBugs } from './planted-bugs.js';
 
 describe('a cluster keeps every guarantee under kills, cuts, pauses, lost and full disks, damaged messages and new nodes', () => {
-  // Three and five nodes. `npm run sweep` runs many more.
+  // Three and five nodes. The seeds 2, 26 and 66 have empty partitions. `npm run sweep` runs many more.
   const seen = new Map<string, number>();
 
-  test.each([1, 2, 3, 4, 5])('seed %i', async (seed) => {
+  test.each([1, 2, 3, 4, 5, 26, 66])('seed %i', async (seed) => {
     const report = await runTrial({ seed });
     for (const [fact, value] of Object.entries(report.facts)) seen.set(fact, (seen.get(fact) ?? 0) + value);
     expect(report.violations, `npm run sweep -w @engram/cluster -- --seeds ${seed} --transcript 400`).toEqual([]);
