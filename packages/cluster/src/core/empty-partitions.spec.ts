@@ -12,14 +12,16 @@ const [now, fenceBy] = [instant(0), instant(2_000)];
 /** Node `a`, whose partition is empty in epoch 4. */
 function primary({ complete = ['b', 'c'], dead = [], isReceiving = true, takesReplicas = true, isEmpty = true } = {}) {
   const fences: number[] = [];
+  const expired: number[] = [];
   const steps = new EmptyPartitions(node('a'), {
     followersOfEmpty: (_, epoch) => (isEmpty && epoch === 4 ? complete : undefined),
     isAlive: (id) => !dead.includes(id),
     isReceiving: () => isReceiving,
     takesReplicas: () => takesReplicas,
     fenceSelf: (_, epoch) => fences.push(epoch),
+    expired: (_, epoch) => expired.push(epoch),
   });
-  return { steps, fences, dead };
+  return { steps, fences, dead, expired };
 }
 
 function moved(given = {}, map = marked) {
@@ -77,6 +79,12 @@ test('a step is given up when its fence is late', () => {
   steps.review(marked, fenceBy);
   expect(steps.has(0)).toBe(false);
   expect(steps.areAllFenced).toBe(true);
+});
+
+test('a late fence is reported, so that the timeout can grow', () => {
+  const { steps, expired } = moved();
+  steps.review(marked, fenceBy);
+  expect(expired).toEqual([6]);
 });
 
 test('a fenced step waits for the map, however long that takes', () => {

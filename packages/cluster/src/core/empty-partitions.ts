@@ -13,6 +13,8 @@ export interface EmptyPartitionPorts {
   takesReplicas(node: NodeId): boolean;
   /** Makes this node step down, and promise the epoch. Answered by `fenced`. */
   fenceSelf(partition: number, epoch: number): void;
+  /** A step was given up because its fence took too long. */
+  expired(partition: number, epoch: number, now: Instant): void;
 }
 
 interface Step {
@@ -121,6 +123,7 @@ export class EmptyPartitions {
       const isWelcome = isAlive(to) && (next.primary === to || takesReplicas(to));
       if (isCurrent && isWelcome && now < (fenceBy ?? Infinity)) continue;
       if (isCurrent) sometimes('the step of an empty partition is given up');
+      if (isCurrent && isWelcome) this.#ports.expired(partition, next.epoch, now);
       this.#steps.delete(partition);
       if (fenceBy !== undefined) this.#unfenced--;
     }

@@ -143,6 +143,7 @@ export class ReplicaReconciler {
       isReceiving: (node) => this.#isReceiving(node),
       takesReplicas: (node) => ports.isActive(node) && this.#takesReplicas(this.#map!, node),
       fenceSelf: (partition, epoch) => ports.fence(partition, epoch, [self]),
+      expired: (partition, epoch, now) => this.#timeout.expired(partition, epoch, now),
     });
   }
 
