@@ -473,7 +473,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
 
   /** Whether this node accepts writes to the partition at `now`. Call it immediately before the write. */
   acceptsWrites(partition: number, now: Instant): boolean {
-    if (this.#steppingDown.refusesWrites || this.#succession.reconciler.isHandingOver(partition)) return false;
+    if (this.#steppingDown.refusesWrites || this.#succession.reconciler.handovers.has(partition)) return false;
     return this.#replicas.isCurrentPrimary(partition, now);
   }
 
@@ -660,8 +660,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     this.#commands.expire(now);
     const unwritable = this.#succession.toAbdicate(this.#map, now);
     if (unwritable.size > 0) failovers.abdicate(this.#id, unwritable, this.#map, now);
-    if (this.#neighbours.isInRoster && !this.#neighbours.isActive(this.#id)) reconciler.drain(this.#map, now);
-    if (this.#leaves.drainsUntil) reconciler.handAllOver(this.#map, this.#leaves.drainsUntil, now);
+    if (this.#neighbours.isInRoster && !this.#neighbours.isActive(this.#id)) reconciler.handovers.drain(this.#map, now);
+    if (this.#leaves.drainsUntil) reconciler.handovers.handAllOver(this.#map, this.#leaves.drainsUntil, now);
     if (!this.#writer.isReady(now)) return;
     const asked =
       this.#lease.awaitsRoster || this.#turns.awaitsRenewals(now) ? undefined : this.#commands.next(this.#map);
@@ -785,7 +785,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
         this.#batches.received(from, message.state.version, message.state.value);
         return this.#ticks.dueAt(now);
       case 'hand-over':
-        if (this.#map) this.#succession.reconciler.handOver(this.#map, message.partition, message.to, now);
+        if (this.#map) this.#succession.reconciler.handovers.handOver(this.#map, message.partition, message.to, now);
         return;
       case 'plan-moves':
         return this.#duties.planNow(now);

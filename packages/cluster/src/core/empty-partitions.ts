@@ -8,9 +8,9 @@ export interface EmptyPartitionPorts {
   /** Whether a node is alive, with the disk that the roster names, and can write to it. */
   isAlive(node: NodeId): boolean;
   /** Whether a node stores what this primary sends it for some partition. */
-  isReceiving(node: NodeId): boolean;
+  isReceiving(map: ClusterMap, node: NodeId): boolean;
   /** Whether a node may get another replica. */
-  takesReplicas(node: NodeId): boolean;
+  takesReplicas(map: ClusterMap, node: NodeId): boolean;
   /** Makes this node step down, and promise the epoch. Answered by `fenced`. */
   fenceSelf(partition: number, epoch: number): void;
   /** A step was given up because its fence took too long. */
@@ -62,7 +62,7 @@ export class EmptyPartitions {
     const own = partitions.filter((partition) => map.table[partition]!.primary === this.#self);
     const targets = new Set(own.map((partition) => map.table[partition]!.moving!.to));
     // A learner shows whether a node can be filled, and is given up if not. The first moves to each node therefore have one.
-    const proven = [...targets].filter((to) => takesReplicas(to) && isReceiving(to));
+    const proven = [...targets].filter((to) => takesReplicas(map, to) && isReceiving(map, to));
     for (const partition of own) {
       const placement = map.table[partition]!;
       if (proven.includes(placement.moving!.to)) this.#beginMove(partition, placement, fenceBy);
@@ -116,11 +116,12 @@ export class EmptyPartitions {
   }
 
   /** Ends the steps that the map has taken or overtaken, that wait too long for the disk, or whose target has failed. */
-  review({ table }: ClusterMap, now: Instant): void {
+  review(map: ClusterMap, now: Instant): void {
+    const { table } = map;
     const { isAlive, takesReplicas } = this.#ports;
     for (const [partition, { next, to, fenceBy }] of this.#steps) {
       const isCurrent = table[partition]!.epoch + 1 === next.epoch && table[partition]!.primary === this.#self;
-      const isWelcome = isAlive(to) && (next.primary === to || takesReplicas(to));
+      const isWelcome = isAlive(to) && (next.primary === to || takesReplicas(map, to));
       if (isCurrent && isWelcome && now < (fenceBy ?? Infinity)) continue;
       if (isCurrent) sometimes('the step of an empty partition is given up');
       if (isCurrent && isWelcome) this.#ports.expired(partition, next.epoch, now);

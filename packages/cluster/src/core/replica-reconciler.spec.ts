@@ -172,8 +172,8 @@ describe('a primary that hands over', () => {
   const map = mapOf(['a', 'b', 'c'], [placed('a', ['b', 'c'], { epoch: 3 })]);
   const begun = (to?: NodeId): Bench => {
     const bench = new Bench();
-    if (to === undefined) bench.keeper.handAllOver(map, plusMs(bench.now, 500), bench.now);
-    else bench.keeper.handOver(map, 0, to, bench.now);
+    if (to === undefined) bench.keeper.handovers.handAllOver(map, plusMs(bench.now, 500), bench.now);
+    else bench.keeper.handovers.handOver(map, 0, to, bench.now);
     expect(bench.asked).toEqual([['fence', 0, 4, 'a', 'b', 'c']]);
     return bench;
   };
@@ -181,7 +181,7 @@ describe('a primary that hands over', () => {
   test.each(['a quorum has them', 'it has waited 150 ms'])('with writes in flight fences once %s', (when) => {
     const bench = Object.assign(new Bench(), { hasUnconfirmed: true });
     const map = mapOf(['a', 'b', 'c'], [placed('a', ['b', 'c'])]);
-    bench.keeper.handOver(map, 0, undefined, bench.now);
+    bench.keeper.handovers.handOver(map, 0, undefined, bench.now);
     bench.tend(map);
     expect(bench.asked).toEqual([['confirm', -1, 0, 'quorum']]);
     if (when === 'a quorum has them') bench.confirmLast();
@@ -195,7 +195,7 @@ describe('a primary that hands over', () => {
     (hasUnconfirmed) => {
       const bench = Object.assign(new Bench(), { hasUnconfirmed, isOnlyHolder: true });
       const fences = () => (bench.after(500), bench.tend(map), bench.asked.filter(([what]) => what === 'fence'));
-      bench.keeper.handOver(map, 0, undefined, bench.now);
+      bench.keeper.handovers.handOver(map, 0, undefined, bench.now);
       expect(fences()).toEqual([]);
       bench.isOnlyHolder = false;
       expect(fences()).toEqual([['fence', 0, 4, 'a', 'b', 'c']]);
@@ -205,30 +205,30 @@ describe('a primary that hands over', () => {
   test('stays primary while the chosen successor is still catching up, because each handover would restart that', () => {
     const bench = new Bench();
     bench.beingFilled.add('c');
-    bench.keeper.handOver(map, 0, node('c'), bench.now);
+    bench.keeper.handovers.handOver(map, 0, node('c'), bench.now);
     expect(bench.asked).toEqual([]);
   });
 
   test('fences all replicas, itself included, then names the chosen successor if it has every entry', () => {
     const bench = begun(node('c'));
-    expect(bench.keeper.fenced(map, 0, 4, node('c'), { epoch: 3, seq: 9 })).toBe(false);
-    expect(bench.keeper.fenced(map, 0, 4, node('a'), { epoch: 3, seq: 9 })).toBe(true);
+    expect(bench.keeper.handovers.fenced(map, 0, 4, node('c'), { epoch: 3, seq: 9 })).toBe(false);
+    expect(bench.keeper.handovers.fenced(map, 0, 4, node('a'), { epoch: 3, seq: 9 })).toBe(true);
     expect(bench.tend(map)).toEqual(placed('c', ['b', 'a'], { epoch: 4 }));
   });
 
   test('names the most advanced replica if none has every entry', () => {
     const bench = begun(node('c'));
-    bench.keeper.fenced(map, 0, 4, node('a'), { epoch: 3, seq: 9 });
-    expect(bench.keeper.fenced(map, 0, 4, node('c'), { epoch: 3, seq: 7 })).toBe(false);
-    expect(bench.keeper.fenced(map, 0, 4, node('b'), { epoch: 3, seq: 8 })).toBe(true);
+    bench.keeper.handovers.fenced(map, 0, 4, node('a'), { epoch: 3, seq: 9 });
+    expect(bench.keeper.handovers.fenced(map, 0, 4, node('c'), { epoch: 3, seq: 7 })).toBe(false);
+    expect(bench.keeper.handovers.fenced(map, 0, 4, node('b'), { epoch: 3, seq: 8 })).toBe(true);
     expect(bench.tend(map)?.primary).toBe('b');
   });
 
   test('names no replica that lacks entries while another one has not answered', () => {
     const bench = begun();
-    bench.keeper.fenced(map, 0, 4, node('a'), { epoch: 3, seq: 9 });
-    bench.keeper.fenced(map, 0, 4, node('b'), { epoch: 3, seq: 8 });
-    bench.keeper.fenced(map, 0, 4, node('c'), { epoch: 3, seq: 9 });
+    bench.keeper.handovers.fenced(map, 0, 4, node('a'), { epoch: 3, seq: 9 });
+    bench.keeper.handovers.fenced(map, 0, 4, node('b'), { epoch: 3, seq: 8 });
+    bench.keeper.handovers.fenced(map, 0, 4, node('c'), { epoch: 3, seq: 9 });
     bench.dead.add('c');
     expect(bench.tend(map)).toBeUndefined();
   });
@@ -236,23 +236,23 @@ describe('a primary that hands over', () => {
   test('passes on the provisional mark, and the earlier primaries whose leases may still run', () => {
     const marks = { provisional: true, previousPrimaries: { nodes: [node('c')], since: 6 } } as const;
     const bench = begun();
-    for (const name of ['a', 'b']) bench.keeper.fenced(map, 0, 4, node(name), { epoch: 3, seq: 9 });
+    for (const name of ['a', 'b']) bench.keeper.handovers.fenced(map, 0, 4, node(name), { epoch: 3, seq: 9 });
     expect(bench.tend({ ...map, table: [{ ...map.table[0]!, ...marks }] })).toMatchObject({ primary: 'b', ...marks });
   });
 
   test('names no successor before it is fenced itself', () => {
     const bench = begun();
-    bench.keeper.fenced(map, 0, 4, node('b'), { epoch: 3, seq: 9 });
-    bench.keeper.fenced(map, 0, 4, node('c'), { epoch: 3, seq: 9 });
+    bench.keeper.handovers.fenced(map, 0, 4, node('b'), { epoch: 3, seq: 9 });
+    bench.keeper.handovers.fenced(map, 0, 4, node('c'), { epoch: 3, seq: 9 });
     expect(bench.tend(map)).toBeUndefined();
   });
 
   test('ignores answers for another epoch, and gives up after two seconds', () => {
     const bench = begun(node('c'));
-    expect(bench.keeper.fenced(map, 0, 3, node('a'), { epoch: 3, seq: 9 })).toBe(false);
+    expect(bench.keeper.handovers.fenced(map, 0, 3, node('a'), { epoch: 3, seq: 9 })).toBe(false);
     bench.after(2_000);
     expect(bench.tend(map)).toBeUndefined();
-    expect(bench.keeper.handingOver).toBe(0);
+    expect(bench.keeper.handovers.underWay).toBe(0);
   });
 
   test('limits the simultaneous handovers for balance, but hands over everything at once when it stops', () => {
@@ -261,18 +261,19 @@ describe('a primary that hands over', () => {
       ['a', 'b', 'c'],
       Array.from({ length: 100 }, () => placed('a', ['b', 'c'])),
     );
-    for (let partition = 0; partition < 100; partition++) bench.keeper.handOver(large, partition, node('b'), bench.now);
-    expect(bench.keeper.handingOver).toBe(64);
-    bench.keeper.handAllOver(large, plusMs(bench.now, 500), bench.now);
-    expect(bench.keeper.handingOver).toBe(100);
+    for (let partition = 0; partition < 100; partition++)
+      bench.keeper.handovers.handOver(large, partition, node('b'), bench.now);
+    expect(bench.keeper.handovers.underWay).toBe(64);
+    bench.keeper.handovers.handAllOver(large, plusMs(bench.now, 500), bench.now);
+    expect(bench.keeper.handovers.underWay).toBe(100);
   });
 
   test('finishes all handovers in one map change, and reports once that the last successor is known', () => {
     const bench = new Bench();
     const both = mapOf(['a', 'b', 'c'], [placed('a', ['b', 'c'], { epoch: 3 }), placed('a', ['b', 'c'], { epoch: 3 })]);
-    bench.keeper.handAllOver(both, plusMs(bench.now, 500), bench.now);
+    bench.keeper.handovers.handAllOver(both, plusMs(bench.now, 500), bench.now);
     const said = [0, 1].flatMap((partition) =>
-      ['a', 'b'].map((copy) => bench.keeper.fenced(both, partition, 4, node(copy), { epoch: 3, seq: 9 })),
+      ['a', 'b'].map((copy) => bench.keeper.handovers.fenced(both, partition, 4, node(copy), { epoch: 3, seq: 9 })),
     );
     expect(said).toEqual([false, false, false, true]);
     expect(bench.keeper.reconcile(both, bench.now)?.table.map(({ primary }) => primary)).toEqual(['b', 'b']);
@@ -335,17 +336,17 @@ test('a primary that leaves with a follower hands over only when a staying one h
   const map = { ...calm, ...withMark(calm, ['a', 'b'], 'retiring') };
   bench.drained.add('a').add('b');
   bench.beingFilled.add('c');
-  bench.keeper.drain(map, bench.now);
+  bench.keeper.handovers.drain(map, bench.now);
   expect(bench.asked).toEqual([]);
   bench.beingFilled.clear();
-  bench.keeper.drain(map, bench.now);
+  bench.keeper.handovers.drain(map, bench.now);
   expect(bench.asked).toEqual([['fence', 0, 2, 'a', 'b', 'c']]);
 });
 
 test('a handover asks a silent successor once more, and waits for it although another has every entry', () => {
   const [bench, map] = [new Bench(), mapOf(names, [placed('a', ['b', 'c'])])];
-  bench.keeper.handOver(map, 0, node('c'), bench.now);
-  for (const id of 'ab') bench.keeper.fenced(map, 0, 2, id, { epoch: 1, seq: 9 });
+  bench.keeper.handovers.handOver(map, 0, node('c'), bench.now);
+  for (const id of 'ab') bench.keeper.handovers.fenced(map, 0, 2, id, { epoch: 1, seq: 9 });
   for (const ms of [149, 1, 150]) {
     bench.after(ms);
     expect(bench.tend(map)).toBeUndefined();

@@ -1,7 +1,6 @@
-import { msBetween, plusMs, type Instant, type NodeId } from '@engram/kernel';
+import { plusMs, type Instant, type NodeId } from '@engram/kernel';
 import {
   contentOf,
-  followersBehind,
   replicasOf,
   type ClusterMap,
   type MapChange,
@@ -9,31 +8,20 @@ import {
   type PartitionPlacement,
   type RosterNode,
 } from '@engram/placement/core';
-import { comparePositions, type AckLevel, type Position } from '@engram/replication/core';
+import type { AckLevel } from '@engram/replication/core';
 import type { LackOfRoom } from './cluster-messages.js';
+import { Confirmations } from './confirmations.js';
 import { EmptyPartitions } from './empty-partitions.js';
 import { HandoverTimeout } from './handover-timeout.js';
+import { Handovers, type HandoverPorts } from './handovers.js';
 import { hasDeparted, isVacating } from './leaving/leave-marks.js';
 import { MoveWatch } from './move-watch.js';
 
 /** What the reconciler needs from the cluster node. */
-export interface ReconcilerPorts {
-  leads(partition: number): boolean;
-  /** Whether a node is alive, with the disk that the roster names, and can write to it. */
-  isAlive(node: NodeId): boolean;
-  /** Whether a node is on probation. */
-  isNewcomer?(node: NodeId): boolean;
-  /** Whether a node loses its replica as soon as its absence costs the majority. */
-  isDispensable?(node: NodeId): boolean;
+export interface ReconcilerPorts extends HandoverPorts {
   lackOfRoom(node: NodeId): LackOfRoom | undefined;
   /** A number that grows while a node receives its replica of a partition. */
   progressOf(node: NodeId, partition: number): number;
-  /** Whether the replica itself was heard from recently, and has all entries of the partition but those in flight. */
-  follows(node: NodeId, partition: number): boolean;
-  /** Whether the partition has entries that no quorum is known to have. */
-  hasUnconfirmed(partition: number): boolean;
-  /** Whether no follower is known to have all entries that may have been acknowledged. */
-  isOnlyHolder?(partition: number): boolean;
   /** As in `EmptyPartitionPorts`. */
   followersOfEmpty?(partition: number, epoch: number): readonly NodeId[] | undefined;
   /** Whether enough replicas have handed their diverged entries to this provisional primary. */
@@ -43,50 +31,22 @@ export interface ReconcilerPorts {
   /** Whether a node has returned with another disk than the roster names, and not only for a moment. */
   hasOtherDisk(node: NodeId): boolean;
   storageOf(node: NodeId): string | undefined;
-  /** Whether a node takes replicas and primaries: it is neither draining nor decommissioning. */
-  isActive(node: NodeId): boolean;
   /** Whether a node is being decommissioned. */
   isDecommissioning(node: NodeId): boolean;
   /** Whether a node that is away has been alive since it was decommissioned, and is not given up yet. */
   mayReturn(node: NodeId): boolean;
   /** Whether a node without a replica of this partition takes one, now or after it is undrained. */
   hasReplacementNode(placement: PartitionPlacement): boolean;
-  /** Whether the leases of these previous primaries have expired, so that the map need not name them any more. */
-  haveLeasesExpired(deposed: NonNullable<PartitionPlacement['previousPrimaries']>): boolean;
   /** Answered by `confirmed` with the same number. */
   confirm(request: number, partition: number, level: AckLevel): void;
-  /** Answered by `fenced`, for each node that can be reached. */
-  fence(partition: number, epoch: number, nodes: readonly NodeId[]): void;
 }
 
-/** A handover of the primary role to another replica. */
-interface Handover {
-  readonly epoch: number;
-  readonly to: NodeId | undefined;
-  readonly until: Instant;
-  /** When replicas that have not answered are asked again. The first request may have found no connection. */
-  askAgainAt: Instant | undefined;
-  /** The replicas, until they are fenced. A fence would cut off the writes in flight, so it waits for those until `askAgainAt`. */
-  unfenced: readonly NodeId[] | undefined;
-  readonly answers: Map<NodeId, Position>;
-}
-
-const askAgainMs = 150;
 /**
  * How long a replica that will be removed may still offer its diverged entries. They are offered at every heartbeat.
  */
 const partingMs = 2_000;
 /** How long a provisional primary waits for the diverged entries of replicas that do not report the end of them. */
 const unreportedMs = 30_000;
-const busyMapMs = 4_000;
-const confirmRetryMs = 1_500;
-/** Pause before the next automatic handover of the same partition. A partition accepts no writes during a handover. */
-const handoverPauseMs = 1_500;
-/**
- * Maximum number of confirmations in flight, and of handovers in progress. A stopping node hands over everything at
- * once: with fewer map changes it is done sooner.
- */
-const underWayMax = 64;
 
 const nodeIn = ({ roster }: ClusterMap, node: NodeId): RosterNode | undefined => roster.find(({ id }) => id === node);
 
@@ -99,90 +59,54 @@ const nodeIn = ({ roster }: ClusterMap, node: NodeId): RosterNode | undefined =>
  * ```text
  * {P B A} ─▶ moving A→D: D learns ─▶ learner-ready ─▶ {P B D A} ─▶ confirmed by all ─▶ {P B D}
  * {P B A} ─▶ A returns with an empty disk ─▶ {P B} ─▶ A registers again ─▶ moving →A: A learns ─▶ {P B A}
- * P ─▶ B   writes in flight reach a quorum ─▶ all replicas are fenced, P first ─▶ the most advanced of the others is primary in the next epoch
  * ```
  *
  * If there is one replica too many, the last one in the list is removed, or a failed one if the others need the last
- * one for their majority. A primary that is drained or decommissioned hands over instead. `EmptyPartitions` has a shorter way
- * for partitions that were never written.
+ * one for their majority. A primary that is drained or decommissioned hands over instead, through `Handovers`.
+ * `EmptyPartitions` has a shorter way for partitions that were never written.
  */
 export class ReplicaReconciler {
+  readonly handovers: Handovers;
   readonly #self: NodeId;
   readonly #ports: ReconcilerPorts;
   readonly #ready = new Map<number, { readonly epoch: number; readonly node: NodeId; readonly storage: string }>();
-  readonly #asked = new Map<
-    number,
-    {
-      readonly partition: number;
-      readonly epoch: number;
-      readonly level: AckLevel;
-      readonly at: Instant;
-      readonly isForHandover?: boolean;
-    }
-  >();
-  readonly #confirmed = new Map<number, { readonly epoch: number; readonly level: AckLevel; readonly at: Instant }>();
-  readonly #handovers = new Map<number, Handover>();
-  /** Partitions in `#handovers` whose next primary is known. */
-  readonly #decided = new Set<number>();
-  /** When the last handover of each partition was started. */
-  readonly #handedOverAt = new Map<number, Instant>();
+  readonly #confirmations: Confirmations;
   readonly #moves = new MoveWatch();
   readonly #timeout = new HandoverTimeout();
   readonly #empty: EmptyPartitions;
-  #map: ClusterMap | undefined;
-  #nextRequest = -1;
   /** The last map of which this node has asked whether its table leaves anything to do, and the answer. */
   #looked: { readonly map: ClusterMap; readonly isDone: boolean } | undefined;
 
   constructor(self: NodeId, ports: ReconcilerPorts) {
     this.#self = self;
     this.#ports = ports;
+    this.#confirmations = new Confirmations((request, partition, level) => ports.confirm(request, partition, level));
     this.#empty = new EmptyPartitions(self, {
       followersOfEmpty: (partition, epoch) => ports.followersOfEmpty?.(partition, epoch),
       isAlive: (node) => ports.isAlive(node),
-      isReceiving: (node) => this.#isReceiving(node),
-      takesReplicas: (node) => ports.isActive(node) && this.#takesReplicas(this.#map!, node),
+      isReceiving: (map, node) => this.#isReceiving(map, node),
+      takesReplicas: (map, node) => ports.isActive(node) && this.#takesReplicas(map, node),
       fenceSelf: (partition, epoch) => ports.fence(partition, epoch, [self]),
       expired: (partition, epoch, now) => this.#timeout.expired(partition, epoch, now),
     });
+    const shared = { confirmations: this.#confirmations, empty: this.#empty, timeout: this.#timeout };
+    this.handovers = new Handovers(self, ports, shared);
   }
 
   get held(): number {
-    return Math.max(
-      this.#ready.size,
-      this.#asked.size,
-      this.#confirmed.size,
-      this.#handovers.size,
-      this.#handedOverAt.size,
-      this.#moves.held,
-      this.#empty.held,
-    );
-  }
-
-  isHandingOver(partition: number): boolean {
-    return this.#handovers.has(partition) || this.#empty.has(partition);
-  }
-
-  get handingOver(): number {
-    return this.#handovers.size + this.#empty.held;
-  }
-
-  /** Whether the next primary is known for every handover in progress. */
-  get isDecided(): boolean {
-    return this.#decided.size === this.#handovers.size && this.#empty.areAllFenced;
+    return Math.max(this.#ready.size, this.#confirmations.held, this.handovers.held, this.#moves.held);
   }
 
   /** Must be called for each new map, before replication gets its assignments. */
   mapChanged(map: ClusterMap, changes: readonly MapChange[], now: Instant): void {
-    this.#map = map;
     this.#empty.review(map, now);
     const begun = changes.flatMap((change) => (change.kind === 'move-started' ? [change.partition] : []));
     this.#empty.beginMoves(map, begun, plusMs(now, this.#timeout.ms(now)));
   }
 
-  #isReceiving(node: NodeId): boolean {
+  #isReceiving({ table }: ClusterMap, node: NodeId): boolean {
     const { follows, progressOf } = this.#ports;
-    return this.#map!.table.some((_, partition) => progressOf(node, partition) > 0 && follows(node, partition));
+    return table.some((_, partition) => progressOf(node, partition) > 0 && follows(node, partition));
   }
 
   #takesReplicas(map: ClusterMap, node: NodeId): boolean {
@@ -195,105 +119,8 @@ export class ReplicaReconciler {
   }
 
   confirmed(request: number, reached: boolean, now: Instant): void {
-    const asked = this.#asked.get(request);
-    this.#asked.delete(request);
-    if (asked && reached) this.#confirmed.set(asked.partition, { epoch: asked.epoch, level: asked.level, at: now });
-    if (asked?.isForHandover === true) this.#fence(asked.partition, now);
-  }
-
-  /** Starts a handover of the primary role to `to`, or to the most advanced replica. At most 64 hold writes up at once. */
-  handOver(map: ClusterMap, partition: number, to: NodeId | undefined, now: Instant): void {
-    const until = plusMs(now, this.#timeout.ms(now));
-    if (this.#handsOverEmpty(map, partition, to, until)) this.#handedOverAt.set(partition, now);
-    else if (this.#handovers.size < underWayMax) this.#beginHandOver(map, partition, to, until, now);
-  }
-
-  #handsOverEmpty(map: ClusterMap, partition: number, to: NodeId | undefined, until: Instant): boolean {
-    const placement = map.table[partition];
-    if (placement?.primary !== this.#self || this.isHandingOver(partition) || !this.#ports.leads(partition))
-      return false;
-    const heir = to ?? this.#heirsAmong(placement.followers)[0];
-    if (heir === undefined || !this.#ports.isAlive(heir) || !this.#ports.follows(heir, partition)) return false;
-    return this.#empty.beginHandOver(partition, placement, heir, until);
-  }
-
-  /** Hands over every partition of this node, each to its most advanced replica. Is called repeatedly until `until`. */
-  handAllOver(map: ClusterMap, until: Instant, now: Instant): void {
-    // Nobody can lead without the only voter, and only as their primary can it drop newcomers that have gone by its return.
-    const isOnlyVoter = map.voters.length === 1 && map.voters[0]!.id === this.#self;
-    for (const [partition, placement] of map.table.entries()) {
-      const handover = this.#handovers.get(partition);
-      if (handover) this.#askAgain(partition, placement, handover, now);
-      else if (!isOnlyVoter || !placement.followers.every((id) => this.#ports.isDispensable?.(id)))
-        this.#beginHandOver(map, partition, undefined, until, now);
-    }
-  }
-
-  #beginHandOver(map: ClusterMap, partition: number, to: NodeId | undefined, until: Instant, now: Instant): void {
-    const placement = map.table[partition];
-    if (!placement || placement.primary !== this.#self || this.#handovers.has(partition)) return;
-    if (
-      !placement.followers.some((id) => this.#ports.isAlive(id)) ||
-      (to !== undefined && !(placement.followers.includes(to) && this.#ports.follows(to, partition))) ||
-      !this.#ports.leads(partition)
-    )
-      return;
-    const epoch = placement.epoch + 1;
-    const [askAgainAt, unfenced] = [plusMs(now, askAgainMs), replicasOf(placement)];
-    this.#handovers.set(partition, { epoch, to, until, askAgainAt, unfenced, answers: new Map() });
-    this.#handedOverAt.set(partition, now);
-    if (!this.#ports.hasUnconfirmed(partition)) return this.#fence(partition, now);
-    const request = this.#nextRequest--;
-    this.#asked.set(request, { partition, epoch: placement.epoch, level: 'quorum', at: now, isForHandover: true });
-    this.#ports.confirm(request, partition, 'quorum');
-  }
-
-  /** Invariant: a fence cuts off no acknowledged entry, even if the follower that had it has returned with an older disk. */
-  #fence(partition: number, now: Instant): void {
-    const handover = this.#handovers.get(partition);
-    if (handover?.unfenced === undefined || this.#ports.isOnlyHolder?.(partition)) return;
-    const { epoch, unfenced } = handover;
-    [handover.unfenced, handover.askAgainAt] = [undefined, plusMs(now, askAgainMs)];
-    this.#ports.fence(partition, epoch, unfenced);
-  }
-
-  /** Hands over the partitions of this node to active nodes, a few at a time. */
-  drain(map: ClusterMap, now: Instant): void {
-    for (const [partition, { primary, followers: replicas }] of map.table.entries()) {
-      if (primary !== this.#self || this.#wasHandedOver(partition, now)) continue;
-      const heirs = this.#heirsAmong(replicas);
-      // The most advanced follower takes over. Nodes that leave together would pass the role around while the heir is behind.
-      const hasRival = replicas.some((id) => isVacating(nodeIn(map, id)) && this.#ports.isAlive(id));
-      if (heirs.some((id) => !hasRival || this.#ports.follows(id, partition)))
-        this.handOver(map, partition, undefined, now);
-    }
-  }
-
-  /** The followers that should take over. Newcomers do only if no other can. */
-  #heirsAmong(followers: readonly NodeId[]): readonly NodeId[] {
-    const able = followers.filter((id) => this.#ports.isActive(id) && this.#ports.isAlive(id));
-    const proven = able.filter((id) => !this.#ports.isNewcomer?.(id));
-    return proven.length > 0 ? proven : able;
-  }
-
-  #wasHandedOver(partition: number, now: Instant): boolean {
-    const at = this.#handedOverAt.get(partition);
-    return at !== undefined && msBetween(at, now) < this.#timeout.ms(now) + handoverPauseMs;
-  }
-
-  /**
-   * Records that a replica is fenced. Returns true if this decides the last open handover: one map change serves
-   * all.
-   */
-  fenced(map: ClusterMap, partition: number, epoch: number, node: NodeId, position: Position): boolean {
-    this.#timeout.answered(partition, epoch);
-    if (node === this.#self && this.#empty.fenced(partition, epoch)) return this.isDecided;
-    const handover = this.#handovers.get(partition);
-    if (handover?.epoch !== epoch) return false;
-    handover.answers.set(node, position);
-    if (this.#successor(map.table[partition] as PartitionPlacement, handover) === undefined) return false;
-    this.#decided.add(partition);
-    return this.isDecided;
+    const awaitedBy = this.#confirmations.answered(request, reached, now);
+    if (awaitedBy !== undefined) this.handovers.fence(awaitedBy, now);
   }
 
   /** The map with all changes that are due. Undefined if there are none. */
@@ -306,7 +133,7 @@ export class ReplicaReconciler {
       const placement = map.table[partition]!;
       if (placement.primary !== this.#self) continue;
       const isUsual = this.#isDone(placement, map) && !placement.followers.some((id) => unusual.includes(id));
-      if (isUsual && !this.isHandingOver(partition)) continue;
+      if (isUsual && !this.handovers.has(partition)) continue;
       const next = this.#next(map, partition, placement, now);
       if (!next) continue;
       table ??= [...map.table];
@@ -321,11 +148,8 @@ export class ReplicaReconciler {
     placement: PartitionPlacement,
     now: Instant,
   ): PartitionPlacement | undefined {
-    if (this.#empty.has(partition)) return this.#empty.next(partition);
-    const handover = this.#handovers.get(partition);
-    if (!handover) return this.#ports.leads(partition) ? this.#step(map, partition, placement, now) : undefined;
-    this.#askAgain(partition, placement, handover, now);
-    return this.#successor(placement, handover);
+    if (this.handovers.has(partition)) return this.handovers.next(partition, placement, now);
+    return this.#ports.leads(partition) ? this.#step(map, partition, placement, now) : undefined;
   }
 
   /** The nodes that have a new disk or are leaving. A partition may need a step because of such a follower alone. */
@@ -345,18 +169,6 @@ export class ReplicaReconciler {
 
   #isDone({ primary, followers, moving, provisional }: PartitionPlacement, { policies }: ClusterMap): boolean {
     return primary !== this.#self || (!moving && !provisional && followers.length <= policies.followersWanted);
-  }
-
-  #askAgain(partition: number, placement: PartitionPlacement, handover: Handover, now: Instant): void {
-    const { epoch, askAgainAt, answers } = handover;
-    if (askAgainAt === undefined || now < askAgainAt) return;
-    if (handover.unfenced !== undefined) return this.#fence(partition, now);
-    handover.askAgainAt = undefined;
-    this.#ports.fence(
-      partition,
-      epoch,
-      replicasOf(placement).filter((id) => !answers.has(id)),
-    );
   }
 
   #step(
@@ -411,16 +223,8 @@ export class ReplicaReconciler {
       // If half of the replicas have failed, no majority can confirm anything until the new replica counts. Every
       // majority of the larger set shares a replica with every majority of the smaller one, so acknowledged entries
       // are safe. The next change waits for a confirmation again.
-      if (
-        !this.#isConfirmed(
-          partition,
-          placement,
-          2 * this.#there(placement) === replicasOf(placement).length ? 'local' : 'quorum',
-          0,
-          now,
-        )
-      )
-        return undefined;
+      const level = 2 * this.#there(placement) === replicasOf(placement).length ? 'local' : 'quorum';
+      if (!this.#confirmations.ensure({ partition, epoch: placement.epoch, level }, 0, now)) return undefined;
       const parts = from !== undefined && replicas.includes(from);
       return {
         ...still,
@@ -482,7 +286,7 @@ export class ReplicaReconciler {
     placement: PartitionPlacement,
     now: Instant,
   ): PartitionPlacement | undefined {
-    if (!this.#isConfirmed(partition, placement, level, agoMs, now)) return undefined;
+    if (!this.#confirmations.ensure({ partition, epoch: placement.epoch, level }, agoMs, now)) return undefined;
     return {
       ...placement,
       followers: placement.followers.filter((id) => id !== gone),
@@ -496,8 +300,8 @@ export class ReplicaReconciler {
    */
   #haveAllOffered(partition: number, placement: PartitionPlacement, now: Instant): boolean {
     if (placement.followers.every((id) => this.#ports.isAlive(id) && !this.#ports.isStoreAhead(id, partition)))
-      return this.#isConfirmed(partition, placement, 'all', unreportedMs, now);
-    this.#confirmed.delete(partition);
+      return this.#confirmations.ensure({ partition, epoch: placement.epoch, level: 'all' }, unreportedMs, now);
+    this.#confirmations.forget(partition);
     return false;
   }
 
@@ -525,84 +329,13 @@ export class ReplicaReconciler {
     return moving?.from === gone ? { moving: { from: undefined, to: moving.to } } : {};
   }
 
-  /** Whether all entries were confirmed at `level` in this epoch at least `agoMs` ago. If not, requests it. */
-  #isConfirmed(
-    partition: number,
-    { epoch }: PartitionPlacement,
-    level: AckLevel,
-    agoMs: number,
-    now: Instant,
-  ): boolean {
-    const confirmed = this.#confirmed.get(partition);
-    if (confirmed?.epoch === epoch && (confirmed.level === level || confirmed.level === 'all'))
-      return msBetween(confirmed.at, now) >= agoMs;
-    const isAsked = [...this.#asked.values()].some(
-      (asked) => asked.partition === partition && asked.epoch === epoch && asked.level === level,
-    );
-    if (isAsked || this.#asked.size >= underWayMax) return false;
-    const request = this.#nextRequest--;
-    this.#asked.set(request, { partition, epoch, level, at: now });
-    this.#ports.confirm(request, partition, level);
-    return false;
-  }
-
-  /**
-   * The placement with the new primary, once enough replicas are fenced. As in a failover, that is a majority
-   * without the old primary, or one replica that has every entry of the old primary.
-   */
-  #successor(placement: PartitionPlacement, { epoch, to, answers }: Handover): PartitionPlacement | undefined {
-    const own = answers.get(this.#self);
-    if (!own || epoch !== placement.epoch + 1) return undefined;
-    const copies = replicasOf(placement);
-    const others = placement.followers.flatMap((id) => {
-      const position = answers.get(id);
-      return position && this.#ports.isAlive(id) ? [{ id, position }] : [];
-    });
-    const furthest = others.reduce<Position | undefined>(
-      (most, { position }) => (most && comparePositions(most, position) >= 0 ? most : position),
-      undefined,
-    );
-    if (!furthest || (2 * others.length <= copies.length && comparePositions(furthest, own) < 0)) return undefined;
-    // Wait for all live replicas until one of them has every entry. Any suitable replica with every entry can then
-    // become primary.
-    const heirs = to === undefined ? this.#heirsAmong(placement.followers) : [to];
-    const isWanted = (id: NodeId): boolean => heirs.includes(id);
-    const isAwaited = placement.followers.some((id) => isWanted(id) && this.#ports.isAlive(id) && !answers.has(id));
-    const able = others.filter(({ position }) => comparePositions(position, furthest) === 0).map(({ id }) => id);
-    const wanted = able.find(isWanted);
-    const isComplete =
-      others.length === placement.followers.length ||
-      (comparePositions(furthest, own) >= 0 && (wanted !== undefined || !isAwaited));
-    const primary = wanted ?? able[0];
-    if (!isComplete || primary === undefined) return undefined;
-    const { previousPrimaries: deposed, ...rest } = placement;
-    return {
-      ...rest,
-      primary,
-      followers: followersBehind(primary, placement),
-      ...(deposed && !this.#ports.haveLeasesExpired(deposed) && { previousPrimaries: deposed }),
-    };
-  }
-
   /** Drops state of earlier epochs, and requests that took too long. */
   #dropStale(map: ClusterMap, now: Instant): void {
     const isPast = (partition: number, epoch: number): boolean =>
       map.table[partition]?.epoch !== epoch || map.table[partition]?.primary !== this.#self;
     for (const [partition, { epoch }] of this.#ready) if (isPast(partition, epoch)) this.#ready.delete(partition);
-    for (const [partition, { epoch }] of this.#confirmed)
-      if (isPast(partition, epoch)) this.#confirmed.delete(partition);
+    this.#confirmations.dropStale(isPast, now);
     this.#moves.dropStale(isPast);
-    this.#empty.review(map, now);
-    for (const [partition, { epoch, until }] of this.#handovers) {
-      // While nodes vacate, the map is busy. To give up a decided handover would take another change of it.
-      const waitsForMap = this.#decided.has(partition) && map.roster.some(isVacating);
-      if (!isPast(partition, epoch - 1) && now < plusMs(until, waitsForMap ? busyMapMs : 0)) continue;
-      if (!isPast(partition, epoch - 1)) this.#timeout.expired(partition, epoch, now);
-      this.#handovers.delete(partition);
-      this.#decided.delete(partition);
-    }
-    for (const partition of this.#handedOverAt.keys())
-      if (!this.#wasHandedOver(partition, now)) this.#handedOverAt.delete(partition);
-    for (const [request, { at }] of this.#asked) if (msBetween(at, now) > confirmRetryMs) this.#asked.delete(request);
+    this.handovers.dropStale(map, isPast, now);
   }
 }

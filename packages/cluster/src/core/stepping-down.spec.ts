@@ -10,10 +10,8 @@ function lastOf(script: string, { isDecided = false, handingOver = 1, isChanging
   const node = new SteppingDown(false, {
     lease: { isHeld: () => isHeld, handle: ({ kind }) => done.push(kind), release: () => done.push('released') },
     reconciler: {
-      isDecided,
-      handingOver,
+      handovers: { areDecided: isDecided, underWay: handingOver, handAllOver: (_, until) => done.push(until / 1_000) },
       reconcile: () => content,
-      handAllOver: (_, until) => done.push(until / 1_000),
     },
     writer: { isChanging, change: (next) => done.push(next) },
     outbox: { push: ({ kind }) => done.push(kind) },

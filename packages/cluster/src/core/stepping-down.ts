@@ -15,7 +15,7 @@ const gatherMs = 600;
 
 interface SteppingDownPorts {
   readonly lease: Pick<NodeLease, 'isHeld' | 'handle' | 'release'>;
-  readonly reconciler: Pick<ReplicaReconciler, 'isDecided' | 'handingOver' | 'handAllOver' | 'reconcile'>;
+  readonly reconciler: Pick<ReplicaReconciler, 'handovers' | 'reconcile'>;
   readonly writer: Pick<MapWriter, 'isChanging' | 'change'>;
   readonly outbox: Outbox;
   readonly ticks: Pick<Ticks, 'dueAt'>;
@@ -85,16 +85,16 @@ export class SteppingDown {
     const latest = plusMs(this.#handOverUntil, this.#leaving ? leaveMaxMs - leaveMs : 0);
     if (!writer.isChanging) {
       const content =
-        reconciler.isDecided || now >= plusMs(this.#handOverUntil, gatherMs - leaveMs)
+        reconciler.handovers.areDecided || now >= plusMs(this.#handOverUntil, gatherMs - leaveMs)
           ? reconciler.reconcile(map, now)
           : undefined;
       if (content) return writer.change(content, undefined, now);
-      reconciler.handAllOver(map, latest, now);
+      reconciler.handovers.handAllOver(map, latest, now);
     }
     // Without a lease there is nothing to hand over. A node that went on asking for one could get partitions back.
     const isPossible = this.#leaving || lease.isHeld(now);
     const isInTime = now < (lease.isHeld(now) ? latest : this.#handOverUntil);
-    if (isPossible && (writer.isChanging || reconciler.handingOver > 0) && isInTime) return;
+    if (isPossible && (writer.isChanging || reconciler.handovers.underWay > 0) && isInTime) return;
     this.#handOverUntil = undefined;
     if (this.#leaving) lease.release(now);
     else lease.handle({ kind: 'declined' }, now);

@@ -103,14 +103,14 @@ export class Succession {
   /** The next change that the partitions of this primary need. */
   changeAsPrimary(map: ClusterMap, now: Instant): MapContent | undefined {
     return (
-      this.#fencedEpochs.reopen(map, this.#ports.id, (partition) => this.reconciler.isHandingOver(partition)) ??
+      this.#fencedEpochs.reopen(map, this.#ports.id, (partition) => this.reconciler.handovers.has(partition)) ??
       this.#ports.batches.submit(map, this.reconciler.reconcile(map, now), now)
     );
   }
 
   /** Has the primary of a partition hand it over, whether that is this node or another. */
   handOver(map: ClusterMap, partition: number, from: NodeId, to: NodeId | undefined, now: Instant): void {
-    if (from === this.#ports.id) this.reconciler.handOver(map, partition, to, now);
+    if (from === this.#ports.id) this.reconciler.handovers.handOver(map, partition, to, now);
     else this.#ports.outbox.send(from, { kind: 'hand-over', partition, to });
   }
 
@@ -155,7 +155,7 @@ export class Succession {
       case 'fenced-by-epoch':
         return this.#fencedBy(finding, now);
       case 'cannot-be-primary':
-        if (finding.reason === 'promised-higher' && !this.reconciler.isHandingOver(finding.partition))
+        if (finding.reason === 'promised-higher' && !this.reconciler.handovers.has(finding.partition))
           this.#fencedEpochs.add(finding.partition, finding.promised);
         return;
       case 'learner-ready': {
@@ -177,7 +177,8 @@ export class Succession {
   ): void {
     if (!granted) return;
     this.failovers.fenced(partition, epoch, node, position, now);
-    if (this.reconciler.fenced(this.#ports.map()!, partition, epoch, node, position)) this.#ports.ticks.dueAt(now);
+    if (this.reconciler.handovers.fenced(this.#ports.map()!, partition, epoch, node, position))
+      this.#ports.ticks.dueAt(now);
   }
 
   /** A replica has promised a higher epoch than the one of this primary. */
