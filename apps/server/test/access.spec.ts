@@ -41,7 +41,7 @@ let sharedNode: Promise<RunningServer> | undefined;
 /** For tests that bring their own keys and spaces. */
 const shared = (): Promise<RunningServer> => (sharedNode ??= start('shared'));
 
-test('of concurrent calls of a client, only the one outside the spaces of its key is refused', async () => {
+test('of concurrent calls of a client, only the one outside the spaces of its key is refused @slow', async () => {
   const server = await shared();
   const { key } = await create(server, 'writer', ['crew']);
   const memory = new EngramClient({ url: `http://${server.httpAddress}`, key, fetch: quickFetch });
@@ -137,7 +137,7 @@ describe('a node that runs alone', () => {
     );
   }
 
-  test('every route refuses requests without a valid key, except those that say nothing', async () => {
+  test('every route refuses requests without a valid key, except those that say nothing @slow', async () => {
     const open: string[] = [];
     for (const [at, { method, path, operationId }] of (await routes()).entries())
       for (const [kind, key] of invalidFor(at)) {
@@ -296,7 +296,7 @@ describe('a node that runs alone', () => {
     for (const key of keys.values()) expect(stored).not.toContain(key.split('_')[2]);
   });
 
-  test('a node whose keys cannot be read does not start; without them it starts, and stops when it is asked to', async () => {
+  test('a node whose keys cannot be read does not start; without them it starts, and stops when it is asked to @slow', async () => {
     mkdirSync(join(directory, 'broken'));
     writeFileSync(join(directory, 'broken', 'keys.json'), '{"abc": 1}');
     await expect(start('broken')).rejects.toMatchObject({ code: 'store_damaged' });

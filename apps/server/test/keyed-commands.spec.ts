@@ -87,7 +87,7 @@ test('in a cluster, an imported version does not bring the count of its source @
   expect(await to.importing(await from.exported())).toEqual({ ...nothing, stored: 1, replaced: ['new'], kept });
 });
 
-test('a program can store an exported version again after an import gave it another id', async () => {
+test('a program can store an exported version again after an import gave it another id @slow', async () => {
   const [from, to] = [begin(), begin()];
   for (const values of [['1'], ['2', '3']]) {
     await from.put('plan', ...values);
@@ -108,7 +108,7 @@ test('of two sources, the later put stays, however often each has put @slow', as
   }
 });
 
-test('lines with a key update what an import has stored, in their order, and revive nothing', async () => {
+test('lines with a key update what an import has stored, in their order, and revive nothing @slow', async () => {
   const { importing, values, memory } = begin();
   const tea = (...prices: string[]) => jsonl(...prices.map((content) => ({ key: 'tea', content })));
   for (const prices of [['4', '5'], ['6'], ['5'], ['5', '7', '7']]) {
@@ -133,7 +133,7 @@ test('a bad line with a key fails alone', async () => {
   expect(await values()).toEqual({ own: 'stays', good: 'text' });
 });
 
-test('the commands put, correct and show a key, and do not call a replaced version forgotten', async () => {
+test('the commands put, correct and show a key, and do not call a replaced version forgotten @slow', async () => {
   const { engram, memory, values } = begin();
   expect((await engram(['store', 'Porto', '--key', 'ada/city'])).out).toContain('under the key ada/city');
   const first = await memory.getByKey('ada/city');

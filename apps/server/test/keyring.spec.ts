@@ -84,7 +84,7 @@ test('a key is added, used and removed while nodes run, and no step that would p
   expect(idsOf(keysFile)).toBe(1);
 });
 
-test('a broken file of keys leaves the previous ones in use, and the health report says so without a key', async () => {
+test('a broken file of keys leaves the previous ones in use, and the health report says so without a key @slow', async () => {
   await keyring('add', keysFile);
   const before = readFileSync(keysFile, 'utf8');
   const one = await start('one', keysFile);

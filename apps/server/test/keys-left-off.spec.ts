@@ -40,7 +40,7 @@ async function createKey({ dataDirectory }: RunningServer): Promise<number> {
 const get = ({ httpAddress }: RunningServer, path = '/api/v1/memory'): Promise<Response> =>
   quickFetch(`http://${httpAddress}${path}`);
 
-test('a node whose data has keys starts without them only if the configuration says so, and then says how to turn them on', async () => {
+test('a node whose data has keys starts without them only if the configuration says so, and then says how to turn them on @slow', async () => {
   const before = await start('alone', withKeys);
   expect(await createKey(before)).toBe(201);
   await before.close('a restart');

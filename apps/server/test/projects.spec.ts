@@ -87,7 +87,7 @@ test('the user hears of facts that a clone has left behind, until a merge or a s
   expect((await engram('mill', 'projects', 'split', 'mill')).code).toBe(2);
 });
 
-test('what release 0.4.0 has mixed comes apart, and a split moves its corrections', async () => {
+test('what release 0.4.0 has mixed comes apart, and a split moves its corrections @slow', async () => {
   const { space, at, engram, remote, facts, id, projectId } = await newMill();
   cpSync(at('mill'), at('kiln'), { recursive: true });
   rmSync(at('kiln/.git/engram-clones'));
@@ -115,7 +115,7 @@ test('a merge of release 0.4.0 still holds', async () => {
   expect(await facts('works')).toEqual(['Grind at dawn']);
 });
 
-test("two repositories of personal notes do not remove each other's", async () => {
+test("two repositories of personal notes do not remove each other's @slow", async () => {
   const { engram, remote, sync } = await newMill();
   remote('diary');
   for (const path of ['mill', 'diary']) await engram(path, 'projects', 'merge', 'personal');

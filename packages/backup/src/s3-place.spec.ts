@@ -62,12 +62,15 @@ function lockedBucket(objects: Map<string, string>): RequestListener {
     });
 }
 
-test.each(['variable', 'profile'] as const)('an upload to the endpoint in a %s carries a checksum', async (by) => {
-  const objects = new Map<string, string>();
-  await serve(lockedBucket(objects), by);
-  await (await openS3Place('s3://backups/engram/1')).write('part', Buffer.from('memories'));
-  expect([...objects]).toEqual([['engram/1/part', 'memories']]);
-});
+test.each(['variable', 'profile'] as const)(
+  'an upload to the endpoint in a %s carries a checksum @slow',
+  async (by) => {
+    const objects = new Map<string, string>();
+    await serve(lockedBucket(objects), by);
+    await (await openS3Place('s3://backups/engram/1')).write('part', Buffer.from('memories'));
+    expect([...objects]).toEqual([['engram/1/part', 'memories']]);
+  },
+);
 
 test.each(['team a/büro', '100%', 'a%20b', 'what?', 'no#1', 'a+b'])(
   'the prefix %s is kept as it is @slow',

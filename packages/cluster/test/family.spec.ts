@@ -80,7 +80,7 @@ describe.each(Object.keys(libraries))('%s', (library) => {
       ['a name with a final dot', (address) => address.replace('127.0.0.1', 'localhost.')],
       ['another notation of the IP address', (address) => address.replace('127.0.0.1', '[::FFFF:7f00:1]')],
     ]),
-  )('connects two processes with the common options and %s', async (_, spell) => {
+  )('connects two processes with the common options and %s @slow', async (_, spell) => {
     const [ofA, ofB] = await commonOptions(spell);
     await using a = await open(ofA);
     await using b = await open(ofB);

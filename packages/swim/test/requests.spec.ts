@@ -100,7 +100,7 @@ test('a member has a round-trip time while it is alive', async () => {
   expect(a.rttMs('b')).toBeUndefined();
 });
 
-test('a connection outlasts a slow handler, and closes when it is idle', async () => {
+test('a connection outlasts a slow handler, and closes when it is idle @slow', async () => {
   const { nodes, a, run, failure } = await simulate(['a', 'b']);
   const open = (): number[] => [a, nodes['b']!].map((node) => node.metrics().streams.open);
   const error = await failure(a.request('b', '', { topic: 'slow', timeoutMs: 100_000 }));
@@ -269,7 +269,7 @@ async function withDeafPublisher(steps: number) {
   return { ...simulation, states };
 }
 
-test('a member that receives nothing dies in the usual time and stays dead, although it publishes metadata', async () => {
+test('a member that receives nothing dies in the usual time and stays dead, although it publishes metadata @slow', async () => {
   const { states } = await withDeafPublisher(80);
   expect(new Set(states.slice(16))).toEqual(new Set(['dead']));
 });

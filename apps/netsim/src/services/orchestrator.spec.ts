@@ -47,7 +47,7 @@ test.each([
   expect(kindsOf(await eventsOf(3, { changes: [change], graceMs: 1_000 }, 2_000))).toBe(kinds);
 });
 
-test('a stuck rollout fails with the changes that lead to it', async () => {
+test('a stuck rollout fails with the changes that lead to it @slow', async () => {
   const start = ({ name }: ServiceProcess) => ({ ready: () => name === 'n1' });
   const changes = [{ kind: 'rollout' }, { kind: 'scale', to: 2 }] as const;
   await expect(

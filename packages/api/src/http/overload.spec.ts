@@ -62,7 +62,7 @@ test('an overloaded node refuses alike on both paths, answers probes and other s
   ).toEqual(['one', 'two']);
 });
 
-test('an MCP call waits in the queue of the space that it names', async () => {
+test('an MCP call waits in the queue of the space that it names @slow', async () => {
   const queues = new RequestQueues(new ManualClock());
   const admit = vi.spyOn(queues, 'admit');
   const { server, close } = await httpNode({}, {}, () => ({ queues }));

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { createAuthority, issueCertificate } from '../certs/authority.js';
 import { remoteFetch } from './pinned-fetch.js';
 
-test('a node is trusted with its authority, and refused at once without it or under another name', async () => {
+test('a node is trusted with its authority, and refused at once without it or under another name @slow', async () => {
   const validity = { days: 1, nowMs: Date.now() };
   const authority = await createAuthority('engram', validity);
   const issued = await issueCertificate(authority, { commonName: 'node', names: ['127.0.0.1'] }, validity);

@@ -52,14 +52,14 @@ function scratchOptions() {
   return { name: 'a', directory, policies: { partitions: 1 } };
 }
 
-test('a signal ends the wait for a directory that another node holds', async () => {
+test('a signal ends the wait for a directory that another node holds @slow', async () => {
   const options = scratchOptions();
   await using _holder = await startClusterNode(options);
   const starting = startClusterNode({ ...options, waitForDirectoryMs: 600_000, signal: AbortSignal.timeout(10) });
   await expect(starting).rejects.toMatchObject({ name: 'TimeoutError' });
 });
 
-test('a start that is aborted frees its directory', async () => {
+test('a start that is aborted frees its directory @slow', async () => {
   const options = scratchOptions();
   const controller = new AbortController();
   const starting = startClusterNode({ ...options, signal: controller.signal });

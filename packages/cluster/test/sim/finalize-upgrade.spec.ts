@@ -61,7 +61,7 @@ class UpgradedCluster {
   }
 }
 
-test('nodes can go back until the upgrade is finalized; afterwards the release before is refused, and the others go on', async () => {
+test('nodes can go back until the upgrade is finalized; afterwards the release before is refused, and the others go on @slow', async () => {
   const cluster = await UpgradedCluster.formed(1, before, { partitions: 2 });
   const [first, second, third] = cluster.sim.nodes;
   expect(await cluster.finalize()).toMatchObject({ changed: false });

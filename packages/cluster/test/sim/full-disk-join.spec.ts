@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Ledger } from '../../src/testing/ledger.js';
 import { Cluster } from '../../src/testing/simulate-cluster.js';
 
-test('a node whose disk fills up while it joins waits for room, and does not fail', async () => {
+test('a node whose disk fills up while it joins waits for room, and does not fail @slow', async () => {
   const events: string[] = [];
   const cluster = new Cluster({
     seed: 1,

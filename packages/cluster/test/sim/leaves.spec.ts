@@ -169,13 +169,16 @@ test('leaving nodes wait for the staying one while it is paused @slow', async ()
   expect(hasEarly(cluster)).toBe(true);
 });
 
-test.each(['diskIsFull', 'diskFails'])('a plain leave does not hang when %s and a peer is away', async (fault) => {
-  const cluster = await formed(3);
-  await leave(cluster, [cluster.nodes[0]], 1_000);
-  cluster.nodes[1][fault] = true;
-  await cluster.write(0, 'refused');
-  expect(await leave(cluster, [cluster.nodes[1]], 10_000)).toEqual([]);
-});
+test.each(['diskIsFull', 'diskFails'])(
+  'a plain leave does not hang when %s and a peer is away @slow',
+  async (fault) => {
+    const cluster = await formed(3);
+    await leave(cluster, [cluster.nodes[0]], 1_000);
+    cluster.nodes[1][fault] = true;
+    await cluster.write(0, 'refused');
+    expect(await leave(cluster, [cluster.nodes[1]], 10_000)).toEqual([]);
+  },
+);
 
 test('a leave that has begun cannot become permanent', async () => {
   const cluster = await formed(1);

@@ -102,7 +102,7 @@ test('a node that scripts have replaced during its restart takes the majorities 
   expect(await count(first)).toBe(2);
 });
 
-test('one script after another does not complete a new cluster', async () => {
+test('one script after another does not complete a new cluster @slow', async () => {
   const { first, count, add } = await service(1);
   for (const _ of [1, 2]) (await add(1))[0].kill();
   expect(await count(first)).toBe(2);

@@ -11,7 +11,7 @@ import { FormationFile } from './formation-file.js';
 import { recoverNode, surveyNode, undoRecovery } from './recover-cluster.js';
 import { openStateStore, promisesIn } from './state-store.js';
 
-test('a recovery changes only a node and a disk of its plan, can be repeated, and is undone to the state before', async () => {
+test('a recovery changes only a node and a disk of its plan, can be repeated, and is undone to the state before @slow', async () => {
   const [root, random] = [mkdtempSync(join(tmpdir(), 'engram-recover-')), Random.fromSeed('recovery')];
   const directory = await openDataDirectory(root, node('a'), random);
   onTestFinished(() => directory.release().then(() => rmSync(root, { recursive: true })));

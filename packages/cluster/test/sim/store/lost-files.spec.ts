@@ -27,7 +27,7 @@ async function killed(nodes, tuning = {}) {
   return { cluster, primary, refusals, on };
 }
 
-test('whichever file or folder is deleted, cut or corrupted, a node has all its keys or does not start', async () => {
+test('whichever file or folder is deleted, cut or corrupted, a node has all its keys or does not start @slow', async () => {
   const { cluster, primary, refusals, on } = await killed(1);
   const files = new Map(Array.from(primary.disk.contents(), ([path, bytes]) => [path, bytes.slice()]).reverse());
   const cases = ['/data/wal/', '/data/checkpoints/', '/data/cluster/'].map((folder) => [folder, undefined]);
@@ -79,7 +79,7 @@ test.each(
     ['to entries', 'recovered'],
     ['to a snapshot', 'recovered'],
   ]),
-)('a replica keeps the writes that its primary has lost unnoticed, if it returns %s', async (returns, end) => {
+)('a replica keeps the writes that its primary has lost unnoticed, if it returns %s @slow', async (returns, end) => {
   const replication = { appendEntries: 30, appendBytes: 4_000, ringEntries: 16 };
   const options = { seed: 1, node: { policies: { partitions: 1 } } };
   const cluster = new Cluster(options, { log, replication, checkpointEveryMs: 1_000 });

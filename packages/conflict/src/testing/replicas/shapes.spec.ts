@@ -35,7 +35,7 @@ const vectorOf = (size: number) => ({
   },
 });
 
-test('a bug that needs a long history is found', async () => {
+test('a bug that needs a long history is found @slow', async () => {
   expect(await verdictOn(windowOf(20), { runs: 20 })).toMatch(/^(A replica changes|Replicas diverge)/);
 });
 

@@ -114,7 +114,7 @@ test('a recall that waits for its index fails when the store closes', async () =
   await Promise.all([expect(found).rejects.toMatchObject({ code: 'shutting_down' }), store.close()]);
 });
 
-test('long cues are read in turns, and each finds its own memory', async () => {
+test('long cues are read in turns, and each finds its own memory @slow', async () => {
   const store = await open();
   const texts = [longText('identifiers', 9_000), longText('camel case', 9_000)];
   store.merge(texts.map((text, at) => stored(memoryWith(`long${at}`, text))));
