@@ -14,6 +14,8 @@ export class HitCounter {
   readonly #tallies = new Tallies();
   /** A ring with the ids of the last hits. */
   readonly #recent = new Float64Array(recentMax).fill(NaN);
+  /** The result of each hit in `#recent`. */
+  readonly #results: Result[] = [];
   #counted = 0;
   #writes = 0;
   #saving: Promise<unknown> | undefined;
@@ -25,16 +27,21 @@ export class HitCounter {
     this.#caller = caller;
   }
 
-  /** A hit that is repeated, because its connection was lost, only reads the count. */
+  /**
+   * A hit that is repeated, because its connection was lost, gets its first result while that window lasts. The present count
+   * would not do: it falls back to the row when a tally with refused hits ends.
+   */
   count(command: Command, now: number): Result {
-    const row = this.#writer.replica.image.rows.get(command.key, now);
     const id = command.caller + command.number;
-    if (command.number < -1 && this.#recent.includes(id)) {
-      const present = this.#tallies.count({ ...command, value: packNumber(0) }, row, now);
-      if (present.version > 0) return present;
-    }
+    const earlier = command.number < -1 ? this.#recent.indexOf(id) : -1;
+    const first = earlier < 0 ? undefined : this.#results[earlier];
+    if (first !== undefined && first.version > 0 && first.expiresAt > now) return first;
+    const row = this.#writer.replica.image.rows.get(command.key, now);
     const result = this.#tallies.count(command, row, now);
-    if (result.outcome === 'done') this.#recent[this.#counted++ % recentMax] = id;
+    if (result.outcome !== 'done') return result;
+    const slot = earlier < 0 ? this.#counted++ % recentMax : earlier;
+    this.#recent[slot] = id;
+    this.#results[slot] = result;
     return result;
   }
 

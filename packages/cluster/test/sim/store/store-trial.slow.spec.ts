@@ -12,7 +12,7 @@ async function problemsOf(plan: Partial<Plan>): Promise<string> {
   return [...violations, ...voidBecause].join('\n');
 }
 
-test.each([1, 2, 3, 4, ...nightly(5, 6, 7, 8, 9, 10)])(
+test.each([1, 2, 3, 4, ...nightly(5, 6, 7, 8, 9, 10, 49_126)])(
   'the guarantees hold through the plan of seed %i',
   async (seed) => {
     expect(await problemsOf(drawPlan(seed))).toBe('');
