@@ -21,6 +21,8 @@ function limiting({ durable, isNode, ...limiter }, row = { value: 1 }, tally = r
 const inRow = 'add 1,get,add -1';
 test.each([
   [{ limit: 20 }, 'tally 1/20,tally 0/20,tally -1/20'],
+  [{ limit: 20, skipFailedRequests: true }, 'tally 1/?,tally 0/?,tally -1/?'],
+  [{ limit: 20, skipSuccessfulRequests: true }, 'tally 1/?,tally 0/?,tally -1/?'],
   [{ limit: 19 }, 'tally-refused 1/19,tally-refused 0/19,add -1'],
   [{ limit: 20, durable: true }, 'tally-refused 1/20,tally-refused 0/20,add -1'],
   [{ limit: 1, durable: false }, 'tally 1/1,tally 0/1,tally -1/1'],

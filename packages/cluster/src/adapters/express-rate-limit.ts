@@ -141,8 +141,9 @@ function countingOf(
   durable: boolean | undefined,
 ): { readonly verb: 'tally' | 'tally-refused'; readonly limit: number } | undefined {
   const isFixed = typeof limit === 'number' && limit >= 1 && limit <= Number.MAX_SAFE_INTEGER;
+  // A refused hit that is taken back must have been saved, so such a limiter does not pass its limit on.
+  const dropsRefused = isFixed && !skipFailedRequests && !skipSuccessfulRequests;
   if (!(durable ?? (!isFixed || limit < volatileLimitMin)))
-    return { verb: 'tally', limit: isFixed ? limit : unknownLimit };
-  // A refused hit that is taken back must have been in the row.
-  return isFixed && !skipFailedRequests && !skipSuccessfulRequests ? { verb: 'tally-refused', limit } : undefined;
+    return { verb: 'tally', limit: dropsRefused ? limit : unknownLimit };
+  return dropsRefused ? { verb: 'tally-refused', limit } : undefined;
 }

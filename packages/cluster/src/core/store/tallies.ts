@@ -7,7 +7,7 @@ import { numberIn, packNumber, resultOf, type Request, type Result } from './com
 import type { Binary, Row } from './rows.js';
 
 export const talliesMax = 4_096;
-/** As a limit: the limiter computes it for each request. */
+/** As a limit: every hit is saved, because the limiter computes its limit for each request or takes hits back. */
 export const unknownLimit = Number.MAX_SAFE_INTEGER;
 /** Fewer hits than this share of their limit are not worth a write, until there are more tallies than `keptMax`. */
 const dueShare = 0.01;

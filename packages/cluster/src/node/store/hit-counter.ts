@@ -1,4 +1,11 @@
-import { packNumber, sameExpiry, type Command, type Request, type Result } from '../../core/store/commands.js';
+import {
+  anyVersion,
+  packNumber,
+  sameExpiry,
+  type Command,
+  type Request,
+  type Result,
+} from '../../core/store/commands.js';
 import type { Binary } from '../../core/store/rows.js';
 import { Tallies, type Tally, type Unsaved } from '../../core/store/tallies.js';
 import type { BatchWriter } from './batch-writer.js';
@@ -16,6 +23,8 @@ export class HitCounter {
   readonly #recent = new Float64Array(recentMax).fill(NaN);
   /** The result of each hit in `#recent`. */
   readonly #results: Result[] = [];
+  /** The count that is being written for a tally. */
+  readonly #inFlight = new Map<Tally, number>();
   #counted = 0;
   #writes = 0;
   #saving: Promise<unknown> | undefined;
@@ -48,9 +57,15 @@ export class HitCounter {
   /** Must precede another write of the key, which then finds the count in the row. */
   end(key: Binary): void {
     const tally = this.#tallies.end(key);
-    const isDue =
-      tally && tally.count !== tally.saved && tally.saved < tally.limit && tally.expiresAt > this.#writer.now;
-    if (isDue && this.#writer.settledIn === this.epoch) this.#write(tally, tally.count).catch(() => undefined);
+    const { now, settledIn } = this.#writer;
+    if (!tally || tally.expiresAt <= now || settledIn !== this.epoch) return;
+    const inFlight = this.#inFlight.get(tally);
+    const saved = inFlight ?? tally.saved;
+    if (tally.count === saved || saved >= tally.limit) return;
+    // A save in flight is about to change the version of the row, so the later hits are added to it.
+    const rest = requestOf('increment', key, packNumber(tally.count - saved), anyVersion, tally.expiresAt - now);
+    const writing = inFlight === undefined ? this.#write(tally, tally.count) : this.#send(rest);
+    writing.catch(() => undefined);
   }
 
   /** Writes the hits so far. What fails stays due. */
@@ -75,7 +90,7 @@ export class HitCounter {
 
   async #write(tally: Tally, count: number): Promise<void> {
     const { now, replica } = this.#writer;
-    const [row, number] = [replica.image.rows.get(tally.key, now), this.#writes++];
+    const row = replica.image.rows.get(tally.key, now);
     const request = requestOf(
       'set',
       tally.key,
@@ -83,13 +98,18 @@ export class HitCounter {
       row?.version ?? 0,
       row ? sameExpiry : tally.expiresAt - now,
     );
-    const { outcome } = await this.#writer.write({
-      ...request,
-      caller: this.#caller,
-      number,
-      lowestOpen: number,
-      beganAt: now,
-    });
-    if (outcome === 'done') tally.saved = count;
+    this.#inFlight.set(tally, count);
+    try {
+      const { outcome } = await this.#send(request);
+      if (outcome === 'done') tally.saved = count;
+    } finally {
+      this.#inFlight.delete(tally);
+    }
+  }
+
+  #send(request: Request): Promise<Result> {
+    const number = this.#writes++;
+    const { now } = this.#writer;
+    return this.#writer.write({ ...request, caller: this.#caller, number, lowestOpen: number, beganAt: now });
   }
 }

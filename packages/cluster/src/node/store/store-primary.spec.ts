@@ -339,6 +339,25 @@ test.each([
   expect(checks.join()).toBe(expected);
 });
 
+test.each([
+  ['hits that were counted', 1, 3],
+  ['no hits', 0, 2],
+  ['hits that were taken back', -1, 1],
+])('a write that follows a save in flight finds %s since it began', async (_, by, expected) => {
+  const { primary, driver, clock, call } = primaryAlone();
+  await call(...hit);
+  let release;
+  const held = new Promise((resolve) => (release = resolve));
+  driver.nextRound = () => held;
+  const saved = primary.saveHits('all');
+  await clock.pass();
+  await call('tally', packNumber(by), 3, 1_000);
+  const sum = call('increment', packNumber(1));
+  release();
+  await saved;
+  expect(numberIn((await sum).value)).toBe(expected);
+});
+
 test('saves that overlap write each hit once', async () => {
   const { primary, batches, call } = primaryAlone();
   await call(...hit);
