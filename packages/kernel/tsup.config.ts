@@ -11,6 +11,8 @@ export default library(
     'src/msgpack-texts.ts',
     'src/options.ts',
     'src/packr.ts',
+    'src/timing.ts',
+    'src/values.ts',
     'src/node/internal.ts',
     'src/node/run-world.ts',
     'src/node/keyring.ts',
