@@ -34,7 +34,7 @@ export class ConsulAgent {
     more: { query?: Record<string, string | undefined>; body?: string; silenceMsMax?: number } = {},
   ): Promise<HttpCall> {
     const { source, base, tls, timeoutMs } = this.#options;
-    const token = await this.#currentToken(signal);
+    const token = await this.currentToken(signal);
     return {
       source,
       method,
@@ -61,7 +61,7 @@ export class ConsulAgent {
     });
   }
 
-  async #currentToken(signal: AbortSignal): Promise<string | undefined> {
+  async currentToken(signal: AbortSignal): Promise<string | undefined> {
     const { token, timeoutMs } = this.#options;
     if (typeof token !== 'function') return token;
     let returned: unknown;

@@ -45,6 +45,12 @@ export function isRegistrationOf(answer: unknown, { cluster, nodeId }: SelfRegis
   return meta['engram_cluster'] === cluster && meta['engram_node_id'] === nodeId;
 }
 
+/** Whether the answer of `/v1/agent/service/:id` is the registration of a process other than `instance`. */
+export function isOfAnotherProcess(answer: unknown, instance: string | undefined): boolean {
+  const meta = objectOf(objectOf(answer)['Meta']);
+  return meta['engram_node_id'] !== undefined && meta['engram_instance'] !== instance;
+}
+
 function endpointsOf(
   answer: unknown,
   cluster: string | undefined,

@@ -21,6 +21,26 @@ async function registerBriefly(address, port, token?) {
   return registration;
 }
 
+async function startConsulWithAcls() {
+  const root = 'root-token';
+  const acl = `acl { enabled = true, default_policy = "deny", tokens { master = "${root}", agent = "${root}" } }`;
+  const { address } = await startConsul(['primary_datacenter = "dc1"', acl], root);
+  const ask = (method, path, body?) =>
+    fetch(`http://${address}/v1/${path}`, {
+      method,
+      body: JSON.stringify(body),
+      headers: { 'x-consul-token': root },
+    });
+  const policy = {
+    Name: 'engram',
+    Rules: 'service "engram" { policy = "write" } node_prefix "" { policy = "read" }',
+  };
+  await expect.poll(async () => (await ask('PUT', 'acl/policy', policy)).status).toBe(200);
+  const newToken = async () => (await ask('PUT', 'acl/token', { Policies: [{ Name: 'engram' }] })).json();
+  const revoke = async ({ AccessorID }) => expect((await ask('DELETE', `acl/token/${AccessorID}`)).status).toBe(200);
+  return { address, newToken, revoke };
+}
+
 describe.skipIf(consulMissing !== undefined)(
   'in a real Consul',
   { meta: { skipReason: consulMissing }, timeout: 240_000 },
@@ -36,16 +56,29 @@ describe.skipIf(consulMissing !== undefined)(
       await expect.poll(() => found({ address })).toEqual(['127.0.0.1:2']);
     });
 
-    test('an upgraded node removes the entry that it left as a node of 0.6.0', async () => {
+    test.each(['engram:orders:n1', 'engram-n1'])('an upgraded node replaces its earlier entry %s', async (ID) => {
       const { address } = await startConsul();
       const Meta = { engram_cluster: 'orders', engram_node_id: 'n1' };
-      const body = JSON.stringify({ ID: 'engram:orders:n1', Name: 'engram', Address: '127.0.0.1', Port: 1, Meta });
+      const body = JSON.stringify({ ID, Name: 'engram', Address: '127.0.0.1', Port: 1, Meta });
       await fetch(`http://${address}/v1/agent/service/register`, { method: 'PUT', body });
       await expect.poll(() => found({ address })).toEqual(['127.0.0.1:1']);
       const source = consulSource({ address });
       onTestFinished(() => source.close());
       await source.register({ ...nodeAt(2), nodeId: 'n1' }, forever);
       await expect.poll(() => found({ address })).toEqual(['127.0.0.1:2']);
+    });
+
+    test('a node that restarts after its check has failed is found at once, under the same id', async () => {
+      const { address } = await startConsul();
+      const crashed = await registerBriefly(address, 1);
+      await expect.poll(() => found({ address })).toHaveLength(1);
+      await crashed.abandon();
+      await expect.poll(() => found({ address })).toEqual([]);
+      const restarted = consulSource({ address });
+      onTestFinished(() => restarted.close());
+      await restarted.register(nodeAt(2), forever);
+      const checks = await (await fetch(`http://${address}/v1/agent/checks`)).json();
+      expect(Object.values(checks)).toMatchObject([{ ServiceID: crashed.id, Status: 'passing' }]);
     });
 
     test('a crashed node without an HTTP address leaves the catalogue, and a running one stays', async () => {
@@ -66,22 +99,35 @@ describe.skipIf(consulMissing !== undefined)(
       await expect.poll(() => found({ address })).toEqual(['127.0.0.1:1']);
     });
 
+    test('a node that leaves just after its token is revoked leaves the catalogue', async () => {
+      const { address, newToken, revoke } = await startConsulWithAcls();
+      const first = await newToken();
+      let current = first;
+      const source = consulSource({ address, token: () => current.SecretID });
+      const endpoints = async () => (await source.lookUp(forever)).endpoints;
+      await source.register(nodeAt(1), forever);
+      await expect.poll(endpoints).toHaveLength(1);
+      current = await newToken();
+      await revoke(first);
+      await source.deregister(forever);
+      await expect.poll(endpoints).toEqual([]);
+    });
+
+    test('a restart replaces an entry whose token has been revoked', async () => {
+      const { address, newToken, revoke } = await startConsulWithAcls();
+      const first = await newToken();
+      const token = (await newToken()).SecretID;
+      const crashed = await registerBriefly(address, 1, first.SecretID);
+      await expect.poll(() => found({ address, token })).toHaveLength(1);
+      await crashed.abandon();
+      await expect.poll(() => found({ address, token })).toEqual([]);
+      await revoke(first);
+      await registerBriefly(address, 2, token);
+      await expect.poll(() => found({ address, token })).toEqual(['127.0.0.1:2']);
+    });
+
     test('after its token is replaced and revoked, a node still changes its state in the catalogue', async () => {
-      const root = 'root-token';
-      const acl = `acl { enabled = true, default_policy = "deny", tokens { master = "${root}", agent = "${root}" } }`;
-      const { address } = await startConsul(['primary_datacenter = "dc1"', acl], root);
-      const ask = (method, path, body?) =>
-        fetch(`http://${address}/v1/${path}`, {
-          method,
-          body: JSON.stringify(body),
-          headers: { 'x-consul-token': root },
-        });
-      const policy = {
-        Name: 'engram',
-        Rules: 'service "engram" { policy = "write" } node_prefix "" { policy = "read" }',
-      };
-      await expect.poll(async () => (await ask('PUT', 'acl/policy', policy)).status).toBe(200);
-      const newToken = async () => (await ask('PUT', 'acl/token', { Policies: [{ Name: 'engram' }] })).json();
+      const { address, newToken, revoke } = await startConsulWithAcls();
       const first = await newToken();
       let current = first;
       let uses = 0;
@@ -94,10 +140,10 @@ describe.skipIf(consulMissing !== undefined)(
       await expect.poll(endpoints).toHaveLength(1);
 
       current = await newToken();
-      expect((await ask('DELETE', `acl/token/${first.AccessorID}`)).status).toBe(200);
+      await revoke(first);
       uses = 0;
-      // A renewal asks for the token at most twice, so a whole one has run by then.
-      await expect.poll(() => uses).toBeGreaterThan(3);
+      // A renewal asks for the token at most five times, so a whole one has run by then.
+      await expect.poll(() => uses).toBeGreaterThan(9);
       await expect.poll(endpoints).toHaveLength(1);
       await registration.abandon();
       await expect.poll(endpoints).toEqual([]);

@@ -1,6 +1,7 @@
 /** Renewals against a scripted server. `consul-registration.slow.spec.ts` uses a real Consul. */
 import { expect, onTestFinished, test } from 'vitest';
-import { forever, ScriptedServer } from '../../test/scripted-server.js';
+import { startScriptedConsul } from '../../test/scripted-consul.js';
+import { forever } from '../../test/scripted-server.js';
 import { ConsulAgent } from './consul-agent.js';
 import { ConsulRegistration } from './consul-registration.js';
 import { serviceDefinition } from './consul-service.js';
@@ -9,38 +10,38 @@ const self = { cluster: 'orders', nodeId: 'api-1', swim: '10.0.0.1:7946' };
 const patiently = { interval: 5, timeout: 60_000 };
 
 async function registered() {
-  const state = { token: 'first', status: 200, hasService: false };
-  const server = await ScriptedServer.start(({ path }, response) => {
-    if (path.endsWith('/register') && state.status === 200) state.hasService = true;
-    response.writeHead(state.hasService ? state.status : 500).end();
-  });
-  onTestFinished(() => server[Symbol.asyncDispose]());
+  const { server, services, state } = await startScriptedConsul();
+  const credentials = { token: 'first' };
   const base = new URL(server.url);
-  const agent = new ConsulAgent({ source: 'consul', base, token: () => state.token, timeoutMs: 60_000 });
-  const definition = serviceDefinition({ service: 'engram', instance: 'a', ttlMs: 30 }, self);
-  const registration = new ConsulRegistration(agent, definition, 30);
-  onTestFinished(() => registration.abandon());
-  await registration.start(forever.signal);
+  const agent = new ConsulAgent({ source: 'consul', base, token: () => credentials.token, timeoutMs: 60_000 });
+  async function register(instance, ttlMs) {
+    const definition = serviceDefinition({ service: 'engram', instance, ttlMs }, self);
+    const registration = new ConsulRegistration(agent, definition, ttlMs);
+    onTestFinished(() => registration.abandon());
+    await registration.start(forever.signal);
+    return registration;
+  }
   const tokensOf = (part) =>
     server.asked.filter(({ path }) => path.includes(part)).map(({ headers }) => headers['x-consul-token']);
-  return { state, registration, tokensOf };
+  const owners = () => Object.fromEntries([...services].map(([id, { Meta }]) => [id, Meta.engram_instance]));
+  return { state, services, credentials, registration: await register('a', 30), register, tokensOf, owners };
 }
 
 test('a renewal passes the check, and does not register again', async () => {
   const { tokensOf } = await registered();
-  await expect.poll(() => tokensOf('/check/pass/').length, patiently).toBeGreaterThan(1);
+  await expect.poll(() => tokensOf('/check/pass/').length, patiently).toBeGreaterThan(2);
   expect(tokensOf('/register')).toHaveLength(1);
 });
 
 test('a service that the agent has lost is registered again', async () => {
-  const { state } = await registered();
-  state.hasService = false;
-  await expect.poll(() => state.hasService, patiently).toBe(true);
+  const { services } = await registered();
+  services.clear();
+  await expect.poll(() => services.size, patiently).toBe(1);
 });
 
 test('a service is registered again with a new token', async () => {
-  const { state, tokensOf } = await registered();
-  state.token = 'second';
+  const { credentials, tokensOf } = await registered();
+  credentials.token = 'second';
   await expect.poll(() => tokensOf('/register'), patiently).toEqual(['first', 'second']);
 });
 
@@ -50,4 +51,32 @@ test('a failed renewal is reported until one succeeds', async () => {
   await expect.poll(() => registration.lastError, patiently).toMatch('status 403');
   state.status = 200;
   await expect.poll(() => registration.lastError, patiently).toBeUndefined();
+});
+
+test.each([
+  ['first', ['first']],
+  ['second', ['first', 'second']],
+])('a removal registers again only if the token has changed: %s', async (token, registrations) => {
+  const { credentials, registration, tokensOf, owners } = await registered();
+  await registration.abandon();
+  credentials.token = token;
+  await registration.remove(forever.signal);
+  expect(tokensOf('/register')).toEqual(registrations);
+  expect(owners()).toEqual({});
+});
+
+test('a predecessor does not remove the entry of its successor', async () => {
+  const { registration, register, owners } = await registered();
+  await registration.abandon();
+  await register('b', 60_000);
+  await registration.remove(forever.signal);
+  expect(owners()).toEqual({ 'engram:orders:api-1': 'b' });
+});
+
+test('a predecessor that goes on gets an entry of its own, and removes only that', async () => {
+  const { registration, register, owners } = await registered();
+  await register('b', 60_000);
+  await expect.poll(owners, patiently).toEqual({ 'engram:orders:api-1': 'b', 'engram:orders:api-1:a': 'a' });
+  await registration.remove(forever.signal);
+  expect(owners()).toEqual({ 'engram:orders:api-1': 'b' });
 });

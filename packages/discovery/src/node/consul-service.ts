@@ -26,6 +26,7 @@ interface TtlCheck {
 }
 
 interface HttpCheck {
+  readonly CheckID: string;
   readonly Name: string;
   readonly HTTP: string;
   /** The agent may not know the authority of the certificate, and the check tells no secrets. */
@@ -40,7 +41,7 @@ interface HttpCheck {
 export interface ServiceSettings {
   readonly service: string;
   readonly tag?: string | undefined;
-  /** Differs between processes, so that a process never renews or removes the entry of another one with its name. */
+  /** Differs between processes, so that a process can tell its entry from that of another one with its name. */
   readonly instance: string;
   readonly ttlMs: number;
 }
@@ -61,9 +62,8 @@ export function serviceDefinition(settings: ServiceSettings, self: SelfRegistrat
       },
     );
   }
-  // The id becomes part of URL paths, which Consul normalises.
-  const id = [service, self.cluster, self.nodeId, instance].join(':').replaceAll(/[^\w.:-]/g, '_');
-  const httpChecks = self.http === undefined ? [] : [livenessCheck(self.http, self.isHttps === true)];
+  const id = serviceIdOf(service, self);
+  const httpChecks = self.http === undefined ? [] : [livenessCheck(id, self.http, self.isHttps === true)];
   return {
     ID: id,
     Name: service,
@@ -73,19 +73,42 @@ export function serviceDefinition(settings: ServiceSettings, self: SelfRegistrat
     Meta: {
       engram_cluster: self.cluster,
       engram_node_id: self.nodeId,
+      engram_instance: instance,
       ...(self.clusterId === undefined ? {} : { engram_cluster_id: self.clusterId }),
     },
     Checks: [ttlCheck(id, ttlMs), ...httpChecks],
   };
 }
 
-/** The ids under which releases 0.5.0 and 0.6.0 register a node. */
-export function earlierServiceIds(service: string, { cluster, nodeId }: SelfRegistration): readonly string[] {
-  return [`${service}-${nodeId}`, `${service}:${keyPrefixOf(cluster, ':')}${nodeId}`];
+/** The same after each start, so that a restart replaces what a crash has left, and scripts can name the entry. */
+function serviceIdOf(service: string, { cluster, nodeId }: SelfRegistration): string {
+  const id = `${service}:${keyPrefixOf(cluster, ':')}${nodeId}`;
+  // The id becomes part of URL paths, from which Consul removes empty segments and those of dots.
+  return id.replaceAll(/\/(?=\/|\.\.?(\/|$))/g, '_');
+}
+
+/** The same service under an id that no other process uses. */
+export function withUniqueId(definition: ConsulServiceDefinition): ConsulServiceDefinition {
+  const id = `${definition.ID}:${definition.Meta['engram_instance']}`;
+  const checks = definition.Checks.map((check) => ({
+    ...check,
+    CheckID: 'TTL' in check ? ttlCheckId(id) : httpCheckId(id),
+  }));
+  return { ...definition, ID: id, Checks: checks };
+}
+
+/** The id under which releases up to 0.5.0 register a node. */
+export function earlierServiceId(service: string, { nodeId }: SelfRegistration): string {
+  return `${service}-${nodeId}`;
 }
 
 export function ttlCheckId(serviceId: string): string {
   return `${serviceId}:ttl`;
+}
+
+/** The id that Consul gives to the only check of a service. */
+function httpCheckId(serviceId: string): string {
+  return `service:${serviceId}`;
 }
 
 function ttlCheck(serviceId: string, ttlMs: number): TtlCheck {
@@ -98,8 +121,9 @@ function ttlCheck(serviceId: string, ttlMs: number): TtlCheck {
   };
 }
 
-function livenessCheck(http: string, isHttps: boolean): HttpCheck {
+function livenessCheck(serviceId: string, http: string, isHttps: boolean): HttpCheck {
   return {
+    CheckID: httpCheckId(serviceId),
     Name: 'Engram is alive',
     HTTP: `${isHttps ? 'https' : 'http'}://${http}/livez`,
     ...(isHttps && { TLSSkipVerify: true }),

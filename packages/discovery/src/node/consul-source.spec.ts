@@ -181,12 +181,17 @@ describe('a registration', () => {
     expect(`${asked?.method} ${asked?.path}`).toBe('PUT /v1/agent/service/register');
     expect(asked?.headers['x-consul-token']).toBe(token);
     expect(JSON.parse(asked?.body ?? '')).toEqual({
-      ID: expect.stringMatching(/^engram:production:n1:[\w-]{36}$/),
+      ID: 'engram:production:n1',
       Name: 'engram',
       Address: '10.1.10.12',
       Port: 7946,
       Tags: ['primary'],
-      Meta: { engram_cluster: 'production', engram_node_id: 'n1', engram_cluster_id: 'c-1' },
+      Meta: {
+        engram_cluster: 'production',
+        engram_node_id: 'n1',
+        engram_instance: expect.any(String),
+        engram_cluster_id: 'c-1',
+      },
       Checks: [
         {
           CheckID: expect.any(String),
@@ -196,6 +201,7 @@ describe('a registration', () => {
           DeregisterCriticalServiceAfter: '1m',
         },
         {
+          CheckID: 'service:engram:production:n1',
           Name: 'Engram is alive',
           HTTP: 'http://10.1.10.12:7947/livez',
           Method: 'GET',
@@ -219,16 +225,6 @@ describe('a registration', () => {
     expect(server.asked.filter(({ path }) => path.includes('deregister'))).toHaveLength(1);
   });
 
-  test('has another id than that of a predecessor with the same name', async () => {
-    await using server = await ScriptedServer.start((_, response) => void response.end());
-    for (const source of [consulSource({ address: server.address }), consulSource({ address: server.address })]) {
-      await source.register?.(self, forever);
-      await source.close?.();
-    }
-    const [predecessor, successor] = server.asked.filter(({ body }) => body).map(({ body }) => JSON.parse(body).ID);
-    expect(successor).not.toBe(predecessor);
-  });
-
   test('under a new name removes the previous one', async () => {
     await using server = await ScriptedServer.start((_, response) => void response.end());
     const source = consulSource({ address: server.address });
@@ -236,7 +232,7 @@ describe('a registration', () => {
     await source.register?.({ ...self, nodeId: 'n2' }, forever);
     await source.close?.();
     const removals = server.asked.map(({ path }) => path).filter((path) => path.includes('deregister'));
-    expect(removals).toEqual([expect.stringContaining('%3An1%3A')]);
+    expect(removals).toEqual([expect.stringMatching(/%3An1$/)]);
   });
 
   test('that the agent refuses is reported with the missing permission', async () => {

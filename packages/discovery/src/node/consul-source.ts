@@ -168,7 +168,7 @@ class ConsulSource implements DiscoverySource {
     else await before?.remove(signal);
     await registration.start(signal);
     // The node can be found now, whether or not this succeeds.
-    await registration.removeEarlierEntries(self, signal).catch(() => undefined);
+    await registration.removeEarlierEntry(self, signal).catch(() => undefined);
   }
 
   async deregister({ signal }: SourceCallOptions): Promise<void> {
