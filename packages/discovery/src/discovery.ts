@@ -26,7 +26,7 @@ export interface CreateDiscoveryOptions {
    * @default 5_000
    */
   readonly refreshMinMs?: number;
-  /** Receives events that are worth logging. Must not throw. @default events are discarded */
+  /** Receives events that are worth logging. Must not throw. @default a source that fails causes a process warning */
   readonly onEvent?: (event: DiscoveryEvent) => void;
   /** The source of random numbers, for tests. @default a stream seeded from system entropy */
   readonly random?: Random;

@@ -193,7 +193,7 @@ export function resolveClusterNodeOptions(options: GivenNodeOptions, of = 'start
   if (!Array.isArray(discovery) || discovery.some((source) => typeof source?.lookUp !== 'function'))
     throw new OptionsError(
       'discovery',
-      'must be an array of sources of @engram/discovery, such as [dnsSource({ name })]',
+      'must be an array of sources of @engram/discovery, such as [dnsSource({ name, port })]',
     );
   const [keyOption, givenKeys] = spelled(options, 'key', 'keys');
   const keys = keysOf(keyOption, givenKeys);

@@ -36,6 +36,7 @@ import type {
 } from '../discovery.js';
 import type { DiscoverySource, SelfRegistration, SourceAnswer } from '../source.js';
 import { failureOf } from './failure.js';
+import { FailureWarnings } from './failure-warnings.js';
 import { LatestFeed } from './latest-feed.js';
 import type { OwnAddresses } from './own-addresses.js';
 import { SourceMeter } from './source-meter.js';
@@ -80,6 +81,7 @@ export class DiscoveryDriver implements Discovery {
   readonly #random: Random;
   readonly #own: OwnAddresses;
   readonly #onEvent: ((event: DiscoveryEvent) => void) | undefined;
+  readonly #warnings = new FailureWarnings();
   readonly #lookUps = new Map<string, Call<void>>();
   readonly #watches = new Map<string, Call<void>>();
   readonly #registrations = new Map<string, Call<RegistrationResult>>();
@@ -87,6 +89,7 @@ export class DiscoveryDriver implements Discovery {
   readonly #asked = new Set<string>();
   readonly #feeds = new Set<LatestFeed<EndpointSet, unknown>>();
   readonly #stopping = new AbortController();
+  #isStarted = false;
   #self: SelfRegistration | undefined;
   #stopped: Promise<void> | undefined;
 
@@ -111,6 +114,7 @@ export class DiscoveryDriver implements Discovery {
 
   start(): void {
     this.#checkRunning();
+    this.#isStarted = true;
     this.#driver.dispatch({ kind: 'start' });
   }
 
@@ -433,8 +437,9 @@ export class DiscoveryDriver implements Discovery {
   }
 
   #tell(event: DiscoveryEvent): void {
+    if (this.#onEvent === undefined) return this.#warnOf(event);
     try {
-      this.#onEvent?.(event);
+      this.#onEvent(event);
     } catch (error) {
       // Report the error of the listener as an uncaught exception. If it reached the core, it would end the
       // discovery.
@@ -442,6 +447,12 @@ export class DiscoveryDriver implements Discovery {
         throw error;
       });
     }
+  }
+
+  #warnOf(event: DiscoveryEvent): void {
+    // A program that only calls `discover` gets the failures in its result.
+    if (event.kind === 'source-failed' && !this.#isStarted && this.#feeds.size === 0) return;
+    this.#warnings.note(event, this.current.endpoints.length > 0);
   }
 
   #feed<Out>(shape: (set: EndpointSet) => Out, signal?: AbortSignal): LatestFeed<EndpointSet, Out> {

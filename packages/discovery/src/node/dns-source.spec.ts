@@ -2,7 +2,9 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { startBogusDnsServer } from '../../test/dns-servers.js';
+import { startServiceDns } from '../../test/kubernetes-dns.js';
 import { ScriptedServer } from '../../test/scripted-server.js';
+import { warningsWith } from '../../test/warnings.js';
 import { dnsSource, type DnsSourceOptions } from './dns-source.js';
 
 const running: { stop(): Promise<void> }[] = [];
@@ -64,40 +66,35 @@ describe('SRV records of a scripted server', () => {
 
 /** Looks up a headless Service with these ports, whose only pod is this machine. */
 async function headlessService(ports) {
-  const target = Buffer.from('\x03pod\x06orders\x04test\0');
-  const serviceRecord = (port) =>
-    Buffer.from([
-      0xc0,
-      12,
-      0,
-      33,
-      0,
-      1,
-      0,
-      0,
-      0,
-      5,
-      0,
-      6 + target.length,
-      0,
-      0,
-      0,
-      0,
-      port >> 8,
-      port & 255,
-      ...target,
-    ]);
-  const server = await started(
-    startBogusDnsServer((question) => {
-      const label = question.toString('latin1', 13, 13 + question[12]).toLowerCase();
-      const declared = Object.keys(ports).filter((name) => label === 'orders' || label === `_${name}`);
-      const byType = { 1: [addressRecord(5, [127, 0, 0, 1])], 33: declared.map((name) => serviceRecord(ports[name])) };
-      return answerTo(question, byType[typeOf(question)] ?? []);
-    }),
-  );
-  const source = dnsSource({ name: 'orders.test', resolver: server.address, timeoutMs: 4_000 });
+  const source = dnsSource({
+    name: 'orders.test',
+    resolver: await startServiceDns('orders.test', ports),
+    timeoutMs: 4_000,
+  });
   return async () => (await source.lookUp({ signal: new AbortController().signal })).endpoints;
 }
+
+test.each([
+  [{}, '127.0.0.1:7946'],
+  [{ records: 'srv', port: 8_000 }, '127.0.0.1:8000'],
+])('a record with the port 0, as from kube-dns, names only a host: %j', async (options, endpoint) => {
+  const resolver = await startServiceDns('orders.test', { any: 0 });
+  expect((await ask({ name: 'orders.test', resolver, ...options })).endpoints).toEqual([endpoint]);
+});
+
+test.each([
+  ['headless.test', { http: 80 }, true, {}, 1],
+  ['cluster-ip.test', { http: 80 }, false, {}, 1],
+  ['swim-only.test', { swim: 7_946 }, true, {}, 0],
+  ['given-port.test', { http: 80 }, true, { port: 80 }, 0],
+  ['all-ports.test', { http: 80 }, true, { records: 'srv' }, 0],
+])('only a guess of the port causes a warning, and only one: %s', async (name, ports, isHeadless, options, count) => {
+  const warnings = warningsWith('ENGRAM_PORT_GUESSED');
+  const resolver = await startServiceDns(name, ports, isHeadless);
+  await ask({ name, resolver, ...options });
+  await ask({ name, resolver, ...options });
+  expect(warnings).toEqual(Array(count).fill(expect.stringContaining(`${name} list the ports 80`)));
+});
 
 test.each([{ http: 80 }, { http: 80, https: 443 }, { web: 80, swim: 7946 }])(
   'a headless Service with the ports %j gives the SWIM port',

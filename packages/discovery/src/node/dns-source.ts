@@ -1,6 +1,6 @@
 import { Resolver } from 'node:dns/promises';
 import { after, checkOptions, EngramError, OptionsError, describeValue } from '@engram/kernel';
-import { partsOf } from '@engram/kernel/internal/node';
+import { partsOf, warnOnce } from '@engram/kernel/internal/node';
 import { canonicalHost, defaultPort, familyOf, parseEndpoint, formatEndpoint } from '../core/index.js';
 import type { DiscoverySource, SourceAnswer, SourceCallOptions } from '../source.js';
 import { machineNameLookup, type NameLookup } from './name-resolver.js';
@@ -16,11 +16,11 @@ export interface DnsSourceOptions extends Omit<SourceTiming, 'name'> {
   readonly name: string;
   /** Name of the source in health, metrics and logs. Required for a second DNS source. @default 'dns' */
   readonly sourceName?: string;
-  /** SWIM port of the nodes, unless SRV records are used. @default 7946 */
+  /** SWIM port of the nodes, unless SRV records give one. @default 7946 */
   readonly port?: number;
   /**
    * Which records to look up. `auto` uses SRV if the name starts with an underscore, and A and AAAA if `port` is set.
-   * For any other name it tries SRV first, then A and AAAA, but it leaves out the HTTP port of a headless Service.
+   * For any other name it tries SRV first, then A and AAAA. For a Kubernetes Service that is a guess, and causes a warning.
    * @default 'auto'
    */
   readonly records?: 'auto' | 'srv' | 'address';
@@ -174,9 +174,21 @@ async function askEither(questions: Questions, settings: Settings): Promise<Sour
   // Kubernetes names each pod of a headless Service `<pod>.<name of the Service>`.
   const domain = `.${settings.name.toLowerCase().replace(/\.$/, '')}`;
   const mayBeHeadless = services.records.every(({ name }) => name.toLowerCase().endsWith(domain));
+  const mayHaveClusterIp = services.records.every(({ name }) => `.${name.toLowerCase()}` === domain);
+  if (mayBeHeadless || mayHaveClusterIp) warnOfGuess(services.records, settings);
   return mayBeHeadless
     ? askHeadlessService(services.records, questions, settings)
     : resolveServices(services.records, questions, settings);
+}
+
+function warnOfGuess(records: readonly ServiceRecord[], { sourceName, name, port: swimPort }: Settings): void {
+  const ports = [...new Set(records.map(({ port }) => port))].sort((a, b) => a - b);
+  if (ports.every((port) => port === swimPort)) return;
+  const listed = ports.slice(0, declaredPortsMax).join(', ');
+  warnOnce(
+    `${sourceName}: the SRV records of ${name} list the ports ${listed}, and dnsSource has to guess where the peers listen. Set the option port, or records: 'srv' for all of these ports.`,
+    'ENGRAM_PORT_GUESSED',
+  );
 }
 
 /**
@@ -330,8 +342,12 @@ class Questions {
     this.#signal.removeEventListener('abort', this.#cancel);
   }
 
+  /** A record with the port 0 names only a host. kube-dns gives such records for the name of a Service. */
   services(name: string): Promise<Outcome<readonly ServiceRecord[]>> {
-    return this.#ask(() => this.#resolver.resolveSrv(name));
+    return this.#ask(async () => {
+      const records = await this.#resolver.resolveSrv(name);
+      return records.map((record) => ({ name: record.name, port: record.port || this.#settings.port }));
+    });
   }
 
   async addresses(name: string): Promise<FoundAddresses> {

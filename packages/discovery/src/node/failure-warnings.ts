@@ -1,0 +1,40 @@
+import type { SourceFailure } from '../core/index.js';
+import type { DiscoveryEvent } from '../discovery.js';
+
+/** While peers are known, fewer failures in a row than this do no harm. */
+const lastingFailures = 3;
+
+/** Tells a program without `onEvent` that a source fails, once until the source works again. */
+export class FailureWarnings {
+  readonly #failingLookUps = new Set<string>();
+  readonly #failingRegistrations = new Set<string>();
+
+  note(event: DiscoveryEvent, knowsPeers: boolean): void {
+    switch (event.kind) {
+      case 'source-failed': {
+        if (knowsPeers && event.consecutiveFailures < lastingFailures) return;
+        const effect = knowsPeers ? 'the known peers may be out of date' : 'no peer is known';
+        return warnIfNew(this.#failingLookUps, event, effect, 'ENGRAM_SOURCE_FAILED');
+      }
+      case 'source-recovered':
+        return void this.#failingLookUps.delete(event.source);
+      case 'registration-failed':
+        return warnIfNew(
+          this.#failingRegistrations,
+          event,
+          'others cannot find this node there',
+          'ENGRAM_NOT_REGISTERED',
+        );
+      case 'registered':
+        return void this.#failingRegistrations.delete(event.source);
+      default:
+        return;
+    }
+  }
+}
+
+function warnIfNew(failing: Set<string>, { source, reason, hint }: SourceFailure, effect: string, code: string): void {
+  if (failing.has(source)) return;
+  failing.add(source);
+  process.emitWarning(`The discovery source ${source} fails, so ${effect}: ${reason}`, { code, detail: hint });
+}
