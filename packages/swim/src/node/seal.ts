@@ -29,7 +29,7 @@ export const sealTagBytes = 16;
 export const sealOverheadBytes = sealHeaderBytes + sealTagBytes;
 
 /** The shortest packet that a node without a keyring rejects as `sealed`. */
-export const knock = Uint8Array.from(magic);
+export const knock: Uint8Array = Uint8Array.from(magic);
 
 /** Why a received packet could not be opened. */
 export type SealRejection =
