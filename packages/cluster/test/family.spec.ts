@@ -289,6 +289,13 @@ describe('bytes that arrive print as text', () => {
     expect(`${there.get('greeting')}`).toBe('grüß');
   });
 
+  test('but binary values of a map with a merge stay distinct, as in 0.6.0', async () => {
+    await using map = await openSharedMap((a: Uint8Array, b: Uint8Array) => (`${a}` >= `${b}` ? a : b));
+    map.set('hash', Uint8Array.of(200));
+    map.set('hash', Uint8Array.of(201));
+    expect(`${map.get('hash')}`).toBe('201');
+  });
+
   test('in an entry of a log', async () => {
     await using log = await openLog({ directory: await temporaryDirectory() });
     await log.append(bytes);

@@ -23,12 +23,18 @@ const nodes = [await createSwim(options), await createSwim(options)];
 nodes[0].handle(() => nodes[0].address);
 for (const node of nodes) await node.join();
 console.log(String(await nodes[1].request(nodes[0].name, '')));
-for (const node of nodes) await node.close();
+const released = await createSwim({ cluster: 'shop', name: 'released', bind: '0.0.0.0:7950' });
+console.log(released.address);
+for (const node of [...nodes, released]) await node.close();
 `;
 
-test('on a host with only IPv6, a node that listens on 0.0.0.0 is reached over IPv6', needsNamespace, async () => {
-  const hooks = `--import=${urlOf('../../../tools/workspace/typescript.mjs')}`;
-  const node = [process.execPath, hooks, '--input-type=module', '--eval', program];
-  const { stdout } = await promisify(execFile)('unshare', [...namespace, `${network}\nexec "$@"`, 'sh', ...node]);
-  expect(stdout).toBe('[fd00::5]:7946\n');
-});
+test(
+  'on a host with only IPv6, a node that listens on 0.0.0.0 is reached over IPv6, unless it has the option names of 0.6.0',
+  needsNamespace,
+  async () => {
+    const hooks = `--import=${urlOf('../../../tools/workspace/typescript.mjs')}`;
+    const node = [process.execPath, hooks, '--input-type=module', '--eval', program];
+    const { stdout } = await promisify(execFile)('unshare', [...namespace, `${network}\nexec "$@"`, 'sh', ...node]);
+    expect(stdout).toBe('[fd00::5]:7946\n127.0.0.1:7950\n');
+  },
+);

@@ -23,7 +23,7 @@ function kitOf({ onTestFinished, task }: TestContext) {
   async function create(name: string, options: Options = {}): Promise<Node> {
     const common = {
       cluster: `c${task.id}`,
-      bind: '127.0.0.1:0',
+      listen: '127.0.0.1:0',
       preset: 'fast',
       metadataCodec: jsonMetadata(),
     } as const;
@@ -82,7 +82,7 @@ describe.concurrent('joining', () => {
     const server = createServer().listen(0, '::1');
     await once(server, 'listening').catch(() => context.skip('this machine has no IPv6 loopback'));
     server.close();
-    const [a] = await kitOf(context).group('ab', { bind: '[::1]:0' });
+    const [a] = await kitOf(context).group('ab', { listen: '[::1]:0' });
     expect(a.members.get('b')!.address).toMatch(/^\[::1]:/);
   });
 
@@ -151,7 +151,7 @@ describe.concurrent('leaving and failing', () => {
     const [a, b] = await group('ab', { protocol: { reconnectMs: 500 } });
     await b.close();
     await sees(a, 'b', { state: 'dead' });
-    await start('b', { bind: b.address });
+    await start('b', { listen: b.address });
     await sees(a, 'b', { state: 'alive' });
   });
 
@@ -193,7 +193,7 @@ describe.concurrent('metadata', () => {
     const [a, b] = await group('ab', { metadata: 'old' });
     await b[end]();
     await b.close();
-    await start('b', { bind: b.address, seeds: [a.address], metadata: 'new' });
+    await start('b', { listen: b.address, seeds: [a.address], metadata: 'new' });
     await sees(a, 'b', { state: 'alive', metadata: 'new' });
   });
 

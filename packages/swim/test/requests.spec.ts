@@ -20,7 +20,7 @@ async function simulate(names: readonly string[], worldSeed = 1) {
   const runs: { readonly text: string; readonly signal: AbortSignal }[] = [];
   for (const [index, name] of names.entries()) {
     const bind = `10.0.0.${index + 1}:7946`;
-    const options = { cluster, name, bind, seeds: [seed], preset: 'fast' } as const;
+    const options = { cluster, name, listen: bind, peers: [seed], preset: 'fast' } as const;
     world.addNode(
       name,
       (env) => {

@@ -250,6 +250,7 @@ export function resolveClusterNodeOptions(options: GivenNodeOptions, of = 'start
     ...(advertise !== undefined && { advertise }),
     ...(discovery.length > 0 && { discovery: discovery as readonly DiscoverySource[] }),
     ...(keyring && { keyring }),
+    ...(hasOnlyDeprecatedNames(options) && { hasDeprecatedNames: true }),
     ...(tokensAbove !== undefined && { tokensAbove }),
     expect,
     keys: keys.map((key) => Buffer.from(key, 'base64')),
@@ -272,6 +273,10 @@ export function storeBytesMaxOf(options: GivenNodeOptions, memory: MemoryLimits 
   const { storeBytesMax = defaultStoreBytes(memory) } = options;
   if (Number.isSafeInteger(storeBytesMax) && storeBytesMax > 0) return storeBytesMax;
   throw new OptionsError('storeBytesMax', `must be a positive whole number, not ${describeValue(storeBytesMax)}`);
+}
+
+function hasOnlyDeprecatedNames({ name, directory, peers, key }: GivenNodeOptions): boolean {
+  return [name, directory, peers, key].every((value) => value === undefined);
 }
 
 function textOf(option: string, value: unknown): string {

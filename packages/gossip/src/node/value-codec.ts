@@ -1,5 +1,5 @@
 import { describeValue, frozenJson, OptionsError } from '@engram/kernel';
-import { printable } from '@engram/kernel/internal/node';
+import { printable, printableIfText } from '@engram/kernel/internal/node';
 import { isBytes } from '@engram/kernel/internal/realms';
 import type { ValueCodec } from '../core/cells.js';
 
@@ -94,7 +94,7 @@ export function jsonOfValue(value: unknown): string {
 }
 
 /** A frozen value from `jsonOfValue`. */
-export const valueOfJson = (json: string): unknown => decode(JSON.parse(json), true);
+export const valueOfJson = (json: string): unknown => decode(JSON.parse(json), true, printable);
 
 function encode(value: unknown, name: string, isTagged: boolean): unknown {
   if (value === undefined || value === null)
@@ -107,11 +107,11 @@ function encode(value: unknown, name: string, isTagged: boolean): unknown {
   return frozenJson(tagged, name);
 }
 
-function decode(json: unknown, isTagged: boolean): unknown {
+function decode(json: unknown, isTagged: boolean, present = printableIfText): unknown {
   if (!isTagged) return json;
   return mapLeaves(json, 0, (leaf) => {
     if (typeof leaf !== 'string' || !leaf.startsWith(tag)) return leaf;
-    return leaf[1] === tag ? leaf.slice(1) : printable(new Uint8Array(Buffer.from(leaf.slice(2), 'base64')));
+    return leaf[1] === tag ? leaf.slice(1) : present(new Uint8Array(Buffer.from(leaf.slice(2), 'base64')));
   });
 }
 

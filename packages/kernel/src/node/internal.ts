@@ -15,7 +15,7 @@ export {
   type RingKey,
 } from './keyring.js';
 export { hasPskSuite, pskSuite, pskWarning } from './psk-tls.js';
-export { printable } from './printable.js';
+export { printable, printableIfText } from './printable.js';
 export { jsonSafe } from '../json-safe.js';
 export { lengthenShortTurns } from './long-work.js';
 export { checkSignal, onAbort, signalOf } from './caller-signal.js';

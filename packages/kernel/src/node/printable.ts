@@ -1,3 +1,5 @@
+import { isUtf8 } from 'node:buffer';
+
 function toString(this: Uint8Array, encoding?: BufferEncoding, start?: number, end?: number): string {
   return Buffer.from(this.buffer, this.byteOffset, this.length).toString(encoding, start, end);
 }
@@ -22,4 +24,12 @@ export function printable(bytes: Uint8Array): Uint8Array {
   Object.defineProperty(bytes, 'subarray', printableView);
   Object.defineProperty(bytes, 'slice', printableCopy);
   return Object.defineProperty(bytes, 'toString', asText);
+}
+
+/**
+ * Leaves bytes that are no UTF-8 as they are, so that they convert to a list of numbers. As text, different ones would be
+ * equal, and a merge that compares its values as strings would drop one.
+ */
+export function printableIfText(bytes: Uint8Array): Uint8Array {
+  return isUtf8(bytes) ? printable(bytes) : bytes;
 }

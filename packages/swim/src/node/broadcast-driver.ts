@@ -14,6 +14,7 @@ import type { MemberChange, RequestId, SwimCore, SwimEvent } from '../core/index
 import { tooLarge } from '../core/metadata.js';
 import { BroadcastReceiver, type Accepted } from './broadcast-receiver.js';
 import type { CallDriver } from './call-driver.js';
+import type { Dialect } from './dialect.js';
 import type { BroadcastEvent } from './swim-events.js';
 import { TurnBudget } from './turn-budget.js';
 import { WaitingLine } from './waiting-line.js';
@@ -28,6 +29,7 @@ export interface BroadcastParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly limits: BroadcastLimits | undefined;
+  readonly dialect: Dialect;
   /** Passes a request to the membership core, and settles with its answer. */
   readonly request: (eventOf: (request: RequestId) => SwimEvent) => Promise<void>;
   /** Runs the listeners before it returns. */
@@ -69,6 +71,7 @@ export class BroadcastDriver {
       isStopped: () => this.#driver.stopped,
       accept: (segments, at) => this.#accept(segments, at),
       relay: (batch) => this.#sendBatch(batch),
+      presentBytes: parts.dialect.presentBytes,
       onBroadcast: parts.onBroadcast,
       onMissed: parts.onMissed,
     });

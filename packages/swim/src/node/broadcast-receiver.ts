@@ -1,5 +1,4 @@
 import { msBetween, type Clock, type Instant, type NodeId } from '@engram/kernel';
-import { printable } from '@engram/kernel/internal/node';
 import { encodeReceipt, readBatch, unpack, type Batch, type Receipt } from '../core/broadcasts/batch.js';
 import { BroadcastInbox } from '../core/broadcasts/broadcast-inbox.js';
 import type { Delivery } from '../core/broadcasts/broadcast-store.js';
@@ -22,6 +21,7 @@ export interface ReceiverParts {
   readonly accept: (segments: readonly Segment[], at: Instant) => Accepted | undefined;
   /** Passes a batch of release 0.6.0 on to the member that it is for. */
   readonly relay: (batch: Batch) => Promise<Receipt>;
+  readonly presentBytes: (bytes: Uint8Array) => Uint8Array;
   readonly onBroadcast: (event: BroadcastEvent) => void;
   readonly onMissed: (from: NodeId) => void;
 }
@@ -74,7 +74,7 @@ export class BroadcastReceiver {
 
   /** False if the node was closed before the last delivery. */
   async #deliver(deliveries: Iterator<Delivery>): Promise<boolean> {
-    const { isStopped, onBroadcast, onMissed } = this.#parts;
+    const { isStopped, presentBytes, onBroadcast, onMissed } = this.#parts;
     while (!isStopped()) {
       const nextTurn = this.#budget.step();
       if (nextTurn) {
@@ -84,7 +84,8 @@ export class BroadcastReceiver {
       const next = deliveries.next();
       if (next.done) return true;
       const { from, broadcast } = next.value;
-      if (broadcast) onBroadcast({ from, topic: broadcast.topic, bytes: printable(new Uint8Array(broadcast.bytes)) });
+      if (broadcast)
+        onBroadcast({ from, topic: broadcast.topic, bytes: presentBytes(new Uint8Array(broadcast.bytes)) });
       else onMissed(from);
       // What listeners do after an `await` counts too.
       await undefined;

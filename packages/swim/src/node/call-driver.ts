@@ -1,5 +1,4 @@
 import { after, Driver, EngramError, unreachable, type Clock, type NodeId } from '@engram/kernel';
-import { printable } from '@engram/kernel/internal/node';
 import { firstCallStream, type CallSettings } from '../core/calls/call-context.js';
 import { CallCore } from '../core/calls/call-core.js';
 import type { CallEffect, CallError, CallEvent, CallId, Protocol } from '../core/calls/messages.js';
@@ -7,6 +6,7 @@ import type { Address, Member, ProbeOutcome, Rejection, StreamId } from '../core
 import { tooLarge } from '../core/metadata.js';
 import { AbortWatch } from './abort-watch.js';
 import type { CallOptions } from './call-arguments.js';
+import type { Dialect } from './dialect.js';
 import { decodeErrorParts } from './handler-errors.js';
 import { Handlers } from './handlers.js';
 import type { Sockets } from './sockets.js';
@@ -16,6 +16,7 @@ import type { QueryResult } from './swim-requests.js';
 export interface CallParts extends CallSettings {
   readonly clock: Clock;
   readonly sockets: Sockets;
+  readonly dialect: Dialect;
   /** Sends a message on a stream of its own. */
   readonly sendAlone: (to: NodeId, bytes: Uint8Array, signal: AbortSignal | undefined) => Promise<void>;
   readonly onMessage: (from: NodeId, bytes: Uint8Array) => void;
@@ -23,10 +24,11 @@ export interface CallParts extends CallSettings {
   readonly onRouteChanged: (name: NodeId, hasRoute: boolean) => void;
   readonly onPortBlocked: (member: Member, protocols: readonly Protocol[]) => void;
   readonly onRejected: (reason: Rejection, from: Address) => void;
-  readonly onHandlerError?: ((error: unknown) => void) | undefined;
   /** The core has violated an invariant. */
   readonly onError: (error: unknown) => void;
 }
+
+type CallFailed = Extract<CallEffect, { kind: 'call-failed' }>;
 
 interface Pending {
   readonly to: NodeId;
@@ -56,7 +58,7 @@ export class CallDriver {
 
   constructor(parts: CallParts) {
     this.#parts = parts;
-    this.handlers = new Handlers(parts.clock, (outcome) => this.#dispatch(outcome), parts.onHandlerError);
+    this.handlers = new Handlers(parts.clock, (outcome) => this.#dispatch(outcome));
     this.#core = new CallCore(parts);
     this.#driver = new Driver(this.#core, parts.clock, (effect) => {
       this.#perform(effect);
@@ -197,14 +199,10 @@ export class CallDriver {
       case 'port-blocked':
         return this.#parts.onPortBlocked(effect.member, effect.protocols);
       case 'call-answered':
-        return this.#settle(effect.call)?.resolve(printable(plain(effect.bytes)));
+        return this.#settle(effect.call)?.resolve(this.#present(effect.bytes));
       case 'call-failed': {
         const pending = this.#settle(effect.call);
-        if (!pending) return;
-        const thrown = effect.errorParts && decodeErrorParts(effect.errorParts);
-        // The handler may have passed on the error of a request of its own. These two details are about this request.
-        const details = { ...thrown?.details, member: pending.to, mayHaveRun: effect.mayHaveRun };
-        return pending.reject(errorOf({ ...effect.error, ...thrown }, details));
+        return pending?.reject(this.#failureOf(effect, pending.to));
       }
       case 'message-returned': {
         const pending = this.#settle(effect.call);
@@ -216,16 +214,30 @@ export class CallDriver {
         );
       }
       case 'run-handler':
-        return this.handlers.run({ ...effect, bytes: printable(plain(effect.bytes)) });
+        return this.handlers.run({ ...effect, bytes: this.#present(effect.bytes) });
       case 'abort-handler':
         return this.handlers.abort(effect.run, errorOf(effect.error));
       case 'message-received':
-        return this.#parts.onMessage(effect.from, printable(plain(effect.bytes)));
+        return this.#parts.onMessage(effect.from, this.#present(effect.bytes));
       case 'rejected':
         return this.#parts.onRejected(effect.reason, effect.from);
       default:
         return unreachable(effect);
     }
+  }
+
+  #present(bytes: Uint8Array): Uint8Array {
+    return this.#parts.dialect.presentBytes(plain(bytes));
+  }
+
+  #failureOf({ error, errorParts, mayHaveRun }: CallFailed, member: NodeId): EngramError {
+    const details = { member, mayHaveRun };
+    const thrown = errorParts && decodeErrorParts(errorParts);
+    if (!thrown) return errorOf(error, details);
+    // The handler may have passed on the error of a request of its own. `details` are about this request.
+    const ofHandler = errorOf({ ...error, ...thrown }, { ...thrown.details, ...details });
+    if (this.#parts.dialect.passesHandlerCodes) return ofHandler;
+    return errorOf(error, details, { cause: ofHandler });
   }
 
   #open(stream: StreamId, to: Address | undefined, hello: Uint8Array): void {
@@ -270,8 +282,12 @@ export class CallDriver {
   }
 }
 
-function errorOf({ code, message, hint }: CallError, details: Record<string, unknown> = {}): EngramError {
-  return new EngramError(code, message, { details, ...(hint !== undefined && { hint }) });
+function errorOf(
+  { code, message, hint }: CallError,
+  details: Record<string, unknown> = {},
+  options: ErrorOptions = {},
+): EngramError {
+  return new EngramError(code, message, { ...options, details, ...(hint !== undefined && { hint }) });
 }
 
 /** Decryption yields a Buffer, whose `slice` does not copy. A keyring must not change what programs get. */

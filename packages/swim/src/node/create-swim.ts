@@ -32,6 +32,7 @@ import { bindTransports, type TransportOptions, type Transports } from './bind-t
 import { plainFrames, sealedFrames, type FrameGuards } from './frame-guard.js';
 import { plainDatagrams, sealedDatagrams, type DatagramGuard } from './datagram-guard.js';
 import { defaultName } from './default-name.js';
+import { currentDialect, deprecatedDialect, type Dialect } from './dialect.js';
 import { withSoon, type DeprecatedNodeMethods } from './deprecated.js';
 import { addressOf, parseEndpoint, parseRange, type Endpoint } from './endpoint.js';
 import { GenerationFile } from './generation-file.js';
@@ -40,7 +41,7 @@ import { HostResolver } from './host-resolver.js';
 import { KnownPeersFile } from './known-peers-file.js';
 import { lookupWithin, machineLookup, type Lookup } from './lookup.js';
 import { NonceSource } from './nonce-source.js';
-import { bytesMetadata, type MetadataCodec } from './member-view.js';
+import { bytesCodec, type MetadataCodec } from './member-view.js';
 import { outwardHost } from './outward-host.js';
 import { Seal, sealOverheadBytes } from './seal.js';
 import { checkSeeds, Seeds, type SeedSource } from './seeds.js';
@@ -71,7 +72,7 @@ export interface CreateSwimOptions<M = Uint8Array> {
    * @default required
    */
   readonly listen?: string;
-  /** @deprecated Use `listen`. */
+  /** @deprecated Use `listen`. A node whose options all existed in 0.6.0 keeps some behaviour of that release: see API.md. */
   readonly bind?: string;
   /**
    * Where other nodes reach this one: an IP address or a name, with the bound port if it has none.
@@ -138,6 +139,8 @@ export interface CreateSwimOptions<M = Uint8Array> {
    * @internal
    */
   readonly isClusterNode?: boolean;
+  /** Whether the program opened its cluster node with the option names of release 0.6.0. @internal */
+  readonly hasDeprecatedNames?: boolean;
 }
 
 /** What a node takes from its machine in addition to the clock. */
@@ -157,8 +160,6 @@ export interface SwimMachine {
   readonly files?: TextFiles;
   /** How stalls of the event loop are measured. @internal */
   readonly stalls: Pick<StallOptions, 'loopDelay' | 'afterPoll'>;
-  /** Gets what a handler has thrown. @internal */
-  readonly onHandlerError?: (error: unknown) => void;
   /** Lets a few members form a deep tree of broadcasts. @internal */
   readonly broadcastLimits?: BroadcastLimits;
 }
@@ -207,6 +208,7 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
     machine: true,
     divert: true,
     isClusterNode: true,
+    hasDeprecatedNames: true,
     bind: deprecatedOption,
     seeds: deprecatedOption,
     dataDirectory: deprecatedOption,
@@ -237,7 +239,9 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
   const keyring = keyringOf(options);
   const protocol = protocolOf(options, keyring);
   const resolved = resolveSwimOptions(protocol);
-  const codec = options.metadataCodec ?? (bytesMetadata as MetadataCodec<never> as MetadataCodec<M>);
+  const listen = parseRange(options[listenName]!, listenName);
+  const dialect = dialectOf(options, listen);
+  const codec = options.metadataCodec ?? (bytesCodec(dialect.presentBytes) as MetadataCodec<never> as MetadataCodec<M>);
   if (typeof codec.encode !== 'function' || typeof codec.decode !== 'function')
     throw new OptionsError(
       'metadataCodec',
@@ -247,7 +251,6 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
   checkMetadata(metadata, resolved);
   checkSeeds(peers, peersName);
   if (options.advertise !== undefined) parseEndpoint(options.advertise, 'advertise', 0);
-  const listen = parseRange(options[listenName]!, listenName);
   checkSharedOptions(options, listen, directoryName);
   checkKeyIsSet(options, listen);
   const bind = await literalOf(listenName, listen, (host) =>
@@ -262,8 +265,7 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
   const knownPeers = ((await peersFile?.read()) ?? []) as readonly Address[];
   const advertise = options.advertise ?? machine?.outwardHost;
   const isWildcard = advertise === undefined && isUnspecified(bind.host);
-  // A cluster node advertises its other ports at the same host, and they listen only in the given family.
-  const ownHost = isWildcard ? await outwardHost(options.isClusterNode === true ? bind.host : '::') : bind.host;
+  const ownHost = isWildcard ? await outwardHost(dialect.widensWildcard ? '::' : bind.host) : bind.host;
   // On a host with only IPv6, `0.0.0.0` is out of every other machine's reach. `::` accepts both families.
   const boundHost = bind.host === '0.0.0.0' && familyOf(ownHost) === 6 ? '::' : bind.host;
 
@@ -320,7 +322,7 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
       options: protocol,
       random: (machine?.random ?? systemRandom()).fork('swim'),
       stalls: machine?.stalls ?? {},
-      onHandlerError: machine?.onHandlerError,
+      dialect,
       broadcastLimits: machine?.broadcastLimits,
       datagrams: guards.datagrams,
       changesBufferMax: options.changesBufferMax,
@@ -331,6 +333,17 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
     throw error;
   }
   return node;
+}
+
+function dialectOf<M>(options: CreateSwimOptions<M>, listen: AddressRange): Dialect {
+  if (options.isClusterNode === true) {
+    // Its roster may name a member that left while it was down, and its other ports listen only in the given family.
+    const ofClusterNode = { reportsFormerMembers: true, widensWildcard: false };
+    return { ...(options.hasDeprecatedNames === true ? deprecatedDialect : currentDialect), ...ofClusterNode };
+  }
+  const hasNewName = [options.listen, options.peers, options.key, options.directory].some((each) => each !== undefined);
+  const hasNewValue = options.name === undefined || listen.lastPort !== listen.port;
+  return hasNewName || hasNewValue ? currentDialect : deprecatedDialect;
 }
 
 function protocolOf(

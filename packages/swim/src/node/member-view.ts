@@ -24,6 +24,11 @@ export const bytesMetadata: MetadataCodec<Uint8Array> = {
   decode: (bytes) => printable(bytes.slice()),
 };
 
+/** `bytesMetadata`, whose bytes the application gets through `present`. */
+export function bytesCodec(present: (bytes: Uint8Array) => Uint8Array): MetadataCodec<Uint8Array> {
+  return { ...bytesMetadata, decode: (bytes) => present(bytes.slice()) };
+}
+
 /** Any JSON value. `check` validates received values, and throws if one does not have the expected type. */
 // oxlint-disable-next-line typescript/no-explicit-any -- Without a type, the value is what `JSON.parse` returns.
 export function jsonMetadata<M = any>(check: (value: unknown) => M = (value) => value as M): MetadataCodec<M> {

@@ -11,7 +11,7 @@ import {
   type NodeId,
   type Random,
 } from '@engram/kernel';
-import { checkSignal, printable } from '@engram/kernel/internal/node';
+import { checkSignal } from '@engram/kernel/internal/node';
 import { isError } from '@engram/kernel/internal/realms';
 import { unlessAborted, type ServiceHost } from '@engram/kernel/node';
 import type { BroadcastLimits } from '../core/broadcasts/broadcast-core.js';
@@ -32,6 +32,7 @@ import {
 import { BroadcastDriver } from './broadcast-driver.js';
 import { bytesOf, callOptionsOf, isSelected, nameOf, queryOptionsOf, wellFormed } from './call-arguments.js';
 import { CallDriver } from './call-driver.js';
+import type { Dialect } from './dialect.js';
 import type { GenerationFile } from './generation-file.js';
 import { EventLoopStalls, type StallOptions } from './event-loop-stalls.js';
 import { Histogram } from './histogram.js';
@@ -73,7 +74,7 @@ export interface SwimParts<M> extends SocketParts {
   readonly generationFile: Pick<GenerationFile, 'raise'> | undefined;
   /** How stalls of the event loop are measured. */
   readonly stalls: Pick<StallOptions, 'loopDelay' | 'afterPoll'>;
-  readonly onHandlerError?: ((error: unknown) => void) | undefined;
+  readonly dialect: Dialect;
   readonly broadcastLimits?: BroadcastLimits | undefined;
   readonly changesBufferMax: number | undefined;
   /** Closes the node when aborted. */
@@ -145,7 +146,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
       core: this.#core,
       views: this.#views,
       clock: parts.clock,
-      reportsFormerMembers: parts.isClusterNode,
+      dialect: parts.dialect,
     });
     this.#stalls = new EventLoopStalls(parts.clock, {
       ...parts.stalls,
@@ -168,7 +169,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
       sendAlone: (to, bytes, signal) => this.#outgoing.sendAlone(to, bytes, signal),
       onMessage: (from, bytes) => this.#listeners.put('message', { from, bytes, reliable: true }),
       onRejected: (reason, from) => this.reject(reason, from),
-      onHandlerError: parts.onHandlerError,
+      dialect: parts.dialect,
       onError: (error) => this.#fail(error),
     });
     this.#metadataCalls = parts.isClusterNode
@@ -202,6 +203,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
       // Two nodes that one simulated process creates in turn have the same `random`.
       random: random.fork(`broadcasts ${generation}`),
       limits: parts.broadcastLimits,
+      dialect: parts.dialect,
       request: (eventOf) => this.#request(eventOf, undefined),
       onBroadcast: (event) => this.#listeners.tell('broadcast', event),
       onMissed: (from) => this.#listeners.tell('broadcasts-missed', { from }),
@@ -456,12 +458,12 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
         return this.#listeners.put('broadcast', {
           from: effect.from,
           topic: effect.topic,
-          bytes: printable(effect.bytes),
+          bytes: this.#parts.dialect.presentBytes(effect.bytes),
         });
       case 'message-received':
         return this.#listeners.put('message', {
           from: effect.from,
-          bytes: printable(effect.bytes),
+          bytes: this.#parts.dialect.presentBytes(effect.bytes),
           reliable: effect.reliable,
         });
       case 'probe-finished':

@@ -18,7 +18,7 @@ afterEach(() => Promise.all(open.splice(0).map((node) => node.close())));
 
 async function pair(optionsOf: () => Partial<CreateSwimOptions> = () => ({})): Promise<[Node, Node]> {
   const start = async (name: string, seeds: string[]): Promise<Node> => {
-    const node = await createSwim({ cluster: 'blue', name, bind: '127.0.0.1:0', seeds, ...optionsOf() });
+    const node = await createSwim({ cluster: 'blue', name, listen: '127.0.0.1:0', seeds, ...optionsOf() });
     open.push(node);
     await node.join();
     return node;

@@ -136,6 +136,7 @@ export class NodeMembership {
         ...(host.swim && { machine: host.swim }),
         divert: host.divert,
         isClusterNode: true,
+        hasDeprecatedNames: settings.hasDeprecatedNames === true,
       }).catch((error: unknown) => Promise.reject(reword(withRemedy(error, settings.bind))));
       const membership = new NodeMembership(settings, parts, { swim, keys, discovery, peers, file, record });
       if (foundsUnasked(settings)) guardLoneFounder(membership, parts);
