@@ -38,6 +38,8 @@ export class CopyWorld {
   /** The share of messages whose connection breaks, before or after they are handled. */
   lossRate = 0;
   isCut: (from: string, to: string) => boolean = () => false;
+  /** The time after which a balancer closes the connection of a request, if it does. */
+  dropsAfterMs: () => number | undefined = () => undefined;
   readonly #clock = new ManualClock();
   readonly #start = this.#clock.now();
   /** By link, when its last message arrives. Messages do not overtake each other. */
@@ -138,6 +140,8 @@ export class CopyWorld {
     if (!sender) return;
     sender.sentBytes += bytes.length;
     if (this.isCut(from, to)) return endAfter(2_000, 'unreachable');
+    const dropMs = this.dropsAfterMs();
+    if (dropMs !== undefined) return endAfter(dropMs, 'dropped');
     if (!receiver) {
       // A process that starts in the same instant gets the message.
       after(this.#clock, 1, () => (this.running.has(to) ? this.#send(from, { to, bytes }, end) : end('absent')));

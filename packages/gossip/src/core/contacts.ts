@@ -12,6 +12,8 @@ export type Outcome =
   | 'denied'
   /** No connection was made. */
   | 'unreachable'
+  /** A new connection was closed without a byte of response, by a process that has died or by a balancer without a backend. */
+  | 'dropped'
   /** A process is there, and has not responded. */
   | 'unanswered';
 
@@ -31,6 +33,8 @@ export interface Contact {
   outcome: Outcome | undefined;
   /** Whether a process has ever been there. */
   hasAccepted: boolean;
+  /** Its `dropped` requests. */
+  drops: number;
   /** When it was first asked, has last made an offer, or its transfer has last advanced. */
   heardAt: Instant;
   isListed: boolean;
@@ -46,10 +50,19 @@ const openerPollMs = 40;
 const pollMs = 500;
 const retryMs = 50;
 const triesMax = 8;
+/**
+ * An address that drops this many requests, and has never done anything else, is a balancer without a backend. A process that has
+ * died drops one and refuses the next, and a proxy that gives up on a busy peer after 5 s uses up the time of the opening first.
+ */
+const dropsMax = 6;
+
+/** Whether a process may have been there. */
+export const wasThere = ({ hasAccepted, drops }: Contact): boolean => hasAccepted || (drops > 0 && drops < dropsMax);
 
 /** Whether a request may still get a response, as far as the link can tell. */
-export function mayRespond({ outcome, hasAccepted, isListed }: Contact): boolean {
-  return isListed && outcome !== 'absent' && outcome !== 'denied' && (outcome !== 'unreachable' || hasAccepted);
+export function mayRespond(contact: Contact): boolean {
+  const { outcome, isListed } = contact;
+  return isListed && outcome !== 'absent' && outcome !== 'denied' && (outcome !== 'unreachable' || wasThere(contact));
 }
 
 export const isSilentFor = ({ heardAt }: Contact, ms: number, now: Instant): boolean => plusMs(heardAt, ms) <= now;
@@ -90,6 +103,7 @@ export class Contacts {
           transfer: undefined,
           outcome: undefined,
           hasAccepted: false,
+          drops: 0,
           heardAt: now,
           isListed: true,
           call: undefined,
@@ -129,7 +143,8 @@ export class Contacts {
   called({ to, number }: Omit<Call, 'bytes'>, outcome: Outcome, now: Instant): void {
     const contact = this.#all.get(to);
     if (contact?.call !== number) return;
-    contact.outcome = outcome;
+    if (outcome === 'dropped') contact.drops += 1;
+    contact.outcome = outcome === 'dropped' && !wasThere(contact) ? 'absent' : outcome;
     contact.hasAccepted ||= outcome === 'delivered' || outcome === 'unanswered';
     const pauseMs = outcome === 'delivered' ? this.#answerMs : retryMs;
     contact.nextAt = plusMs(now, pauseMs * Math.min(contact.tries, triesMax));

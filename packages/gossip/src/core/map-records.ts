@@ -1,6 +1,5 @@
 import { Cells, type Content, type Input, type ValueCodec } from './cells.js';
 import { Creations, lifeOf, sourceOfLife, type Creation, type Source } from './creations.js';
-import { LargeMap } from './large-map.js';
 import {
   collectedTree,
   creationsTree,
@@ -14,6 +13,7 @@ import {
   type Change,
   type MapTree,
 } from './map-trees.js';
+import { OrderedLargeMap } from './ordered-large-map.js';
 import { clockSkewMsMax } from './peer-clocks.js';
 import { markOf } from './push-messages.js';
 import { RecentKeys } from './recent-keys.js';
@@ -51,12 +51,12 @@ export class MapRecords<Value> implements Records {
   readonly #plain: Cells<Value>;
   readonly #tagged: Cells<Value>;
   readonly #collectDeletes: boolean;
-  readonly #slots = new LargeMap<Slot<Value>>();
+  readonly #slots = new OrderedLargeMap<Slot<Value>>();
   /** By key, the last life that has moved. It takes no more values, or old copies would outlast the deadline. */
   readonly #moved = new Map<string, number>();
   readonly #creations: Creations<Value>;
   /** What readers get of the keys that have creations. */
-  readonly #views = new LargeMap<Value>();
+  readonly #views = new OrderedLargeMap<Value>();
   /** Keys that a slower clock may still show. */
   readonly #justExpired = new RecentKeys(clockSkewMsMax);
   #size = 0;

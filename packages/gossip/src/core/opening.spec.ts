@@ -120,3 +120,32 @@ test('a copy goes on although its source is struck from the list', () => {
   world.until(() => opener.opening);
   expect(opener.opening).toMatchObject({ kind: 'opened', size: 300 });
 });
+
+test.each([
+  [1, 'opened'],
+  [3_000, 'opened'],
+  [5_000, 'not-opened'],
+])('behind a balancer that drops each request after %i ms, the map has %s', (ms, kind) => {
+  const world = new CopyWorld();
+  world.dropsAfterMs = () => ms;
+  expect(world.open('new', { peers: ['balancer'] }).opening.kind).toBe(kind);
+});
+
+test('a map waits for a busy peer although the balancer in front of it gives up on requests', () => {
+  const { world } = worldWith();
+  world.dropsAfterMs = () => (world.nowMs < 9_000 ? 2_000 : undefined);
+  expect(world.open('new', { peers: ['old'] }).opening).toMatchObject({ kind: 'opened', size: 300 });
+});
+
+test.each([
+  ['has been busy', (old) => (old.busyUntilMs = Infinity), ({ world }) => world.nowMs > 1_000],
+  ['has sent a part', () => undefined, ({ opener }) => opener.records.size > 0],
+])('the opening fails if a balancer begins to drop the requests to a peer that %s', (_name, prepare, begins) => {
+  const { world, old } = worldWith();
+  prepare(old);
+  const opener = world.start('new', { peers: ['old'] });
+  world.until(() => begins({ world, opener }), 1);
+  world.dropsAfterMs = () => 1;
+  world.until(() => opener.opening);
+  expect(opener.opening.kind).toBe('not-opened');
+});

@@ -1,5 +1,5 @@
 import type { Instant } from '@engram/kernel';
-import { isAdvancing, isSilentFor, mayRespond, type Contact, type Contacts } from './contacts.js';
+import { isAdvancing, isSilentFor, mayRespond, wasThere, type Contact, type Contacts } from './contacts.js';
 import type { Offer } from './copy-messages.js';
 import type { Transfer } from './transfer.js';
 
@@ -33,7 +33,7 @@ const patienceMs = 2_000;
 const distanceMax = 6;
 
 /**
- * Decides when a map has opened. Once a peer has accepted a connection, no timer ends the opening well: it needs a whole copy,
+ * Decides when a map has opened. Once a peer has held a connection open, no timer ends the opening well: it needs a whole copy,
  * or the word of every such peer that it has no content and is not about to get any.
  */
 export class Opening {
@@ -104,10 +104,10 @@ export class Opening {
 
   /** Why a peer that is no source keeps this map from opening without a copy. */
   #causeAt(contact: Contact, countsUnlisted: boolean, now: Instant): OpeningFailure | undefined {
-    const { name, offer, outcome, hasAccepted, isListed } = contact;
+    const { name, offer, outcome, isListed } = contact;
     if (offer && offer.tree !== this.#opener.tree) return 'other-kind';
     if (outcome === 'denied') return this.#opener.isStrict ? 'denied' : undefined;
-    const isThere = (isListed || countsUnlisted) && (hasAccepted || outcome === undefined);
+    const isThere = (isListed || countsUnlisted) && (wasThere(contact) || outcome === undefined);
     const mayHoldContent = this.#holders.has(name) || (!offer && isThere);
     if (!mayHoldContent) return undefined;
     return mayRespond(contact) && isSilentFor(contact, openingSilenceMs, now) ? 'silent' : 'gone';

@@ -11,6 +11,12 @@ export const path = '/gossip';
 export const channelHeader = 'x-gossip-channel';
 /** The kernel accepts a connection even for a process that is busy. If none is made in this time, no peer is there. */
 const connectMs = 2_000;
+/** By the code of the error. A reset can overtake the news that the connection was accepted. */
+const outcomesOfConnecting: Partial<Record<string, Outcome>> = {
+  ECONNREFUSED: 'absent',
+  ENOTFOUND: 'absent',
+  ECONNRESET: 'dropped',
+};
 
 export interface Response {
   readonly status: number;
@@ -65,6 +71,8 @@ export class HttpClient {
       const sent = this.#request(to, { 'content-type': 'application/octet-stream' });
       let isConnected = false;
       let isLate = false;
+      let hasTimedOut = false;
+      let hasResponse = false;
       const giveUp = (): void => {
         if (isConnected) return;
         isLate = true;
@@ -78,15 +86,21 @@ export class HttpClient {
         isConnected = !socket.pending;
         if (!isConnected) socket.once('connect', () => (isConnected = true));
       });
-      sent.on('error', ({ code }: NodeJS.ErrnoException) => {
-        if (isConnected) resolve('unanswered');
-        else resolve(code === 'ECONNREFUSED' || code === 'ENOTFOUND' ? 'absent' : 'unreachable');
+      sent.on('timeout', () => (hasTimedOut = true));
+      sent.on('error', ({ code = '' }: NodeJS.ErrnoException) => {
+        if (hasResponse) return;
+        if (!isConnected) resolve(outcomesOfConnecting[code] ?? 'unreachable');
+        // The response is not HTTP, but for example an alert of TLS.
+        else if (code.startsWith('HPE_')) resolve('absent');
+        else resolve(hasTimedOut || sent.socket?.bytesRead !== 0 ? 'unanswered' : 'dropped');
       });
       sent.on('response', (incoming) => {
+        hasResponse = true;
+        const status = incoming.statusCode!;
         if (incoming.headers[channelHeader] === channelProtocol) this.#upgrade(to);
         bodyOf(incoming).then(
-          (body) => (isLate ? onLate : resolve)({ status: incoming.statusCode!, body }),
-          () => resolve('unanswered'),
+          (body) => (isLate ? onLate : resolve)({ status, body }),
+          () => resolve(status === 200 ? 'unanswered' : { status, body: Buffer.alloc(0) }),
         );
       });
       sent.end(frame([sealed]));

@@ -87,12 +87,14 @@ test('later messages go over an upgraded connection, however large they are, and
   expect(requests).toBe(before);
 });
 
-test('a message that no process accepts is told from one that gets no response', async () => {
-  const peer = createServer(({ socket }) => socket.destroy());
+test('a message that no process accepts is told from one that gets no response, or a part of one', async () => {
+  const beginnings = ['', 'HTTP/1.1 2', 'HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n'];
+  const peer = createServer(({ socket }) => socket.end(beginnings.shift()));
   await once(peer.listen(0, '127.0.0.1'), 'listening');
   const address = `127.0.0.1:${(peer.address() as AddressInfo).port}`;
   const link = await linkOf('map');
-  expect(await link.send(address, message)).toBe('unanswered');
+  for (const outcome of ['dropped', 'unanswered', 'unanswered'])
+    expect(await link.send(address, message)).toBe(outcome);
   await once(peer.close(), 'close');
   expect(await link.send(address, message)).toBe('absent');
 });

@@ -36,6 +36,7 @@ export function openingError(name: string, records: Records, peer: string, cause
 const silences: Record<Exclude<Outcome, 'delivered'>, string> = {
   absent: 'no map of that name listens there',
   denied: 'it has another key',
+  dropped: 'it closes each connection, as a balancer without a backend does',
   unreachable: 'no connection can be made',
   unanswered: 'it is busy, or is another program',
 };
