@@ -31,7 +31,9 @@ export class Cutoff<Hit> {
   /** Cheaper than `mergeHits`, because the order of equal hits does not move the cutoff. */
   #merge(): void {
     const { order, key } = this.#hitOrder;
-    const candidates = this.#best.concat(...this.#unmerged.map((hits) => this.trimmed(hits)));
+    // A hit that cannot be compared with itself would disorder the others. Without it, a stream is cut later at worst.
+    const isRegular = (hit: Hit): boolean => !Number.isNaN(compare(order, hit, hit));
+    const candidates = this.#best.concat(...this.#unmerged.map((hits) => this.trimmed(hits).filter(isRegular)));
     candidates.sort((a, b) => compare(order, a, b));
     const keys = new Set<string>();
     const best: Hit[] = [];

@@ -1,4 +1,4 @@
-import { OptionsError } from '@engram/kernel';
+import { describeValue, OptionsError } from '@engram/kernel';
 
 /** How hits are sorted, and which of them are the same. */
 export interface HitOrder<Hit> {
@@ -9,22 +9,54 @@ export interface HitOrder<Hit> {
 }
 
 /**
- * Calls the user's `order`.
+ * Calls the user's `order`. NaN says that these two hits cannot be compared, as when one lacks a field.
  *
- * @throws OptionsError if its result does not say which hit comes first, because the wrong hits would be returned
+ * @throws OptionsError if its result is no comparison, because the wrong hits would be returned
  */
 export function compare<Hit>(order: HitOrder<Hit>['order'], a: Hit, b: Hit): number {
   const result: unknown = order(a, b);
+  if (typeof result === 'number') return result;
   const difference = Number(result ?? 0);
   if (Number.isNaN(difference))
-    throw new OptionsError(
-      'order',
-      'must return a number, but gave NaN; check that all hits have finite numbers where it compares them',
-    );
+    throw new OptionsError('order', `must return a number, and cannot be async, but gave ${describeValue(result)}`);
   // An order such as `a.price > b.price` never says that `a` comes first.
   if (result === true && !(order(b, a) < 0))
     throw new OptionsError('order', 'must return a number below 0 if the first hit comes first, not true or false');
   return difference;
+}
+
+interface Keyed<Hit> {
+  readonly hit: Hit;
+  readonly key: string;
+}
+
+const byKey = (a: Keyed<unknown>, b: Keyed<unknown>): number => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0);
+
+function sortHits<Hit>(hits: Keyed<Hit>[], order: HitOrder<Hit>['order']): readonly Keyed<Hit>[] {
+  let hasNaN = false;
+  hits.sort((a, b) => {
+    const difference = compare(order, a.hit, b.hit);
+    hasNaN ||= Number.isNaN(difference);
+    return difference || byKey(a, b);
+  });
+  return hasNaN ? sortDespiteNaN(hits, order) : hits;
+}
+
+/**
+ * To take NaN for a tie would disorder the other hits too. A hit that gives NaN with itself is irregular: it lacks a field, or has
+ * an infinite one. It keeps its place as far as `order` can tell, and comes last if `order` cannot tell at all.
+ */
+function sortDespiteNaN<Hit>(hits: readonly Keyed<Hit>[], order: HitOrder<Hit>['order']): readonly Keyed<Hit>[] {
+  const compareHits = (a: Keyed<Hit>, b: Keyed<Hit>): number => compare(order, a.hit, b.hit);
+  const irregular = new Set(hits.filter((each) => Number.isNaN(compareHits(each, each))));
+  const regular = hits.filter((each) => !irregular.has(each)).sort(compareHits);
+  const ends = [...regular.slice(0, 1), ...regular.slice(-1)];
+  const hasNoPlace = (each: Keyed<Hit>): boolean =>
+    ends.length > 0 && ends.every((end) => Number.isNaN(compareHits(each, end)));
+  const last = new Set([...irregular].filter(hasNoPlace));
+  const behind = (group: ReadonlySet<Keyed<Hit>>, a: Keyed<Hit>, b: Keyed<Hit>): number =>
+    Number(group.has(a)) - Number(group.has(b));
+  return [...hits].sort((a, b) => behind(last, a, b) || compareHits(a, b) || behind(irregular, a, b) || byKey(a, b));
 }
 
 /** The first hits of all lists, each once. Of hits with the same key, the first one counts. */
@@ -33,9 +65,8 @@ export function mergeHits<Hit>(
   { order, key }: HitOrder<Hit>,
   limit: number,
 ): readonly Hit[] {
-  const sorted = lists
-    .flatMap((hits) => hits.map((hit) => ({ hit, key: key(hit) })))
-    .sort((a, b) => compare(order, a.hit, b.hit) || (a.key < b.key ? -1 : a.key > b.key ? 1 : 0));
+  const keyed = lists.flatMap((hits) => hits.map((hit) => ({ hit, key: key(hit) })));
+  const sorted = sortHits(keyed, order);
   const seen = new Set<string>();
   const merged: Hit[] = [];
   for (const { hit, key: name } of sorted) {

@@ -1,6 +1,6 @@
 /** The checks of what a caller passes to a search. */
 import { describeValue, OptionsError } from '@engram/kernel';
-import { checkSignal, checkSpelling, partsOf, warnIgnored } from '@engram/kernel/internal/node';
+import { checkSignal, checkSpelling, partsOf, warnIgnored, warnOnce } from '@engram/kernel/internal/node';
 import type { SearchOptions, SearchRequest } from './search.js';
 
 const limitMax = 10_000;
@@ -55,6 +55,19 @@ export function weightOf(name: string, given: unknown): number | undefined {
   if (typeof weight === 'number' && isWeight(weight)) return weight;
   warnIgnored('search', `the weight of the shard ${name}, which is not a number from 0 to 1e300`);
   return undefined;
+}
+
+/** The same order, which warns when it cannot compare two hits. */
+export function warningOfNaN<Hit>(order: (a: Hit, b: Hit) => number): (a: Hit, b: Hit) => number {
+  return (a, b) => {
+    const difference = order(a, b);
+    if (Number.isNaN(difference))
+      warnOnce(
+        'The order of a search gave NaN, so a hit lacks a field that it compares, or two hits have an infinite one. Hits that cannot be compared come last. Give such fields a finite default in order.',
+        'ENGRAM_INCOMPARABLE_HITS',
+      );
+    return difference;
+  };
 }
 
 /** A promise and a `Map` have no entries, so the search would claim that nothing matches. */

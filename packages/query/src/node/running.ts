@@ -8,7 +8,7 @@ import {
   type SearchEffect,
   type SearchEvent,
 } from '../core/index.js';
-import { checkRequest, shardsIn, weightOf } from './checks.js';
+import { checkRequest, shardsIn, warningOfNaN, weightOf } from './checks.js';
 import { readStream } from './read-stream.js';
 import type { Replica, SearchOptions, SearchRequest } from './search.js';
 
@@ -47,7 +47,8 @@ export class Running<Query, Hit, Summary> {
   ) {
     checkRequest(request);
     const { limit, deadlineMs = options.deadlineMs ?? 5_000, signal } = request;
-    const { order, key, mergeSummaries, hedge = true } = options;
+    const { key, mergeSummaries, hedge = true } = options;
+    const order = warningOfNaN(options.order);
     this.#hasSummaries = mergeSummaries !== undefined;
     this.#query = query;
     this.#request = request;

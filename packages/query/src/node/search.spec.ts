@@ -283,7 +283,6 @@ test('a search of no shards is partial and covers nothing', async () => {
 });
 
 test.each([
-  ['NaN', (a, b) => a.rank - b.rank],
   ['a promise', async (a, b) => b.score - a.score],
   ['true or false', (a, b) => a.score !== b.score],
 ])('an order that gives %s is an error', async (_, order) => {

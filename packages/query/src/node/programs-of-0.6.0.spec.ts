@@ -1,0 +1,51 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Random } from '@engram/kernel';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { createSearch } from '../index.js';
+
+const byPrice = (a, b) => a.price - b.price;
+const key = ({ sku }) => sku;
+
+async function skusOf(replicas, limit, order = byPrice): Promise<string> {
+  const shards = Object.fromEntries(replicas.map((replica, at) => [at, { replicas: [replica] }]));
+  const { hits } = await createSearch({ shards, order, key })('tea', { limit });
+  return hits.map(key).join('');
+}
+
+test('products without a price come last, and cause one warning', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  onTestFinished(() => warn.mockRestore());
+  const prices = { z: -Infinity, y: 1, x: 2, w: 3, v: 4, u: 5, s: Infinity, t: Infinity, a: undefined, b: NaN };
+  const products = Object.entries(prices).map(([sku, price]) => ({ sku, price }));
+  const random = Random.fromSeed(1);
+  for (let run = 0; run < 50; run++) {
+    const replicas = random.shuffle(products).map((product) => async () => [product]);
+    expect(await skusOf(replicas, 20)).toBe('zyxwvustab');
+  }
+  expect(warn.mock.calls.filter(([, { code }]) => code === 'ENGRAM_INCOMPARABLE_HITS')).toHaveLength(1);
+});
+
+test('a product without a price stays in its category', async () => {
+  const products = [
+    { sku: 'b', category: 2, price: 1 },
+    { sku: 'a', category: 1 },
+    { sku: 'c', category: 1, price: 9 },
+  ];
+  const order = (a, b) => a.category - b.category || a.price - b.price;
+  expect(await skusOf([async () => products], 3, order)).toBe('cab');
+});
+
+test('a product without a price neither ends a stream nor displaces a product that has one', async () => {
+  const first = async () => [{ sku: 'x', price: 1 }, { sku: 'a' }, { sku: 'c', price: 9 }, { sku: 'z', price: 2 }];
+  async function* second() {
+    await nextTurn();
+    yield { sku: 'b' };
+    await nextTurn();
+    yield { sku: 'y', price: 3 };
+  }
+  expect(await skusOf([first, second], 3)).toBe('xzy');
+});
+
+test('an order whose field no hit has leaves the hits sorted by their keys', async () => {
+  expect(await skusOf([async () => [{ sku: 'b' }], async () => [{ sku: 'a' }]], 2)).toBe('ab');
+});
