@@ -50,15 +50,56 @@ test.each([
   expect(await importing(file)).toMatchObject({ stored: 0, already_stored: 2 });
 });
 
-test('a record that only looks like one of mem0 does not expire', async () => {
-  const { importing, stored } = newSpace();
-  await importing('{"memory":"16 GB","expiration_date":"2001-01-01"}');
-  expect((await stored())[0].metadata).not.toHaveProperty([expiry]);
+test.each([{}, { id: 7 }, { id: 7, user_id: 'bo', created_at: '2000-01-01', model: 'T14' }])(
+  'a record that only looks like one of mem0 does not expire: %j',
+  async (fields) => {
+    const { importing, stored } = newSpace();
+    const { notes } = await importing(JSON.stringify({ ...fields, memory: '16 GB', expiration_date: '2001-01-01' }));
+    expect(notes).toContainEqual(expect.stringContaining('with --from mem0'));
+    expect((await stored())[0].metadata).not.toHaveProperty([expiry]);
+  },
+);
+
+test.each(['2001-01-01', '2999-01-01'])(
+  'a memory of mem0 that is stored without its expiry of %s stays',
+  async (date) => {
+    const { importing, stored } = newSpace();
+    const memory = { id: 'm', memory: 'Is on a trial plan', user_id: 'bo' };
+    await importing(JSON.stringify(memory));
+    expect(await importing(JSON.stringify({ ...memory, expiration_date: date }))).toMatchObject({
+      stored: 0,
+      failed: 0,
+    });
+    expect((await stored())[0].metadata).not.toHaveProperty([expiry]);
+  },
+);
+
+test.each(['--keep-secrets', '--no-ignore', '--overwrite'])('%s gets a note where it has no effect', async (flag) => {
+  expect(await newSpace().importing('note,n\na,1\n', flag)).toMatchObject({
+    stored: 1,
+    notes: [expect.stringContaining(`${flag} has no effect`)],
+  });
+});
+
+test('a flag that has an effect gets no such note', async () => {
+  const { engram } = newSpace();
+  lab.write('flags/notes.md', '- Ask Noor first\n');
+  const chat = JSON.stringify({ type: 'user', message: { content: 'Hello' } });
+  const results = [
+    await engram(['import', `${lab.home}/flags`, '--no-ignore']),
+    await engram(['import', '-', '--overwrite'], '{"content":"a","key":"b"}'),
+    await engram(['import', '-', '--keep-secrets'], chat),
+  ];
+  expect(results.map(({ out }) => out)).toEqual(Array(3).fill(expect.stringContaining('1 stored')));
+  expect(results.map(({ err }) => err).join()).not.toContain('no effect');
 });
 
 test('columns such as ID, Memory Space and Metadata are ordinary ones', async () => {
   const { importing, stored } = newSpace();
-  await importing(`ID,note,Memory Space,Metadata\nAB-1,a,attic,"{""${expiry}"":""2999-01-01T00:00:00Z""}"\n`);
+  const { notes } = await importing(
+    `ID,note,Memory Space,Metadata\nAB-1,a,attic,"{""${expiry}"":""2999-01-01T00:00:00Z""}"\n`,
+  );
+  expect(notes).toEqual(['id', 'memory_space', 'metadata'].map((name) => expect.stringContaining(`named ${name} `)));
   const [row] = await stored();
   expect(row).toMatchObject({ id: expect.stringMatching(/^row-/), metadata: { ID: 'AB-1', 'Memory Space': 'attic' } });
   expect(row.metadata).not.toHaveProperty([expiry]);

@@ -20,6 +20,7 @@ export interface Input {
   readonly entries: AsyncIterable<Entry> | Iterable<Entry>;
   /** The Markdown files. Their notes are not among the entries. */
   readonly trees: readonly NotesTree[];
+  readonly isDirectory: boolean;
   /** That of the file. Undefined for a directory, and for lines that are in no file. */
   readonly folder?: string | undefined;
   /** Undefined when it is not known. */
@@ -63,7 +64,7 @@ export async function openInput(
       onRead,
     };
     const opened = await openDirectory(path, textNames === undefined ? named : 'csv', options);
-    return { ...opened, bytesTotal: undefined, bytesRead: () => bytesRead };
+    return { ...opened, isDirectory: true, bytesTotal: undefined, bytesRead: () => bytesRead };
   }
   async function* counted(): AsyncGenerator<Buffer | string> {
     const given = typeof file === 'object' ? file.lines : cli.stdin;
@@ -76,7 +77,8 @@ export async function openInput(
   const text = await openText(path ?? 'the input', counted(), encoding);
   const form = named ?? (textNames === undefined ? formOf(text) : formOfRows(text));
   const folder = found?.isFile() ? dirname(resolve(path!)) : undefined;
-  const read = { form, folder, bytesTotal: found?.isFile() ? found.size : undefined, bytesRead: () => bytesRead };
+  const bytesTotal = found?.isFile() ? found.size : undefined;
+  const read = { form, folder, isDirectory: false, bytesTotal, bytesRead: () => bytesRead };
   if (form === 'csv') return { ...read, trees: [], entries: (await import('./read-csv.js')).readCsv(text, textNames) };
   if (form === 'transcript') {
     const { readTranscript } = await import('./read-transcript.js');

@@ -13,6 +13,14 @@ import { Unreadable } from './unreadable.js';
 
 const describingKeys = [metadataKeys.source, metadataKeys.writtenBy];
 
+/** A column whose name is close to one of these may be meant to have its effect. */
+const exactEffects = [
+  ['expires', 'expires_at lets rows expire'],
+  ['id', 'id sets the ids of rows'],
+  ['space', 'memory_space sets the space of rows'],
+  ['metadata', 'metadata sets the metadata of rows'],
+] as const;
+
 /** @throws Unreadable for a table without a column of content */
 export async function* readCsv(text: Text, textNames?: readonly string[]): AsyncGenerator<Entry> {
   const whole = yield* joinLines(await text.whole());
@@ -36,8 +44,12 @@ export async function* readCsv(text: Text, textNames?: readonly string[]): Async
   const { names } = header;
   const released = releasedRolesOf(names, textNames);
   const { when = -1, expires = -1 } = released.columns;
-  if (expires !== -1 && header.columns.expires === undefined)
-    yield remark(`the column ${names[expires]} is kept as text; only one named expires_at lets rows expire`);
+  for (const [role, effect] of exactEffects) {
+    const column = released.columns[role];
+    if (column === undefined || header.columns[role] !== undefined) continue;
+    const isNumbered = role === 'id' && rows.every(({ cells }) => /^[\d.]*$/.test(cells?.[column] ?? ''));
+    if (!isNumbered) yield remark(`the column ${names[column]} is kept as text; only one named ${effect}`);
+  }
   const dateOrder = dateOrderOf(rows.flatMap(({ cells }) => [cells?.[when] ?? '', cells?.[expires] ?? '']));
   const table = { ...header, keys: keysOf(names, describingKeys).map(keyOfColumn), dateOrder };
   const formerTables: Table[] = [];

@@ -19,6 +19,16 @@ export interface Mem0Scope {
 
 export const noScope: Mem0Scope = { owners: {}, names: new Map() };
 
+const ownerFields = ['user_id', 'agent_id', 'app_id', 'run_id', 'owner'];
+
+/** What mem0 writes of a memory. It keeps the fields of an application in `metadata`. */
+const mem0Fields = new Set([
+  ...ownerFields,
+  ...'id memory data hash metadata categories tags score score_breakdown event messages input'.split(' '),
+  ...'created_at updated_at deleted_at expiration_date immutable structured_attributes memory_type'.split(' '),
+  ...'actor_id role attributed_to session_id organization replaced_by synthesized lifecycle_state'.split(' '),
+]);
+
 export function isMem0Record(record: Fields): boolean {
   if (!('content' in record)) return 'memory' in record || textOf(record) !== undefined;
   const has = (...keys: string[]): boolean => keys.some((key) => key in record);
@@ -51,7 +61,7 @@ export function* missingPages(response: Fields, listed: number): Generator<Entry
 
 /**
  * @param rounded The record as `JSON.parse` reads it, which is what its literal id is made of.
- * @param isNamed Whether the user has said that the file is of mem0. Only then is its `expiration_date` an expiry.
+ * @param isNamed Whether the user has said that the file is of mem0.
  */
 export function* readMem0(
   place: string,
@@ -84,11 +94,12 @@ export function* readMem0(
   const expiry = yield* timeOf(place, mem0, 'expiration_date');
   // mem0 keeps a memory until the end of that day in UTC.
   const expiresAt = expiry?.has === 'date' ? `${expiry.iso.slice(0, 10)}T23:59:59.999Z` : expiry?.iso;
-  if (isNamed && hasExpired(expiresAt, tags)) {
+  const mayExpire = isNamed || isWrittenByMem0(given);
+  if (mayExpire && hasExpired(expiresAt, tags)) {
     yield remark(expiredEffect, place);
     return yield { kind: 'expired' };
   }
-  if (!isNamed && expiresAt !== undefined)
+  if (!mayExpire && expiresAt !== undefined)
     yield remark(
       'expiration_date is only kept in the metadata; with --from mem0, a memory expires at that time',
       place,
@@ -100,9 +111,9 @@ export function* readMem0(
     content,
     tags,
     ...(when !== undefined && { when: when.iso }),
-    metadata: isNamed ? expiring : metadata,
+    metadata: mayExpire ? expiring : metadata,
   };
-  const hadEffects = tags.length < all.length || (!isNamed && expiresAt !== undefined);
+  const hadEffects = tags.length < all.length || (!mayExpire && expiresAt !== undefined);
   yield {
     kind: 'draft',
     place,
@@ -113,6 +124,12 @@ export function* readMem0(
     isDerived: true,
     literalId: literalIdOf(literalFields(rounded)),
   };
+}
+
+/** A list of computers also has `memory` and `expiration_date`, and its records must not expire. */
+function isWrittenByMem0(record: Fields): boolean {
+  const hasMark = [...ownerFields, 'hash'].some((key) => key in record) || ('id' in record && 'created_at' in record);
+  return hasMark && Object.keys(record).every((key) => mem0Fields.has(key));
 }
 
 /** `data` has the text in a payload of the vector store, and in some responses to `add`. */

@@ -115,7 +115,20 @@ export async function storeInput(
     wide?.close();
   }
   progress?.stop();
+  for (const note of unusedFlags(input, options, keys !== undefined)) report.add(remark(note));
   if (report.lines === 0 && input.form !== 'engram') report.add(remark('there are no memories in it'));
   if (node === undefined) report.add(remark('no node was asked, so memories that it has already count as to store'));
   return report.finish();
+}
+
+/** These get a note and no error, because a script may pass the same flags for all its files. */
+function unusedFlags({ form, isDirectory }: Input, options: ImportOptions, hasKeys: boolean): string[] {
+  const readsIgnoreRules = form === 'markdown' && isDirectory;
+  return [
+    options.keepSecrets === true &&
+      form !== 'transcript' &&
+      '--keep-secrets has no effect, because only chats are masked',
+    options.ignore === false && !readsIgnoreRules && '--no-ignore has no effect, except on a directory of notes',
+    options.overwrite === true && !hasKeys && '--overwrite has no effect, because no record has a key',
+  ].filter((note) => note !== false);
 }
