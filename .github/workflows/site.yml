@@ -25,7 +25,7 @@ jobs:
       - id: pages
         if: github.event_name == 'workflow_dispatch'
         uses: actions/configure-pages@v6
-      - run: npm run site -- --base "$BASE_PATH/" --source-url "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_SHA"
+      - run: npm run site -- --base "$BASE_PATH/" --source-url "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/tree/$GITHUB_SHA"
         env:
           BASE_PATH: ${{ steps.pages.outputs.base_path }}
       - if: github.event_name == 'workflow_dispatch'

@@ -17,7 +17,7 @@ interface Section {
   readonly collapsed: boolean;
 }
 
-const otherPackages = /^packages\/(?:api|backup|cli|embedder|engine|kernel|memory|peers|rpc)\//;
+const otherPackages = /^packages\/(?:embedder|engine|kernel|memory|peers|rpc)\//;
 const references = /^docs\/(?:benchmarks|configuration|glossary|guarantees|metrics|platforms|recall-quality)\.md$/;
 
 /** A page belongs to the last section that matches it. */
@@ -68,13 +68,20 @@ function itemOf(page: string, pages: Pages): Item {
   return { text: titleOf(page, pages.get(page) ?? ''), link: urlOf(page) };
 }
 
-/** The sidebar of the API reference: each package, with its further entry points below it. */
-export function apiSidebarOf(entryPoints: readonly string[]): Item[] {
-  const packages = entryPoints.filter((name) => name.split('/').length === 2);
-  const items = packages.map((name) => {
-    const others = entryPoints.filter((each) => each.startsWith(`${name}/`));
-    const below = others.map((each) => ({ text: each.slice(name.length), link: `/api/${each}` }));
-    return { text: name, link: `/api/${name}`, ...(below.length > 0 && { collapsed: true, items: below }) };
-  });
-  return [{ text: 'API reference', link: '/api/', items }];
+/**
+ * Ends the reference of each package with links to its generated declarations, so that the sidebar needs no second reference.
+ * A package without an `API.md` has them in its README.
+ *
+ * @param entryPoints Import paths, such as `@engram/swim/core`.
+ */
+export function declarationLinksOf(entryPoints: readonly string[], pages: Pages): Map<string, string> {
+  const folderOf = (entryPoint: string): string => `packages/${entryPoint.split('/')[1]}`;
+  const sections = new Map<string, string>();
+  for (const folder of new Set(entryPoints.map(folderOf))) {
+    const own = entryPoints.filter((each) => folderOf(each) === folder);
+    const links = own.map((each) => `- [\`${each}\`](/api/${each}.md)\n`);
+    const page = pages.has(`${folder}/API.md`) ? `${folder}/API.md` : `${folder}/README.md`;
+    sections.set(page, `\n## Type declarations\n\n${links.join('')}`);
+  }
+  return sections;
 }

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { brokenLinks } from './broken-links.js';
-import { sidebarOf } from './navigation.js';
+import { declarationLinksOf, sidebarOf } from './navigation.js';
 import { isPage } from './pages.js';
+import { failedSearches, tokenize } from './search.js';
 import { stagedFiles } from './stage.js';
 
 function staged(contents, sourceUrl?) {
@@ -59,6 +60,33 @@ describe('the sidebar', () => {
     expect(itemsOf('Libraries', pages)).toMatchObject([
       { link: '/packages/swim/', items: [{ link: '/packages/swim/API' }] },
     ]);
+  });
+});
+
+test('the declarations of a package are linked from its reference, or else from its README', () => {
+  const pages = new Map(['swim/API.md', 'swim/README.md', 'rpc/README.md'].map((page) => [`packages/${page}`, '']));
+  const links = declarationLinksOf(['@engram/swim', '@engram/swim/core', '@engram/rpc'], pages);
+  expect([...links.keys()]).toEqual(['packages/swim/API.md', 'packages/rpc/README.md']);
+  expect(links.get('packages/swim/API.md').match(/\/api\/[^)]+/g)).toEqual([
+    '/api/@engram/swim.md',
+    '/api/@engram/swim/core.md',
+  ]);
+});
+
+describe('the search', () => {
+  test('looks for a name with underscores as a whole', () => {
+    expect(tokenize('503 not_primary')).toEqual(['503', 'not_primary']);
+  });
+
+  test('finds such a name by its parts too', () => {
+    expect(tokenize('`not_primary`.', 'text')).toEqual(['not_primary', 'not', 'primary']);
+  });
+
+  test('fails the build unless the wanted page is among the first three results', () => {
+    const failuresAt = (rank) =>
+      failedSearches(() => [...Array(rank - 1).fill('/other.html'), '/packages/cluster/LOCKS.html#leases']);
+    expect(failuresAt(3).join()).not.toContain('leader election');
+    expect(failuresAt(4).join()).toContain('leader election');
   });
 });
 

@@ -2,11 +2,8 @@
 import { Application, LogLevel, type TypeDocOptions } from 'typedoc';
 import type { PluginOptions } from 'typedoc-plugin-markdown';
 
-/**
- * @param model The JSON file of `npm run api -- --json`.
- * @returns The import paths of the entry points, such as `@engram/swim/core`.
- */
-export async function writeApiPages(model: string, directory: string): Promise<string[]> {
+/** @param model The JSON file of `npm run api -- --json`. */
+export async function writeApiPages(model: string, directory: string): Promise<void> {
   const options: TypeDocOptions & PluginOptions = {
     entryPoints: [model],
     entryPointStrategy: 'merge',
@@ -37,8 +34,7 @@ export async function writeApiPages(model: string, directory: string): Promise<s
   const app = await Application.bootstrapWithPlugins(options, []);
   const project = await app.convert();
   if (project === undefined) throw new Error(`TypeDoc cannot read ${model}.`);
-  project.name = 'API reference';
+  project.name = 'Type declarations';
   await app.generateOutputs(project);
   if (app.logger.hasErrors()) throw new Error('TypeDoc could not write the API reference. Its messages are above.');
-  return (project.children ?? []).map(({ name }) => name);
 }

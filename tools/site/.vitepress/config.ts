@@ -2,14 +2,14 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type MarkdownRenderer } from 'vitepress';
-import { apiSidebarOf } from '../navigation.js';
 import { anchorOf } from '../pages.js';
+import { boostDocument, tokenize } from '../search.js';
 import { writeApiPages } from './api-pages.js';
 
 const inWork = (path: string): string => fileURLToPath(new URL(`../dist/${path}`, import.meta.url));
 
-const { base, sidebar } = JSON.parse(readFileSync(inWork('manual.json'), 'utf8'));
-const entryPoints = await writeApiPages(inWork('api.json'), inWork('pages/api'));
+const { base, nav, sidebar } = JSON.parse(readFileSync(inWork('manual.json'), 'utf8'));
+await writeApiPages(inWork('api.json'), inWork('pages/api'));
 
 /** Shows each block of `mermaid` with the theme's component `Diagram`. */
 function renderDiagrams(markdown: MarkdownRenderer): void {
@@ -54,18 +54,15 @@ export default defineConfig({
   // The search index is one large file, which loads only when a reader searches.
   vite: { build: { chunkSizeWarningLimit: 4_000 } },
   themeConfig: {
-    nav: [
-      { text: 'Manual', link: '/', activeMatch: '^/(?!api/)' },
-      { text: 'API reference', link: '/api/', activeMatch: '^/api/' },
-    ],
-    sidebar: { '/': sidebar, '/api/': apiSidebarOf(entryPoints) },
+    nav,
+    sidebar,
     outline: [2, 3],
     search: {
       provider: 'local',
       options: {
         detailedView: true,
         _render: searchableHtml,
-        miniSearch: { searchOptions: { boostDocument: (id: string) => (id.includes('/api/@') ? 0.5 : 1) } },
+        miniSearch: { options: { tokenize }, searchOptions: { boostDocument } },
       },
     },
   },
