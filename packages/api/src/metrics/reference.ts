@@ -1,12 +1,18 @@
 import { metricDefinitions, type MetricDefinition } from './definitions.js';
+import { subjectOf, subjects } from './subjects.js';
 
 /** Renders `docs/metrics.md` from the definitions, so that the two cannot differ. */
 export function renderMetricsReference(): string {
   const definitions = Object.entries<MetricDefinition>(metricDefinitions);
   return `${[
     '# Metrics',
-    'Every node serves these at `GET /metrics` in the Prometheus text format. Ids of spaces and memories are never labels.',
-    definitions.map(([name, definition]) => item(name, definition)).join('\n'),
+    'Every node serves these at `GET /metrics` in the Prometheus text format. Ids of spaces and memories are never labels. The [supplied alerts](operations/monitoring.md) have thresholds.',
+    ...subjects.flatMap((subject) => {
+      const members = definitions.filter(([name]) => subjectOf(name) === subject);
+      const items = members.map(([name, definition]) => item(name, definition));
+      return [`## ${subject.title}`, subject.advice, items.join('\n')];
+    }),
+    '## The process',
     'The usual `process_` and `nodejs_` metrics are there too. `nodejs_eventloop_lag_{min,max,mean,stddev,p50,p90,p99}_seconds` give the delay of a 10 ms timer since the last scrape. It runs only while the node is busy, so that an idle node stays asleep.',
     '## Labels',
     labelValues(definitions.map(([, definition]) => definition)).join('\n'),
