@@ -27,7 +27,7 @@ export const log: Subject = {
 export async function workload(size: number, directory: string): Promise<Workload> {
   const replicas = Object.fromEntries((await freePorts(3)).map((port, at) => [`r${at}`, `127.0.0.1:${port}`]));
   const logs = await Promise.all(
-    Object.keys(replicas).map((id) => openLog({ id, replicas, directory: join(directory, id) })),
+    Object.keys(replicas).map((id) => openLog({ name: id, peers: replicas, directory: join(directory, id) })),
   );
   const primary = logs[0]!;
   const entry = Buffer.alloc(512, 'entry ');
@@ -60,7 +60,7 @@ export async function workload(size: number, directory: string): Promise<Workloa
 
 export async function member({ at, ports, directory }: Site): Promise<Member> {
   const replicas = Object.fromEntries(addressesOf(ports).map((address, each) => [`r${each}`, address]));
-  const replica = await openLog({ directory, ...(ports.length > 1 && { id: `r${at}`, replicas }) });
+  const replica = await openLog({ directory, ...(ports.length > 1 && { name: `r${at}`, peers: replicas }) });
   const entryOf = (round: number): Buffer => Buffer.from(String(round).padStart(100, '0'));
   // A trim is refused without a majority.
   setInterval(() => replica.trim(Math.max(0, replica.status().committed - 1_000)).catch(() => undefined), 200);

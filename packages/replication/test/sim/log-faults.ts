@@ -90,7 +90,7 @@ export async function overlappingFaults(trial: Trial): Promise<void> {
       if (others.length === 0) return;
       world.network.partition([[one.id], ids]);
       one.burst(200);
-      if (!trial.uses.has('autoPromote')) random.pick(others).call('promotions', (log) => log.promote());
+      if (!trial.promotesItself) random.pick(others).call('promotions', (log) => log.promote());
       world.at(Math.min(endMs, world.nowMs + 3_000 + random.below(2_000)), () => world.network.heal());
     },
     // One replica falls behind, and is promoted when the primary has lost its disk and a third replica has crashed.
@@ -112,7 +112,7 @@ export async function overlappingFaults(trial: Trial): Promise<void> {
   const outruns = world.random('outrun');
   for (let atMs = startMs + 500; atMs < endMs - 2_000; atMs += outruns.below(6_000))
     world.at(atMs + outruns.below(1_000), () => outrunPrimary(trial, outruns));
-  const byHand = trial.uses.has('autoPromote') ? 0.15 : 1;
+  const byHand = trial.promotesItself ? 0.15 : 1;
   for (let atMs = startMs + random.below(1_000); atMs < endMs - 1_000; atMs += random.below(random.pick([100, 2_000])))
     world.at(atMs, () => {
       const { primary } = trial;
@@ -161,6 +161,6 @@ export async function olderDisks(trial: Trial): Promise<void> {
     if (random.chance(0.5)) for (const each of machines) each.kill('power');
     for (const each of machines) each.start();
     await trial.run(1_000);
-    if (!trial.primary && !trial.uses.has('autoPromote')) promote();
+    if (!trial.primary && !trial.promotesItself) promote();
   }
 }

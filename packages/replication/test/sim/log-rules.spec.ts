@@ -33,7 +33,11 @@ function replicaIn(world: SimWorld, id: string) {
     read: (count) => replica.call(() => take(log, count)),
     /** Sends one request, as a replica that differs in this way. Resolves to the report, or to the reason of the refusal. */
     ask(to, request, { logId, ...difference } = {}) {
-      const responder = { gate: () => ({ stage: 1, admits: () => true }), report: () => ({ logId }) };
+      const responder = {
+        gate: () => ({ stage: 1, admits: () => true }),
+        legacy: () => ({ isOn: false, heard() {} }),
+        report: () => ({ logId }),
+      };
       const links = new ReplicaLinks(settingsOf({ ...options, ...difference }), responder);
       return replica.call(async () => (await links.ask(to, request)) ?? links.problems.get(to));
     },
@@ -58,7 +62,7 @@ function replicaIn(world: SimWorld, id: string) {
     clock = env.clock;
     const files = slowFileSystem(replica.files, clock, () => 1);
     const host = simulatedHost(env, files, (bytes) => Buffer.from(bytes).includes(`"kind":"${replica.loses}"`));
-    options = { directory: '/log', id, replicas, key, host };
+    options = { directory: '/log', id, replicas, key, host, autoPromote: false };
     const settings = settingsOf(options);
     log = await LogHandle.open({ ...settings, tuning: { ...settings.tuning, wal: { layOutBytes: 2_048 } } });
   };

@@ -2,6 +2,7 @@ import { SimWorld } from '@engram/kernel/sim';
 import { olderDisks, overlappingFaults } from './log-faults.js';
 import { operations, type Operation } from './pod-program.js';
 import { singleFaults } from './single-faults.js';
+import { drawSpellings, finishRollout, scheduleRollout } from './spellings.js';
 import { Trial } from './trial.js';
 
 export const schedules = { overlapping: overlappingFaults, single: singleFaults, 'older-disks': olderDisks };
@@ -39,17 +40,25 @@ export async function runLogTrial(seed: number, options: TrialOptions = {}): Pro
   // Each of these holds back trims, so some runs do without.
   if (random.chance(0.25)) unused.push('consume');
   if (random.chance(0.5)) unused.push('cursors');
+  // Single faults need `autoPromote` on all replicas.
+  const spellings = size === 1 || schedule === 'single' ? [] : drawSpellings(world.random('spellings'), size);
+  const isAllLegacy = spellings.length > 0 && spellings.flat().every((spelling) => spelling === 'legacy');
+  if (isAllLegacy) unused.push(...operations.filter((operation) => operation !== 'trim'));
   const uses = operations.filter((operation) => !unused.includes(operation));
-  const trial = new Trial(world, size, uses, Math.floor(seed / 100) % 2 === 1);
+  const trial = new Trial(world, size, uses, Math.floor(seed / 100) % 2 === 1, spellings);
   const { violations, facts } = trial.model;
   try {
     if (uses.includes('growth')) await beginAlone(trial);
+    if (schedule === 'overlapping') scheduleRollout(trial);
     await schedules[schedule](trial);
+    await finishRollout(trial);
     await finish(trial);
   } catch (error) {
     violations.push(String(error));
   }
-  if (violations.length > 0) violations.push(`(${schedule} faults, ${size} replicas, with ${uses.join(' ')})`);
+  const spelled = spellings.map((each) => each.join('>')).join(' ') || 'current';
+  if (violations.length > 0)
+    violations.push(`(${schedule} faults, ${size} replicas, ${spelled}, with ${uses.join(' ')})`);
   return { violations, facts: { ...facts, ...Object.fromEntries(world.sometimes) }, hash: world.hash() };
 }
 
@@ -71,7 +80,7 @@ async function finish(trial: Trial): Promise<void> {
   await trial.run(1_100);
   await trial.reach('a call does not end', () => machines.every(({ program }) => program?.calls === 0));
   const any = world.random('last primary').pick(machines);
-  if (!uses.has('autoPromote')) {
+  if (!trial.promotesItself) {
     trial.faults++;
     any.call('last promotions', (log) => log.promote());
     await trial.reach('the last promotion failed', () => 'last promotions' in model.facts);

@@ -7,7 +7,7 @@ import { settingsOf } from '../../src/node/log/settings.js';
 import { SimulatedFileSystem, slowFileSystem } from '../../src/testing/index.js';
 import { simulatedHost } from './simulated-host.js';
 
-const peers = { a: '10.0.0.1:7950', b: '10.0.0.2:7950', c: '10.0.0.3:7950' };
+export const peers = { a: '10.0.0.1:7950', b: '10.0.0.2:7950', c: '10.0.0.3:7950' };
 const key = Buffer.alloc(32).toString('base64');
 
 /** One replica of a scripted story in virtual time. */
@@ -15,9 +15,15 @@ export class StagedReplica {
   files = new SimulatedFileSystem();
   syncMs = 1;
   log!: DurableLog;
+  /** What the program does first. */
+  opened: ((log: DurableLog) => unknown) | undefined;
   /** The texts that this process has read so far, and their entries. */
   texts: string[] = [];
   entries = [];
+  /** The codes of the warnings of all its processes. */
+  warnings: string[] = [];
+  /** The options of the next start. With `replicas`, it is opened with `id`. */
+  options: Partial<DurableLogOptions>;
   readonly name: string;
   readonly #world: SimWorld;
   readonly #node;
@@ -26,8 +32,9 @@ export class StagedReplica {
   constructor(world: SimWorld, name: string, options: Partial<DurableLogOptions>) {
     this.name = name;
     this.#world = world;
+    this.options = options;
     const boot = (env) => {
-      void this.#boot(env, options);
+      void this.#boot(env, this.options);
       return {};
     };
     this.#node = world.addNode(name, boot, { address: (options.peers ?? peers)[name] });
@@ -83,10 +90,12 @@ export class StagedReplica {
       env,
       slowFileSystem(this.files, env.clock, () => this.syncMs),
     );
-    const settings = settingsOf({ directory: '/log', name: this.name, peers, key, host, ...options });
+    const names = options.replicas ? { id: this.name } : { name: this.name, peers };
+    const settings = settingsOf({ directory: '/log', ...names, key, host, ...options });
     const shipping = { ...settings.tuning.shipping, ringEntries: 8 };
     const tuning = { ...settings.tuning, shipping, wal: { layOutBytes: 2_048 } };
-    this.log = await LogHandle.open({ ...settings, tuning });
+    this.log = await LogHandle.open({ ...settings, tuning, warn: (code) => this.warnings.push(code) });
+    this.opened?.(this.log);
     await this.#read().catch(() => undefined);
   }
 

@@ -31,8 +31,29 @@ export interface SenderOutput {
   conclude(serial: number, outcome: AppendOutcome): void;
 }
 
+/**
+ * | state          | meaning                                        | leaves to      | when                                                      |
+ * |----------------|------------------------------------------------|----------------|-----------------------------------------------------------|
+ * | `unsent`       | No primary has it, or can ever commit it.      | `sent`         | a session is open, and no append is in doubt              |
+ * |                |                                                | `concluded`    | its deadline passes, or it may not be forwarded           |
+ * | `sent`         | The primary of this session owes a response.   | `acknowledged` | the primary acknowledges it                               |
+ * |                |                                                | `overdue`      | the primary times out, and a failover is expected         |
+ * |                |                                                | `in-doubt`     | the session breaks, or the primary is deposed             |
+ * |                |                                                | `unsent`       | the primary ends the session without having taken it      |
+ * |                |                                                | `concluded`    | the primary reports another failure                       |
+ * | `overdue`      | The primary has stored it, but has no quorum.  | `in-doubt`     | the session ends                                          |
+ * |                |                                                | `concluded`    | the local log commits it, or its deadline passes          |
+ * | `in-doubt`     | An earlier session may have put it in the log. | `unsent`       | the log is committed up to the next session, and lacks it |
+ * |                |                                                | `concluded`    | the log has it or cannot tell, or its deadline passes     |
+ * | `acknowledged` | Local readers cannot see it yet.               | `concluded`    | they can, or it stops arriving, or its deadline passes    |
+ * | `concluded`    | It has its outcome.                            |                |                                                           |
+ *
+ * An abandoned append is concluded at once, unless it is `sent`. In that state it awaits the response, but is never sent again.
+ */
+type AppendState = 'unsent' | 'sent' | 'overdue' | 'in-doubt' | 'acknowledged' | 'concluded';
+
 interface Append extends NewAppend {
-  state: 'unsent' | 'sent' | 'overdue' | 'in-doubt' | 'acknowledged' | 'concluded';
+  state: AppendState;
   /** Whether it was sent with its envelope, by which a log shows it. */
   isTraceable: boolean;
   /** The last committed entry when it was sent. */
@@ -67,6 +88,8 @@ export class AppendSender {
   hasFormat3 = false;
   /** Whether an append outlasts the primary's timeout, because another primary is soon to take the place of a lost one. */
   expectsFailovers = false;
+  /** Whether appends go to another replica. If not, a session with it only settles those that are in doubt. */
+  mayForward = true;
   readonly #replica: PartitionReplica;
   readonly #replicas: ReplicaSet;
   readonly #writer: number;
@@ -293,12 +316,13 @@ export class AppendSender {
   #sendOrExpire(now: Instant): void {
     const end = this.#session?.end;
     const isReady = end !== undefined && end.epoch >= this.#replica.promisedEpoch && this.#inDoubt.length === 0;
+    const isRefused = !this.mayForward && this.#session !== undefined && this.#session.route !== localRoute;
     let batch: ForwardedAppend[] = [];
     let bytes = 0;
     let taken = 0;
     for (const append of this.#unsent) {
-      const canSend = isReady && (this.hasFormat3 || kindOf(append.operation) === 'entry');
-      if (append.state === 'unsent' && !canSend && append.deadline > now) break;
+      const canSend = isReady && !isRefused && (this.hasFormat3 || kindOf(append.operation) === 'entry');
+      if (append.state === 'unsent' && !canSend && !isRefused && append.deadline > now) break;
       taken++;
       if (append.state !== 'unsent') continue;
       if (!canSend) {

@@ -1,4 +1,5 @@
 import type { Core, Instant, Random, Wake } from '@engram/kernel';
+import { earliest } from '@engram/kernel/internal/timing';
 import type { AppliedEntry, ReplicationEffect, ReplicationEvent } from '../shipping/messages.js';
 import type { PartitionReplica } from '../shipping/partition-replica.js';
 import type { ReplicationCore } from '../shipping/replication.js';
@@ -19,7 +20,7 @@ import { isRescued, reviewRescued } from './rescue.js';
 
 export type ShippingEvent =
   | ReplicationEvent
-  | { readonly kind: 'submit'; readonly appends: readonly NewAppend[] }
+  | { readonly kind: 'submit'; readonly appends: readonly NewAppend[]; readonly mayForward: boolean }
   /** The caller of an append has stopped waiting. */
   | { readonly kind: 'abandon'; readonly serial: number }
   | { readonly kind: 'format-3-in-use' }
@@ -98,12 +99,13 @@ export class LogShipping implements Core<ShippingEvent, ShippingEffect> {
   }
 
   nextWake(): Instant | undefined {
-    return earliest(this.#core.nextWake(), earliest(this.#notices.dueAt, this.#sender.nextWake()));
+    return earliest(this.#core.nextWake(), this.#notices.dueAt, this.#sender.nextWake());
   }
 
   #take(event: ShippingEvent | Wake, now: Instant): void {
     switch (event.kind) {
       case 'submit':
+        this.#sender.mayForward = event.mayForward;
         for (const append of event.appends) this.#sender.add(append);
         return;
       case 'abandon':
@@ -194,8 +196,4 @@ export class LogShipping implements Core<ShippingEvent, ShippingEffect> {
     this.#sender.lost(stream);
     this.#receiver.lost(stream);
   }
-}
-
-function earliest(a: Instant | undefined, b: Instant | undefined): Instant | undefined {
-  return a === undefined || (b !== undefined && b < a) ? b : a;
 }

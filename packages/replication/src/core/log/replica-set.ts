@@ -21,6 +21,10 @@ export interface ReplicaReport {
   readonly isCandidate?: boolean;
   /** The position up to which it drops its entries. */
   readonly trimmed?: number;
+  /** How far it lets a local trim of another replica go, if the request has asked. */
+  readonly trimmable?: number | undefined;
+  /** The replicas that it knows to be in legacy mode. Releases before 0.8.0 do not say. */
+  readonly legacyReplicas?: readonly NodeId[];
   /** Whether its disk refuses entries. */
   readonly isFull?: boolean;
   /** What its disk has left for the log, if the request has asked. */

@@ -21,6 +21,7 @@ import type { LogSettings } from './settings.js';
 import type { ShippingDriver } from './shipping-driver.js';
 
 const appendBytesMax = 1024 * 1024;
+const forwardingHint = ' A follower forwards appends if it is opened with name and peers, instead of id and replicas.';
 const listCall = 'an append of several entries';
 
 /** Checks the user's appends, hands them to the core, and explains why no primary has taken one. */
@@ -60,6 +61,7 @@ export class Appender {
       throw new OptionsError('ack', `must be one of ${ackLevels.join(', ')}, not ${describeValue(ack)}`);
     if (ack === 'replica' && this.#settings.replicas.ids.length === 1)
       throw new OptionsError('ack', 'cannot be replica in a log without replicas');
+    if (Array.isArray(given) || (options !== undefined && 'signal' in options)) this.#driver.legacy.end();
     return Array.isArray(given)
       ? this.#appendList(given, ack, signal)
       : this.#add(encodeEntry(bytesOf(given), this.#slabs), ack, signal);
@@ -113,18 +115,33 @@ export class Appender {
 
   async #submit(): Promise<void> {
     const driver = this.#driver;
-    const { appends, changes } = driver;
-    if (!driver.core) await changes.until(() => driver.core !== undefined, this.#waitMs);
-    const refusal = driver.core ? this.#refusal() : this.#explain('this call');
-    if (!refusal) return driver.dispatch({ kind: 'submit', appends: appends.takeGathered() });
+    const { appends, changes, legacy } = driver;
+    const isReady = (): boolean => (legacy.refusesForwarding ? !this.#isStarting : driver.core !== undefined);
+    if (!isReady()) await changes.until(isReady, this.#waitMs);
+    const mayForward = !legacy.refusesForwarding;
+    const refusal = mayForward ? this.#refusal() : this.#legacyRefusal();
+    if (!refusal) return driver.dispatch({ kind: 'submit', appends: appends.takeGathered(), mayForward });
     appends.refuseGathered(refusal);
     changes.notify();
   }
 
+  /** Whether this replica is about to learn if it is the primary. */
+  get #isStarting(): boolean {
+    return this.#promotions.isFounding || this.#driver.isResuming;
+  }
+
+  /** In legacy mode, an append does not wait for a primary. */
+  #legacyRefusal(): EngramError | undefined {
+    const { primary, isResuming, appends } = this.#driver;
+    if (primary !== this.#settings.id || isResuming) return this.#explain('this call');
+    return this.#storage.replica.reign ? undefined : appends.diskError;
+  }
+
   /** Why it would not help to wait. */
   #refusal(): EngramError | undefined {
-    const { primary, isResuming, appends, gate } = this.#driver;
-    if (this.#storage.replica.reign || isResuming || this.#promotions.isFounding) return undefined;
+    const { primary, core, appends, gate } = this.#driver;
+    if (!core) return this.#explain('this call');
+    if (this.#storage.replica.reign || this.#isStarting) return undefined;
     // A primary without a reign waits for its disk to take the first entry of an epoch.
     if (primary === this.#settings.id) return appends.diskError;
     const { state, reason } = this.#storage.wal.status();
@@ -135,9 +152,11 @@ export class Appender {
   }
 
   #explain(what: string): EngramError {
-    const { primary, isResuming, gate, core, loss } = this.#driver;
+    const { primary, isResuming, gate, legacy, core, loss } = this.#driver;
     const { state, reason } = this.#storage.wal.status();
     if (this.#promotions.isFounding) return needsAll('a new log', this.#links);
+    const isRefused = legacy.refusesForwarding && !isResuming && primary !== this.#settings.id;
+    if (isRefused && (primary !== undefined || state !== 'full')) return notPrimary(primary, '', forwardingHint);
     if (state === 'full') return new EngramError('disk_full', reason!);
     const why =
       [loss ?? [], this.#links.describeProblems()].flat().join('; ') || 'it is catching up, or its disk is full';

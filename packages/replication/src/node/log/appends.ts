@@ -104,10 +104,10 @@ export class Appends {
   }
 }
 
-export function notPrimary(primary: string | undefined, more = ''): EngramError {
+export function notPrimary(primary: string | undefined, more = '', moreHint = ''): EngramError {
   const known = primary === undefined ? 'and is connected to none' : `which is ${primary}`;
   return new EngramError('not_primary', `this replica is not the primary, ${known}${more}`, {
-    hint: 'Append at the primary. If that is lost, call promote() on one replica.',
+    hint: `Append at the primary. If that is lost, call promote() on one replica.${moreHint}`,
     details: { primary },
   });
 }

@@ -1,3 +1,4 @@
+import { backoffMs } from '@engram/kernel/internal/timing';
 import { comparePositions } from '../../core/index.js';
 import { candidatesAmong, Failover } from '../../core/log/failover.js';
 import type { Promotions } from './promotions.js';
@@ -78,7 +79,7 @@ export class AutoPromotions {
     for (let rounds = 0; !isOver(); rounds++) {
       const reports = await this.#promotions.survey();
       if (!isOver() && failover.isDue(reports, clock.now())) await this.#promotions.attempt(reports);
-      const pauseMs = Math.min(pauseMsMax, pauseMsMin * 2 ** rounds) * (0.5 + random.float() / 2);
+      const pauseMs = backoffMs(rounds, pauseMsMin, pauseMsMax) * (0.5 + random.float() / 2);
       await driver.changes.until(isOver, pauseMs);
     }
   }

@@ -1,4 +1,5 @@
 import { after, EngramError } from '@engram/kernel';
+import { backoffMs } from '@engram/kernel/internal/timing';
 import { sleep, unlessAborted } from '@engram/kernel/node';
 import { cursorsMax, type CursorStart, type LedgerRecord, type ReplicatedCursor } from '../../core/log/ledger.js';
 import { commitRecord } from './control-records.js';
@@ -162,7 +163,7 @@ export class Consumer {
         if (deposed.signal.aborted) continue;
         this.problem = `the consumer ${this.#name} fails at position ${entry.position}, and tries again: ${messageOf(error)}`;
         if (failures === 0) process.emitWarning(this.problem);
-        await this.#pause(Math.min(retryMsMax, retryMsMin * 2 ** failures++), signal);
+        await this.#pause(backoffMs(failures++, retryMsMin, retryMsMax), signal);
       }
     }
     this.problem = undefined;

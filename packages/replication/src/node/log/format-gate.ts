@@ -1,4 +1,5 @@
 import { EngramError, type NodeId } from '@engram/kernel';
+import { backoffMs } from '@engram/kernel/internal/timing';
 import { nextStage, stages, type FormatStage } from '../../core/log/format-stage.js';
 import type { Admission } from '../../core/log/replica-set.js';
 import type { Changes } from './changes.js';
@@ -107,7 +108,7 @@ export class FormatGate {
       if (this.isOpen) opened();
       // A replica that is away must not delay what the others have to tell.
       for (const id of this.#others) void links.ask(id, { kind: 'report' });
-      const pauseMs = Math.min(pauseMsMax, 20 * 2 ** tries) * (1 + this.#settings.random.float());
+      const pauseMs = backoffMs(tries, 20, pauseMsMax) * (1 + this.#settings.random.float());
       await changes.until(() => this.isOpen || storage.stage > this.stage, pauseMs);
     }
   }

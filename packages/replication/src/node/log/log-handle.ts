@@ -67,6 +67,7 @@ export class LogHandle implements DurableLog {
     this.#links = stack.use(
       new ReplicaLinks(settings, {
         gate: () => this.#driver.gate,
+        legacy: () => this.#driver.legacy,
         report: () => this.#driver.report(),
         respond: async (request, from) => {
           if (request.kind === 'snapshot') this.#readSide.snapshots.checkCanSend();
@@ -104,11 +105,15 @@ export class LogHandle implements DurableLog {
 
   follow(from?: number, options: Waiting = {}): AsyncIterableIterator<CommittedEntry> {
     this.#checkReading('follow', from, options);
-    return this.#readSide.readers.follow(from, options.signal);
+    const { readers, cursors } = this.#readSide;
+    if (from === 1 && cursors.takeGuessedStart())
+      return readers.followFromStart(options.signal, () => cursors.allowsSkip());
+    return readers.follow(from, options.signal);
   }
 
   read(from?: number, options: Waiting = {}): AsyncIterableIterator<CommittedEntry> {
     this.#checkReading('read', from, options);
+    this.#driver.legacy.end();
     return this.#readSide.readers.read(from, options.signal);
   }
 
@@ -117,6 +122,7 @@ export class LogHandle implements DurableLog {
     checkOptions('consume', options, { signal: true });
     if (typeof handler !== 'function')
       throw wrongArgument(`consume takes a name and a function, not ${describeValue(handler)}`);
+    this.#driver.legacy.end();
     await this.#readSide.consumers.consume(checkedName(name), handler, signalOf(options));
   }
 
@@ -138,6 +144,7 @@ export class LogHandle implements DurableLog {
     const replicated = options?.replicated;
     if (replicated !== undefined && typeof replicated !== 'boolean')
       throw new OptionsError('replicated', `must be true or false, not ${describeValue(replicated)}`);
+    if (replicated) this.#driver.legacy.end();
     await unlessAborted(this.#readSide.cursors.save(checkedName(name), position, replicated), signal);
   }
 
@@ -157,6 +164,7 @@ export class LogHandle implements DurableLog {
   async fetchSnapshot(options: Waiting = {}): Promise<FetchedSnapshot> {
     this.#checkOpen();
     checkOptions('fetchSnapshot', options, { signal: true });
+    this.#driver.legacy.end();
     return this.#readSide.snapshots.fetch(signalOf(options));
   }
 

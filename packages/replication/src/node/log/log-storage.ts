@@ -1,5 +1,5 @@
 import { dirname, join } from 'node:path';
-import { assert, EngramError, OptionsError } from '@engram/kernel';
+import { assert, EngramError, OptionsError, type NodeId } from '@engram/kernel';
 import { guardedFiles, guardOfLock } from '@engram/kernel/internal/node';
 import type { CloseStack } from '@engram/kernel/node';
 import { lsn, parseSegmentFileName, plus, type LogEntry, type LoggedEntry, type Lsn } from '../../core/index.js';
@@ -32,6 +32,8 @@ export class LogStorage {
   readonly replay: LogReplay;
   /** The cursors that are not replicated. */
   readonly cursors: Map<string, number>;
+  /** The other replicas that are in legacy mode. `LegacyMode` updates them. */
+  readonly legacyPeers: Set<NodeId>;
   readonly wal: WriteAheadLog;
   commitMark!: CommitMark;
   logId: string | undefined;
@@ -112,6 +114,7 @@ export class LogStorage {
     this.replica.hasStore = false;
     this.replica.committed = this.replica.confirmed = state?.committed ?? 0;
     this.cursors = new Map(state?.cursors);
+    this.legacyPeers = new Set(state?.legacyPeers);
     this.logId = state?.logId;
     if (state && grows(state, settings)) this.#single = { id: state.id, replicas: state.replicas, isVoter: true };
     this.#wasSingle = this.#single !== undefined || state?.isGrowing === true;
@@ -167,7 +170,8 @@ export class LogStorage {
       const content = { logId, mayHaveMissed, stage, record, committed, first, cursors, ledger };
       // Until its first promise to the others, the directory still opens without them, or with other names.
       if (this.#single && record.promised <= singleEpoch) return { ...this.#single, ...content };
-      return { id, replicas: replicas.ids, isVoter, ...(this.isGrowing && { isGrowing: true }), ...content };
+      const growth = this.isGrowing && { isGrowing: true };
+      return { id, replicas: replicas.ids, isVoter, ...growth, legacyPeers: [...this.legacyPeers], ...content };
     });
   }
 

@@ -1,4 +1,5 @@
 import { EngramError, nowMs, type NodeId } from '@engram/kernel';
+import { backoffMs } from '@engram/kernel/internal/timing';
 import { comparePositions, type Position } from '../../core/index.js';
 import { highestPromise, type ReplicaReport } from '../../core/log/replica-set.js';
 import { resumptionOf, wasReclaiming } from '../../core/log/resumption.js';
@@ -290,7 +291,7 @@ export class Promotions {
   }
 
   #pause(tries: number): Promise<void> {
-    return this.#driver.changes.sleep(Math.min(pauseMsMax, 10 * 2 ** tries) * (0.5 + this.#settings.random.float()));
+    return this.#driver.changes.sleep(backoffMs(tries, 10, pauseMsMax) * (0.5 + this.#settings.random.float()));
   }
 
   #notPromoted(reports: readonly ReplicaReport[]): EngramError {

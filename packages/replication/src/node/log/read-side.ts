@@ -39,20 +39,24 @@ export class ReadSide {
 
   /** Runs the background jobs until the driver stops. */
   async run(): Promise<void> {
-    const hasReplicas = this.#parts.settings.replicas.ids.length > 1;
+    const { settings, driver, links } = this.#parts;
+    const hasReplicas = settings.replicas.ids.length > 1;
     const jobs = [this.consumers.run(), this.#roomWatch.run()];
-    if (hasReplicas) jobs.push(this.trims.run(), this.#saveLedger());
+    if (hasReplicas) jobs.push(this.trims.run(), this.#saveLedger(), driver.legacy.run(links));
     await Promise.all(jobs);
   }
 
   /** What the read side adds to the response to a request. */
-  async report(request: Request): Promise<Pick<ReplicaReport, 'trimmed' | 'isFull' | 'cursor' | 'roomBytes'>> {
+  async report(
+    request: Request,
+  ): Promise<Pick<ReplicaReport, 'trimmed' | 'trimmable' | 'isFull' | 'cursor' | 'roomBytes'>> {
     const wantsRoom = request.kind === 'report' && request.wantsRoom === true;
     const roomBytes = wantsRoom ? await this.#roomWatch.roomBytes() : undefined;
     const { cursors, isFull } = this.#parts.storage;
     const name = request.kind === 'report' ? request.cursor : undefined;
     const cursor = name === undefined ? undefined : cursors.get(name);
-    return { trimmed: this.trims.target, isFull, cursor, roomBytes };
+    const trimmable = request.kind === 'report' && request.wantsTrimmable === true ? this.trims.trimmable : undefined;
+    return { trimmed: this.trims.target, trimmable, isFull, cursor, roomBytes };
   }
 
   /**

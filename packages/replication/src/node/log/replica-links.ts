@@ -1,9 +1,10 @@
 import { after, isClusterId, type NodeId } from '@engram/kernel';
-import { stageOf } from '../../core/log/format-stage.js';
+import { stageOf, stages } from '../../core/log/format-stage.js';
 import type { ReplicaReport } from '../../core/log/replica-set.js';
 import { Connection } from './connection.js';
 import { messageOf } from './errors.js';
 import type { FormatGate } from './format-gate.js';
+import type { LegacyMode } from './legacy-mode.js';
 import type { LogSettings } from './settings.js';
 import type { LogSocket } from './sockets.js';
 
@@ -13,7 +14,13 @@ import type { LogSocket } from './sockets.js';
  */
 export type Request =
   /** With `cursor`, the report has the position of that local cursor. A restarted primary sets `isResuming`. */
-  | { readonly kind: 'report'; readonly cursor?: string; readonly isResuming?: boolean; readonly wantsRoom?: boolean }
+  | {
+      readonly kind: 'report';
+      readonly cursor?: string;
+      readonly isResuming?: boolean;
+      readonly wantsRoom?: boolean;
+      readonly wantsTrimmable?: boolean;
+    }
   | { readonly kind: 'stream' }
   /** The primary is closing: promote yourself. */
   | { readonly kind: 'take-over' }
@@ -26,6 +33,7 @@ export type Request =
 
 export interface Responder {
   gate(): Pick<FormatGate, 'stage' | 'admits'>;
+  legacy(): Pick<LegacyMode, 'isOn' | 'heard'>;
   report(): ReplicaReport;
   /** Rejects with the reason for a refusal. */
   respond(request: Request, from: NodeId): Promise<ReplicaReport>;
@@ -100,10 +108,11 @@ export class ReplicaLinks {
       const cancel = after(clock, timeoutMs, () => connection.close(`no response within ${timeoutMs} ms`));
       connection.receiver = {
         message: (bytes) => {
-          const { report, refused, stage } = decode(bytes);
+          const response = decode(bytes);
+          const { report, refused } = response;
           if (!isReport(report, to))
             return connection.close(typeof refused === 'string' ? refused : 'its response is malformed');
-          if (!this.#responder.gate().admits(to, stageOf(stage))) return connection.close(needsUpgrade);
+          if (!this.#admits(to, response)) return connection.close(needsUpgrade);
           cancel();
           this.problems.delete(to);
           connection.receiver = undefined;
@@ -118,8 +127,9 @@ export class ReplicaLinks {
         },
       };
       const { logId } = this.#responder.report();
-      const { stage } = this.#responder.gate();
-      connection.send(encode({ ...request, version, stage, from, to, replicas: replicas.ids.join(', '), logId }));
+      connection.send(
+        encode({ ...request, version, ...this.#greeting(), from, to, replicas: replicas.ids.join(', '), logId }),
+      );
     });
   }
 
@@ -142,7 +152,7 @@ export class ReplicaLinks {
       connection.receiver = { message: () => connection.close(), closed: cancel };
       const request = this.#checked(decode(bytes));
       const report = await this.#responder.respond(request, request.from);
-      connection.send(encode({ report, stage: this.#responder.gate().stage }));
+      connection.send(encode({ report, ...this.#greeting() }));
       if (!['stream', 'snapshot'].includes(request.kind) || !this.#open.has(connection)) return;
       cancel();
       this.problems.delete(request.from);
@@ -168,8 +178,21 @@ export class ReplicaLinks {
       kind === 'snapshot' ||
       ((kind === 'fence' || kind === 'ship') && isCount(epoch));
     if (!isKnown || !replicas.ids.includes(from as NodeId)) throw new Error('the request is malformed');
-    if (!this.#responder.gate().admits(from as NodeId, stageOf(given['stage']))) throw new Error(needsUpgrade);
+    if (!this.#admits(from as NodeId, given)) throw new Error(needsUpgrade);
     return given as Request & { from: NodeId };
+  }
+
+  /** What every request and response says about its sender. */
+  #greeting(): object {
+    return { stage: this.#responder.gate().stage, isLegacy: this.#responder.legacy().isOn };
+  }
+
+  /** Notes the greeting of another replica. Returns false if that replica would misread this log. */
+  #admits(id: NodeId, greeting: Record<string, unknown>): boolean {
+    const stage = stageOf(greeting['stage']);
+    if (!this.#responder.gate().admits(id, stage)) return false;
+    this.#responder.legacy().heard(id, stage === stages.old || greeting['isLegacy'] === true);
+    return true;
   }
 }
 
@@ -187,6 +210,8 @@ function decode(bytes: Buffer): Record<string, unknown> {
 function isReport(given: unknown, from: NodeId): given is ReplicaReport {
   const report = (given ?? {}) as Partial<ReplicaReport>;
   const { id, logId, promised, committed, position, trimmed = 0, cursor = 0, roomBytes = 0 } = report;
-  const counts = [promised, committed, position?.epoch, position?.seq, trimmed, cursor];
+  const { trimmable = 0, legacyReplicas = [] } = report;
+  const counts = [promised, committed, position?.epoch, position?.seq, trimmed, trimmable, cursor];
+  if (!Array.isArray(legacyReplicas)) return false;
   return id === from && (logId === undefined || isClusterId(logId)) && counts.every(isCount) && roomBytes >= 0;
 }

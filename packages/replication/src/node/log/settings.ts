@@ -31,7 +31,7 @@ export interface DurableLogOptions {
   readonly directory: string;
   /** The `host:port` of 2 to 15 replicas by their names, including this one. The addresses may change, but the names may not. A log that had none can get them. */
   readonly peers?: Readonly<Record<string, string>> | undefined;
-  /** @deprecated Use `peers`. */
+  /** @deprecated Use `peers`. With `replicas` and `id`, a follower refuses appends and `trim` affects one replica. */
   readonly replicas?: Readonly<Record<string, string>> | undefined;
   /** Which of the `peers` this replica is. */
   readonly name?: string | undefined;
@@ -61,6 +61,8 @@ export interface DurableLogOptions {
   readonly host?: ServiceHost | undefined;
 }
 
+export type WarningCode = 'ENGRAM_LOG_TRIM_IS_LOCAL' | 'ENGRAM_LOG_ENTRIES_SKIPPED';
+
 export interface LogSettings {
   readonly directory: string;
   readonly id: NodeId;
@@ -69,6 +71,8 @@ export interface LogSettings {
   readonly addresses: ReadonlyMap<NodeId, string>;
   readonly listen: string | undefined;
   readonly autoPromote: boolean;
+  /** Whether the log has replicas, and release 0.6.0 would have taken these options. */
+  readonly hasLegacyOptions: boolean;
   readonly snapshot: SnapshotSource | undefined;
   readonly clock: Clock;
   /** Its timers keep the process alive. */
@@ -76,6 +80,7 @@ export interface LogSettings {
   readonly random: Random;
   readonly files: LogFileSystem;
   readonly sockets: Sockets;
+  readonly warn: (code: WarningCode, message: string) => void;
   /** Simulations shrink these, so that a few entries fill segments and caches. */
   readonly tuning: {
     readonly wal?: Partial<WalOptions>;
@@ -85,6 +90,9 @@ export interface LogSettings {
 }
 
 type Membership = Pick<LogSettings, 'id' | 'founder' | 'replicas' | 'addresses' | 'listen'>;
+
+/** Release 0.6.0 refuses these options, even without a value. */
+const laterOptions = ['peers', 'name', 'autoPromote', 'snapshot', 'signal'];
 
 export function settingsOf(options: DurableLogOptions): LogSettings {
   const known = {
@@ -127,12 +135,14 @@ export function settingsOf(options: DurableLogOptions): LogSettings {
     ...membership,
     directory: files ? directory : resolve(directory),
     autoPromote: autoPromote && !isAlone,
+    hasLegacyOptions: !isAlone && !laterOptions.some((option) => option in options),
     snapshot,
     clock: backgroundClock,
     foregroundClock: clock,
     random: newRandom(),
     files: files ?? nodeFileSystem,
     sockets: listen && connect ? { listen, connect } : machineSockets(keyring),
+    warn: (code, message) => process.emitWarning(message, { code }),
     tuning: { shipping: { heartbeatMs, reconnectMaxMs: 500, batchEntries: 1_024 }, tailBytes: 4 * 1024 * 1024 },
   };
 }

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { EngramError } from '@engram/kernel';
+import { EngramError, type NodeId } from '@engram/kernel';
 import { isDiskFull } from '@engram/kernel/internal/node';
 import type { ReplicaRecord } from '../../core/index.js';
 import type { EntryPlace } from '../../core/log/entry-places.js';
@@ -20,6 +20,8 @@ export interface StoredState {
   readonly isGrowing?: boolean;
   /** See `LogStorage.mayHaveMissed`. */
   readonly mayHaveMissed?: boolean;
+  /** See `LegacyMode`. Earlier releases wrote none, and drop it. */
+  readonly legacyPeers?: readonly NodeId[];
   /** From `stored` on, the file has format 3. Earlier releases wrote none. */
   readonly stage?: FormatStage;
   readonly record: ReplicaRecord;

@@ -1,0 +1,97 @@
+import type { NodeId } from '@engram/kernel';
+import { backoffMs } from '@engram/kernel/internal/timing';
+import type { Changes } from './changes.js';
+import type { LogStorage } from './log-storage.js';
+import type { ReplicaLinks } from './replica-links.js';
+import type { LogSettings } from './settings.js';
+
+const pauseMsMin = 100;
+const pauseMsMax = 2_000;
+
+/**
+ * Which replicas run a program that was written for release 0.6.0 or an earlier one. Such a program relies on a follower that
+ * refuses appends, and on a trim that affects one replica and needs all of them.
+ *
+ * An opening is in legacy mode until it uses an option or a call that those releases refuse. Each replica tells its mode to the
+ * others, and they store it. So a replica that is away keeps the protection of its mode.
+ *
+ * Invariant: while a replica knows of one in legacy mode, it drops entries only at its own program's call, and only those that all
+ * replicas have.
+ */
+export class LegacyMode {
+  /** Whether this opening is in legacy mode. */
+  isOn: boolean;
+  readonly #settings: LogSettings;
+  readonly #storage: LogStorage;
+  readonly #changes: Changes;
+  #isUnsaved = false;
+
+  constructor(settings: LogSettings, storage: LogStorage, changes: Changes) {
+    this.isOn = settings.hasLegacyOptions;
+    this.#settings = settings;
+    this.#storage = storage;
+    this.#changes = changes;
+  }
+
+  /** The replicas that were in legacy mode when they were last heard, including this one. */
+  get replicas(): NodeId[] {
+    const others = [...this.#storage.legacyPeers];
+    return this.isOn ? [this.#settings.id, ...others] : others;
+  }
+
+  /** A replicated cursor shows that the program is a later one, even if this replica has yet to make a call that says so. */
+  get refusesForwarding(): boolean {
+    const storage = this.#storage;
+    return this.isOn && storage.ledger.cursorsUpTo(storage.knownCommitted).size === 0;
+  }
+
+  /** The program has made a call that release 0.6.0 lacks. */
+  end(): void {
+    if (!this.isOn) return;
+    this.isOn = false;
+    this.#changes.notify();
+  }
+
+  /** Notes the mode in a request or a response. */
+  heard(id: NodeId, isLegacy: boolean): void {
+    const { legacyPeers } = this.#storage;
+    if (legacyPeers.has(id) === isLegacy) return;
+    if (isLegacy) legacyPeers.add(id);
+    else legacyPeers.delete(id);
+    this.#isUnsaved = true;
+    this.#changes.notify();
+  }
+
+  /** Runs until the driver stops. */
+  async run(links: ReplicaLinks): Promise<void> {
+    const { id, replicas } = this.#settings;
+    for (const other of replicas.ids) if (other !== id) void this.#announce(links, other);
+    await this.#keepSaved();
+  }
+
+  /** Followers have no other reason to talk to each other. */
+  async #announce(links: ReplicaLinks, to: NodeId): Promise<void> {
+    const changes = this.#changes;
+    let told: boolean | undefined;
+    let failures = 0;
+    while ((await changes.until(() => told !== this.isOn)) && !changes.ended) {
+      const { isOn } = this;
+      if (await links.ask(to, { kind: 'report' })) told = isOn;
+      else await changes.sleep(backoffMs(failures++, pauseMsMin, pauseMsMax));
+    }
+  }
+
+  async #keepSaved(): Promise<void> {
+    const changes = this.#changes;
+    const storage = this.#storage;
+    while ((await changes.until(() => this.#isUnsaved && storage.logId !== undefined)) && !changes.ended) {
+      this.#isUnsaved = false;
+      try {
+        await storage.save();
+      } catch {
+        this.#isUnsaved = true;
+        await changes.sleep(pauseMsMax);
+      }
+    }
+  }
+}
