@@ -99,3 +99,41 @@ test('events are read across chunks, without the signs of life, and their reader
   ]);
   expect(sent.map(({ signal }) => signal!.aborted)).toEqual([true]);
 });
+
+const responses = {
+  partial: () => Response.json(memory('old'), { headers: { 'x-engram-partial': 'the primary is away' } }),
+  current: () => Response.json(memory('new')),
+  absent: () => Response.json({ error: { code: 'memory_not_found', message: 'No.' } }, { status: 404 }),
+  down: () => expect.fail('refused'),
+};
+
+test.each([
+  [['partial', 'current', 'down'], {}, { id: 'new' }, 2],
+  [['partial', 'down', 'absent'], {}, undefined, 3],
+  [['partial', 'down', 'partial'], {}, { id: 'old', partial: true }, 3],
+  [['partial', 'current'], { consistency: 'any' }, { id: 'old', partial: true }, 1],
+  [['current', 'partial'], {}, { id: 'new' }, 1],
+])('from nodes that are %j, a read with %j returns %j', async (nodes, options, expected, requests) => {
+  for (const read of ['get', 'getByKey']) {
+    const url = nodes.map((state, at) => `http://${state}:${8_000 + at}`);
+    const { client, sent } = clientOf(({ hostname }) => responses[hostname](), { url, ...options });
+    const found = await client[read]('city');
+    expect([found && { id: found.id, partial: found.partial }, sent.length]).toEqual([expected, requests]);
+  }
+});
+
+test('a node that hangs does not cost a read its partial response', async () => {
+  const fetch = async (url: string, { signal }: RequestInit) =>
+    url.startsWith('http://partial')
+      ? responses.partial()
+      : new Promise<never>((_, reject) => signal!.addEventListener('abort', reject));
+  const client = new EngramClient({ url: ['http://partial', 'http://hanging'], fetch, timeoutMs: 50 });
+  expect(await client.getByKey('city')).toMatchObject({ id: 'old', partial: true });
+});
+
+test('the details of a partial memory can be put again', async () => {
+  const { client, sent } = clientOf(responses.partial);
+  const { id: _id, storedAtMs: _storedAtMs, content, ...details } = await client.getByKey('city');
+  await client.put('city', content, details);
+  expect(sent[1]!.body).not.toContain('partial');
+});

@@ -8,7 +8,7 @@ import {
   type Forgotten,
 } from './erasure.js';
 import { readEvents } from './events.js';
-import { mayHaveArrived } from './failures.js';
+import { isAbsent, mayHaveArrived } from './failures.js';
 import { checkFilter, inPath } from './filter.js';
 import { nextId } from './ids.js';
 import type {
@@ -16,6 +16,7 @@ import type {
   ClusterEvent,
   Cue,
   Draft,
+  FoundMemory,
   History,
   InSpace,
   ListFrom,
@@ -32,7 +33,7 @@ import type {
   StoredMemory,
   WithinTime,
 } from './memories.js';
-import { jsonOf, Requests, type Fetch } from './requests.js';
+import { isPartial, jsonOf, Requests, type Answer, type Call, type Fetch } from './requests.js';
 import { storeAll, type Retries } from './store-all.js';
 import { Stores } from './stores.js';
 import {
@@ -189,9 +190,8 @@ export class EngramClient {
   }
 
   /** Returns the memory of a key. */
-  async getByKey(key: string, options: InSpace & WithinTime = {}): Promise<Memory | undefined> {
-    const found = await this.#byKey(key, options);
-    return found instanceof EngramError ? undefined : memoryOf(found as WireMemory);
+  async getByKey(key: string, options: InSpace & WithinTime = {}): Promise<FoundMemory | undefined> {
+    return foundIn(await this.#byKey(key, options));
   }
 
   /** Forgets the memory of a key, if it has one. The key can be put again. */
@@ -237,7 +237,7 @@ export class EngramClient {
         timeoutMs,
         signal,
       });
-      if (!(answer instanceof EngramError)) return answerOf(answer as WireAnswer);
+      if (!(answer instanceof EngramError)) return answerOf(answer.body as WireAnswer);
       // A space exists from its first memory on. Until then it is empty.
       const { space: unknown } = answer.details;
       const known = typeof spaces === 'string' ? [] : spaces.filter((name) => name !== unknown);
@@ -275,17 +275,16 @@ export class EngramClient {
   }
 
   /** Returns one memory by its id. */
-  async get(id: string, options: InSpace & WithinTime = {}): Promise<Memory | undefined> {
-    const found = await this.#byId(id, options);
-    return found instanceof EngramError ? undefined : memoryOf(found as WireMemory);
+  async get(id: string, options: InSpace & WithinTime = {}): Promise<FoundMemory | undefined> {
+    return foundIn(await this.#byId(id, options));
   }
 
   /** Returns the versions of a memory, by `engram.supersedes` in their metadata. */
   async history(id: string, options: InSpace & WithinTime = {}): Promise<History> {
     const found = await this.#byId(id, options, '/history');
     if (found instanceof EngramError) return { memories: [], missing: [] };
-    const { memories, missing } = found as { readonly memories: readonly WireMemory[] } & Pick<History, 'missing'>;
-    return { memories: memories.map(memoryOf), missing };
+    const { memories, missing } = found.body as { readonly memories: readonly WireMemory[] } & Pick<History, 'missing'>;
+    return { memories: memories.map(memoryOf), missing, ...markOf(found) };
   }
 
   /** Lists the memories of a space, one page at a time. With a filter, a page may be empty and still have a `next`. */
@@ -294,7 +293,8 @@ export class EngramClient {
     const { space = this.#space, tag, limit, order, after, timeoutMs, signal, ...filter } = options;
     const path = `/api/v1/memory${query({ space, tag, ...filterFields(filter), limit, order, cursor: after })}`;
     try {
-      const { headers, body } = await this.#requests.send({ path, space, timeoutMs, signal });
+      const answer = await this.#requests.send({ path, space, timeoutMs, signal });
+      const { headers, body } = answer;
       const next = /[?&]cursor=([^&>]+)[^,]*rel="next"/.exec(headers.get('link') ?? '')?.[1];
       const listed = body as readonly (WireMemory & { readonly superseded?: boolean })[];
       const superseded = listed.filter((memory) => memory.superseded).map(({ id }) => id);
@@ -302,7 +302,7 @@ export class EngramClient {
         memories: listed.map(memoryOf),
         ...(superseded.length > 0 && { superseded }),
         ...(next !== undefined && { next: decodeURIComponent(next) }),
-        partial: headers.has('x-engram-partial'),
+        partial: isPartial(answer),
       };
     } catch (error) {
       if (isAbsent(error)) return { memories: [], partial: false };
@@ -367,17 +367,25 @@ export class EngramClient {
     options: InSpace & AtLevel & WithinTime & { readonly memory?: InSpace },
     tail = '',
     isWrite?: true,
-  ): Promise<unknown> {
+  ): Promise<Answer | EngramError> {
     const { space = options.memory?.space ?? this.#space, ack, timeoutMs, signal } = options;
     const meant: unknown =
       Object.entries(options).find(([name]) => /^s[pace]{3,5}(_?id)?$/i.test(name))?.[1] ?? options;
     if (!options.space && typeof meant === 'string' && meant !== id && meant !== space)
       throw optionError('space', 'is absent', 'Write { space }.');
     const path = `/api/v1/memory/${inPath('id', id)}${tail}${query({ space, ack: isWrite && ack })}`;
-    return this.#unlessAbsent({ method: isWrite ? 'DELETE' : 'GET', path, space, isWrite, timeoutMs, signal });
+    return this.#unlessAbsent({
+      method: isWrite ? 'DELETE' : 'GET',
+      path,
+      space,
+      isWrite,
+      avoidsPartial: !isWrite,
+      timeoutMs,
+      signal,
+    });
   }
 
-  #byKey(key: string, options: InSpace & AtLevel & WithinTime, isWrite?: true): Promise<unknown> {
+  #byKey(key: string, options: InSpace & AtLevel & WithinTime, isWrite?: true): Promise<Answer | EngramError> {
     const { space = this.#space, ack, timeoutMs, signal, ...rest } = options;
     const [unknown] = Object.keys(rest);
     if (unknown !== undefined) throw optionError(unknown, 'does not exist', 'Write { space }.');
@@ -388,22 +396,29 @@ export class EngramClient {
       path,
       space,
       isWrite,
+      avoidsPartial: !isWrite,
       idempotencyKey,
       timeoutMs,
       signal,
     });
   }
 
-  /** Returns the body, or the error that says that there is no such memory or space. */
-  async #unlessAbsent(call: Parameters<Requests['send']>[0]): Promise<unknown> {
+  /** Returns the response, or the error that says that there is no such memory or space. */
+  async #unlessAbsent(call: Call): Promise<Answer | EngramError> {
     try {
-      return (await this.#requests.send(call)).body;
+      return await this.#requests.send(call);
     } catch (error) {
       if (isAbsent(error)) return error;
       throw error;
     }
   }
 }
+
+function foundIn(answer: Answer | EngramError): FoundMemory | undefined {
+  return answer instanceof EngramError ? undefined : { ...memoryOf(answer.body as WireMemory), ...markOf(answer) };
+}
+
+const markOf = (answer: Answer): Pick<FoundMemory, 'partial'> => (isPartial(answer) ? { partial: true } : {});
 
 /** A URL would turn half of a surrogate pair into another character, and so name another key. */
 function checkedKey(key: string): string {
@@ -417,10 +432,6 @@ function checkList(options: ListFrom): void {
   if (typeof space !== 'string') throw fieldError('space', 'space must be one name', 'List one space at a time.');
   if (typeof after !== 'string')
     throw fieldError('after', 'after must be `next` of the page before', 'To filter by time, use afterMs.');
-}
-
-function isAbsent(error: unknown): error is EngramError {
-  return error instanceof EngramError && (error.code === 'memory_not_found' || error.code === 'space_not_found');
 }
 
 function nodeUrl(url: string): string {

@@ -9,6 +9,10 @@ export function isTransient({ retryable, code }: EngramError): boolean {
   return retryable || code === 'deadline_exceeded';
 }
 
+export function isAbsent(error: unknown): error is EngramError {
+  return error instanceof EngramError && (error.code === 'memory_not_found' || error.code === 'space_not_found');
+}
+
 export const isOverload = ({ code }: EngramError): boolean => code === 'overloaded';
 
 /** Another address may have a better certificate, but this one will not. */

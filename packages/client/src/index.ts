@@ -12,6 +12,7 @@ export type {
   ClusterEvent,
   Cue,
   Draft,
+  FoundMemory,
   History,
   InSpace,
   JsonValue,

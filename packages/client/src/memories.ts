@@ -25,6 +25,12 @@ export interface StoredMemory extends Memory {
   readonly searchableCharacters?: number;
 }
 
+/** A memory that was read by its id or key. */
+export interface FoundMemory extends Memory {
+  /** Present if only a replica that may lack the latest writes has responded. The memory may have been replaced or forgotten. */
+  readonly partial?: true;
+}
+
 /** How long a call may take, and what ends it earlier. */
 export interface WithinTime {
   /** Milliseconds for all attempts together. @default that of the client */
@@ -235,6 +241,8 @@ export interface History {
   readonly memories: readonly Memory[];
   /** Why there may be further versions, such as a forgotten one. */
   readonly missing: readonly string[];
+  /** Present if only a replica that may lack the latest writes has responded. */
+  readonly partial?: true;
 }
 
 /** A space, and how much is in it. */

@@ -1,5 +1,14 @@
 import { checkTimeout, EngramError, fieldError, notOfNode } from './engram-error.js';
-import { indeterminate, isOfTls, isOverload, isTransient, mayHaveArrived, noAnswer, tooLate } from './failures.js';
+import {
+  indeterminate,
+  isAbsent,
+  isOfTls,
+  isOverload,
+  isTransient,
+  mayHaveArrived,
+  noAnswer,
+  tooLate,
+} from './failures.js';
 import { onAbort } from './on-abort.js';
 import { Pace } from './pace.js';
 import { Primaries, primaryHeader } from './primaries.js';
@@ -26,6 +35,8 @@ export interface Call {
   readonly isWrite?: boolean | undefined;
   /** Whether it is one of a series that waits for it, and so slows down under overload instead of giving up. */
   readonly isBulk?: boolean;
+  /** Whether the other nodes are asked before a partial response is accepted. */
+  readonly avoidsPartial?: boolean;
   /** For a store: when the first attempt that may have succeeded was sent, by `performance.now()`. Undefined without one. */
   readonly unsureSince?: () => number | undefined;
   /** For a write without an id. */
@@ -55,6 +66,9 @@ export interface RequestsOptions {
   readonly timeoutMs: number;
   readonly fetch: Fetch;
 }
+
+/** Whether a replica that may lack the latest writes has responded. */
+export const isPartial = ({ headers }: Answer): boolean => headers.has('x-engram-partial');
 
 const requestsAtOnce = 8;
 /** Stores take turns of their own, and more of them: those that wait for a failover must not hold up the others. */
@@ -151,7 +165,7 @@ export class Requests {
     onAttempt: () => void,
     onFailure: (error: EngramError) => void,
   ): Promise<Answer> {
-    const { urls, timeoutMs } = this.#options;
+    const { urls, timeoutMs, consistency } = this.#options;
     const pace = this.paceOf(call.isStore);
     return (call.isStore ? this.#storeTurns : this.#turns).run(ended, async () => {
       let primary = this.#primaries.urlOf(call.space);
@@ -166,10 +180,12 @@ export class Requests {
         ended.throwIfAborted();
         try {
           const sentAt = performance.now();
-          const answer = await this.#fetch(primary ?? urls[at]!, call, ended, ms);
+          const url = primary ?? urls[at]!;
+          const answer = await this.#fetch(url, call, ended, ms);
           pace.succeeded(performance.now() - sentAt);
           if (!primary) this.#latest = at;
-          return answer;
+          if (!call.avoidsPartial || consistency === 'any' || !isPartial(answer)) return answer;
+          return (await this.#askOthers(url, call, ended)) ?? answer;
         } catch (error) {
           if (!(error instanceof EngramError)) throw error;
           const mayPass = isTransient(error) || isOfTls(error) || (primary && ofWrongNode.test(error.code));
@@ -206,6 +222,21 @@ export class Requests {
     if (status >= 300 || status === 0) throw errorOf(status, await textOf(response), url);
     if (body === null) throw notOfNode(`${url} answered an empty body`);
     return body.getReader();
+  }
+
+  /** Asks each other given URL once. Undefined if none has a complete response in time. Rejects if one knows that nothing is there. */
+  async #askOthers(asked: string, call: Call, ended: AbortSignal): Promise<Answer | undefined> {
+    for (const url of this.#options.urls) {
+      if (url === asked || ended.aborted) continue;
+      try {
+        const answer = await this.#fetch(url, call, ended, patienceMs);
+        if (!isPartial(answer)) return answer;
+      } catch (error) {
+        if (isAbsent(error)) throw error;
+      }
+    }
+    call.signal?.throwIfAborted();
+    return undefined;
   }
 
   #headers(): Record<string, string> {

@@ -3,6 +3,7 @@ import { EngramError, fieldError, notNodeHint } from './engram-error.js';
 import type {
   Cue,
   Draft,
+  FoundMemory,
   JsonValue,
   Matched,
   Memory,
@@ -99,8 +100,14 @@ export function answerOf({ memories, confidence, partial, missing, rerank_skippe
   };
 }
 
-/** Fields that are undefined are left out by `JSON.stringify`. */
-export function draftFields({ space, whenMs, embedding, ...draft }: Draft): object {
+/** Fields that are undefined are left out by `JSON.stringify`. The details may come from a memory that was read. */
+export function draftFields({
+  space,
+  whenMs,
+  embedding,
+  partial: _,
+  ...draft
+}: Draft & Pick<FoundMemory, 'partial'>): object {
   return Object.assign(draft, {
     memory_space: space,
     when: timestamp('whenMs', whenMs),
