@@ -85,8 +85,8 @@ export const measured = {
   /** Size of the store and of the log ÷ size of the memories as JSON. */
   storeRatio: 1.1,
   logRatio: 1.2,
-  /** `wal.retain_bytes`. */
-  logBytes: 128 * 2 ** 20,
+  /** `wal.retain_bytes` and `wal.segment_bytes`, because only whole segments are deleted. */
+  logBytes: (128 + 64) * 2 ** 20,
 } as const;
 
 /** A number in an embedding. */

@@ -169,7 +169,8 @@ const wal = z.object({
     default: '128MiB',
     min: '0',
     max: '1TiB',
-    description: 'The most log retained after a checkpoint, so that replicas can catch up without a snapshot.',
+    description:
+      'The most log retained after a checkpoint, plus one segment, so that replicas can catch up without a snapshot.',
   }),
   checkpoint_every_ms: duration({
     default: '5s',
