@@ -14,6 +14,7 @@ import { pino } from 'pino';
 import { openEngine, type Engine } from '@engram/engine/internal/node';
 import { startGrpcServer, type GrpcServer } from '../src/grpc/grpc-server.js';
 import { createHttpServer } from '../src/http/index.js';
+import type { HttpLimits } from '../src/http/limits.js';
 import { ServerMetrics } from '../src/metrics/index.js';
 import { PeerRequests } from '@engram/engine/internal/node';
 import { RoutedEngine, type MemoryOperations, type RoutedEngineOptions } from '@engram/engine/internal/node';
@@ -78,9 +79,10 @@ export class RoutedNodes {
     names: readonly string[],
     options: Partial<RoutedEngineOptions> = {},
     replicated?: ReplicatedNodes,
+    limits: HttpLimits = {},
   ): Promise<RoutedNodes> {
     const nodes = new RoutedNodes(names.map(parseNodeId), replicated);
-    for (const name of names) await nodes.#start(parseNodeId(name), options);
+    for (const name of names) await nodes.#start(parseNodeId(name), options, limits);
     return nodes;
   }
 
@@ -151,7 +153,7 @@ export class RoutedNodes {
     rmSync(this.#root, { recursive: true, force: true });
   }
 
-  async #start(id: NodeId, options: Partial<RoutedEngineOptions>): Promise<void> {
+  async #start(id: NodeId, options: Partial<RoutedEngineOptions>, limits: HttpLimits): Promise<void> {
     const metrics = new ServerMetrics('0.0.0-test');
     const copies = await this.#replicated?.start(id);
     const engine =
@@ -230,6 +232,7 @@ export class RoutedNodes {
         addressOf: (node) => this.#nodes.get(node)?.httpAddress,
         log,
         metrics,
+        limits,
         onShutdownRequested: () => undefined,
       }),
     );

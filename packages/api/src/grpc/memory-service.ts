@@ -17,6 +17,7 @@ import {
   type StoreStreamRequest,
   type StoreStreamResponse,
 } from '@engram/rpc';
+import { KeyOrder } from '../key-order.js';
 import type { ServerMetrics } from '../metrics/index.js';
 import { pipelined } from '../pipelined.js';
 import type { Tracing } from '../tracing/tracing.js';
@@ -66,10 +67,11 @@ export function memoryService({
       storeStreams += 1;
       try {
         const written = new SessionTracker();
+        const order = new KeyOrder();
         const answers = pipelined(untilStopping(batches, stopping), async (batch) => {
           call.checkDeadline();
           const operations = operationsFor(call);
-          const store = (): Promise<StoreStreamResponse> => storeBatch(operations, metrics, batch);
+          const store = (): Promise<StoreStreamResponse> => storeBatch(operations, order, metrics, batch);
           const answer = await (tracing?.followCall('storeStream', call, store) ?? store());
           return { answer, session: operations.session };
         });
@@ -88,6 +90,7 @@ export function memoryService({
 /** Each draft is stored or refused by itself. A batch that is invalid as a whole ends the stream. */
 async function storeBatch(
   operations: Pick<MemoryOperations, 'storeBatch'>,
+  order: KeyOrder,
   metrics: GrpcMetrics | undefined,
   batch: StoreStreamRequest,
 ): Promise<StoreStreamResponse> {
@@ -110,10 +113,9 @@ async function storeBatch(
       results[index] = { outcome: 'refused', error };
     }
   }
-  const stored = await operations.storeBatch(
-    converted.map(({ draft }) => draft),
-    writeOptionsOf(batch),
-  );
+  const valid = converted.map(({ draft }) => draft);
+  const options = writeOptionsOf(batch);
+  const stored = await order.store(valid, () => operations.storeBatch(valid, options));
   for (const [place, { index }] of converted.entries()) results[index] = stored[place]!;
   await prepareSearchableParts(stored);
   metrics?.batchItems(results);

@@ -4,7 +4,6 @@ import {
   prepareSearchableParts,
   type BatchResult,
   type MemoryDraft,
-  type MemoryOperations,
   type WriteOptions,
 } from '@engram/engine/internal/node';
 import { EngramError, type SpaceId } from '@engram/kernel';
@@ -12,6 +11,7 @@ import { LongWork } from '@engram/kernel/node';
 import { SessionTracker } from '@engram/rpc';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { Type, type Static } from 'typebox';
+import { KeyOrder } from '../../key-order.js';
 import { pipelined } from '../../pipelined.js';
 import { readWhole } from '../bodies.js';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
@@ -63,12 +63,11 @@ export function routes(server: HttpServer, context: RouteContext): void {
 
   /** Stores the valid items of a group. The results are in the order of the items. */
   async function storeGroup(
-    memory: MemoryOperations,
     items: readonly Checked[],
-    options: WriteOptions,
+    store: (drafts: readonly MemoryDraft[]) => Promise<readonly BatchResult[]>,
   ): Promise<readonly BatchResult[]> {
     const drafts = items.filter((item) => 'draft' in item).map(({ draft }) => draft);
-    const stored = drafts.length === 0 ? [] : await memory.storeBatch(drafts, options);
+    const stored = drafts.length === 0 ? [] : await store(drafts);
     await prepareSearchableParts(stored);
     let next = 0;
     const results = items.map(
@@ -91,17 +90,28 @@ export function routes(server: HttpServer, context: RouteContext): void {
     const written = new SessionTracker();
     let answering = false;
     let firstItem = 0;
+    const order = new KeyOrder(options.idempotencyKey !== undefined);
+    let checked: Promise<readonly Checked[]> = Promise.resolve([]);
     const answers = pipelined(groups, async (group) => {
       const part = { ...options, firstItem };
       firstItem += group.length;
-      const items = await check(group);
-      const memory = memoryFor(request);
-      const results = await storeGroup(memory, items, part).catch((error: unknown): readonly BatchResult[] => {
-        // The whole request can be refused only before the first result was sent. After that, only its items can.
-        if (!answering) throw error;
-        return items.map(() => ({ outcome: 'refused', error: refusal(error) }));
-      });
-      return { group, fields: results.map((result) => batchFields(result, request.id)), session: memory.session };
+      // A long line takes several turns to check, in which the next group must not overtake it.
+      checked = checked.then(() => check(group));
+      let session: string | undefined;
+      const store = async (drafts: readonly MemoryDraft[]): Promise<readonly BatchResult[]> => {
+        const memory = memoryFor(request);
+        try {
+          return await memory.storeBatch(drafts, part);
+        } catch (error) {
+          // The whole request can be refused only before the first result was sent. After that, only its items can.
+          if (!answering) throw error;
+          return drafts.map(() => ({ outcome: 'refused', error: refusal(error) }));
+        } finally {
+          session = memory.session;
+        }
+      };
+      const results = await storeGroup(await checked, (drafts) => order.store(drafts, () => store(drafts)));
+      return { group, fields: results.map((result) => batchFields(result, request.id)), session };
     });
     for await (const { group, fields, session } of answers) {
       answering = true;
@@ -119,7 +129,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
   ): Promise<Results> {
     if (groupEnd(items, 0) === items.length) {
       const memory = memoryFor(request);
-      const results = await storeGroup(memory, items, options);
+      const results = await storeGroup(items, (drafts) => memory.storeBatch(drafts, options));
       if (results.length > 0 && results.every((result) => result.outcome === 'refused' && result.error === notAdmitted))
         throw notAdmitted;
       return { fields: results.map((result) => batchFields(result, request.id)), session: memory.session };
@@ -194,7 +204,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
             'A bad item is refused by itself and stops no other. The answer is 200 even if every item was refused.',
             `A JSON array has at most ${limits.batchItemsMax} items of at most ${limits.bodyBytesMax} bytes. An NDJSON stream may be of any length, a line of it has at most ${limits.lineBytesMax} bytes; read the results while you send, because the server reads no further than its answers are taken.`,
             'In a cluster an array is answered with a session token in its header, a stream with one in its lines.',
-            'The order of items does not decide which of two with the same id is stored. An idempotency key covers a JSON array item by item; for NDJSON give every line an `id` instead.',
+            'The puts of a key take effect in the order of their items. The order of items does not decide which of two with the same id is stored. An idempotency key covers a JSON array item by item; for NDJSON give every line an `id` instead.',
           ].join('\n\n'),
           headers: Type.Object({ ...SpaceHeader, ...IdempotencyHeader, ...SessionHeader }),
           querystring: Type.Object({ ...SpaceQuery, ...AckQuery }, { additionalProperties: false }),

@@ -11,6 +11,7 @@ import { exchangesAmong, exchangesQuoting, missedExchanges } from '../erasure/qu
 import type { UnfinishedDeletions } from '../erasure/unfinished-deletions.js';
 import type { KeyPlanner } from '../keyed/key-planner.js';
 import { hasKey, keyedFormat, versionIn, writesKey } from '../keyed/keyed-writes.js';
+import { keyWrittenBy, PutOrder, refusalAfter } from '../keyed/put-order.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
 import { BatchParts, oncePerSpace } from './batch-parts.js';
 import type { CommitLog, LogWrite } from './commit-log.js';
@@ -135,18 +136,28 @@ export class WritePath {
     const accepted = new BatchParts<AcceptedItem>(this.#locks);
     const later: (readonly [index: number, generation: number])[] = [];
     const levelOf = oncePerSpace((space) => this.levelOf(space, options.ack));
+    // The keys of the items that were not appended at once. Their later puts must not overtake these.
+    const delayedKeys = new Set<string | undefined>();
     for (const [index, draft] of drafts.entries()) {
       try {
         if (generations && generations[index] !== this.#generationOf(draft.space)) throw deletedMeanwhile(draft.space);
         const level = levelOf(draft.space);
-        const prepared = this.#planStore(draft, itemKey(options.idempotencyKey, firstItem + index), options);
+        const prepared =
+          delayedKeys.size > 0 && delayedKeys.has(keyWrittenBy(draft))
+            ? undefined
+            : this.#planStore(draft, itemKey(options.idempotencyKey, firstItem + index), options);
+        if (prepared?.kind === 'append') {
+          accepted.add(prepared.write, { index, level, outcome: prepared.outcome });
+          continue;
+        }
         // Items that are stored already, and items that must wait, are handled one by one below.
-        if (prepared.kind === 'settled' || prepared.kind === 'wait')
-          later.push([index, this.#generationOf(draft.space)]);
-        else accepted.add(prepared.write, { index, level, outcome: prepared.outcome });
+        later.push([index, this.#generationOf(draft.space)]);
       } catch (error) {
         results[index] = refusal(error);
+        if (!refusalAfter(results[index])) continue;
       }
+      const key = keyWrittenBy(draft);
+      if (key !== undefined) delayedKeys.add(key);
     }
     let done: Promise<unknown> = Promise.all(
       accepted.all.map(async ({ writes, items, locks }) => {
@@ -157,11 +168,15 @@ export class WritePath {
         });
       }),
     );
+    const order = later.length > 0 ? new PutOrder(drafts) : undefined;
     // An item whose id or key is being written, by this batch or another request, is decided after that write.
     for (const [index, generation] of later) {
       const idempotencyKey = itemKey(options.idempotencyKey, firstItem + index);
       const [draft, ofItem] = [drafts[index]!, idempotencyKey === undefined ? options : { ...options, idempotencyKey }];
-      const decide = async () => (results[index] = await this.store(draft, ofItem, generation).catch(refusal));
+      const decide = async (): Promise<void> => {
+        const refused = order?.refusalOf(index, results);
+        results[index] = refused ?? (await this.store(draft, ofItem, generation).catch(refusal));
+      };
       done = this.waitingStores.track(draft.space, done.then(decide));
     }
     await done;

@@ -16,6 +16,7 @@ import type { BatchResult, Durability, StoreResult, WriteOptions } from '../engi
 import { isIndeterminate, refusal } from '../engine/refusals.js';
 import type { WithoutPrimary } from '../engine/without-primary.js';
 import { hasKey, isRepeatable } from '../keyed/keyed-writes.js';
+import { PutOrder } from '../keyed/put-order.js';
 import { ackMessage } from '../messages/ack-levels.js';
 import { storeResultOf } from '../messages/from-message.js';
 import { draftMessage } from '../messages/to-message.js';
@@ -229,13 +230,19 @@ export async function storeBatch(
     ).catch((error: unknown) => refusal(mayBeStored && error instanceof EngramError ? refusedLater(error) : error));
   };
   // The puts of one key keep their order, also if one of them has to be sent again.
-  const lastPuts = new Map<unknown, Promise<void>>();
+  let order: PutOrder | undefined;
+  const lastPuts = new Map<string, Promise<void>>();
+  const sendInOrder = async (index: number): Promise<void> => {
+    const refused = order?.refusalOf(index, results);
+    if (refused === undefined) await send(index);
+    else results[index] ??= refused;
+  };
   const alone = (index: number): Promise<void> => {
-    const key = keyOf(drafts[index]!);
-    if (typeof key !== 'string') return send(index);
-    const name = `${drafts[index]!.space} ${key}`;
-    const sent = lastPuts.get(name)?.then(() => send(index)) ?? send(index);
-    lastPuts.set(name, sent);
+    order ??= new PutOrder(drafts);
+    const key = order.keys[index];
+    if (key === undefined) return send(index);
+    const sent = lastPuts.get(key)?.then(() => sendInOrder(index)) ?? sendInOrder(index);
+    lastPuts.set(key, sent);
     return sent;
   };
   const together = async (): Promise<void> => {

@@ -1,0 +1,59 @@
+/**
+ * The puts of one batch take effect in their order for each key. So a put is not made after an earlier one of its key that may
+ * still happen, by itself or in a retry: that one would replace it.
+ */
+import { EngramError } from '@engram/kernel';
+import type { MemoryDraft } from '@engram/memory';
+import type { BatchResult } from '../engine/engine-types.js';
+import { slotLock } from '../engine/key-locks.js';
+import { hasKey, slotWrittenBy } from './keyed-writes.js';
+
+type Refused = Extract<BatchResult, { outcome: 'refused' }>;
+
+/** Names the key that a draft writes, with its space. Undefined if it has no key, or an invalid one. */
+export function keyWrittenBy(draft: MemoryDraft): string | undefined {
+  try {
+    return hasKey(draft) ? slotLock(draft.space, slotWrittenBy(draft)) : undefined;
+  } catch (error) {
+    if (error instanceof EngramError) return undefined;
+    throw error;
+  }
+}
+
+/** The result of a put that must not follow one with the given result. Undefined if it may follow. */
+export function refusalAfter(earlier: BatchResult | undefined): Refused | undefined {
+  if (earlier?.outcome !== 'refused' || !earlier.error.retryable) return undefined;
+  const { indeterminate: _, ...details } = earlier.error.details;
+  const message = 'This item was not stored, because an earlier put in its batch has failed.';
+  const hint = 'Send the refused items again, in their order.';
+  return { outcome: 'refused', error: new EngramError(earlier.error.code, message, { hint, details }) };
+}
+
+/** Which items of a batch write the same key. */
+export class PutOrder {
+  /** By item. */
+  readonly keys: readonly (string | undefined)[];
+  /** By item, the last one before it with the same key. */
+  readonly #previous = new Map<number, number | undefined>();
+
+  constructor(drafts: readonly MemoryDraft[]) {
+    this.keys = drafts.map(keyWrittenBy);
+    const lastOfKey = new Map<string, number>();
+    for (const [index, key] of this.keys.entries()) {
+      if (key === undefined) continue;
+      this.#previous.set(index, lastOfKey.get(key));
+      lastOfKey.set(key, index);
+    }
+  }
+
+  /** Undefined if the item may be stored. The earlier items of its key must have their results. */
+  refusalOf(index: number, results: readonly BatchResult[]): Refused | undefined {
+    let earlier = this.#previous.get(index);
+    while (earlier !== undefined && results[earlier]?.outcome === 'refused') {
+      const refusal = refusalAfter(results[earlier]);
+      if (refusal) return refusal;
+      earlier = this.#previous.get(earlier);
+    }
+    return undefined;
+  }
+}
