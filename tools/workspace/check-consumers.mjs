@@ -16,6 +16,8 @@ const tools = [
   'esbuild@0.27.7',
   ...(isNightly ? ['vitest@3.2.4', 'vite@6.4.1', 'webpack@5.102.1'] : []),
   'typescript@5.9.3',
+  // docs/platforms.md names this as the oldest compiler.
+  'oldest-typescript@npm:typescript@5.0.4',
   '@types/node@20',
   'fast-check@4',
   'express-session@1',
@@ -32,6 +34,7 @@ const entries = libraries.flatMap(({ name, exports }) =>
     .filter((path) => path !== './package.json')
     .map((path) => name + path.slice(1)),
 );
+const typedForOldest = /^@engram\/(?:swim|discovery|placement|replication|gossip|conflict|query|cluster)\b/;
 const modules = [
   ['assert', 'node:assert'],
   ['hooks', 'node:async_hooks'],
@@ -80,6 +83,10 @@ const files = {
     .filter((name) => name !== '@engram/conflict/testing')
     .map((name, at) => `export * as entry${at} from '${name}';`)
     .join('\n'),
+  'oldest.mts': entries
+    .filter((name) => typedForOldest.test(name) && name !== '@engram/conflict/testing')
+    .map((name, at) => `export * as entry${at} from '${name}';`)
+    .join('\n'),
   'webpack.cjs': `require('webpack')({ target: 'node', mode: 'production', entry: './program.mjs', optimization: { minimize: false } }, (error, stats) => {
     console.log(error ?? stats.toString('errors-warnings'));
     process.exitCode = error || stats.hasErrors() ? 1 : 0;
@@ -117,8 +124,12 @@ async function checkRunners() {
     await check('node:test', ['--test', 'node-test.cjs']);
   }
   await check('both formats in one process', ['--no-experimental-require-module', 'formats.mjs']);
-  const tsc = ['node_modules/typescript/bin/tsc', '--noEmit', '--strict', '--target', 'es2022', '--types', 'node'];
+  const strict = ['--noEmit', '--strict', '--target', 'es2022', '--types', 'node'];
+  const tsc = ['node_modules/typescript/bin/tsc', ...strict];
   await check('TypeScript with "module": "commonjs"', [...tsc, '--module', 'commonjs', 'typed.ts'], { prints: '' });
+  // The compiler's own declarations would take most of the time.
+  const oldest = ['node_modules/oldest-typescript/bin/tsc', ...strict, '--lib', 'es2022', '--skipDefaultLibCheck'];
+  await check('TypeScript 5.0', [...oldest, '--module', 'nodenext', 'oldest.mts'], { prints: '' });
 }
 
 async function checkBundlers() {
