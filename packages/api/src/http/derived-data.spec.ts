@@ -1,7 +1,4 @@
-/**
- * Every response that is derived from memories, against a filter and a forget. The files are in docs/design/recall.md, each with its
- * own test.
- */
+/** Every response that is derived from memories, against a filter and a forget. The purge of each kind of file has its own test. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { httpNode, type HttpNode } from '../../test/http-node.js';
 import { someOf } from '../../../../tools/testing/test-tier.js';

@@ -27,7 +27,11 @@ interface Step {
 
 /**
  * Gives a partition that was never written its new follower or its new primary in one change of the map, without a learner and
- * without a message to its replicas. Most partitions of a small cluster are such.
+ * without a message to its replicas. Most partitions of a small cluster are such. A partition with even a few entries moves like
+ * a large one, because this way would leave its data with one replica fewer for a while.
+ *
+ * The new follower counts before it has any entry, so it must already be receiving another partition from this primary. A new node
+ * therefore gets its first replicas as learners.
  *
  * Invariant: the replicas that stay have every entry, and the only node that could add one has durably promised not to. So every
  * majority of the next replicas has all entries, whenever the change is chosen. A step that is given up leaves the primary
