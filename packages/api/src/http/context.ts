@@ -119,10 +119,11 @@ declare module 'fastify' {
     /** A POST that changes nothing if its answer is not read. */
     readonly answersReads?: boolean;
     /**
-     * Plain requests to this POST route skip the framework, with the body parsed or as bytes. The handler must return a promise,
-     * and use only `id`, `headers`, `query` and `body` of its request, and `code`, `header` and `serializer` of its reply.
+     * Plain requests to this route skip the framework: a POST with its body parsed or as bytes, or a GET, which is a `read`.
+     * Only the last segment of the path may be a parameter. The handler must return a promise, and use only `id`, `headers`,
+     * `params`, `query` and `body` of its request, and `code`, `header` and `serializer` of its reply.
      */
-    readonly shortPath?: 'json' | 'bytes';
+    readonly shortPath?: 'json' | 'bytes' | 'read';
     /** Traced although it has no `operation`. */
     readonly isTraced?: boolean;
     /** Errors of this route in addition to those of every route, for the OpenAPI document. */

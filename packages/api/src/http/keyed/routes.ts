@@ -29,6 +29,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
     {
       config: {
         operation: 'get',
+        shortPath: 'read',
         errors: ['space_not_found', 'memory_not_found', 'not_primary', 'unavailable', 'copy_behind', 'runs_alone'],
       },
       schema: {

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import type { FastifyReply } from 'fastify';
 
 /** Checks a complete request and calls its handler, or refuses it for overload. Undefined if the ordinary path must refuse it. */
-export type ShortRoute = (request: IncomingMessage, body: Buffer) => Begun | ShortResponse | undefined;
+export type ShortRoute = (request: IncomingMessage, body: Buffer | undefined) => Begun | ShortResponse | undefined;
 
 export interface ShortResponse {
   readonly status: number;

@@ -92,7 +92,7 @@ class ShortConnection {
   readonly #push = (part: Buffer | null): boolean => {
     if (part !== null) this.#body = this.#body === undefined ? part : Buffer.concat([this.#body, part]);
     else {
-      const begun = this.#route!(this.#request!, this.#body!);
+      const begun = this.#route!(this.#request!, this.#body);
       if (begun === undefined || 'status' in begun) this.#respond(begun);
       else {
         this.#begun = begun;

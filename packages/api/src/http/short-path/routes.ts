@@ -2,7 +2,7 @@
  * Calls the handlers of the busiest routes without the framework. The checks are those of the ordinary path, but refuse nothing:
  * a request that fails one goes to that path, which defines the errors. Only overload is refused here.
  */
-import type { IncomingMessage } from 'node:http';
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { notAdmitted, type OperationName, type RequestQueues } from '@engram/engine/internal/node';
 import type { Log } from '@engram/kernel';
 import { requestIdHeader } from '@engram/rpc/headers';
@@ -11,7 +11,7 @@ import type { Access } from '../../access/access.js';
 import type { Permission } from '../../access/roles.js';
 import { jsonOf } from '../../well-formed-json.js';
 import { largeAnswerBytes, type Admission } from '../admission.js';
-import { kindOf } from '../bodies.js';
+import { hasBody, kindOf } from '../bodies.js';
 import type { HttpServer } from '../context.js';
 import { faultOfEmbedding } from '../cross-origin.js';
 import { readShortJson, scanBytes } from '../json-body.js';
@@ -47,17 +47,32 @@ export interface FailedRequest {
   readonly operation: OperationName | undefined;
 }
 
+interface FoundRoute {
+  readonly params: object;
+  readonly searchParams: object;
+}
+
+interface KnownRoute {
+  readonly bytesMax: number;
+  readonly begin: ShortRoute;
+}
+
+/** Stands for the parameter at the end of a route's path. No URL has it. */
+const anySegment = ' ';
 const jsonType = /^application\/json(?:; ?charset=utf-8)?$/i;
 const printable = /^[ -~]*$/;
-const noQuery = Object.freeze({});
+const barePath: FoundRoute = { params: Object.freeze({}), searchParams: Object.freeze({}) };
+const holdsNothing = (): void => undefined;
 
 /** Serves the routes that have `config.shortPath`. Must be called before they are added. */
 export function addShortPath(server: HttpServer, parts: ShortPathParts): void {
-  const routes = new Map<string, { readonly bytesMax: number; readonly begin: ShortRoute }>();
+  const [reads, posts] = [new Map<string, KnownRoute>(), new Map<string, KnownRoute>()];
   server.addHook('onRoute', (route) => {
-    if (route.config?.shortPath === undefined) return;
+    // The framework adds a HEAD route with the same settings to each GET route.
+    if (route.config?.shortPath === undefined || route.method === 'HEAD') return;
     const bytesMax = Math.min(route.bodyLimit ?? parts.bodyBytesMax, scanBytes);
-    routes.set(route.url, { bytesMax, begin: shortRoute(server, route, parts) });
+    const routes = route.method === 'GET' ? reads : posts;
+    routes.set(route.url.replace(/:\w+$/, anySegment), { bytesMax, begin: shortRoute(server, route, parts) });
     const { handler } = route;
     route.handler = function (request, reply) {
       return begunOf(request.raw)?.finishWith(reply) ?? handler.call(this, request, reply);
@@ -65,17 +80,12 @@ export function addShortPath(server: HttpServer, parts: ShortPathParts): void {
   });
   const routeOf = (request: IncomingMessage): ShortRoute | undefined => {
     const { method, url = '', httpVersionMajor, httpVersionMinor } = request;
-    if (method !== 'POST' || httpVersionMajor !== 1 || httpVersionMinor !== 1) return undefined;
-    const queryAt = url.indexOf('?');
-    const route = routes.get(queryAt < 0 ? url : url.slice(0, queryAt));
+    if ((method !== 'GET' && method !== 'POST') || httpVersionMajor !== 1 || httpVersionMinor !== 1) return undefined;
+    const route = routeAt(method === 'GET' ? reads : posts, url);
     if (route === undefined) return undefined;
     const { headers } = request;
-    const bytes = Number(headers['content-length']);
     const isPlain =
-      bytes > 0 &&
-      bytes <= route.bytesMax &&
-      jsonType.test(headers['content-type'] ?? '') &&
-      headers['transfer-encoding'] === undefined &&
+      (method === 'GET' ? !hasBody(headers) : hasPlainBody(headers, route.bytesMax)) &&
       headers.expect === undefined &&
       headers.upgrade === undefined &&
       faultOfEmbedding(request) === undefined &&
@@ -87,17 +97,35 @@ export function addShortPath(server: HttpServer, parts: ShortPathParts): void {
     if (reason === undefined) return takePlainRequests(server.server, routeOf);
     parts.log.warn(
       { reason, node_js: process.version },
-      'node:http of this Node.js does not allow the short path; stores and recalls take more CPU time',
+      'node:http of this Node.js does not allow the short path; stores, reads and recalls take more CPU time',
     );
   });
+}
+
+/** The router still parses the URL. If it finds another route there, the parameter is missing, and its check fails. */
+function routeAt(routes: ReadonlyMap<string, KnownRoute>, url: string): KnownRoute | undefined {
+  const queryAt = url.indexOf('?');
+  const path = queryAt < 0 ? url : url.slice(0, queryAt);
+  return routes.get(path) ?? routes.get(path.slice(0, path.lastIndexOf('/') + 1) + anySegment);
+}
+
+function hasPlainBody(headers: IncomingHttpHeaders, bytesMax: number): boolean {
+  const bytes = Number(headers['content-length']);
+  const isJson = jsonType.test(headers['content-type'] ?? '');
+  return bytes > 0 && bytes <= bytesMax && isJson && headers['transfer-encoding'] === undefined;
 }
 
 function shortRoute(server: HttpServer, route: RouteOptions, parts: ShortPathParts): ShortRoute {
   const { access, admission, validators, admitClient } = parts;
   const { operation, shortPath } = route.config!;
-  const schema = route.schema as Record<'headers' | 'querystring' | 'body', object> & { operationId: string };
+  const schema = route.schema as Record<'headers' | 'querystring' | 'body', object> & {
+    operationId: string;
+    params?: object;
+  };
+  const method = route.method as 'GET' | 'POST';
   const permission = permissionOf(schema.operationId) as Permission;
   const areHeaders = validators.validate(schema.headers, 'headers');
+  const areParams: Validate = schema.params === undefined ? () => true : validators.validate(schema.params, 'params');
   const isQuery = validators.validate(schema.querystring, 'querystring');
   const isBody: Validate = shortPath === 'json' ? validators.validate(schema.body, 'body') : () => true;
   const handler = route.handler as unknown as (request: object, reply: ShortCall) => Promise<unknown>;
@@ -105,26 +133,32 @@ function shortRoute(server: HttpServer, route: RouteOptions, parts: ShortPathPar
 
   return (raw, bytes) => {
     const { headers, url = '' } = raw;
-    let query: unknown, body: unknown, leave: () => void;
+    let found: FoundRoute, body: unknown;
+    let leave = holdsNothing;
     try {
       admitClient?.();
       if (access !== undefined && access.knownClient(headers.authorization)?.may(permission) !== true) return undefined;
-      if (parts.queues.refuses(kind === 'store' ? 'write' : 'recall', () => likelySpace(raw, bytes))) {
+      // This saves parsing a body. A read has none, and is refused by its queue.
+      if (
+        bytes !== undefined &&
+        parts.queues.refuses(kind === 'store' ? 'write' : 'recall', () => likelySpace(raw, bytes))
+      ) {
         const id = parts.idOf(raw);
-        parts.onFailed(notAdmitted, { id, method: 'POST', url, operation });
+        parts.onFailed(notAdmitted, { id, method, url, operation });
         return refusalOf(id);
       }
-      query = url === route.url ? noQuery : server.findRoute({ method: 'POST', url })?.searchParams;
-      body = shortPath === 'json' ? readShortJson(bytes) : bytes;
-      if (!areHeaders(headers) || !isQuery(query) || !isBody(body)) return undefined;
-      leave = admission.enter(bytes.length, kind);
+      found = method === 'POST' && url === route.url ? barePath : server.findRoute({ method, url });
+      body = shortPath === 'json' ? readShortJson(bytes!) : bytes;
+      const isValid = areHeaders(headers) && areParams(found.params) && isQuery(found.searchParams) && isBody(body);
+      if (!isValid) return undefined;
+      if (bytes !== undefined) leave = admission.enter(bytes.length, kind);
     } catch {
       return undefined;
     }
     parts.onRequest();
     const id = parts.idOf(raw);
-    const call = new ShortCall(id, leave, (error) => parts.onFailed(error, { id, method: 'POST', url, operation }));
-    const request = { id, headers, query, body, raw };
+    const call = new ShortCall(id, leave, (error) => parts.onFailed(error, { id, method, url, operation }));
+    const request = { id, headers, params: found.params, query: found.searchParams, body, raw };
     try {
       call.result = handler(request, call);
     } catch (error) {

@@ -6,8 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { operationsAlone, type OperationsFor } from '@engram/engine/node';
 import { EngramError, parseNodeId } from '@engram/kernel';
+import fc from 'fast-check';
 import { pino } from 'pino';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { cases } from '../../../../../tools/testing/test-tier.js';
 import { httpNode } from '../../../test/http-node.js';
 import { openAccess } from '../../access/index.js';
 import { KeyAdmin } from '../../access/key-admin.js';
@@ -53,7 +55,9 @@ async function start(path: 'short' | 'ordinary', limits: HttpLimits = {}) {
       };
       const recall: typeof memory.recall = (...args) => memory.recall(...args);
       const storeBatch: typeof memory.storeBatch = (...args) => memory.storeBatch(...args);
-      return { store, recall, storeBatch, session: caller.header('x-token') } as typeof memory;
+      const get: typeof memory.get = (...args) => memory.get(...args);
+      const told = { session: caller.header('x-token'), staleReason: caller.header('x-doubt') };
+      return { store, recall, storeBatch, get, ...told } as typeof memory;
     };
     return {
       access: keys.access,
@@ -108,6 +112,7 @@ class Connection {
         text
           .replace(/\b[\da-f]{8}-[\da-z]+\b/g, 'ID')
           .replace(/(?<=Date: )\w{3}, \d\d \w{3} \d{4} [\d:]{8} GMT|(?<=content-length: )\d+/g, '')
+          .replace(/(?<=":key:[\w-]+:)[\da-f]+/g, '')
           .replace(/(?<="(?:stored_at|took_ms)":)[^,}]+/g, ''),
       ) as [string, string];
       this.#text = this.#text.slice(end);
@@ -136,6 +141,13 @@ const store = (headers: Headers = {}, fields: object = {}, query = ''): Buffer =
   post(`/api/v1/memory${query}`, draft(fields), headers);
 const recall = (body: object, query = '', headers: Headers = {}): Buffer =>
   post(`/api/v1/recall${query}`, body, headers);
+const read = (url: string, headers: Headers = {}): Buffer =>
+  Buffer.from(
+    `GET${post(url, '', { 'content-type': undefined, 'content-length': undefined, ...headers })
+      .toString('latin1')
+      .slice('POST'.length)}`,
+    'latin1',
+  );
 const get = 'GET /livez HTTP/1.1\r\nhost: localhost\r\n\r\n';
 const chunked = (text: string): string => `${text.length.toString(16)}\r\n${text}\r\n0\r\n\r\n`;
 const long = (count: number, space: string) =>
@@ -242,6 +254,21 @@ test.each<[what: string, path: 'short' | 'ordinary', status: number, bytes: Buff
   ['a recall in no space', 'ordinary', 404, recall({ cue: { text: 'cat' } }, '?space=nowhere')],
   ['a large response', 'ordinary', 200, recall({ cue: { text: 'cat' }, limit: 3 }, '?space=long')],
   ['a response that is written in turns', 'ordinary', 200, recall({ cue: { text: 'cat' } }, '?space=long')],
+  ['a put', 'short', 201, store({}, { id: undefined, key: 'a/b c' }, '?space=team-a')],
+  ['a read by id', 'short', 200, read('/api/v1/memory/first', { authorization: reader })],
+  ['a read by an escaped id', 'short', 200, read('/api/v1/memory/fir%73t?include=embedding')],
+  ['a read by key', 'short', 200, read('/api/v1/keyed-memory?key=a%2Fb+c&space=team-a', { authorization: limited })],
+  ['a read that may be stale', 'short', 200, read('/api/v1/memory/first', { 'x-doubt': 'no_lease' })],
+  ['a read of a missing id', 'ordinary', 404, read('/api/v1/memory/missing')],
+  ['a read without its key', 'ordinary', 400, read('/api/v1/keyed-memory')],
+  ['a read with a body', 'ordinary', 200, read('/api/v1/memory/first', { 'content-length': '0' })],
+  ['a read with a key for another space', 'ordinary', 404, read('/api/v1/memory/first', { authorization: limited })],
+  [
+    'a read by a page of another site',
+    'ordinary',
+    400,
+    read('/api/v1/memory/first', { 'sec-fetch-site': 'cross-site' }),
+  ],
 ])('both paths answer alike: %s', async (_what, path, status, bytes) => {
   const { result, ordinary: taken } = await onBoth(async (node) => {
     const response = await node.connect().send(bytes).response();
@@ -254,6 +281,68 @@ test.each<[what: string, path: 'short' | 'ordinary', status: number, bytes: Buff
   if (path === 'short') expect(taken).toBe(0);
   // What the parser refuses is no request.
   else if (short.state.arrived > 0) expect(taken).toBe(1);
+});
+
+test('both paths answer any read alike, whatever its input and its rights', async () => {
+  const mostly = <Value>(usual: Value, ...odd: Value[]) =>
+    fc.oneof({ weight: 6, arbitrary: fc.constant(usual) }, fc.constantFrom(...odd));
+  const anyText = fc.string({ unit: 'binary', maxLength: 8 }).map(encodeURIComponent);
+  const name = mostly(
+    'known',
+    'kn%6Fwn',
+    'missing',
+    '',
+    '%',
+    '%ff',
+    'batch',
+    '.',
+    '..',
+    'a/b',
+    'known#x',
+    'known;x',
+    'a'.repeat(2_000),
+  );
+  const path = fc.oneof(
+    name.map((id) => `/api/v1/memory/${id}?`),
+    name.map((key) => `/api/v1/keyed-memory?key=${key}&`),
+    anyText.map((text) => `/api/v1/memory/${text}?`),
+  );
+  const query = mostly(
+    'space=team-a',
+    '',
+    'space=A',
+    'space=nowhere',
+    'space=team-a&include=embedding',
+    'include=x',
+    'key=b',
+    'x',
+  );
+  const headers = fc.record({
+    authorization: mostly<string | undefined>(reader, limited, revoked, 'Bearer x', undefined),
+    host: mostly<string | undefined>('localhost', 'engram.example', undefined),
+    'x-memory-space': mostly<string | undefined>(undefined, 'team-a', 'team-b', '?'),
+    'x-engram-consistency': mostly<string | undefined>(undefined, 'linearizable', 'any', 'strong'),
+    'sec-fetch-site': mostly<string | undefined>(undefined, 'cross-site', 'same-origin'),
+  });
+  for (const fields of [{ id: 'known' }, { id: undefined, key: 'known' }]) {
+    const request = store({}, fields, '?space=team-a');
+    await onBoth((node) => node.connect().send(request).response());
+  }
+  let onShortPath = 0;
+  await fc.assert(
+    fc.asyncProperty(path, query, headers, async (start, rest, given) => {
+      vi.clearAllMocks();
+      const { ordinary: taken } = await onBoth(async (node) => {
+        const connection = node.connect();
+        const response = await connection.send(read(start + rest, given)).response();
+        connection.socket.destroy();
+        return response;
+      }, reportsOf);
+      if (taken === 0) onShortPath += 1;
+    }),
+    { numRuns: cases(400) },
+  );
+  expect(onShortPath).toBeGreaterThan(0);
 });
 
 test('a connection changes between the paths with each request', async () => {
