@@ -1,7 +1,7 @@
 /** A connection of a load generator. It does far less than an HTTP client, which leaves the cores to the servers. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { AnswerReader } from './answer-reader.js';
+import { AnswerReader } from '@engram/cli/bench';
 
 /** What is sent, and which answers are expected. */
 export interface Requests {

@@ -21,6 +21,7 @@ import { measurePeers, peerParts } from './figures/peers.js';
 import { measurePatterns } from './figures/patterns.js';
 import { measurePatternsRestart } from './figures/patterns-restart.js';
 import { measureIdempotency } from './figures/idempotency.js';
+import { keyMixParts, measureKeyMix } from './figures/key-mix.js';
 import { measureLongestTurn } from './figures/longest-turn.js';
 import { measurePurge } from './figures/purge.js';
 import { measurePuts } from './figures/puts.js';
@@ -42,6 +43,7 @@ import { corpusOfTurns } from './turns.js';
 import { fullSizes, quickSizes, shortSizes, withMemories, BenchContext, type Sizes } from './bench-context.js';
 
 const measurements: Readonly<Record<string, (world: BenchContext, parts: readonly string[]) => Promise<Figure>>> = {
+  'key-mix': measureKeyMix,
   batch: measureBatch,
   idempotency: measureIdempotency,
   puts: measurePuts,
@@ -76,6 +78,7 @@ const measurements: Readonly<Record<string, (world: BenchContext, parts: readonl
 };
 
 const figureParts = {
+  'key-mix': keyMixParts,
   peers: peerParts,
   overload: overloadParts,
   text: searchParts('text'),
@@ -86,7 +89,17 @@ const figureParts = {
 
 const groups = {
   writes: ['peers:rate', 'peers:client', 'peers:tail'],
-  aims: ['peers', 'text', 'vectors', 'filtered', 'mixed', 'million:text', 'million:start', 'million:failover'],
+  aims: [
+    'key-mix',
+    'peers',
+    'text',
+    'vectors',
+    'filtered',
+    'mixed',
+    'million:text',
+    'million:start',
+    'million:failover',
+  ],
 };
 
 const listOf = (lists: Readonly<Record<string, readonly string[]>>): string =>
@@ -108,6 +121,7 @@ ${listOf(figureParts)}
 Names for several:
 ${listOf(groups)}
 
+key-mix compares reads and puts by key with a bare HTTP server and with etcd.
 peers compares writes with etcd and PostgreSQL. text and vectors compare searches with PostgreSQL and pgvector, SQLite FTS5 and LanceDB.
 filtered compares the searches of one user with PostgreSQL. tantivy and hnswlib install those libraries with Python's pip.
 etcd and PostgreSQL must be on the path. A system that is absent is left out, with a note on how to install it.

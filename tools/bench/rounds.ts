@@ -56,6 +56,11 @@ export class Series {
     });
   }
 
+  /** A round that is not recorded. */
+  async warmUp(forMs: number): Promise<void> {
+    await new Series(this.#load, this.#callers).round(forMs);
+  }
+
   /** An open loop: requests are due at a fixed rate, and a latency begins when its request was due. */
   paced(perSecond: number, forMs: number): Promise<number> {
     this.#pace = `, ${perSecond} per second`;

@@ -94,6 +94,17 @@ describe('bench', () => {
     expect(await json(['list', '--space', 'measured'])).toMatchObject({ memories: [] });
   });
 
+  test.each(['500', 'max'])('reads and puts keys at the rate %s, and forgets only its own', async (rate) => {
+    const space = ['--space', `keyed-${rate}`];
+    await engram(['store', 'A bystander', '--key', 'bench-0', ...space]);
+    const flags = ['--workload', 'keys', '--keys', '50', '--connections', '4', '--rate', rate, '--duration', '400ms'];
+    const found = await json(['bench', ...flags, ...space]);
+    for (const kind of ['reads', 'updates', 'inserts']) expect(found[kind].refused).toEqual({});
+    expect(found.reads.answered).toBeGreaterThan(0);
+    if (rate !== 'max') expect(found.reads.answered + found.updates.answered + found.inserts.answered).toBe(200);
+    expect(await json(['list', ...space])).toMatchObject({ memories: [{ content: 'A bystander' }] });
+  });
+
   test('refuses a rate of 0', async () => {
     expect((await engram(['bench', '--rate', '0'])).code).toBe(2);
   });

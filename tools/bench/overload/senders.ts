@@ -1,7 +1,7 @@
 /** Callers that do not wait for each other: any number of requests can be in flight. */
 import { connect, type Socket } from 'node:net';
 import { EngramClient, type EngramError } from '@engram/client';
-import { AnswerReader } from '../answer-reader.js';
+import { AnswerReader } from '@engram/cli/bench';
 import { requestBytes, type Requests } from '../http-connection.js';
 import { keyOf } from '../peers/etcd-system.js';
 import { GrpcConnection, grpcMessage } from '../peers/grpc-connection.js';

@@ -13,7 +13,7 @@ const HEAD_BYTES = 9;
 /** It does not count flow control: a call must be small, and a connection must receive less than 1 GiB. */
 export class GrpcConnection {
   readonly #socket: Socket;
-  readonly #calls = new Map<number, { resolve(isAccepted: boolean): void; reject(error: Error): void }>();
+  readonly #calls = new Map<number, { resolve(response: Buffer | undefined): void; reject(error: Error): void }>();
   #headers: Buffer;
   #stream = -1;
   #unread: Buffer = Buffer.alloc(0);
@@ -52,7 +52,12 @@ export class GrpcConnection {
   }
 
   /** Resolves to whether the response has a message, which only a successful one has. */
-  call(message: Buffer): Promise<boolean> {
+  async call(message: Buffer): Promise<boolean> {
+    return (await this.respond(message)) !== undefined;
+  }
+
+  /** Resolves to the first frame of the response's message, if it has one. */
+  respond(message: Buffer): Promise<Buffer | undefined> {
     if (this.#socket.destroyed) return Promise.reject(new Error('the gRPC connection is closed'));
     this.#send(HEADERS, END_HEADERS, (this.#stream += 2), this.#headers);
     this.#headers = indexedHeaders;
@@ -87,7 +92,7 @@ export class GrpcConnection {
       if (end > bytes.length) break;
       const [type, flags, stream] = [bytes[at + 3]!, bytes[at + 4]!, bytes.readUInt32BE(at + 5)];
       if (type === DATA || type === RST_STREAM || (type === HEADERS && flags & END_STREAM)) {
-        this.#calls.get(stream)?.resolve(type === DATA);
+        this.#calls.get(stream)?.resolve(type === DATA ? bytes.subarray(at + HEAD_BYTES, end) : undefined);
         this.#calls.delete(stream);
       } else if ((type === SETTINGS || type === PING) && !(flags & ACK))
         this.#send(type, ACK, 0, bytes.subarray(type === PING ? at + HEAD_BYTES : end, end));

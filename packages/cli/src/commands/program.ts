@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { auditCommand } from './security/audit.js';
-import { benchCommand } from './server/bench.js';
+import { benchCommand } from './bench/command.js';
 import type { Cli } from './cli.js';
 import { backupCommand } from './backups/backup.js';
 import { capacityCommand } from './server/capacity.js';

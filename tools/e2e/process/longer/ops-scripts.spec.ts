@@ -148,6 +148,12 @@ const cases: readonly Case[] = [
     broken: [1, /FAILED/],
   },
   {
+    script: 'benchmark.sh',
+    args: ['--workload', 'keys', '--keys', '20', '--target-ops', '20', '--duration', '1'],
+    healthy: [0, /updates/],
+    broken: [1, /FAILED/],
+  },
+  {
     script: 'latency_test.sh',
     args: ['--target-ops', '50', '--duration', '2', '--p99', '60000'],
     healthy: [0, /PASS/],

@@ -6,10 +6,10 @@ const lengthHeader = /\r\ncontent-length: *(\d+)/i;
  * the server and the load share a machine, and the load must leave the processor to the server.
  */
 export class AnswerReader {
-  readonly #onAnswer: (status: number, body: Buffer) => void;
+  readonly #onAnswer: (status: number, body: Buffer, head: string) => void;
   #pending: Buffer | undefined;
 
-  constructor(onAnswer: (status: number, body: Buffer) => void) {
+  constructor(onAnswer: (status: number, body: Buffer, head: string) => void) {
     this.#onAnswer = onAnswer;
   }
 
@@ -25,12 +25,13 @@ export class AnswerReader {
       const headersEnd = bytes.indexOf(HEADERS_END, start);
       if (headersEnd === -1) break;
       const head = bytes.toString('latin1', start, headersEnd);
-      const length = lengthHeader.exec(head)?.[1];
+      const status = Number(head.slice(9, 12));
+      const length = status === 204 ? '0' : lengthHeader.exec(head)?.[1];
       if (length === undefined) throw new Error(`an answer without Content-Length: ${head.slice(0, 200)}`);
       const bodyStart = headersEnd + HEADERS_END.length;
       const end = bodyStart + Number(length);
       if (end > bytes.length) break;
-      this.#onAnswer(Number(head.slice(9, 12)), bytes.subarray(bodyStart, end));
+      this.#onAnswer(status, bytes.subarray(bodyStart, end), head);
       start = end;
     }
     this.#pending = start < bytes.length ? Buffer.from(bytes.subarray(start)) : undefined;

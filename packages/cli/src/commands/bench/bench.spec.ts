@@ -10,6 +10,16 @@ test('a duration without a unit is refused, because it would be milliseconds', a
   expect(await run(['bench', '--duration', '60'])).toMatchObject({ code: 2, err: expect.stringContaining('60s') });
 });
 
+test.each([
+  [['--keys', '10'], '--workload keys'],
+  [['--rate', 'max'], '--workload keys'],
+  [['--workload', 'keys', '--recalls', '0.5'], 'Leave out --recalls'],
+  [['--workload', 'keys', '--keys', '0'], '--keys 20000'],
+  [['--rate', '0'], '--rate 100'],
+])('%j is refused', async (flags, hint) => {
+  expect(await run(['bench', ...flags])).toMatchObject({ code: 2, err: expect.stringContaining(hint) });
+});
+
 test('what a node refuses is counted by its code, and times begin when a request was due', async () => {
   const forgotten: string[] = [];
   let stored = 0;

@@ -98,6 +98,11 @@ export class ApiClient {
     return new ApiClient({ ...this.#options, ...options });
   }
 
+  /** How this client calls its node, for a load generator that has connections of its own. */
+  get target(): ApiClientOptions {
+    return { ...this.#options, timeoutMs: this.timeoutMs };
+  }
+
   /** What a node answers at `/api/v1/<path>`, for those who only pass it on. */
   document(path: string): Promise<unknown> {
     return this.#json('GET', `/api/v1/${path}`);
