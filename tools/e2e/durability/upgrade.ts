@@ -23,7 +23,7 @@ import { buildRelease } from '../releases/build-release.js';
 import { root } from '../releases/releases.js';
 
 /** Those whose nodes work together with this build. */
-const releases = ['c714e0d3', '426f7972', '48a8a5d9', 'a24d4638', '915489ee', '38f1757c'];
+const releases = ['78e55136', 'c714e0d3', '426f7972', '48a8a5d9', 'a24d4638', '915489ee', '38f1757c'];
 
 const { values } = parseArgs({ options: { from: { type: 'string' }, release: { type: 'string', multiple: true } } });
 const chosen = values.release ?? releases;

@@ -16,6 +16,7 @@ import { freePorts } from '../harness/free-ports.js';
 import { engramCommand, startServerProcess } from '../harness/server-process.js';
 import { writeClusterDirectories } from './stored-cluster-data.js';
 import { writeDurableLog, writeLibraryNode, writeMapOfSets, writeStoreNode } from './stored-library-data.js';
+import { writeLastWriteMap, writeReplicatedLog } from './stored-replica-data.js';
 
 const spaces = ['travel', 'code', 'planned', 'dated', 'large', 'reused', 'keyed'];
 const clusterNames = ['one', 'two', 'three'] as const;
@@ -36,6 +37,11 @@ export async function writeStoredData(checkout: string, directory: string): Prom
       (await load(checkout, 'gossip')) as typeof Gossip,
       (await load(checkout, 'conflict')) as typeof Conflict,
       join(directory, 'sets'),
+    ),
+    flags: await writeLastWriteMap((await load(checkout, 'gossip')) as typeof Gossip, join(directory, 'flags')),
+    replicas: await writeReplicatedLog(
+      (await load(checkout, 'replication')) as typeof Replication,
+      join(directory, 'replicas'),
     ),
     service: await writeLibraryNode((await load(checkout, 'cluster')) as typeof Cluster, join(directory, 'service')),
     shop: await writeStoreNode(
