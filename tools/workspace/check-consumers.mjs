@@ -34,7 +34,7 @@ const entries = libraries.flatMap(({ name, exports }) =>
     .filter((path) => path !== './package.json')
     .map((path) => name + path.slice(1)),
 );
-const typedForOldest = /^@engram\/(?:swim|discovery|placement|replication|gossip|conflict|query|cluster)\b/;
+const typedForOldest = /^@engram\/(?:swim|discovery|placement|replication|gossip|conflict|query)\b/;
 const modules = [
   ['assert', 'node:assert'],
   ['hooks', 'node:async_hooks'],

@@ -253,7 +253,7 @@ export function resolveClusterNodeOptions(options: GivenNodeOptions, of = 'start
     ...(hasOnlyDeprecatedNames(options) && { hasDeprecatedNames: true }),
     ...(tokensAbove !== undefined && { tokensAbove }),
     expect,
-    keys: keys.map((key): Buffer => Buffer.from(key, 'base64')),
+    keys: keys.map((key) => Buffer.from(key, 'base64')),
     tls,
     preset,
     zone,

@@ -13,12 +13,7 @@ interface Caller {
   earlier: Map<number, Result> | undefined;
 }
 
-export type SavedReceipts = readonly [
-  caller: number,
-  lowestOpen: number,
-  expiresAt: number,
-  results: [number, Result][],
-][];
+export type SavedReceipts = readonly [caller: number, lowestOpen: number, expiresAt: number, [number, Result][]][];
 
 /** The results that callers may still ask for, so that a repeated call takes effect once. */
 export class Receipts {
