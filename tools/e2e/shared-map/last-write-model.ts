@@ -12,14 +12,17 @@ export interface Write {
   readonly seen: readonly Write[];
   /** Whether no planned fault may lose it. */
   isDurable: boolean;
+  /** Whether a wrong clock may have expired it while only its writer had it. */
+  mayHaveExpired?: boolean;
 }
 
 export class LastWriteModel {
   readonly writes: Write[] = [];
-  readonly #skewMs: number;
+  /** How far the clocks have ever been apart. */
+  skewMs: number;
 
   constructor(skewMs: number) {
-    this.#skewMs = skewMs;
+    this.skewMs = skewMs;
   }
 
   add(write: Omit<Write, 'id' | 'isDurable'>): Write {
@@ -41,9 +44,10 @@ export class LastWriteModel {
     for (const write of followed) for (const earlier of write.seen) followed.add(earlier);
     const lastSetMs = Math.max(...durable.filter(({ removes }) => !removes).map(({ atMs }) => atMs));
     // A hybrid clock may be a few milliseconds ahead of the fastest wall clock.
-    const isOutdated = ({ atMs }: Write): boolean => atMs + this.#skewMs + 5 < lastSetMs;
+    const isOutdated = ({ atMs }: Write): boolean => atMs + this.skewMs + 5 < lastSetMs;
     const open = writes.filter((write) => !followed.has(write));
-    const mayBeAbsent = durable.length === 0 || open.some((write) => write.removes && !isOutdated(write));
+    const mayRemove = (write: Write): boolean => write.mayHaveExpired || (write.removes && !isOutdated(write));
+    const mayBeAbsent = durable.length === 0 || open.some(mayRemove);
     // A set that nobody had seen may appear once the tombstones of all later writes are gone.
     const isEverRemoved = writes.some(({ removes }) => removes);
     const sets = open.filter((write) => !write.removes && (isEverRemoved || !isOutdated(write)));

@@ -2,6 +2,7 @@
 import type { LastWriteMap } from '@engram/gossip';
 import { partsOf } from '@engram/kernel/internal/node';
 import { LastWriteRecords } from '../../../packages/gossip/src/core/last-write/last-write-records.js';
+import { stampMsOf } from '../../../packages/gossip/src/core/last-write/write-text.js';
 import { LastWriteHandle } from '../../../packages/gossip/src/node/last-write-handle.js';
 import type { LinkListener } from '../../../packages/gossip/src/node/link.js';
 import { lastWriteContent } from '../../../packages/gossip/src/node/map-file-content.js';
@@ -11,8 +12,12 @@ import type { World } from './world.js';
 
 export interface ForgetfulMap {
   readonly map: LastWriteMap<number>;
+  /** The reasons of `peer-reported`, including those of the opening. */
+  readonly reports: readonly string[];
   /** Its records, without the heartbeats. */
   readonly content: () => string;
+  /** How far its latest write is ahead of its clock. */
+  readonly stampsAheadMs: () => number;
 }
 
 /** Stands for a port of the map's own, which a simulated host lacks: the peers are listed, and it compares with each. */
@@ -37,6 +42,8 @@ export async function openForgetful(
   const file = options.hasDirectory ? await world.settle(MapFile.open('data', 'map', content, host)) : undefined;
   const link = new (options.overSwim ? SwimLink : ListedLink)('map', swim!, host);
   const map = new LastWriteHandle<number>({ host, records, link, file, timing: {} });
+  const reports: string[] = [];
+  map.on('peer-reported', ({ reason }) => reports.push(reason));
   try {
     await world.settle(map.start(undefined));
   } catch (error) {
@@ -46,5 +53,11 @@ export async function openForgetful(
   }
   const compared = () => [...records.all()].filter(([tree]) => tree !== 'owners');
   const lines = () => compared().map(([tree, key]) => `${tree} ${key} ${records.textOf(tree, key)}`);
-  return { map, content: () => lines().sort().join('\n') };
+  const stamps = () => [...records.keysOf('writes')].map((key) => stampMsOf(records.textOf('writes', key)!));
+  return {
+    map,
+    reports,
+    content: () => lines().sort().join('\n'),
+    stampsAheadMs: () => Math.max(...stamps()) - host.wallClockMs(),
+  };
 }

@@ -1,7 +1,7 @@
 /** A map whose file or clock is wrong says so. */
 import { Counter } from '@engram/conflict';
 import { openSharedMap, type SharedMapOptions, type WriteOptions } from '@engram/gossip';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { World } from './world.js';
 
 async function open(world: World, index: number, options: SharedMapOptions = {}) {
@@ -72,4 +72,64 @@ test('maps without a merge report clocks that make a key expire on arrival', asy
   slow.set('key', 1, { ttlMs: 30_000 });
   await world.run(500);
   expect(reasons).toEqual([expect.stringContaining('ms ahead of'), expect.stringContaining('ms behind')]);
+});
+
+const hourMs = 3_600_000;
+
+async function openWithoutMerge(world: World, index: number) {
+  const reports: { peer: string; reason: string }[] = [];
+  const opening = openSharedMap(world.optionsOf(index)).then((opened) => {
+    opened.on('peer-reported', (report) => reports.push(report));
+    return opened;
+  });
+  return { map: await world.settle(opening), reports };
+}
+
+test('a clock that leaps past deadlines is reported, and its correction brings the keys back until they expire', async () => {
+  const world = new World(1, 2);
+  const [right, wrong] = [await openWithoutMerge(world, 0), await openWithoutMerge(world, 1)];
+  right.map.set('brief', 1, { ttlMs: 1_000 }).set('token', 1, { ttlMs: 30_000 });
+  wrong.map.set('user', 1, { ttlMs: 30_000, tied: true });
+  await world.run(100);
+  const changes: string[] = [];
+  wrong.map.on('change', ({ key, value }) => changes.push(`${key} ${value}`));
+  world.machines[1]!.clockAheadMs = 60_000;
+  await world.run(10_000);
+  expect(wrong.map.size).toBe(0);
+  expect(right.reports).toEqual([{ peer: '1', reason: expect.stringContaining('ms ahead of') }]);
+
+  world.machines[1]!.clockAheadMs = 0;
+  expect([...wrong.map.keys()]).toEqual(['token', 'user']);
+  await world.run(20_000);
+  expect(changes.slice(3)).toEqual(['token 1', 'user 1', 'token undefined', 'user undefined']);
+});
+
+test.each([
+  [hourMs, true],
+  [60_000, false],
+])('a write from a clock that is %i ms ahead causes one warning that names its writer: %s', async (aheadMs, warns) => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  onTestFinished(() => warn.mockRestore());
+  const world = new World(1, 4);
+  const maps = [await openWithoutMerge(world, 0), await openWithoutMerge(world, 1), await openWithoutMerge(world, 2)];
+  world.machines[1]!.clockAheadMs = aheadMs;
+  for (const index of [1, 0, 1, 2]) {
+    maps[index]!.map.set('key', index);
+    await world.run(1_000);
+  }
+  const ifWarns = (...items: unknown[]) => (warns ? items : []);
+  const ofWriter = { peer: '1', reason: expect.stringContaining('has made a write with a timestamp 60 minutes ahead') };
+  expect(maps.map(({ reports }) => reports)).toEqual([ifWarns(ofWriter), [], ifWarns(ofWriter)]);
+  const warnings = warn.mock.calls.filter(([, options]) => options?.code === 'ENGRAM_TIMESTAMP_AHEAD');
+  const naming = expect.stringContaining('the process 1:');
+  expect(warnings.map(([message]) => message)).toEqual(ifWarns(naming, naming));
+
+  // The writer learns of it after the correction, a newcomer from its source, and a restarted process from its file.
+  world.machines[1]!.clockAheadMs = 0;
+  world.crash(0);
+  const later = [maps[1]!, await openWithoutMerge(world, 3), await openWithoutMerge(world, 0)];
+  await world.run(3_000);
+  expect(later.map(({ reports }) => reports.map(({ reason }) => reason))).toEqual(
+    ['it holds', 'it has sent', 'it holds'].map((words) => ifWarns(expect.stringContaining(words))),
+  );
 });

@@ -5,6 +5,8 @@ import { createHost, type MapDisk } from '@engram/kernel/internal/node';
 
 type Handler = Parameters<SwimCarrier['handle']>[0];
 
+const requestMs = 10_000;
+
 interface Machine {
   readonly files: Map<string, { text: string; synced: number }>;
   handlers: Map<string, Handler>;
@@ -14,6 +16,8 @@ interface Machine {
   /** Only machines on the same side reach each other. */
   side: number;
   clockAheadMs: number;
+  /** Until then its event loop is blocked: timers and requests wait. */
+  blockedUntilMs: number;
 }
 
 export class World {
@@ -35,6 +39,7 @@ export class World {
       isCutOff: false,
       side: 0,
       clockAheadMs: 0,
+      blockedUntilMs: 0,
     }));
   }
 
@@ -63,6 +68,7 @@ export class World {
     const machine = this.machines[index]!;
     machine.life += 1;
     machine.handlers = new Map();
+    machine.blockedUntilMs = 0;
     for (const file of machine.files.values()) {
       file.synced += this.random.below(file.text.length - file.synced + 1);
       file.text = file.text.slice(0, file.synced);
@@ -109,11 +115,16 @@ export class World {
     const { life, handlers } = machine;
     const clock: Clock = {
       now: () => this.#clock.now(),
-      schedule: (at, run) =>
-        this.#clock.schedule(at, () => {
+      schedule: (at, run) => {
+        const fire = (): void => {
           this.#hasRun = true;
-          if (machine.life === life) run();
-        }),
+          if (machine.life !== life) return;
+          if (machine.blockedUntilMs <= this.nowMs) run();
+          else cancel = after(this.#clock, machine.blockedUntilMs - this.nowMs, fire);
+        };
+        let cancel = this.#clock.schedule(at, fire);
+        return () => cancel();
+      },
       soon: (run) => void clock.schedule(clock.now(), run),
     };
     const wait = (msMax: number): Promise<void> =>
@@ -128,6 +139,9 @@ export class World {
     };
     const travel = async (other: Machine): Promise<void> => {
       await wait(15);
+      const blockedMs = other.blockedUntilMs - this.nowMs;
+      if (blockedMs > 0) await new Promise<void>((resolve) => after(clock, Math.min(blockedMs, requestMs), resolve));
+      if (blockedMs > requestMs) throw Object.assign(new Error('blocked'), { code: 'deadline_exceeded' });
       if (machine.side !== other.side) throw new Error('split');
       if (machine.isCutOff || other.isCutOff || this.random.chance(this.lossRate)) throw new Error('lost');
     };

@@ -41,6 +41,8 @@ export type MapEffect =
   | { readonly kind: 'await-turn' }
   | { readonly kind: 'merged'; readonly from: string; readonly records: readonly Change[] }
   | { readonly kind: 'equal'; readonly peer: string }
+  /** `source` has made the write, or has only passed it on. */
+  | { readonly kind: 'stamps-ahead'; readonly source: string; readonly isWriter: boolean; readonly leadMs: number }
   /** Reports with the same `subject` repeat each other, although their reasons differ. */
   | { readonly kind: 'peer-reported'; readonly peer: string; readonly reason: string; readonly subject?: string };
 
@@ -63,6 +65,7 @@ const burstMaxMs = 5_000;
 
 /** Keeps a shared map equal to those of its peers: pushes changes at once, and repairs the rest by comparisons. */
 export class MapCore implements Core<MapEvent, MapEffect> {
+  readonly #self: string;
   readonly #records: Records;
   readonly #comparison: MapComparison;
   readonly #deltaPeers = new DeltaPeers();
@@ -89,6 +92,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
 
   /** @param self The name of this process in the peer lists of others. */
   constructor(self: string, records: Records, random: Random, options: GossipOptions = {}) {
+    this.#self = self;
     this.#records = records;
     this.#comparison = new MapComparison(records, this.#deltaPeers, random, options);
     this.#deferred = new DeferredMessages(this.#comparison);
@@ -134,6 +138,8 @@ export class MapCore implements Core<MapEvent, MapEffect> {
 
   handle(event: MapEvent | Wake, now: Instant): readonly MapEffect[] {
     this.#effects = [];
+    // A lead that no message has caused comes from the file, or from a clock that went back.
+    this.#checkStamps(this.#self, false);
     switch (event.kind) {
       case 'loaded':
         for (const change of event.changes) this.#comparison.loaded(change, true);
@@ -300,6 +306,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
 
   /** Acts on what the records of a peer have shown about its clock, and about the file of this process. */
   #checkMerges(peer: string, now: Instant): void {
+    this.#checkStamps(peer, false);
     const lifetimeMs = this.#records.takeMissed?.();
     const bytes =
       lifetimeMs === undefined ? undefined : this.#clocks.question(peer, this.#records.nowMs, lifetimeMs, now);
@@ -308,6 +315,11 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     if (key === undefined) return;
     const reason = `it has writes to ${key} that this process made and its file lacks, so the file seems to be an older copy or to have lost its end. The map takes them back, and goes on with a new actor`;
     this.#effects.push({ kind: 'peer-reported', peer, reason });
+  }
+
+  #checkStamps(source: string, isWriter: boolean): void {
+    const leadMs = this.#records.takeStampLead?.();
+    if (leadMs !== undefined) this.#effects.push({ kind: 'stamps-ahead', source, isWriter, leadMs });
   }
 
   #followUp(now: Instant): void {
@@ -386,6 +398,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
       if (part.kind !== 'records' || tree === undefined || !this.#records.trees.includes(tree)) continue;
       for (const [key, json] of part.records)
         if (!this.#merge(from, tree, key, json, isDelta)) this.#early.add({ tree, key, json, from, route }, now);
+      this.#checkStamps(from, route.hops === 0);
       for (const change of this.#passOn(from, route, isBurst, now)) {
         records.push(change);
         couldBeDelta ||= !isDelta && change.delta !== undefined;

@@ -26,6 +26,8 @@ export interface Records {
   mergeDelta?(tree: string, key: string, text: string): boolean;
   /** The lifetime of a key that had expired when it arrived, if there was one since the last call. */
   takeMissed?(): number | undefined;
+  /** How many milliseconds the timestamps are ahead of the wall clock, if they have leapt far ahead since the last call. */
+  takeStampLead?(): number | undefined;
   /** A key of which a peer had writes of this process that its file lacked, if there was one since the last call. */
   takeRegained?(): string | undefined;
   /** Whether there are records that releases before 0.3.0 do not know. */

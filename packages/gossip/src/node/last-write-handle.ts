@@ -4,6 +4,7 @@ import { checkValueSize } from '../core/cells.js';
 import { tickMs, type LastWriteRecords } from '../core/last-write/last-write-records.js';
 import { jsonOf } from '../core/last-write/write-text.js';
 import { ExpiryTimer } from './expiry-timer.js';
+import { warnOfUnchanged } from './frozen-values.js';
 import type { LastWriteMap, LastWriteMapEvents, SetOptions } from './last-write-map.js';
 import { checkedTtl, checkSendable, checkWritable, untilSaved } from './map-calls.js';
 import { MapDriver, type DriverParts } from './map-driver.js';
@@ -45,10 +46,7 @@ export class LastWriteHandle<Value> implements LastWriteMap<Value> {
       reported: (peer, reason) => this.#events.emit('peer-reported', { peer, reason }),
       notSaved: (error) => this.#events.emit('not-saved', { error }),
     });
-    this.#expiryTimer = new ExpiryTimer(parts.host, () => {
-      this.#advance();
-      this.#scheduleExpiry();
-    });
+    this.#expiryTimer = new ExpiryTimer(parts.host, () => this.#advance());
   }
 
   async start(signal: AbortSignal | undefined): Promise<void> {
@@ -63,7 +61,6 @@ export class LastWriteHandle<Value> implements LastWriteMap<Value> {
     records.opened();
     if (hasStoredRecords) await this.#dropObsolete();
     this.#advance();
-    this.#scheduleExpiry();
     records.onValue = (key, before, after) => this.#valueChanged(key, before, after);
     this.#stopTicking = every(this.#host.backgroundClock, tickMs, () => this.#tick());
     this.#host.clock.soon(() => this.#events.release());
@@ -84,7 +81,7 @@ export class LastWriteHandle<Value> implements LastWriteMap<Value> {
     const json = records.json(key);
     if (json === undefined) return undefined;
     const value = valueOfJson(json) as Value;
-    if (typeof value === 'object') this.#objects.set(key, value);
+    if (typeof value === 'object' && value !== null) this.#objects.set(key, value);
     return value;
   }
 
@@ -129,6 +126,7 @@ export class LastWriteHandle<Value> implements LastWriteMap<Value> {
     if (typeof tied !== 'boolean') throw new OptionsError('tied', `must be true or false, not ${describeValue(tied)}`);
     const json = jsonOfValue(value);
     checkValueSize(key, Buffer.byteLength(json));
+    if (options === undefined && value === this.#objects.get(key) && Object.isFrozen(value)) warnOfUnchanged();
     this.#advance();
     this.#records.set(key, json, ttlMs, tied);
     this.#written();
@@ -185,14 +183,17 @@ export class LastWriteHandle<Value> implements LastWriteMap<Value> {
 
   /** The records without the keys that have expired. */
   get #current(): LastWriteRecords {
-    const { nextExpiry } = this.#records;
-    if (nextExpiry !== Infinity && nextExpiry <= this.#host.wallClockMs()) this.#advance();
+    const { lastExpiry, nextExpiry } = this.#records;
+    if (lastExpiry === 0 && nextExpiry === Infinity) return this.#records;
+    const wallMs = this.#host.wallClockMs();
+    if (wallMs < lastExpiry || nextExpiry <= wallMs) this.#advance();
     return this.#records;
   }
 
   #advance(): void {
     this.#records.advance(preciseWallMs(this.#host));
     this.#driver.expired(this.#records.takeChanges());
+    this.#scheduleExpiry();
   }
 
   #scheduleExpiry(): void {

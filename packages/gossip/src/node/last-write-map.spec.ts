@@ -1,8 +1,9 @@
+import { deepStrictEqual } from 'node:assert';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { LastWriteRecords } from '../core/last-write/last-write-records.js';
 import { openSharedMap, type LastWriteMapOptions } from '../index.js';
 import { headerOf, lineOf } from './map-file-format.js';
@@ -176,4 +177,35 @@ test.each([
 
 test('a missing merge before the options is not taken for a map without one', async () => {
   await expect(openSharedMap(undefined as never, {})).rejects.toThrow('merge must be a function');
+});
+
+test('an array says how to change it, and is otherwise a plain one', async () => {
+  const rooms = await open();
+  const room = rooms.set('lobby', { users: ['bob', 'ann'], admins: ['eve'] }).get('lobby');
+  for (const change of [(users) => users.push('eve'), (users) => users.splice(0, 1), (users) => users.sort()])
+    expect(() => change(room.users)).toThrow(/frozen. Set a changed copy/);
+  expect(room.admins.sort()).toEqual(['eve']);
+  deepStrictEqual(room, { users: ['bob', 'ann'], admins: ['eve'] });
+  expect(room).toStrictEqual(structuredClone(room));
+  expect(inspect(room.users)).toBe("[ 'bob', 'ann' ]");
+  expect([...room.users].push('eve')).toBe(3);
+});
+
+test('to set the frozen object again causes a warning, unless it gets a deadline', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  onTestFinished(() => warn.mockRestore());
+  const warnings = () => warn.mock.calls.filter(([, options]) => options?.code === 'ENGRAM_FROZEN_VALUE');
+  const rooms = await open();
+  rooms.set('none', null).set('none', rooms.get('none')).set('lobby', { topic: 'old' });
+  rooms.set('lobby', rooms.get('lobby'), { ttlMs: 60_000 });
+  rooms.set('lobby', { ...rooms.get('lobby'), topic: 'new' });
+  expect(warnings()).toEqual([]);
+  rooms.set('lobby', rooms.get('lobby'));
+  expect(warnings()).toHaveLength(1);
+});
+
+test('a deadline that has passed is refused with advice', async () => {
+  const map = await open();
+  const refusal = { name: 'OptionsError', code: 'invalid_options', hint: expect.stringContaining('skip the write') };
+  expect(() => map.set('token', true, { ttlMs: -20 })).toThrow(expect.objectContaining(refusal));
 });

@@ -15,7 +15,8 @@ export function checkSendable(key: string): void {
 
 export function checkedTtl(ttlMs: number | undefined): number | undefined {
   if (ttlMs === undefined || (Number.isFinite(ttlMs) && ttlMs > 0)) return ttlMs;
-  throw new OptionsError('ttlMs', `must be a number of milliseconds above 0, not ${describeValue(ttlMs)}`);
+  const error = new OptionsError('ttlMs', `must be a number of milliseconds above 0, not ${describeValue(ttlMs)}`);
+  throw Object.assign(error, { hint: 'If the deadline has passed, skip the write, or delete the key.' });
 }
 
 export async function untilSaved(

@@ -9,7 +9,7 @@ import { ownersTree, replacedTree, tiedTree, type Change } from '../core/map-tre
 import type { OpeningResult } from '../core/opening.js';
 import type { Records } from '../core/records.js';
 import type { Link } from './link.js';
-import { openingError, warnOfHandover, warnOfSilence } from './map-problems.js';
+import { openingError, stampsReason, warnOfHandover, warnOfSilence, warnOfStamps } from './map-problems.js';
 import type { MapStatus } from './map-status.js';
 import { PeerWatch } from './peer-watch.js';
 
@@ -260,6 +260,13 @@ export class MapDriver {
     this.#handle.equal(peer);
   }
 
+  #reportStamps({ source, isWriter, leadMs }: Extract<MapEffect, { kind: 'stamps-ahead' }>): void {
+    const roleOfPeer = isWriter ? 'writer' : 'sender';
+    const reason = stampsReason(leadMs, source === this.#link.self ? 'self' : roleOfPeer);
+    warnOfStamps(this.#link.name, source, reason);
+    this.#handle.reported(source, reason);
+  }
+
   async #until(holds: () => boolean, ms: number): Promise<void> {
     if (!holds())
       await within(
@@ -318,6 +325,8 @@ export class MapDriver {
         return this.#handle.merged(effect.from, effect.records);
       case 'equal':
         return this.#equal(effect.peer);
+      case 'stamps-ahead':
+        return this.#reportStamps(effect);
       case 'peer-reported':
         return this.report(effect.peer, effect.reason, effect.subject);
     }

@@ -1,4 +1,4 @@
-/** The errors and warnings of a map that cannot get its content, or hand it over. */
+/** The errors and warnings of a map that cannot get its content, hand it over, or trust its timestamps. */
 import { EngramError } from '@engram/kernel';
 import { warnOnce } from '@engram/kernel/internal/node';
 import type { Outcome } from '../core/contacts.js';
@@ -52,4 +52,20 @@ export function warnOfHandover(name: string, silent: readonly string[], isSaved:
   const fate = isSaved ? 'stays in its directory until it opens again' : 'is lost';
   const message = `The map "${name}" has closed without handing over its content, because ${reason}. What only this process had ${fate}.`;
   process.emitWarning(message, { code: 'ENGRAM_NOT_HANDED_OVER' });
+}
+
+/** Why the timestamps of a map are far ahead, as a sentence about the process from which the first one came. */
+export function stampsReason(leadMs: number, role: 'writer' | 'sender' | 'self'): string {
+  const lead = `a timestamp ${Math.round(leadMs / 60_000)} minutes ahead of the clock of this process`;
+  const causes = {
+    writer: `it has made a write with ${lead}. One of the two clocks is wrong, or it has seen such a write before`,
+    sender: `it has sent a write with ${lead}. That clock is wrong, or the clock of the writer was`,
+    self: `it holds a write with ${lead}, from its file or from before that clock was set back`,
+  };
+  return `${causes[role]}. Until the clocks reach that time, concurrent writes have an arbitrary order`;
+}
+
+export function warnOfStamps(name: string, source: string, reason: string): void {
+  const message = `The map "${name}" reports the process ${source}: ${reason}. Synchronize the clocks. To restore the order at once, copy the keys to a map with another name.`;
+  process.emitWarning(message, { code: 'ENGRAM_TIMESTAMP_AHEAD' });
 }

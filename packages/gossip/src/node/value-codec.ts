@@ -2,6 +2,7 @@ import { describeValue, frozenJson, OptionsError } from '@engram/kernel';
 import { printable, printableIfText } from '@engram/kernel/internal/node';
 import { isBytes } from '@engram/kernel/internal/realms';
 import type { ValueCodec } from '../core/cells.js';
+import { explainFrozen } from './frozen-values.js';
 
 /** An immutable value that merges with others of its class. */
 export interface Mergeable<Value> {
@@ -94,7 +95,8 @@ export function jsonOfValue(value: unknown): string {
 }
 
 /** A frozen value from `jsonOfValue`. */
-export const valueOfJson = (json: string): unknown => decode(JSON.parse(json), true, printable);
+export const valueOfJson = (json: string): unknown =>
+  mapLeaves(JSON.parse(json), 0, (leaf) => untagged(leaf, printable), true);
 
 function encode(value: unknown, name: string, isTagged: boolean): unknown {
   if (value === undefined || value === null)
@@ -107,12 +109,13 @@ function encode(value: unknown, name: string, isTagged: boolean): unknown {
   return frozenJson(tagged, name);
 }
 
-function decode(json: unknown, isTagged: boolean, present = printableIfText): unknown {
-  if (!isTagged) return json;
-  return mapLeaves(json, 0, (leaf) => {
-    if (typeof leaf !== 'string' || !leaf.startsWith(tag)) return leaf;
-    return leaf[1] === tag ? leaf.slice(1) : present(new Uint8Array(Buffer.from(leaf.slice(2), 'base64')));
-  });
+function decode(json: unknown, isTagged: boolean): unknown {
+  return isTagged ? mapLeaves(json, 0, (leaf) => untagged(leaf, printableIfText)) : json;
+}
+
+function untagged(leaf: unknown, present: (bytes: Uint8Array) => Uint8Array): unknown {
+  if (typeof leaf !== 'string' || !leaf.startsWith(tag)) return leaf;
+  return leaf[1] === tag ? leaf.slice(1) : present(new Uint8Array(Buffer.from(leaf.slice(2), 'base64')));
 }
 
 /** Says yes for what is too deep, so that a value that contains itself ends the search, and is refused when it is encoded. */
@@ -121,15 +124,17 @@ function hasBytes(value: unknown, depth: number): boolean {
   return isContainer(value) && Object.values(value).some((inner) => hasBytes(inner, depth + 1));
 }
 
-function mapLeaves(value: unknown, depth: number, map: (leaf: unknown) => unknown): unknown {
+/** @param explains Whether arrays explain that they are frozen. That costs microseconds, so the many within another array do not. */
+function mapLeaves(value: unknown, depth: number, map: (leaf: unknown) => unknown, explains = false): unknown {
   if (!isContainer(value)) return map(value);
   if (depth === depthMax) throw new OptionsError('value', 'is nested too deeply, or contains itself');
-  const inner = (item: unknown): unknown => mapLeaves(item, depth + 1, map);
-  return Object.freeze(
-    Array.isArray(value)
-      ? value.map(inner)
-      : Object.fromEntries(Object.entries(value).map(([key, item]) => [key, inner(item)])),
-  );
+  if (Array.isArray(value)) {
+    const items = value.map((item) => mapLeaves(item, depth + 1, map));
+    if (explains) explainFrozen(items);
+    return Object.freeze(items);
+  }
+  const fields = Object.entries(value).map(([key, item]) => [key, mapLeaves(item, depth + 1, map, explains)]);
+  return Object.freeze(Object.fromEntries(fields));
 }
 
 function isContainer(value: unknown): value is object {

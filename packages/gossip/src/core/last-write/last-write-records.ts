@@ -97,6 +97,11 @@ export class LastWriteRecords implements Records {
     return Math.min(this.#writes.nextExpiry, this.#ties.table.nextExpiry);
   }
 
+  /** A clock that goes back before this time may bring keys back. 0 if none has expired. */
+  get lastExpiry(): number {
+    return Math.max(this.#writes.lastExpiry, this.#ties.table.lastExpiry);
+  }
+
   has(key: string): boolean {
     return this.#live(key) !== undefined;
   }
@@ -138,11 +143,11 @@ export class LastWriteRecords implements Records {
     this.#ties.write(key, text);
   }
 
-  /** Sets the wall clock, in milliseconds since 1970 with a fraction, and expires keys. */
+  /** Sets the wall clock, in milliseconds since 1970 with a fraction, and expires keys or brings them back. */
   advance(wallMs: number): void {
     this.#stamps.wallMs = wallMs;
-    this.#writes.expire();
-    this.#ties.table.expire();
+    this.#writes.advance();
+    this.#ties.table.advance();
     this.#replaced.advance(wallMs);
   }
 
@@ -228,6 +233,10 @@ export class LastWriteRecords implements Records {
 
   takeMissed(): number | undefined {
     return this.#writes.takeMissed() || this.#ties.table.takeMissed() ? clockSkewMsMax : undefined;
+  }
+
+  takeStampLead(): number | undefined {
+    return this.#stamps.takeLead();
   }
 
   #live(key: string): string | undefined {

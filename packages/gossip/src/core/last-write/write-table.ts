@@ -1,4 +1,5 @@
 import { LargeMap } from '../large-map.js';
+import { clockSkewMsMax } from '../peer-clocks.js';
 import type { Remains } from './horizon.js';
 import type { Stamps } from './stamps.js';
 import { Timetable } from './timetable.js';
@@ -20,7 +21,11 @@ export interface TableContext {
 /** An expired set keeps its value, because a slower clock still shows it. A large one counts as several tombstones. */
 const weightOf = (text: string): number => Math.ceil(text.length / 1_024);
 
-/** The latest write of each key. Tombstones and expired sets stay until the horizon reaches them. */
+/**
+ * The latest write of each key. Tombstones and expired sets stay until the horizon reaches them.
+ *
+ * Invariant: after `advance`, a set is expired exactly if the wall clock has reached its deadline, even if that clock went back.
+ */
 export class WriteTable implements Remains {
   readonly #context: TableContext;
   readonly #texts = new LargeMap<string>();
@@ -28,6 +33,7 @@ export class WriteTable implements Remains {
   readonly #deadlines = new Timetable();
   readonly #remains = new Timetable();
   #remainsWeight = 0;
+  #lastExpiry = 0;
   #hasMissed = false;
 
   constructor(context: TableContext) {
@@ -36,6 +42,11 @@ export class WriteTable implements Remains {
 
   get nextExpiry(): number {
     return this.#deadlines.next;
+  }
+
+  /** No expired set has a later deadline. 0 if none has expired. */
+  get lastExpiry(): number {
+    return this.#lastExpiry;
   }
 
   get remainsWeight(): number {
@@ -63,7 +74,7 @@ export class WriteTable implements Remains {
     return this.#ifLive(key, this.#texts.get(key));
   }
 
-  /** Whether a set had expired when it arrived, since the last call. */
+  /** Whether a set had expired when it arrived, or the clock has leapt past a deadline, since the last call. */
   takeMissed(): boolean {
     const hasMissed = this.#hasMissed;
     this.#hasMissed = false;
@@ -104,14 +115,33 @@ export class WriteTable implements Remains {
     return weight - this.#remainsWeight;
   }
 
-  expire(): void {
-    while (this.#deadlines.next <= this.#context.stamps.wallMs)
+  /** Follows the wall clock. */
+  advance(): void {
+    const { wallMs } = this.#context.stamps;
+    if (wallMs < this.#lastExpiry) this.#revive();
+    this.#hasMissed ||= this.#deadlines.next < wallMs - clockSkewMsMax;
+    while (this.#deadlines.next <= wallMs)
       for (const key of this.#deadlines.first()) {
         const text = this.#texts.get(key)!;
         this.#deadlines.remove(deadlineOf(text), key);
         this.#addRemains(key, text);
         this.#context.valueChanged(key, text, undefined);
       }
+  }
+
+  /** Peers have the same records, so no comparison would bring these sets back. */
+  #revive(): void {
+    this.#lastExpiry = 0;
+    for (const key of this.#expired) {
+      const text = this.#texts.get(key)!;
+      if (this.#isPastDeadline(text)) {
+        this.#lastExpiry = Math.max(this.#lastExpiry, deadlineOf(text));
+        continue;
+      }
+      this.#removeRemains(key, text);
+      this.#deadlines.add(deadlineOf(text), key);
+      this.#context.valueChanged(key, undefined, text);
+    }
   }
 
   #ifLive(key: string, text: string | undefined): string | undefined {
@@ -156,7 +186,10 @@ export class WriteTable implements Remains {
   }
 
   #addRemains(key: string, text: string): void {
-    if (!isDelete(text)) this.#expired.add(key);
+    if (!isDelete(text)) {
+      this.#expired.add(key);
+      this.#lastExpiry = Math.max(this.#lastExpiry, deadlineOf(text));
+    }
     this.#remains.add(keptFromMs(text), key);
     this.#remainsWeight += weightOf(text);
   }
