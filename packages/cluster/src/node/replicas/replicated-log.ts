@@ -1,7 +1,14 @@
 /** Commit log of a node in a cluster. A write is acknowledged once as many replicas have it as its level requires. */
 import { EngramError, type Hlc } from '@engram/kernel';
 import type { Lsn, WriteAheadLog } from '@engram/replication';
-import type { AckLevel, Position, ReplicationCore, SessionToken, WriteRefusal } from '@engram/replication/core';
+import {
+  ackLevels,
+  type AckLevel,
+  type Position,
+  type ReplicationCore,
+  type SessionToken,
+  type WriteRefusal,
+} from '@engram/replication/core';
 import type { ReplicationPerformer } from './replication-performer.js';
 import type { RequestOutcome } from '../calls/pending-requests.js';
 
@@ -237,12 +244,15 @@ function indeterminate(
     'Repeat the request with the same Idempotency-Key, or the same id: it is stored once, and the response reports its durability.';
   const had = `${durability.copies} ${durability.copies === 1 ? 'replica has' : 'replicas have'} it`;
   switch (reason) {
-    case 'timeout':
-      return new EngramError(
-        'deadline_exceeded',
-        `The write has not reached ack=${durability.requested} in time; so far ${had}. It may still become durable.`,
-        { hint, details },
-      );
+    case 'timeout': {
+      const { requested, reached } = durability;
+      // A primary acknowledges nothing without its lease, however many replicas have the write.
+      const isReached = reached !== undefined && ackLevels.indexOf(reached) >= ackLevels.indexOf(requested);
+      const message = isReached
+        ? `The primary could not confirm in time that it still leads, so it has not acknowledged the write; ${had}.`
+        : `The write has not reached ack=${requested} in time; so far ${had}.`;
+      return new EngramError('deadline_exceeded', `${message} It may still become durable.`, { hint, details });
+    }
     case 'deposed':
       return new EngramError(
         'unavailable',
