@@ -70,9 +70,26 @@ test('a client is not asked for its folders if the environment names the project
   expect(stored).toMatchObject([{ engram_project: 'named' }]);
 });
 
+const noFolder = () => {
+  throw new Error('no folders');
+};
+
 test('an agent is told if its client refuses to name its folders', async () => {
-  const { remember } = await connect('2025-11-25', () => {
-    throw new Error('no folders');
-  });
+  const { remember } = await connect('2025-11-25', noFolder);
   expect((await remember()).warning).toContain('belongs to no project');
+});
+
+test('a client that has given up a call for its folders is not asked again, and gets the project of the directory @slow', async () => {
+  const orDirectory = async (roots) => projectAt((await roots())[0] ?? 'directory');
+  const { stored, remember } = await connect(stateless, noFolder, orDirectory);
+  await expect(remember()).rejects.toThrow('no folders');
+  await remember();
+  await remember();
+  expect(stored).toMatchObject([{ engram_project: 'directory' }, { engram_project: 'directory' }]);
+});
+
+test('calls at the same moment all get the project of the folder', async () => {
+  const { stored, remember } = await connect(stateless, () => 'file:///clinic');
+  await Promise.all([remember(), remember(), remember()]);
+  expect(stored.map((metadata) => metadata.engram_project)).toEqual(Array(3).fill('file:///clinic'));
 });

@@ -12,6 +12,7 @@ import {
   type ServerContext,
 } from '@modelcontextprotocol/server';
 import type { Project } from '../origins.js';
+import { RootsRequests } from './roots-requests.js';
 
 /** Finds the project that the agent works in. `roots` asks the client for the URLs of its folders. */
 export type FindProject = (roots: () => Promise<readonly string[]>) => Promise<Project | undefined>;
@@ -40,6 +41,7 @@ export class ClientContexts {
   #namedProject: Project | undefined;
   /** The folders of a connection. The promise gives up after `rootsMs`. */
   #connectionRoots: Promise<readonly string[] | undefined> | undefined;
+  readonly #rootsRequests = new RootsRequests(rootsMs);
 
   constructor(server: McpServer['server'], findProject: FindProject | undefined) {
     this.#server = server;
@@ -60,8 +62,11 @@ export class ClientContexts {
     if (capabilities === undefined) return { name, ...(await this.#placeOfConnection()) };
     if (capabilities.roots === undefined) return { name, ...(await this.#placeAt([])) };
     const response = inputResponse(mcpReq.inputResponses, rootsKey);
-    if (response.kind !== 'roots') return inputRequired({ inputRequests: { [rootsKey]: inputRequired.listRoots() } });
-    return { name, ...(await this.#placeAt(urlsOf(response.roots))) };
+    const isRepeated = mcpReq.inputResponses !== undefined;
+    const given = response.kind === 'roots' ? urlsOf(response.roots) : undefined;
+    const roots = isRepeated ? this.#rootsRequests.answered(given) : await this.#rootsRequests.next();
+    if (roots === 'ask') return inputRequired({ inputRequests: { [rootsKey]: inputRequired.listRoots() } });
+    return { name, ...(await this.#placeAt(roots)) };
   }
 
   /** Resolves to true as soon as the search asks for folders. That search is then abandoned. */
