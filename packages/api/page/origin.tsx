@@ -3,8 +3,8 @@ import type { Memory } from '@engram/client';
 import { shorten } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
 import { useState } from 'preact/hooks';
-import { ownMetadataOf } from '../src/repeats/copies.js';
 import { LinkButton, Moment, Problem, sentence } from './common.js';
+import { metadataBeyondText } from './metadata-pairs.js';
 import { memory as node } from './node.js';
 import { useLoaded } from './state.js';
 
@@ -27,10 +27,7 @@ const valueCharacters = 80;
 /** The writer's own metadata, which tells apart two records with the same text. */
 export function Metadata({ memory }: { readonly memory: Memory }) {
   const [isOpen, setOpen] = useState(false);
-  const pairs = ownMetadataOf(memory).map(([key, value]) => ({
-    key,
-    text: typeof value === 'string' ? value : JSON.stringify(value),
-  }));
+  const pairs = metadataBeyondText(memory);
   if (pairs.length === 0) return null;
   const isLong = pairs.length > keysShown || pairs.some(({ text }) => text.length > valueCharacters);
   return (
