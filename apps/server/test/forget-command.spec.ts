@@ -23,12 +23,12 @@ function newSpace() {
   };
 }
 
-test('a memory with the same text stays, and the printed command forgets it', async () => {
+test('a memory with the same text stays, and the printed command forgets it once its id is filled in', async () => {
   const { client, forget, ids } = newSpace();
   for (const id of ['order-17', '-order-18']) await client.remember(content, { id });
   const { err } = await forget('order-17');
   expect(await ids()).toEqual(['-order-18']);
-  await lab.engram(/engram (forget .+)/.exec(err)![1].split(' '));
+  await lab.engram(/engram (forget .+)/.exec(err)![1].replace(/ID$/, '-order-18').split(' '));
   expect(await ids()).toEqual([]);
 });
 

@@ -80,9 +80,10 @@ test.each(someOf(['id', 'filter', 'tool', 'import']))(
         : (await engram('forget', ...(door === 'filter' ? ['--tag', 'rent', '--yes'] : [id]))).err;
     if (door === 'import') said = (await engram('import', join(lab.home, 'chat.jsonl'))).err;
     expect(await capture(records)).toHaveLength(2);
-    expect(said).toContain((await lab.list(space))[0].id);
+    const [exchange] = await lab.list(space);
+    expect(said).toContain(exchange.id);
     if (door === 'tool') return;
-    await lab.engram(/engram (forget [^`\n]+)/.exec(said)![1].split(' '));
+    await lab.engram(/engram (forget [^`\n]+)/.exec(said)![1].replace(/ID$/, exchange.id).split(' '));
     expect(await texts()).toEqual([unrelated]);
   },
 );

@@ -150,5 +150,5 @@ test('a correction names the other memories with the corrected text, which stay'
   const { engram, memory } = begin();
   for (const id of ['room-1', 'room-2']) await memory.remember('The heating is broken', { id });
   const { err } = await engram(['store', 'The heating works', '--supersedes', 'room-1']);
-  expect(err).toMatch(/if you mean those too: engram forget .*room-2\n$/);
+  expect(err).toMatch(/ {2}room-2 .*\nif you mean one of them too: engram forget .*ID\n$/);
 });

@@ -6,6 +6,8 @@ import { earlierVersionsOf, inheritedMetadata, isPinOf } from '../src/correction
 import type { Wire } from '../src/http/types.js';
 import { optOutPrefix } from '../src/opt-outs.js';
 import { factsOf, laterValueOf, nextGenerationOf, originKeys, unpinnedIdOf } from '../src/origins.js';
+import { withRepeats } from '../src/repeats/repeated-versions.js';
+import type { MemoryReads } from '../src/repeats/search.js';
 import { exchangesStating } from '../src/stating-exchanges.js';
 import { ask, memory as node } from './node.js';
 
@@ -69,18 +71,23 @@ export function isOverdue({ metadata = {} }: Memory): boolean {
   return (expiryOf({ metadata }) ?? Infinity) <= Date.now();
 }
 
-/** Also forgets the versions that Pin and Unpin have made it of, which would take its place. Returns how many exchanges of chats went too. */
+/** Also forgets the versions that Pin, Unpin and an agent's repeats have made it of, which would take its place. Returns how many exchanges of chats went too. */
 export async function forgetWithPins(memory: Memory): Promise<number> {
   const { id, space, metadata } = memory;
-  const going = [id];
-  let later = memory;
+  const pins = [memory];
   for (const earlier of earlierVersionsOf(metadata)) {
     const version = await node.get(earlier, { space });
     if (version === undefined) continue;
-    if (!isPinOf(later, version)) break;
-    going.unshift(earlier);
-    later = version;
+    if (!isPinOf(pins.at(-1)!, version)) break;
+    pins.push(version);
   }
+  const reads: MemoryReads = {
+    get: (each) => node.get(each, { space }),
+    search: (cue, limit) => node.recall(cue, { space, limit }),
+  };
+  const others = (await withRepeats(reads, pins)).slice(1).sort((a, b) => a.storedAtMs - b.storedAtMs);
+  // The shown version goes last, so that a forget that fails can be repeated.
+  const going = [...others.map((version) => version.id), id];
   const exchanges = await exchangesStating(node, going, { space });
   for (const each of going) await node.forget(each, { space });
   if (await laterValueOf(id, (slot) => node.get(slot, { space })))

@@ -16,7 +16,7 @@ const ofOneVersion: readonly string[] = [
 ];
 
 /** A version names this many of those before it. */
-const earlierMax = 50;
+export const earlierMax = 50;
 
 type Metadata<Value = unknown> = Readonly<Record<string, Value>>;
 

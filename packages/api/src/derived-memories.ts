@@ -1,18 +1,14 @@
 /**
- * A memory never changes, so Engram pins, unpins or moves one by storing it under another id. Such a memory is still the one
- * that its user knows, and a forget of either id takes it too. Equal text alone never leads here.
+ * A memory never changes, so Engram repeats, pins, unpins or moves one by storing it under another id. Such a memory is still
+ * the one that its user knows, and a forget of either id takes it too. Equal text alone never leads here.
  */
 import { createHash } from 'node:crypto';
 import { metadataKeys } from '@engram/memory/choices';
 import { earlierVersionsOf, isPinOf } from './corrections.js';
-import { unpinnedIdOf } from './origins.js';
+import { unpinnedIdOf, type Project } from './origins.js';
 import type { Copy } from './repeats/copies.js';
-import { nextVersionsOf, type Search } from './repeats/search.js';
-
-export interface MemoryReads {
-  readonly get: (id: string) => Promise<Copy | undefined>;
-  readonly search: Search;
-}
+import { withRepeats } from './repeats/repeated-versions.js';
+import { nextVersionsOf, type MemoryReads } from './repeats/search.js';
 
 /** Each step doubles the ids that are read. */
 const renamingsMax = 3;
@@ -29,8 +25,8 @@ export function renamedIdsOf(id: string): string[] {
   return [movedIdOf(id), unpinnedIdOf(id)].filter((next) => next !== undefined);
 }
 
-/** The stored memory of an id, followed by its pins. Empty if there is none. */
-export async function withDerivedMemories(reads: MemoryReads, id: string): Promise<Copy[]> {
+/** The stored memory of an id, followed by its pins and repeats. Empty if there is none. */
+export async function withDerivedMemories(reads: MemoryReads, id: string, project?: Project): Promise<Copy[]> {
   const first = await presentMemoryOf(reads, id);
   if (first === undefined) return [];
   const found = new Map([[first.id, first]]);
@@ -39,7 +35,7 @@ export async function withDerivedMemories(reads: MemoryReads, id: string): Promi
     if (found.size >= pinsMax) break;
     for (const pin of await pinsAround(reads, memory)) found.set(pin.id, pin);
   }
-  return [...found.values()];
+  return withRepeats(reads, [...found.values()], project);
 }
 
 async function presentMemoryOf({ get }: MemoryReads, id: string): Promise<Copy | undefined> {

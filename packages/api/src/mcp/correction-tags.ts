@@ -1,7 +1,7 @@
 import { pinnedTag } from '@engram/memory/choices';
 import { inheritedTags } from '../corrections.js';
 import { textKey, type Copy } from '../repeats/copies.js';
-import type { Statement } from './repeated-writes.js';
+import type { Statement } from '../repeats/statements.js';
 
 export const tagsMax = 64;
 

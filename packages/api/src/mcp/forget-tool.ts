@@ -3,12 +3,14 @@ import { z } from 'zod';
 import { previousVersionOf, withDerivedMemories } from '../derived-memories.js';
 import { groupBy } from '../group-by.js';
 import { inBatches } from '../in-batches.js';
-import { laterValueOf } from '../origins.js';
-import { areOfTwoProjects, isPersonal, textKey, type Copy } from '../repeats/copies.js';
-import { lookalikesOf } from '../repeats/lookalikes.js';
-import { callsAtOnce, latestVersionOf, unlessBug, type Search } from '../repeats/search.js';
+import { laterValueOf, type Project } from '../origins.js';
+import { hasOnlyTags, textKey, type Copy } from '../repeats/copies.js';
+import { currentCopiesOf, lookalikesOf } from '../repeats/lookalikes.js';
+import { callsAtOnce, latestVersionOf, remembering, unlessBug, type Search } from '../repeats/search.js';
+import { areEqualButForTags, isStatement, statementIn } from '../repeats/statements.js';
 import { exchangesStating } from '../stating-exchanges.js';
 import { tagsMax } from './correction-tags.js';
+import { isInReach, safeToForget } from './offered-copies.js';
 import { flag, text, texts, toolArguments } from './tool-arguments.js';
 import { idOf, loadCore, searchIn, whereOf, type Toolbox, type ToolCall, type Where } from './tool-call.js';
 import { resolveNames } from './tool-names.js';
@@ -17,6 +19,7 @@ import {
   aboutPresentVersion,
   forgottenAtOnceMax,
   sentences,
+  warningOfCopies,
   warningOfLookalikes,
   warningOfMentions,
   warningOfReturned,
@@ -28,14 +31,13 @@ const inputs = {
     .optional()
     .describe('Further ids'),
   dry_run: flag().optional().describe('Only say what would be deleted'),
-  // Programs that were written for earlier releases send it.
-  tags: texts(tagsMax).optional().describe('Ignored'),
+  tags: texts(tagsMax).optional().describe('Also forgets where its text was remembered with only these tags'),
 };
 
 const output = z.object({
   forgotten: z.boolean().describe('False if there was none'),
   would_forget: z.array(z.string()).optional(),
-  copies: z.number().optional().describe('Further memories that were deleted: those of `also`, and pins'),
+  copies: z.number().optional().describe('Further memories that were deleted: those of `also`, repeats and pins'),
   exchanges: z.number().optional().describe('Of chats that stored it'),
   same_text: z.array(memory).optional().describe('They stay'),
   similar: z.array(memory).optional(),
@@ -44,13 +46,17 @@ const output = z.object({
 
 type Given = z.infer<z.ZodObject<typeof inputs>> & { readonly space?: string | undefined };
 type Forgotten = z.infer<typeof output>;
+type Advice = Pick<Forgotten, 'same_text' | 'similar' | 'warning'>;
+
+const tagsWarning =
+  '`tags` selects only what remember has stored in the same project, and nothing that came by an import or the API.';
 
 export function registerForget({ server, space, run }: Toolbox): void {
   server.registerTool(
     'forget',
     {
       title: 'Forget',
-      description: 'Deletes a memory for good. Others with its text stay, and are named.',
+      description: 'Deletes a memory for good. Other records with its text stay, and are named.',
       inputSchema: toolArguments({ ...inputs, space }),
       outputSchema: output,
       annotations: { readOnlyHint: false, destructiveHint: true, idempotentHint: true, openWorldHint: false },
@@ -64,18 +70,30 @@ async function forget(call: ToolCall, given: Given): Promise<Forgotten> {
   const where = whereOf((await resolveNames(memories, { space: given.space })).space);
   const id = idOf('id', given.id);
   const ids = [id, ...(given.also ?? []).map((each) => idOf('also', each))];
-  const reads = { get: (each: string) => memories.get(each, where), search: searchIn(memories, where) };
-  const found = await inBatches(ids, callsAtOnce, (each) => withDerivedMemories(reads, each));
-  const going = new Set(found.flat().map((each) => each.id));
+  const { project } = call.reader;
+  const search = remembering(searchIn(memories, where));
+  const reads = { get: (each: string) => memories.get(each, where), search };
+  const withDerived = (each: string): Promise<Copy[]> => withDerivedMemories(reads, each, project);
+  const found = await inBatches(ids, callsAtOnce, withDerived);
+  const target = found[0]![0];
+  const tagged = given.tags === undefined ? [] : await copiesWithTags(search, found[0]!, given.tags, project);
+  const groups = [...found, ...(await inBatches(tagged, callsAtOnce, (copy) => withDerived(copy.id)))];
+  // Earlier versions go first, so that none of them counts again meanwhile.
+  const oldestFirst = groups.flat().sort((a, b) => a.storedAtMs - b.storedAtMs);
+  const going = new Set(oldestFirst.map((each) => each.id));
+  const current = await currentAmong(search, groups);
+  const advise = async (): Promise<Advice> => {
+    const advice = await adviceAbout(call, groups, current, where);
+    const missesCopies = given.tags !== undefined && advice.same_text !== undefined;
+    return { ...advice, ...textsOf({ warning: sentences(advice.warning, missesCopies && tagsWarning) }) };
+  };
   // The exchanges that the agent may not read go too, so they count.
   const exchanges = await exchangesStating(unfiltered, [...going], where);
-  const target = found[0]![0];
-  const targets = found.flatMap((memories) => memories.slice(0, 1));
   const absent = ids.filter((_, at) => at > 0 && found[at]!.length === 0);
   const missed = await inBatches([...new Set(absent)], callsAtOnce, (each) => aboutAbsent(each, reads.get));
 
   if (given.dry_run === true) {
-    const advice = await adviceAbout(call, targets, going, where);
+    const advice = await advise();
     const present = target === undefined ? await laterValueOf(id, reads.get) : undefined;
     const warning = sentences(present && aboutPresentVersion(present), ...missed, advice.warning);
     return { forgotten: false, would_forget: [...going, ...exchanges], ...advice, ...textsOf({ warning }) };
@@ -91,11 +109,41 @@ async function forget(call: ToolCall, given: Given): Promise<Forgotten> {
   };
   const present = await laterValueOf(id, reads.get);
   if (present === undefined) {
-    const advice = await adviceAbout(call, targets, going, where);
+    const advice = await advise();
     return { forgotten, ...counts, ...advice, ...textsOf({ warning: sentences(...missed, advice.warning) }) };
   }
   const outcome = others.length === 0 ? 'Nothing was deleted.' : `${id} was not deleted.`;
   return { forgotten: false, ...counts, warning: sentences(outcome, aboutPresentVersion(present), ...missed) };
+}
+
+/** The other statements of a text that have no tags but those of the forgotten memory and these. */
+async function copiesWithTags(
+  search: Search,
+  versions: readonly Copy[],
+  tags: readonly string[],
+  project: Project | undefined,
+): Promise<Copy[]> {
+  const copies = versions.length === 0 ? [] : await currentCopiesOf(search, versions[0]!.content);
+  const target = versions.find((version) => copies.some(({ id }) => id === version.id));
+  // A text that was remembered again after its correction is another memory.
+  if (target === undefined) return [];
+  return copies.filter(
+    (copy) =>
+      copy.id !== target.id &&
+      isStatement(copy) &&
+      hasOnlyTags(copy, [...target.tags, ...tags]) &&
+      areEqualButForTags(statementIn(copy), statementIn(target), project),
+  );
+}
+
+/** Those of the memories that no correction has replaced. None if the search fails, because they only decide on advice. */
+async function currentAmong(search: Search, groups: readonly Copy[][]): Promise<Copy[]> {
+  const stated = groups.filter((group) => group.some(isStatement));
+  const found = await inBatches(stated, callsAtOnce, async (group) => {
+    const copies = await currentCopiesOf(search, group[0]!.content).catch(unlessBug);
+    return group.filter((memory) => copies?.some(({ id }) => id === memory.id));
+  });
+  return found.flat();
 }
 
 /** Says why a further id deletes nothing, because the result would otherwise read as if all of them were gone. */
@@ -104,39 +152,52 @@ async function aboutAbsent(id: string, get: (id: string) => Promise<Copy | undef
   return present === undefined ? `There is no memory ${id}.` : `${id} was replaced. ${aboutPresentVersion(present)}`;
 }
 
-/** What stays of the forgotten memories. The forget holds whatever becomes of these searches. */
+/**
+ * What stays of the forgotten memories. The forget holds whatever becomes of these searches.
+ *
+ * @param groups Each is a memory, followed by what is derived from it.
+ * @param current Those of them that no correction had replaced.
+ */
 async function adviceAbout(
   { memories, reader }: ToolCall,
-  targets: readonly Copy[],
-  going: ReadonlySet<string>,
+  groups: readonly Copy[][],
+  current: readonly Copy[],
   where: Where,
-): Promise<Pick<Forgotten, 'same_text' | 'similar' | 'warning'>> {
+): Promise<Advice> {
+  const { project } = reader;
+  const going = new Set(groups.flat().map(({ id }) => id));
+  const targets = groups.flatMap((group) => group.slice(0, 1));
   const core = await loadCore();
-  const search = searchIn(memories, where);
+  const search = remembering(searchIn(memories, where));
   const remaining: Search = async (cue, limit) => {
     const answer = await search(cue, limit);
     return { ...answer, memories: answer.memories.filter((hit) => !going.has(hit.memory.id)) };
   };
   const get = async (id: string): Promise<Copy | undefined> => (going.has(id) ? undefined : memories.get(id, where));
-  const versions = await inBatches(targets, callsAtOnce, (target) =>
-    returnedVersion(get, remaining, target).catch(unlessBug),
+  const versions = await inBatches(groups.flat(), callsAtOnce, (memory) =>
+    returnedVersion(get, remaining, memory).catch(unlessBug),
   );
   const returned = distinct(versions.filter((version) => version !== undefined));
   const texts = groupBy(targets, ({ content }) => textKey(content)).map(([first]) => first!);
   const found = await inBatches(texts, callsAtOnce, async (target) => {
     const lookalikes = await lookalikesOf(search, target, going, (text) => core.analyse(text).terms).catch(unlessBug);
-    const isInReach = (other: Copy): boolean => isPersonal(target) || !areOfTwoProjects(other, target, reader.project);
+    const inReach = (others: readonly Copy[]): Copy[] => others.filter((other) => isInReach(other, target, project));
     const { sameText = [], similar = [], chats = [], isComplete = false } = lookalikes ?? {};
-    return { sameText, similar: similar.filter(isInReach), chats: chats.filter(isInReach), isComplete };
+    const counting = sameText.some(isStatement)
+      ? await currentCopiesOf(remaining, target.content).catch(unlessBug)
+      : [];
+    const offered = safeToForget(counting ?? [], current, project);
+    return { sameText: inReach(sameText), offered, similar: inReach(similar), chats: inReach(chats), isComplete };
   });
   const sameText = found.flatMap((each) => each.sameText);
+  const offered = found.flatMap((each) => each.offered).filter((copy) => !returned.some(({ id }) => id === copy.id));
   const isNamed = ({ id }: Copy): boolean => [...sameText, ...returned].some((other) => other.id === id);
   const similar = distinct(found.flatMap((each) => each.similar)).filter((other) => !isNamed(other));
   const warning = sentences(
     ...returned.map(warningOfReturned),
-    warningOfLookalikes('the same text', sameText, where),
-    warningOfLookalikes('a similar text', similar, where),
-    warningOfMentions(distinct(found.flatMap((each) => each.chats)), where),
+    warningOfCopies('the same text', sameText, offered, where),
+    warningOfLookalikes('a similar text', similar),
+    warningOfMentions(distinct(found.flatMap((each) => each.chats))),
     found.some(({ isComplete }) => !isComplete) &&
       'Not all memories could be searched for its text. Recall it to check.',
   );

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { Copy } from '../repeats/copies.js';
 import { latestVersionOf } from '../repeats/search.js';
 import { listInOrder } from './ordered-list.js';
-import { count, text, toolArguments } from './tool-arguments.js';
+import { count, isNullWord, text, toolArguments } from './tool-arguments.js';
 import {
   filterOf,
   filters,
@@ -36,6 +36,7 @@ const output = z.object({
   memories: z.array(memory.extend({ superseded: z.boolean().optional() })),
   next: z.string().optional(),
   missing: z.string().optional(),
+  warning: z.string().optional(),
 });
 
 type Given = z.infer<z.ZodObject<typeof inputs>> & { readonly space?: string | undefined };
@@ -52,7 +53,7 @@ export function registerList({ server, space, run }: Toolbox): void {
       outputSchema: output,
       annotations: { readOnlyHint: true, openWorldHint: false },
     },
-    (given, context) => run(context, (call) => list(call, given)),
+    (given, context) => run(context, async (call) => ({ ...(await list(call, given)), ...warningOfUnused(given) })),
   );
 }
 
@@ -104,6 +105,15 @@ async function list(call: ToolCall, given: Given): Promise<Listed> {
     ...(next !== undefined && { next }),
     ...(page.partial && { missing: 'possibly the latest writes; try again in a moment' }),
   };
+}
+
+function warningOfUnused({ id, around, order, cursor }: Given): Pick<Listed, 'warning'> {
+  const isGiven = (value: string | undefined): boolean => value !== undefined && !isNullWord(value);
+  if (isGiven(id) && (isGiven(around) || isGiven(cursor)))
+    return { warning: 'With id, only that memory is listed: around and cursor have no effect.' };
+  if (isGiven(around) && isGiven(order))
+    return { warning: 'With around, the section has the order of its file: order has no effect.' };
+  return {};
 }
 
 type Filter = MemoryFilter & { readonly tag?: string };

@@ -18,9 +18,13 @@ export function memoriesOf(
 ): ToolMemories {
   const spaceOf = (space = defaultSpace ?? 'default'): SpaceId => parseSpaceId(space);
   return {
-    remember: (content, { space, tags = [], whenMs, metadata } = {}) =>
+    remember: (content, { space, id, tags = [], whenMs, metadata } = {}) =>
       measured('store', async () => {
-        const details = { ...(whenMs !== undefined && { whenMs }), ...(metadata && { metadata }) };
+        const details = {
+          ...(id !== undefined && { id: parseMemoryId(id) }),
+          ...(whenMs !== undefined && { whenMs }),
+          ...(metadata && { metadata }),
+        };
         return (await operations.store({ space: spaceOf(space), content, tags, ...details })).memory;
       }),
     recall: (cue, { space, limit = 10, explain = false } = {}) =>

@@ -1,17 +1,22 @@
-/** The tool `remember`. A correction replaces the memory that it names, and the result names those that resemble it. */
-import { describeValue, EngramError } from '@engram/kernel';
+/** The tool `remember`. A repeat continues the memory that it repeats, and a correction replaces the one that it names. */
+import { randomUUID } from 'node:crypto';
+import { describeValue, EngramError, Random, UlidFactory } from '@engram/kernel';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { z } from 'zod';
 import { inheritedMetadata } from '../corrections.js';
 import { escapesOptOut, marksOfProject, optOutsFor, type ListPage } from '../opt-outs.js';
-import { originKeys, withoutVersion } from '../origins.js';
+import { originKeys, withoutVersion, type Project } from '../origins.js';
 import { textKey, type Copy } from '../repeats/copies.js';
+import { currentCopiesOf } from '../repeats/lookalikes.js';
 import { relationOf } from '../repeats/projects.js';
-import { remembering, unlessBug } from '../repeats/search.js';
+import { remembering, unlessBug, type Search } from '../repeats/search.js';
+import { isStatement, markedId, rivalsOf, type Statement } from '../repeats/statements.js';
 import { taskWordsLabel } from '../repeats/task-words.js';
 import { correctionTags, tagsMax } from './correction-tags.js';
 import { correctionOrigin, newOrigin } from './new-origin.js';
-import { copiesLeftBy, knownCopies, repeatedBy, similarMemories, targetOf } from './repeated-writes.js';
+import { alsoReplacing, beforePinning, enriched, versionsRepeatedBy } from './next-version.js';
+import { isInReach, safeToForget } from './offered-copies.js';
+import { knownCopies, similarMemories, targetOf, unchangedBy } from './repeated-writes.js';
 import { text, texts, toolArguments } from './tool-arguments.js';
 import {
   idOf,
@@ -23,6 +28,7 @@ import {
   whereOf,
   type Toolbox,
   type ToolCall,
+  type ToolMemories,
   type Where,
 } from './tool-call.js';
 import { resolveNames } from './tool-names.js';
@@ -33,7 +39,7 @@ import {
   noProjectWarning,
   sentences,
   warningAbout,
-  warningOfLookalikes,
+  warningOfCopies,
 } from './write-warnings.js';
 
 /** A write goes ahead without the search for copies after this time, while the agent still waits. */
@@ -64,7 +70,6 @@ const output = z.object({
   expires: z.string().optional(),
   known: z.boolean().optional().describe('The text was already remembered'),
   masked: z.number().optional(),
-  // A correction replaces no copies. Programs that were written for earlier releases know the field.
   copies_replaced: z.number().optional(),
   same_text: z.array(memory).optional().describe('They have the corrected text, and stay'),
   similar: z.array(memory).optional().describe('If yours outdates one, remember yours again with supersedes'),
@@ -100,7 +105,8 @@ async function remember(call: ToolCall, given: Given): Promise<z.infer<typeof ou
   const { space, supersedes } = await resolveNames(memories, { space: given.space, supersedes: given.supersedes });
   const where = whereOf(space);
   const seen = supersedes === undefined ? undefined : await toSupersede(call, supersedes, where);
-  const search = remembering(searchIn(memories, { ...where, timeoutMs: copySearchMs }));
+  const timeLimited = { ...where, timeoutMs: copySearchMs };
+  const search = remembering(searchIn(memories, timeLimited));
   const asked = given.tags ?? [];
   const meant = seen && (await targetOf(search, seen, content, asked));
   const isForeign = meant !== undefined && project !== undefined && relationOf(meant.older, project) === 'other';
@@ -108,60 +114,100 @@ async function remember(call: ToolCall, given: Given): Promise<z.infer<typeof ou
   const older = target?.older;
   const expires = given.expires === undefined ? undefined : expiryOf(given.expires, given.tags);
   const tags = seen && older ? correctionTags({ content, tags: asked }, seen, older, expires !== undefined) : asked;
-  // A correction stays in the project of what it corrects, unless it is made personal.
-  const inherited =
-    older === undefined
-      ? newOrigin(content, asked, project)
-      : {
-          ...inheritedMetadata(older.metadata),
-          ...correctionOrigin(older, project),
-          ...newOrigin(content, asked, undefined),
-        };
-  const metadata = {
-    ...inherited,
-    ...(originKeys.project in inherited && { [originKeys.remembered]: true }),
-    ...textsOf({
-      [metadataKeys.writtenBy]: writer,
-      [metadataKeys.source]: source?.text,
-      [metadataKeys.key]: older?.metadata?.[metadataKeys.key],
-      [metadataKeys.supersedes]: target?.id,
-      [metadataKeys.expiresAt]: expires,
-    }),
-  };
-  const details = {
-    ...(tags.length > 0 && { tags }),
+  const own = textsOf({
+    [metadataKeys.writtenBy]: writer,
+    [metadataKeys.source]: source?.text,
+    [metadataKeys.expiresAt]: expires,
+  });
+  const metadataAfter = (version: Copy | undefined) => ({ ...originAfter(version, content, asked, project), ...own });
+  const statement = {
+    content,
+    tags,
     ...(given.when !== undefined && { whenMs: msOf('when', given.when) }),
-    ...(Object.keys(metadata).length > 0 && { metadata }),
+    metadata: metadataAfter(older),
   };
 
-  const statement = { content, ...details };
   const core = await loadCore();
-  const known = await knownCopies(search, statement);
+  const known = await knownCopies(search, statement, project);
   const similar = await similarMemories(search, statement, project, (text) => core.analyse(text).terms);
-  const changesText = older !== undefined && textKey(older.content) !== textKey(content);
-  const sameText = changesText ? await copiesLeftBy(search, older) : [];
-  const repeated = await repeatedBy(statement, known, () => memories.list({ order: 'newest', limit: 1, ...where }));
-  const stored = repeated ?? (await memories.remember(content, { ...details, ...where }));
+  const get = (id: string) => memories.get(id, timeLimited);
+  // The correction of an imported or an application's record belongs to that record.
+  const isStated = older === undefined || isStatement(await beforePinning(older, get));
+  const repeated = isStated ? await versionsRepeatedBy(statement, known, get, project) : [];
+  const { rivals, staying } = await copiesOfCorrected(search, older, content, project);
+  const linked = { ...statement, metadata: metadataAfter(older ?? repeated[0]) };
+  const next = alsoReplacing(enriched(linked, repeated), [...rivals, ...repeated]);
+  const listNewest = () => memories.list({ order: 'newest', limit: 1, ...where });
+  const mayBeUnchanged = repeated.length <= 1 && rivals.length === 0;
+  const unchanged = mayBeUnchanged ? await unchangedBy(statement, older ? known : repeated, listNewest) : undefined;
+  const stored = unchanged ?? (await store(memories, next, isStated, where));
 
-  const onlySimilar = similar.filter(({ id }) => !sameText.some((copy) => copy.id === id));
+  const onlySimilar = similar.filter(({ id }) => ![...staying, ...rivals].some((copy) => copy.id === id));
   const isShared = older !== undefined && (await isSeenElsewhere(call, stored, where).catch(unlessBug));
+  const offered = older === undefined ? [] : safeToForget(staying, [older], project);
   const warning = sentences(
     isForeign && foreignWarning,
     isShared && sharedWarning,
     call.lacksRoots && noProjectWarning,
     warningAbout(stored, asked, known, target, secrets, core),
-    warningOfLookalikes('the corrected text', sameText, where),
+    warningOfCopies('the corrected text', staying, offered, where),
   );
+  const wasKnown = known.length > 0 || (older !== undefined && older !== seen && older.content === content);
   return {
     id: stored.id,
     ...textsOf({ key: fields(stored, reader, 0).key }),
     stored_at: timestamp(stored.storedAtMs),
-    ...(known.length > 0 && { known: true }),
+    ...(wasKnown && { known: true }),
     ...(secrets > 0 && { masked: secrets }),
-    ...(sameText.length > 0 && { same_text: named(sameText, reader) }),
+    ...(rivals.length > 0 && { copies_replaced: rivals.length }),
+    ...(staying.length > 0 && { same_text: named(staying, reader) }),
     ...(onlySimilar.length > 0 && { similar: named(onlySimilar, reader) }),
     ...textsOf({ expires, warning }),
   };
+}
+
+/** The project and the links of a new memory. A later version stays in the project of the earlier one, unless it is made personal. */
+function originAfter(older: Copy | undefined, content: string, tags: readonly string[], project: Project | undefined) {
+  const origin =
+    older === undefined
+      ? newOrigin(content, tags, project)
+      : {
+          ...inheritedMetadata(older.metadata),
+          ...correctionOrigin(older, project),
+          ...newOrigin(content, tags, undefined),
+        };
+  return {
+    ...origin,
+    ...(originKeys.project in origin && { [originKeys.remembered]: true }),
+    ...textsOf({ [metadataKeys.key]: older?.metadata?.[metadataKeys.key], [metadataKeys.supersedes]: older?.id }),
+  };
+}
+
+/** The other current memories with the text of a corrected one: those that are one with it, and those that stay. */
+async function copiesOfCorrected(
+  search: Search,
+  older: Copy | undefined,
+  content: string,
+  project: Project | undefined,
+): Promise<{ readonly rivals: Copy[]; readonly staying: Copy[] }> {
+  if (older === undefined || textKey(older.content) === textKey(content)) return { rivals: [], staying: [] };
+  const current = (await currentCopiesOf(search, older.content).catch(unlessBug)) ?? [];
+  const rivals = rivalsOf(older, current, project);
+  const others = current.filter((copy) => copy.id !== older.id && !rivals.includes(copy));
+  return { rivals, staying: others.filter((copy) => isInReach(copy, older, project)) };
+}
+
+const ids = new UlidFactory(Random.fromSeed(randomUUID()));
+
+function store(memories: ToolMemories, statement: Statement, isStated: boolean, where: Where): Promise<Copy> {
+  const { content, tags = [], whenMs, metadata = {} } = statement;
+  return memories.remember(content, {
+    ...(isStated && { id: markedId(ids.next(Date.now()), statement) }),
+    ...(tags.length > 0 && { tags }),
+    ...(whenMs !== undefined && { whenMs }),
+    ...(Object.keys(metadata).length > 0 && { metadata }),
+    ...where,
+  });
 }
 
 const sharedWarning =

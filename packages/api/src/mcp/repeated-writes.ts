@@ -3,39 +3,29 @@ import { isDeepStrictEqual } from 'node:util';
 import { textStart } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/choices';
 import { earlierVersionsOf } from '../corrections.js';
-import type { Project } from '../origins.js';
+import { originKeys, type Project } from '../origins.js';
 import { closenessTo, type TermsOf } from '../repeats/close-texts.js';
 import { areOfTwoProjects, copyKey, hasOnlyTags, statedMs, textKey, type Copy } from '../repeats/copies.js';
 import { recallDistinct } from '../repeats/distinct.js';
 import { currentCopiesOf } from '../repeats/lookalikes.js';
 import { relationOf } from '../repeats/projects.js';
 import { cueCharactersMax, latestVersionOf, unlessBug, type Search } from '../repeats/search.js';
-
-/** What an agent wants to have remembered. */
-export interface Statement {
-  readonly content: string;
-  readonly tags?: readonly string[];
-  readonly whenMs?: number;
-  readonly metadata?: Copy['metadata'];
-}
+import { isMarked, type Statement } from '../repeats/statements.js';
+import { statementOf } from '../repeats/task-words.js';
+import { taskWordListOf } from './next-version.js';
 
 const similarMax = 3;
 const dayMs = 86_400_000;
 
 /** The current copies that tell of the same event. None if the search fails: a further copy is better than a lost write. */
-export async function knownCopies(search: Search, { content, whenMs, metadata = {} }: Statement): Promise<Copy[]> {
+export async function knownCopies(search: Search, statement: Statement, project: Project | undefined): Promise<Copy[]> {
+  const { content, whenMs, metadata = {} } = statement;
   const key = copyKey({ content, metadata });
   const copies = await currentCopiesOf(search, content).catch(unlessBug);
   return (copies ?? [])
     .filter((memory) => memory.id !== metadata[metadataKeys.supersedes] && copyKey(memory) === key)
-    .filter((memory) => !areOfTwoProjects(memory, { metadata }))
+    .filter((memory) => !areOfTwoProjects(memory, { metadata }, project))
     .filter((memory) => whenMs === undefined || (statedMs(memory) ?? whenMs) === whenMs);
-}
-
-/** The other current memories with the text of one that is corrected. None if the search fails. */
-export async function copiesLeftBy(search: Search, corrected: Copy): Promise<Copy[]> {
-  const copies = await currentCopiesOf(search, corrected.content).catch(unlessBug);
-  return (copies ?? []).filter(({ id }) => id !== corrected.id);
 }
 
 /** The current memories that say nearly the same, and that the statement may outdate. None if the search fails. */
@@ -74,35 +64,62 @@ export async function targetOf(search: Search, named: Copy, content: string, tag
   // A repetition, which then finds the correction that it has made.
   if (textKey(latest.content) === textKey(content) && earlierVersionsOf(latest.metadata)[0] === named.id)
     return { id: named.id, older: named };
+  // Repeats have replaced it, or have replaced this very correction.
+  if (isMarked(latest) && [named.content, content].some((text) => textKey(text) === textKey(latest.content)))
+    return { id: latest.id, older: latest };
   const older = tags.length === 0 || hasOnlyTags(latest, [...tags, ...named.tags]) ? latest : named;
   return { id: older.id, older, overtaken: latest };
 }
 
 /**
- * The memory that this very call has stored before, if storing it again would change nothing. A statement without a time says
- * that it holds now, so it repeats only the newest memory of its space: after 5 and 6, another 5 is news. So is a statement
+ * The memory that says all of the statement already, if storing it would change nothing. A statement without a time says
+ * that it holds now, so only the newest memory of its space says as much: after 5 and 6, another 5 is news. So is a statement
  * after a day, for filters by time and for the time to live of a space.
  *
  * @param listNewest Lists the space by time, newest first.
  */
-export async function repeatedBy(
-  { content, tags = [], whenMs, metadata = {} }: Statement,
+export async function unchangedBy(
+  statement: Statement,
   known: readonly Copy[],
   listNewest: () => Promise<{ readonly memories: readonly Copy[]; readonly partial?: boolean }>,
 ): Promise<Copy | undefined> {
   const nowMs = Date.now();
+  const { whenMs, metadata } = statement;
+  const [corrected] = earlierVersionsOf(metadata);
   const equal = known.filter(
     (copy) =>
-      copy.content === content &&
-      isDeepStrictEqual(new Set(copy.tags), new Set(tags)) &&
-      isDeepStrictEqual({ ...copy.metadata }, metadata) &&
+      (corrected === undefined ? saysAll(copy, statement) : isSameCorrection(copy, statement)) &&
       nowMs - copy.storedAtMs < dayMs,
   );
   if (equal.length === 0) return undefined;
   if (whenMs !== undefined) return equal.find((copy) => copy.whenMs === whenMs);
   // The place of a correction in its history does not depend on its time.
-  if (metadataKeys.supersedes in metadata) return equal[0];
+  if (corrected !== undefined) return equal[0];
   const page = await listNewest().catch(unlessBug);
   const newest = page?.partial === true ? undefined : page?.memories[0];
   return equal.find((copy) => copy.id === newest?.id && Math.abs(nowMs - copy.whenMs) < dayMs);
+}
+
+function saysAll(copy: Copy, { content, tags = [], metadata }: Statement): boolean {
+  const taskWords = taskWordListOf(copy.content);
+  return (
+    taskWordListOf(content).every((word) => taskWords.includes(word)) &&
+    tags.every((tag) => copy.tags.includes(tag)) &&
+    isDeepStrictEqual(withoutLinks(copy.metadata), withoutLinks(metadata))
+  );
+}
+
+function isSameCorrection(copy: Copy, statement: Statement): boolean {
+  return (
+    copy.tags.length === new Set(statement.tags).size &&
+    statementOf(copy.content) === statementOf(statement.content) &&
+    earlierVersionsOf(copy.metadata).includes(earlierVersionsOf(statement.metadata)[0]!) &&
+    saysAll(copy, statement)
+  );
+}
+
+const linkKeys: readonly string[] = [metadataKeys.supersedes, metadataKeys.earlierVersions, originKeys.firstVersion];
+
+function withoutLinks(metadata: Copy['metadata'] = {}): Record<string, unknown> {
+  return Object.fromEntries(Object.entries(metadata).filter(([key]) => !linkKeys.includes(key)));
 }

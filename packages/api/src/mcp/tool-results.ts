@@ -106,7 +106,7 @@ export const recalled = memory.extend({
   context: z.boolean().optional().describe('No match itself: the reply to one'),
   copies: z.number().optional().describe('How often this text is stored'),
   same_text: z.array(z.string()).optional().describe('Ids of copies that are not shown'),
-  // A correction concerns only the memory that it names. Programs that were written for earlier releases know the field.
+  // Never set: a correction does not concern a record that stays apart. Programs of earlier releases know the field.
   corrected_by: z.string().optional(),
 });
 

@@ -37,7 +37,8 @@ export function warningAbout(
     target?.older.tags.includes(pinnedTag) === true && aboutPin(stored, askedTags),
     searchable < length &&
       `Only the first ${searchable} of ${length} characters are searchable. Remember the rest in shorter parts.`,
-    lasting !== undefined && `The copy ${lasting.id} outlasts this one. To let the text expire, forget that copy.`,
+    lasting !== undefined &&
+      `The copy ${lasting.id} outlasts this one, so the text is recalled after this one has expired.`,
   );
 }
 
@@ -52,26 +53,37 @@ export function warningOfReturned(returned: Copy): string {
   return `Its earlier version ${returned.id} counts again: ${quoted(returned)}. Correct or forget that if it is outdated.`;
 }
 
-/** @param what What the memories have, such as "the same text". */
-export function warningOfLookalikes(what: string, memories: readonly Copy[], where: Where): string | false {
-  if (memories.length === 0) return false;
-  const subject =
-    memories.length === 1 ? `1 memory with ${what} stays` : `${memories.length} memories with ${what} stay`;
-  return `${subject}, and may be about something else. Only if the user means those too, ${forgetCallFor(memories, where)}.`;
+/**
+ * @param what What the memories have, such as "the same text".
+ * @param offered Those of them that are safe to forget.
+ */
+export function warningOfCopies(
+  what: string,
+  copies: readonly Copy[],
+  offered: readonly Copy[],
+  where: Where,
+): string | false {
+  if (offered.length === 0) return warningOfLookalikes(what, copies);
+  const [id, ...also] = offered.slice(0, forgottenAtOnceMax).map((memory) => memory.id);
+  const call = JSON.stringify({ id, ...(also.length > 0 && { also }), ...where });
+  const rest = offered.length > forgottenAtOnceMax ? ', whose result names the rest' : '';
+  return `${warningOfLookalikes(what, copies)} To end those that an agent has remembered here, call forget with ${call}${rest}.`;
 }
 
-export function warningOfMentions(exchanges: readonly Copy[], where: Where): string | false {
+/** Offers no call, because agents make the calls that they are offered. */
+export function warningOfLookalikes(what: string, { length }: readonly Copy[]): string | false {
+  if (length === 0) return false;
+  const subject = length === 1 ? `1 memory with ${what} stays` : `${length} memories with ${what} stay`;
+  return `${subject}, and may be about something else.`;
+}
+
+export function warningOfMentions(exchanges: readonly Copy[]): string | false {
+  const ids = exchanges.slice(0, forgottenAtOnceMax).map(({ id }) => id);
+  if (ids.length < exchanges.length) ids.push(`and ${exchanges.length - ids.length} more`);
   return (
     exchanges.length > 0 &&
-    `Chats with similar words stay. They may be about other things, so read them with list_memories. If the user wants every mention gone, ${forgetCallFor(exchanges, where)}.`
+    `Chats with similar words stay: ${ids.join(', ')}. They may be about other things; list_memories shows each.`
   );
-}
-
-function forgetCallFor(memories: readonly Copy[], where: Where): string {
-  const [id, ...also] = memories.slice(0, forgottenAtOnceMax).map((memory) => memory.id);
-  const call = JSON.stringify({ id, ...(also.length > 0 && { also }), ...where });
-  const rest = memories.length > forgottenAtOnceMax ? ', whose result names the rest' : '';
-  return `call forget with ${call}${rest}`;
 }
 
 export const aboutPresentVersion = (present: Copy): string =>

@@ -1,4 +1,4 @@
-/** Tells when memories have the same text. That decides how they are shown and named, and never what a call changes. */
+/** Tells when memories have the same text. That alone decides how they are shown and named, and never what a call changes. */
 import type { Memory } from '@engram/client';
 import { metadataKeys, pinnedTag } from '@engram/memory/choices';
 import { isStoredIn, originKeys, personal, type Project } from '../origins.js';

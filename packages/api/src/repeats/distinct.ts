@@ -4,6 +4,7 @@ import { metadataKeys } from '@engram/memory/choices';
 import { groupBy } from '../group-by.js';
 import { copyKey, projectIdOf, statedMs, type Copy } from './copies.js';
 import { windows, type Found, type Hit, type Search } from './search.js';
+import { isGeneratedId } from './statements.js';
 
 export interface DistinctHit extends Hit {
   /** All memories that were found with this text, `memory` among them. */
@@ -23,9 +24,6 @@ export interface DistinctOptions {
   /** Whether a hit is worth a place, given the better ones that have one, and all that were found. */
   readonly isWanted: (hit: Hit, chosen: readonly Hit[], found: readonly Hit[]) => boolean;
 }
-
-/** An id that a node or a client has made. Any other was chosen by the writer, and may say what the memory is about. */
-const generatedId = /^[0-9A-HJKMNP-TV-Z]{26}$/;
 
 export async function recallDistinct<Answer extends Found>(
   search: Search<Answer>,
@@ -73,7 +71,7 @@ function choose(found: readonly Hit[], { limit, isWanted }: DistinctOptions): Di
 function detailsOf(memory: Copy): string {
   const { id, tags, metadata = {} } = memory;
   return JSON.stringify([
-    generatedId.test(id) ? '' : id,
+    isGeneratedId(id) ? '' : id,
     tags.toSorted(),
     statedMs(memory),
     projectIdOf(memory),

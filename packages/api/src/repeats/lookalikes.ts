@@ -56,9 +56,14 @@ export async function lookalikesOf(
 }
 
 /** The memories with this text that no correction has replaced. */
-export async function currentCopiesOf(search: Search, content: string): Promise<Copy[]> {
+export function currentCopiesOf(search: Search, content: string): Promise<Copy[]> {
+  return copiesOf(search, content, false);
+}
+
+/** The memories with this text. */
+export async function copiesOf(search: Search, content: string, superseded = true): Promise<Copy[]> {
   const key = textKey(content);
-  const { found } = await recallByText(search, content, false);
+  const { found } = await recallByText(search, content, superseded);
   return found.filter((memory) => textKey(memory.content) === key);
 }
 

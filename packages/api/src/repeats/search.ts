@@ -3,6 +3,7 @@ import type { Cue } from '@engram/client';
 import { metadataKeys } from '@engram/memory/choices';
 import { earlierVersionsOf, laterVersionFilters } from '../corrections.js';
 import type { Copy } from './copies.js';
+import { isStatement } from './statements.js';
 
 export interface Hit {
   readonly memory: Copy;
@@ -23,6 +24,11 @@ export interface Found {
 
 /** A recall in one space. */
 export type Search<Answer extends Found = Found> = (cue: Cue, limit: number) => Promise<Answer>;
+
+export interface MemoryReads {
+  readonly get: (id: string) => Promise<Copy | undefined>;
+  readonly search: Search;
+}
 
 /** The limits of successive recalls, while copies fill them. The last is the most that a node returns. */
 export const windows = [25, 200, 1_000] as const;
@@ -54,11 +60,17 @@ async function correctionsOf(search: Search, { id }: Copy): Promise<Copy[]> {
   return found.memories.map(({ memory }) => memory);
 }
 
-/** The later versions of a memory whose own correction was forgotten or has expired. */
-async function versionsAfterGap(search: Search, { id, metadata }: Copy): Promise<Copy[]> {
-  const filters = laterVersionFilters(id, metadata);
-  const found = await Promise.all(filters.map((each) => search({ metadata: each, superseded: true }, windows[0])));
-  const versions = found.flatMap(({ memories }) => memories.map(({ memory }) => memory));
+/** The later versions of a memory whose own correction is gone, or which was replaced along with an equal statement. */
+async function versionsAfterGap(search: Search, memory: Copy): Promise<Copy[]> {
+  const { id } = memory;
+  const inChain = laterVersionFilters(id, memory.metadata).map((metadata) =>
+    search({ metadata, superseded: true }, windows[0]),
+  );
+  const listing = { match: { [metadataKeys.earlierVersions]: { eq: id } }, superseded: true };
+  // Nodes of early releases lack this filter.
+  const joined = isStatement(memory) ? search(listing, windows[0]).catch(unlessBug) : undefined;
+  const found = await Promise.all([...inChain, joined]);
+  const versions = found.flatMap((each) => each?.memories.map((hit) => hit.memory) ?? []);
   return versions.filter((version) => earlierVersionsOf(version.metadata).includes(id));
 }
 

@@ -50,19 +50,9 @@ test('a text that is remembered again is known, and only a repeated call stores 
   expect(first.known).toBeUndefined();
   expect(await remember(blue, { tags: ['mill'] })).toEqual({ ...first, known: true });
   expect(await count()).toBe(1);
-  expect(await remember(` ${blue.toLowerCase()}.`)).toMatchObject({ known: true });
-  expect(await count()).toBe(2);
+  expect(await remember(` ${blue.toLowerCase()}.`, { tags: ['mill'] })).toEqual({ ...first, known: true });
+  expect(await count()).toBe(1);
   expect((await newSpace().remember(blue)).known).toBeUndefined();
-});
-
-test('a fact with other words for its tasks is a copy, which a correction and a forget name', async () => {
-  const { call, remember, texts } = newSpace();
-  const first = await remember(`${blue}\nMatters for: release, ship`);
-  const copy = await remember(`${blue}\nMatters for: rollout`);
-  expect(copy.known).toBe(true);
-  expect((await remember(green, { supersedes: first.id })).same_text).toMatchObject([{ id: copy.id }]);
-  expect((await call('forget', { id: first.id })).same_text).toMatchObject([{ id: copy.id }]);
-  expect(await texts('rollout')).toEqual([`${blue}\nMatters for: rollout`]);
 });
 
 test('a correction keeps the metadata of the application, and not that of the earlier version', async () => {
@@ -124,21 +114,17 @@ test('events with the same words on different days are distinct, and leave room 
   expect(await count()).toBe(3);
 });
 
-test.each([2, 6, 210])('%i copies take one place, and the calls that forget names remove them all', async (many) => {
+test.each([2, 6, 210])('%i copies take one place, and forget names those that stay', async (many) => {
   const { copies, remember, call, recall, count } = newSpace();
   await copies(many, blue);
   await remember(noor);
   const hits = await recall('deploys');
   expect(hits).toMatchObject([{ content: blue, copies: many }, { content: noor }]);
 
-  let forgotten = 0;
-  for (let next: string | undefined = JSON.stringify({ id: hits[0].id }); next !== undefined; ) {
-    const result = await call('forget', JSON.parse(next));
-    forgotten += 1 + (result.copies ?? 0);
-    next = /call forget with (\{.*?\})/.exec(result.warning ?? '')?.[1];
-  }
-  expect(forgotten).toBe(many);
-  expect(await count()).toBe(1);
+  const { same_text, warning } = await call('forget', { id: hits[0].id });
+  expect(same_text).toHaveLength(Math.min(many - 1, 10));
+  expect(warning).toMatch(new RegExp(`^${many - 1} memor`));
+  expect(await count()).toBe(Math.min(many, 100));
 });
 
 test('a corrected text counts again when it is remembered again', async () => {
@@ -164,14 +150,6 @@ test('a correction may change only the case or the tags', async () => {
   const { store, remember, recall } = newSpace();
   const { id } = await remember('Ask Noor', { supersedes: await store('ask noor'), tags: ['mill'] });
   expect(await recall('noor')).toMatchObject([{ id, content: 'Ask Noor' }]);
-});
-
-test('forget takes the tags that earlier releases read, and deletes no more for them', async () => {
-  const { remember, call, count } = newSpace();
-  const { id } = await remember(blue, { tags: ['mill'] });
-  await remember(blue, { tags: ['yard'] });
-  expect(await call('forget', { id, tags: ['mill', 'yard'] })).toMatchObject({ forgotten: true });
-  expect(await count()).toBe(1);
 });
 
 test('among unrelated notes, a word finds only the note that has it', async () => {

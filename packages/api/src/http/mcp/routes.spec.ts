@@ -35,25 +35,23 @@ async function call(name: string, given: object, query = '') {
 
 const remember = async (more: object = {}) => (await call('remember', { content, ...more })).id;
 const store = async (more: object = {}) => (await node.engine.store({ space, content, tags: [], ...more })).memory.id;
-const callIn = (warning: string) => JSON.parse(/call forget with (\{.*?\})/.exec(warning)![1]);
 const ids = async () => new Set((await node.engine.list(space, { limit: 9 })).memories.map(({ id }) => id));
 
-test('forget leaves a memory that differs only in its id, and names the call that removes it', async () => {
+test('forget leaves a memory that differs only in its id, names it, and offers no call', async () => {
   await store({ id: 'order-17' });
   await store({ id: 'order-18' });
   const result = await call('forget', { id: 'order-17' });
   expect(await ids()).toEqual(new Set(['order-18']));
   expect(result).toMatchObject({ forgotten: true, same_text: [{ id: 'order-18' }] });
   expect(result.copies).toBeUndefined();
-
-  await call('forget', callIn(result.warning));
-  expect(await ids()).toEqual(new Set());
+  expect(result.warning).not.toContain('call forget');
 });
 
 test('forget names a similar memory, and leaves it', async () => {
   const id = await store();
   const similar = await store({ content: `${content} on Fridays` });
-  expect(await call('forget', { id })).toMatchObject({ similar: [{ id: similar }] });
+  const warning = expect.not.stringContaining('call forget');
+  expect(await call('forget', { id })).toMatchObject({ similar: [{ id: similar }], warning });
   expect(await ids()).toEqual(new Set([similar]));
 });
 
@@ -118,7 +116,7 @@ test('a correction leaves a memory that differs only in its id, and names it', a
   await store({ id: 'room-2' });
   const result = await call('remember', { content: 'Room 1 is closed', supersedes: 'room-1' });
   expect(result.same_text).toMatchObject([{ id: 'room-2' }]);
-  expect(callIn(result.warning)).toEqual({ id: 'room-2' });
+  expect(result.warning).not.toContain('call forget');
   expect((await call('recall', { query: 'pipeline' })).memories).toMatchObject([{ id: 'room-2' }]);
   expect((await call('list_memories', { id: 'room-2' })).memories[0].superseded).toBeUndefined();
 });
@@ -148,6 +146,14 @@ test('the tools show the metadata that tells two records apart', async () => {
 test('a call of remember that is repeated at once stores one memory', async () => {
   const id = await remember();
   expect(await call('remember', { content })).toMatchObject({ id, known: true });
+});
+
+test('a list says which of its arguments have no effect', async () => {
+  const metadata = { source: 'notes.md', [originKeys.position]: 1 };
+  const id = await store({ id: 'note.01234567.0123456789abcdef.0', metadata });
+  expect((await call('list_memories', { id, cursor: id })).warning).toContain('cursor have no effect');
+  expect((await call('list_memories', { around: id, order: 'newest' })).warning).toContain('order has no effect');
+  expect((await call('list_memories', { id, cursor: 'null' })).warning).toBeUndefined();
 });
 
 test('a value that returns is the present one', async () => {

@@ -1,12 +1,13 @@
 /** Moves facts from one project to another. Release 0.4.0 filed a correction under the project of what it corrected. */
 import { metadataKeys } from '@engram/memory/choices';
-import { movedIdOf } from '@engram/api/derived-memories';
+import { movedIdOf, withDerivedMemories } from '@engram/api/derived-memories';
 import type { Wire } from '@engram/api/http/types';
 import { factsOf, nextGenerationOf, originKeys, projectMetadata, type Project } from '@engram/api/origins';
 import type { Cli } from '../cli.js';
 import type { ApiClient } from '../connection/api-client.js';
 import { eachWithPrefix } from '../import/prefix-list.js';
-import { Tombstones } from '../import/tombstones.js';
+import { isAbsent, Tombstones } from '../import/tombstones.js';
+import { copyOf, searchWith } from './node-search.js';
 
 const chainKeys: readonly string[] = [metadataKeys.supersedes, metadataKeys.earlierVersions, originKeys.firstVersion];
 
@@ -18,9 +19,10 @@ const chainKeys: readonly string[] = [metadataKeys.supersedes, metadataKeys.earl
 export async function takeFacts(
   cli: Cli,
   client: ApiClient,
-  facts: readonly Wire<'Memory'>[],
+  named: readonly Wire<'Memory'>[],
   project: Project,
 ): Promise<number> {
+  const facts = await withDerivedVersions(client, named);
   const newIds = new Map<unknown, string>(facts.map(({ id }) => [id, movedIdOf(id)]));
   for (const { id, memory_space, content, tags, when, confidence, metadata: before = {} } of facts) {
     // Superseding the version of a key puts that key.
@@ -38,6 +40,23 @@ export async function takeFacts(
   for (const { id, memory_space: space, metadata = {} } of facts)
     if (!(metadataKeys.key in metadata)) exchanges += await client.forget(id, space);
   return exchanges;
+}
+
+/** A repeat or a pin that stayed behind would count again. */
+async function withDerivedVersions(client: ApiClient, facts: readonly Wire<'Memory'>[]): Promise<Wire<'Memory'>[]> {
+  const versions = new Map(facts.map((fact) => [`${fact.memory_space}/${fact.id}`, fact]));
+  for (const { id, memory_space: space } of facts) {
+    const get = (each: string) =>
+      client.get(each, space).then(copyOf, (error: unknown) => {
+        if (isAbsent(error)) return undefined;
+        throw error;
+      });
+    for (const version of await withDerivedMemories({ get, search: searchWith(client, space) }, id)) {
+      const key = `${space}/${version.id}`;
+      if (!versions.has(key)) versions.set(key, await client.get(version.id, space));
+    }
+  }
+  return [...versions.values()];
 }
 
 /** A node would forget them with the earlier ids. So each is replaced by its next generation, as an import does it. */

@@ -135,7 +135,7 @@ function printOutcome(
   }
   const parts = [
     name,
-    ...(derived > 0 ? [`${counted(derived, 'version')} from pinning it`] : []),
+    ...(derived > 0 ? [`${counted(derived, 'version')} from pinning or repeating it`] : []),
     ...(exchanges > 0 ? [`${counted(exchanges, 'exchange')} that stored it`] : []),
   ];
   print(cli.stdout, harmless(`${wouldForget ? 'would forget' : 'forgot'} ${parts.join(' and ')}`));

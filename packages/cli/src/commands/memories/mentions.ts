@@ -51,8 +51,8 @@ export function printLookalikes(cli: Cli, memories: readonly Fact[], place: Plac
   print(cli.stderr, 'note: these memories have the same or similar words, and stay:');
   for (const { id, content } of shown) print(cli.stderr, `  ${id}  ${oneLine(maskedPart(content, 0, 1_000), 100)}`);
   if (all.length > shownMax) print(cli.stderr, `  … and ${all.length - shownMax} more, which a recall finds`);
-  const ids = shown.map(({ id }) => id);
-  print(cli.stderr, harmless(`if you mean those too: ${forgetCommandFor(ids, place)}`));
+  // They may be another project's, or the present value, so the command must not be one to paste as it is.
+  print(cli.stderr, harmless(`if you mean one of them too: ${forgetCommandFor([], place)} -- ID`));
 }
 
 function distinct<Memory extends Fact>(memories: readonly Memory[]): Memory[] {

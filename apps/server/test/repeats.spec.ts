@@ -1,0 +1,124 @@
+/** Which memories are one when an agent repeats itself, and which calls it is offered for the others. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { startNotesLab, type NotesLab } from './notes-lab.js';
+
+let lab: NotesLab;
+beforeAll(async () => {
+  lab = await startNotesLab();
+  for (const name of ['shop', 'clinic']) lab.repository(name, `git@git.example:acme/${name}`);
+});
+afterAll(() => lab.close());
+
+const [node18, node20, node22] = [18, 20, 22].map((version) => `The service runs on Node ${version}`);
+const offeredIn = ({ warning = '' }) => JSON.parse(/call forget with (\{.*?\})/.exec(warning)?.[1] ?? 'null');
+let spaces = 0;
+
+async function newSpace() {
+  const space = `repeats-${spaces++}`;
+  const [client, shop] = [lab.client(space), await lab.agent(space, 'shop')];
+  const { id } = await shop.remember('Tea is at five');
+  const { metadata: origin } = await client.get(id);
+  await client.forget(id);
+  return {
+    space,
+    client,
+    shop,
+    /** As release 0.7.0 stored a call of remember. */
+    earlier: async (content: string, more = {}, tags: string[] = []) =>
+      (await client.remember(content, { tags, metadata: { ...origin, ...more } })).id,
+    current: async () => (await lab.list(space)).filter(({ superseded }) => !superseded).map(({ id }) => id),
+  };
+}
+
+test.each([{ when: '2026-05-01T09:00:00.123Z' }, { source: 'README.md' }, { expires: '2099-01-01' }])(
+  'a text with %j stays apart from one without, and is one with its own repeat',
+  async (details) => {
+    const { shop, current } = await newSpace();
+    await shop.remember(node18, details);
+    const plain = await shop.remember(node18);
+    const repeat = await shop.remember(node18, { ...details, tags: ['runtime'] });
+    expect(await current()).toEqual([plain.id, repeat.id]);
+    expect(offeredIn(await shop.call('forget', { id: repeat.id }))).toBeNull();
+    expect(await current()).toEqual([plain.id]);
+  },
+);
+
+test('a repeat keeps the pin and the tags of the fact', async () => {
+  const { shop } = await newSpace();
+  await shop.remember(node18, { tags: ['pinned', 'runtime'] });
+  await shop.remember(node18, { tags: ['images'] });
+  expect(await shop.recall('Node')).toMatchObject([{ tags: ['images', 'pinned', 'runtime'] }]);
+});
+
+test('a repeat continues a fact that the page has pinned, and the command line forgets all of it', async () => {
+  const { space, client, shop, current } = await newSpace();
+  const { id, whenMs, metadata } = await client.get((await shop.remember(node18)).id);
+  await client.remember(node18, { whenMs, tags: ['pinned'], metadata: { ...metadata, 'engram.supersedes': id } });
+  const repeat = await shop.remember(node18, { tags: ['runtime'] });
+  expect(await current()).toEqual([repeat.id]);
+  await lab.engram(['forget', repeat.id, '--space', space]);
+  expect(await lab.list(space)).toEqual([]);
+});
+
+test('a repeat continues only the latest copy of an earlier release, and a correction offers to forget the other', async () => {
+  const { space, shop, earlier, current } = await newSpace();
+  const foreign = await (await lab.agent(space, 'clinic')).remember(node18);
+  const [first] = [await earlier(node18), await earlier(node18)];
+  const repeat = await shop.remember(node18, { tags: ['runtime'] });
+  const correction = await shop.remember(node20, { supersedes: repeat.id });
+  expect(correction).toMatchObject({ same_text: [{ id: first }] });
+  await shop.call('forget', offeredIn(correction));
+  expect(await current()).toEqual([foreign.id, correction.id]);
+});
+
+test('no call is offered for a copy whose earlier version would return', async () => {
+  const { shop, earlier } = await newSpace();
+  const corrected = await earlier(node20, { 'engram.supersedes': await earlier(node18) });
+  const correction = await shop.remember(node22, { supersedes: await earlier(node20) });
+  expect([correction.same_text, offeredIn(correction)]).toMatchObject([[{ id: corrected }], null]);
+});
+
+test('the forget of an outdated version offers no call for the present value', async () => {
+  const { shop, current } = await newSpace();
+  const { id } = await shop.remember(node18);
+  const correction = await shop.remember(node20, { supersedes: id });
+  const again = await shop.remember(node18);
+  expect(offeredIn(await shop.call('forget', { id }))).toBeNull();
+  expect(await current()).toEqual([correction.id, again.id]);
+});
+
+test('a repeat after an expiry is a new memory', async () => {
+  const { client, shop, current } = await newSpace();
+  await client.forget((await shop.remember(node18, { expires: '2099-01-01' })).id);
+  const again = await shop.remember(node18);
+  expect([again.known, await current()]).toEqual([undefined, [again.id]]);
+});
+
+test("the corrections of two of an application's records stay apart", async () => {
+  const { client, shop, current } = await newSpace();
+  const corrections = [];
+  for (const id of ['order-17', 'order-18']) {
+    await client.remember('Shipped by courier', { id });
+    corrections.push((await shop.remember('Delivered to the door', { supersedes: id })).id);
+  }
+  await shop.remember('Returned', { supersedes: corrections[0] });
+  expect(await current()).toContain(corrections[1]);
+});
+
+test('a fact that is taken into another project leaves no repeat behind', async () => {
+  const { space, shop } = await newSpace();
+  await shop.remember(node18);
+  const { id } = await shop.remember(node18, { tags: ['runtime'] });
+  const env = { CLAUDE_PROJECT_DIR: `${lab.home}/mill` };
+  lab.repository('mill', 'git@git.example:acme/mill');
+  await lab.engram(['projects', 'split', 'shop', '--take', id, '--space', space], { env });
+  expect(await shop.recall('Node')).toMatchObject([{ other_project: 'mill' }]);
+});
+
+test.each([0, -1])('a forget of id %i ends a fact that was said more often than a version lists @slow', async (at) => {
+  const { space, shop } = await newSpace();
+  const ids = [];
+  for (let turn = 0; turn < 60; turn++) ids.push((await shop.remember(node18, { tags: [`t${turn}`] })).id);
+  expect(await shop.call('forget', { id: ids.at(at) })).toEqual({ forgotten: true, copies: 59 });
+  expect(await lab.list(space)).toEqual([]);
+});
