@@ -6,6 +6,7 @@ import { partsOf } from '@engram/kernel/internal/node';
 import { expect, onTestFinished, test } from 'vitest';
 import { watchSyncs } from '../../../../tools/testing/test-syncs.js';
 import { MapRecords } from '../core/map-records.js';
+import { openSharedMap } from '../index.js';
 import { mergedContent } from './map-file-content.js';
 import { MapFile } from './map-file.js';
 import { codecOf } from './value-codec.js';
@@ -34,4 +35,21 @@ test('on a disk that keeps failing, changes do not rewrite the map without a pau
   clock.advance(900);
   await saved;
   expect(readFileSync(join(directory, 'map.map'), 'utf8')).toMatch(/first.*second.*third/s);
+});
+
+test('a close that cannot save rejects each time, frees the directory, and keeps what was saved before', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'gossip-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const map = await openSharedMap({ directory });
+  await map.set('saved', 1).saved();
+  let isFailing = true;
+  await watchSyncs(() => {
+    if (isFailing) throw new Error('the disk has failed');
+  });
+  await expect(map.set('unsaved', 1).saved()).rejects.toThrow('the disk has failed');
+  for (const call of ['close', 'close', 'saved'] as const)
+    await expect(map[call]()).rejects.toThrow('the disk has failed');
+  isFailing = false;
+  await using again = await openSharedMap({ directory });
+  expect(again.get('saved')).toBe(1);
 });

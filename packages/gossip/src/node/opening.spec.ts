@@ -154,3 +154,16 @@ test('the last maps of a service close without a warning', async () => {
   await last.close();
   expect(warnings).toEqual([]);
 });
+
+test.each(['address_in_use', 'invalid_options'])(
+  'an opening that fails with %s frees what it had taken',
+  async (code) => {
+    const directory = await mkdtemp(join(tmpdir(), 'map-'));
+    onTestFinished(() => rm(directory, { recursive: true }));
+    await using otherKind = await openSharedMap(Math.max);
+    const listen = await closedAddress();
+    const wrong = code === 'address_in_use' ? { listen: otherKind.address } : { listen, peers: [otherKind.address] };
+    await expect(openSharedMap({ directory, ...wrong })).rejects.toMatchObject({ code });
+    await (await openSharedMap({ directory, listen })).close();
+  },
+);

@@ -347,3 +347,22 @@ test('streamed hits need at most three times the comparisons of arrays', async (
   );
   expect(ofStreams).toBeLessThanOrEqual(3 * ofArrays);
 });
+
+test('a shard whose second replica hangs is late, and has the error of the first as its cause', async () => {
+  const clock = new ManualClock();
+  const cause = new Error('connection refused');
+  const replicas = [() => Promise.reject(cause), () => new Promise(() => undefined)];
+  const search = createSearch({ shards: { all: { replicas } }, order, key, clock });
+  const failure = search('', { limit: 1, deadlineMs: 50 }).catch((error) => error);
+  expect(await ended(clock, failure)).toMatchObject({ cause, details: { missing: [{ reason: 'late', cause }] } });
+});
+
+test('a search whose signal has aborted already asks no replica, also as a stream', async () => {
+  const replica = vi.fn(async () => []);
+  const search = createSearch({ shards: { all: { replicas: [replica] } }, order, key });
+  const request = { limit: 1, signal: AbortSignal.abort('enough') };
+  await expect(search('', request)).rejects.toBe('enough');
+  await expect(search.stream('', request)[Symbol.asyncIterator]().next()).rejects.toBe('enough');
+  await nextTurn();
+  expect(replica).not.toHaveBeenCalled();
+});
