@@ -208,3 +208,37 @@ describe('a row that release 0.6.0 has stored', () => {
     expect(await again()).toMatchObject({ stored: 1, failed: 0 });
   });
 });
+
+describe('text in a nested field', () => {
+  const turns = [{ by: 'bo', says: 'The glaze crawls where it is too thick' }];
+
+  test.each([{ title: 'Pottery' }, { content: 'Pottery' }, { content: 'Pottery', created_at: '2026-01-01' }])(
+    'gets one note that names the field: %j',
+    async (own) => {
+      const { notes } = await newSpace().importing(JSON.stringify([1, 2].map((n) => ({ ...own, n, turns }))));
+      expect(notes.filter((note: string) => note.includes('nested'))).toEqual([
+        expect.stringMatching(/does not search.*record 1: turns and 1 more/),
+      ]);
+    },
+  );
+
+  test('is searchable once the field is named', async () => {
+    const { importing, stored } = newSpace();
+    const result = await importing(JSON.stringify({ title: 'Pottery', turns }), '--text-columns', 'title,turns');
+    expect(result).not.toHaveProperty('notes');
+    expect((await stored())[0].content).toContain('glaze');
+  });
+
+  test('gets no note if it is short, or has only ids and links', async () => {
+    const user = { name: 'Bo Li', url: 'https://git.example/users/bo/followers' };
+    expect(await newSpace().importing(JSON.stringify({ title: 'Login fails', user }))).not.toHaveProperty('notes');
+  });
+});
+
+test('an abbreviation of several zones gets a note with the zone that was assumed', async () => {
+  const rows = ['PST', 'PST', 'CDT', 'CET', '+0800 PST'].map((zone, at) => `${at}a,2025-01-05 09:00 ${zone}\n`);
+  expect((await newSpace().importing(`note,date\n${rows.join('')}`)).notes).toEqual([
+    expect.stringMatching(/PST was read as Pacific.*UTC-8.*line 2 and 1 more/),
+    expect.stringMatching(/CDT was read as Central.*UTC-5.*line 4\)/),
+  ]);
+});

@@ -25,7 +25,7 @@ export const originKeys = {
   optedOut: 'engram_opted_out',
   /** What an import has found in a field such as `Category`. These may be tags too, but assign the memory to no project. */
   labels: 'engram_labels',
-  /** How many steps of an exchange in a chat were read. A reading with fewer does not replace it. */
+  /** How many steps of an exchange in a chat were read, or when an exported chat last changed. A reading with less does not replace it. */
   steps: 'engram_steps',
   /** The ids of the facts that an exchange has stored by a call of `remember`. A node forgets it with any of them. */
   facts: 'engram_stated',

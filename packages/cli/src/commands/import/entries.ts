@@ -82,6 +82,8 @@ export interface Exchange {
   readonly isWithdrawn: boolean;
   /** How many were masked. */
   readonly secrets: number;
+  /** Undefined for the transcript of an agent. */
+  readonly exportedBy?: 'ChatGPT' | 'Claude';
   /** The ids that release 0.3.0 gave its messages. */
   readonly earlierIds: readonly string[];
   /** Those of the messages that its text has. */

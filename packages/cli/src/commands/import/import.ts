@@ -15,6 +15,7 @@ export interface ReadOptions {
   readonly textColumns?: string;
   /** Whether a directory is read without what Git ignores. @default true */
   readonly ignore?: boolean;
+  readonly sync?: boolean;
   readonly force?: boolean;
   readonly keepSecrets?: boolean;
 }
@@ -22,7 +23,6 @@ export interface ReadOptions {
 export interface ImportOptions extends RemoteOptions, ReadOptions {
   readonly space?: string;
   readonly dryRun?: boolean;
-  readonly sync?: boolean;
   readonly restore?: boolean;
   readonly overwrite?: boolean;
 }
@@ -35,9 +35,9 @@ export interface GivenLines {
 export function importCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
   withRemoteOptions(program.command('import'))
     .description(
-      'store the memories of a file: an export, Markdown notes, CSV, a transcript, or JSON, also that of mem0 or server-memory',
+      'store the memories of a file: an export, Markdown notes, CSV, a transcript, or JSON, also that of ChatGPT, Claude, mem0 or server-memory',
     )
-    .argument('<file>', 'the file, or a directory of notes or transcripts; - reads standard input')
+    .argument('<file>', 'the file, or a directory of notes or chats; - reads standard input')
     .option('-s, --space <space>', 'store every memory in this space, whatever the file says')
     .addOption(new Option('--from <format>', 'file format (default: detected from its content)').choices(importForms))
     .option('--encoding <name>', 'of text that is not UTF-8, such as windows-1250 or shift_jis')

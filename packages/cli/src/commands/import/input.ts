@@ -1,11 +1,13 @@
 /** Opens a file, a folder or standard input, and picks its reader. */
 import { createReadStream } from 'node:fs';
-import { realpath, stat } from 'node:fs/promises';
+import { readdir, realpath, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
+import { marksOfPlace } from '../agents/place-marks.js';
 import type { Cli } from '../cli.js';
 import { UsageError } from '../output/failures.js';
 import { homeOf } from '../home-paths.js';
 import type { GivenLines, ImportForm, ReadOptions } from './import.js';
+import { chatExportName, isChatExport } from './chat-export-form.js';
 import { encodingOf } from './encodings.js';
 import type { Entry } from './entries.js';
 import { formOf, formOfRows } from './form.js';
@@ -39,6 +41,7 @@ export async function openInput(
     ignore = true,
     force = false,
     keepSecrets = false,
+    sync = false,
   }: ReadOptions = {},
 ): Promise<Input> {
   if (textColumns !== undefined && named !== undefined && named !== 'csv' && named !== 'engram')
@@ -62,8 +65,9 @@ export async function openInput(
       mayBeEmpty: force,
       keepsSecrets: keepSecrets,
       onRead,
+      marksOf: (folder: string) => marksOfPlace(cli, folder),
     };
-    const opened = await openDirectory(path, textNames === undefined ? named : 'csv', options);
+    const opened = await openDirectory(path, textNames === undefined ? named : 'csv', sync, options);
     return { ...opened, isDirectory: true, bytesTotal: undefined, bytesRead: () => bytesRead };
   }
   async function* counted(): AsyncGenerator<Buffer | string> {
@@ -81,9 +85,15 @@ export async function openInput(
   const read = { form, folder, isDirectory: false, bytesTotal, bytesRead: () => bytesRead };
   if (form === 'csv') return { ...read, trees: [], entries: (await import('./read-csv.js')).readCsv(text, textNames) };
   if (form === 'transcript') {
-    const { readTranscript } = await import('./read-transcript.js');
     const given = found?.isFile() && { file: { path: resolve(path!), modifiedMs: found.mtime.getTime() } };
-    return { ...read, trees: [], entries: readTranscript(text, { home, keepsSecrets: keepSecrets, ...given }) };
+    const options = { home, keepsSecrets: keepSecrets, ...given };
+    if (isChatExport(text.head)) {
+      const { readChatExport } = await import('./read-chat-export.js');
+      const marks = await marksOfPlace(cli, folder);
+      return { ...read, trees: [], entries: readChatExport(text, { ...options, marks }) };
+    }
+    const { readTranscript } = await import('./read-transcript.js');
+    return { ...read, trees: [], entries: readTranscript(text, options) };
   }
   if (form !== 'markdown')
     return { ...read, trees: [], entries: readJson(text, { form, isNamed: named !== undefined, textNames }) };
@@ -101,27 +111,38 @@ export async function openInput(
   return { ...read, trees: [{ ...origin, checkout, files, unread: [], leftOut: [] }], entries: [] };
 }
 
-/** A directory is read as notes, unless it has only transcripts. */
+/** A directory is read as notes, unless it has only chats. The Markdown files in an export of ChatGPT are uploads. */
 async function openDirectory(
   path: string,
   named: ImportForm | undefined,
+  isSync: boolean,
   options: FolderOptions & ChatFolderOptions,
 ): Promise<Pick<Input, 'form' | 'entries' | 'trees'>> {
-  const chats = async (otherwise: Error) => {
+  const chats = async () => {
     const entries = await (await import('./read-chat-folder.js')).openChatFolder(path, options);
-    if (entries === undefined) throw otherwise;
-    return { form: 'transcript', entries, trees: [] } as const;
+    return entries && ({ form: 'transcript', entries, trees: [] } as const);
   };
-  if (named === 'transcript')
-    return chats(new UsageError(`${path} has no transcripts`, 'Name a directory such as ~/.claude/projects.'));
+  if (named === 'transcript') {
+    const opened = await chats();
+    if (opened !== undefined) return opened;
+    throw new UsageError(
+      `${path} has no transcripts`,
+      'Name a directory such as ~/.claude/projects, or an unpacked export of ChatGPT or Claude.',
+    );
+  }
   if (named !== undefined && named !== 'markdown')
     throw new UsageError(`${path} is a directory, not a file`, 'Only notes and transcripts are read from a directory.');
+  const names = named === undefined && !isSync ? await readdir(path) : [];
+  const isOfChatGpt = names.includes('chat.html') && names.some((name) => chatExportName.test(name));
+  const ofChatGpt = isOfChatGpt ? await chats() : undefined;
+  if (ofChatGpt !== undefined) return ofChatGpt;
   const { openFolder, NoNotes } = await import('./read-folder.js');
   try {
     const { entries, trees } = await openFolder(path, options);
     return { form: 'markdown', entries, trees };
   } catch (error) {
-    if (named === undefined && error instanceof NoNotes) return chats(error);
-    throw error;
+    const opened = named === undefined && error instanceof NoNotes ? await chats() : undefined;
+    if (opened === undefined) throw error;
+    return opened;
   }
 }

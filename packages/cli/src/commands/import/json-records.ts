@@ -1,6 +1,7 @@
 /** Finds the records in a JSON value, and gives each to the reader of its product. */
 import { failure, isObject, isText, remark, type Entry, type Fields } from './entries.js';
 import type { Parsed } from './json-values.js';
+import { withNestedTextNoted } from './nested-text.js';
 import { isDatedRecord, readDated } from './read-dated.js';
 import { isEngramRecord, readEngram } from './read-engram.js';
 import { hasEngramForm, hasText, readAsRow, readWithOtherFields } from './read-foreign.js';
@@ -89,9 +90,12 @@ function* readRecord(place: string, { value, rounded }: Parsed, reading: Reading
   else if (form === 'server-memory') yield* readGraph(place, value);
   else if (typeof value['content'] === 'string' && hasEngramForm(value))
     yield readEngram(place, value, rounded as Fields);
-  else if (!isText(value['content'])) yield* readAsRow(place, value);
-  else if (!reading.isNamed && isDatedRecord(value)) yield* readDated(place, value);
-  else yield* readWithOtherFields(place, value);
+  else yield* withNestedTextNoted(value, readForeign(place, value, reading));
+}
+
+function readForeign(place: string, record: Fields, { isNamed }: Reading): Generator<Entry> {
+  if (!isText(record['content'])) return readAsRow(place, record);
+  return !isNamed && isDatedRecord(record) ? readDated(place, record) : readWithOtherFields(place, record);
 }
 
 function formOf(record: Fields): JsonForm | undefined {

@@ -2,13 +2,20 @@ import { failure, remark, type Entry } from './entries.js';
 import type { TextLine } from './text.js';
 
 /** What has to be said about the encoding of a line. */
-export function* encodingEntries({ number, text, fault, isWindows1252 }: TextLine, prefix = ''): Generator<Entry> {
-  if (fault !== undefined) yield failure(`${prefix}line ${number}`, fault);
+export function encodingEntries(line: TextLine, prefix = ''): Generator<Entry> {
+  return encodingEntriesAt(`${prefix}line ${line.number}`, line);
+}
+
+export function* encodingEntriesAt(
+  place: string,
+  { text, fault, isWindows1252 }: Omit<TextLine, 'number'>,
+): Generator<Entry> {
+  if (fault !== undefined) yield failure(place, fault);
   if (isWindows1252) {
     const word = /\p{L}{0,20}[^\0-\x7f]\p{L}{0,20}/u.exec(text)?.[0];
     yield remark(
       'text that is not UTF-8 was read as Windows-1252; if this word is wrong, name the encoding with --encoding',
-      `${prefix}line ${number}: "${word}"`,
+      `${place}: "${word}"`,
     );
   }
 }

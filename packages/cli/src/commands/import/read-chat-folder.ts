@@ -1,11 +1,14 @@
-/** The transcripts in a folder and its subfolders. */
+/** The transcripts and exports of chats in a folder and its subfolders. */
 import { createReadStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
-import { extname, join, resolve } from 'node:path';
+import { basename, dirname, extname, join, resolve } from 'node:path';
 import { UsageError } from '../output/failures.js';
 import { isPlainTranscript, isTranscript } from './chat-events.js';
+import { chatExportName, isChatExport } from './chat-export-form.js';
 import { failure, remark, type Entry } from './entries.js';
-import { readTranscript, type TranscriptOptions } from './read-transcript.js';
+import type { TranscriptOptions } from './exchange-parts.js';
+import { readChatExport } from './read-chat-export.js';
+import { readTranscript } from './read-transcript.js';
 import { openText } from './text.js';
 import { reasonOf } from './unreadable.js';
 
@@ -16,6 +19,8 @@ const skipped = new Set(['subagents', 'tool-results', 'node_modules', '.git']);
 export interface ChatFolderOptions extends Pick<TranscriptOptions, 'home' | 'keepsSecrets'> {
   readonly encoding: string | undefined;
   readonly onRead: (bytes: number) => void;
+  /** See `marksOfPlace`. */
+  readonly marksOf: (folder: string) => Promise<readonly string[]>;
 }
 
 /** Undefined if there is no transcript. */
@@ -25,6 +30,7 @@ export async function openChatFolder(
 ): Promise<AsyncIterable<Entry> | undefined> {
   const root = resolve(given);
   const [folders, names, entries]: [string[], string[], Entry[]] = [[''], [], []];
+  const exports: string[] = [];
   let seen = 0;
   for (const folder of folders) {
     const children = await readdir(join(root, folder), { withFileTypes: true }).catch((error: unknown) => {
@@ -38,21 +44,33 @@ export async function openChatFolder(
       const name = join(folder, child.name);
       if (child.isDirectory() && !skipped.has(child.name)) folders.push(name);
       else if (child.isFile() && /^(?!\._).*\.(jsonl|txt)$/.test(child.name)) names.push(name);
+      else if (child.isFile() && chatExportName.test(child.name)) exports.push(name);
     }
   }
+  const chosen = [...(await allIfAny(root, names, isTranscript)), ...(await allIfAny(root, exports, isChatExport))];
   async function* all(): AsyncGenerator<Entry> {
     yield* entries;
-    for (const name of names) yield* readFile(join(root, name), name, options);
+    for (const name of chosen) yield* readFile(join(root, name), name, options);
   }
-  for (const name of names) if (await hasTranscript(join(root, name))) return all();
-  return undefined;
+  return chosen.length === 0 ? undefined : all();
 }
 
-async function hasTranscript(path: string): Promise<boolean> {
+/** All files if one has the form, so that a damaged one is reported. */
+async function allIfAny(
+  root: string,
+  names: readonly string[],
+  hasForm: (head: string) => boolean,
+): Promise<readonly string[]> {
+  for (const name of names) if (hasForm(await headOf(join(root, name)))) return names;
+  return [];
+}
+
+/** Empty for a file that cannot be read. */
+async function headOf(path: string): Promise<string> {
   const stream = createReadStream(path, { highWaterMark: 262_144 });
   const text = await openText(path, stream).catch(() => undefined);
   stream.destroy();
-  return text !== undefined && isTranscript(text.head);
+  return text?.head ?? '';
 }
 
 async function* readFile(path: string, shown: string, options: ChatFolderOptions): AsyncGenerator<Entry> {
@@ -60,9 +78,11 @@ async function* readFile(path: string, shown: string, options: ChatFolderOptions
   try {
     const text = await openText('the file', stream, options.encoding);
     const { size, mtime } = await stat(path);
+    const given = { ...options, file: { path, modifiedMs: mtime.getTime() }, shown };
+    if (chatExportName.test(basename(path)))
+      yield* readChatExport(text, { ...given, marks: await options.marksOf(dirname(path)) });
     // A session may begin with more bookkeeping than the head holds.
-    if (extname(path) === '.jsonl' || isPlainTranscript(text.head))
-      yield* readTranscript(text, { ...options, file: { path, modifiedMs: mtime.getTime() }, shown });
+    else if (extname(path) === '.jsonl' || isPlainTranscript(text.head)) yield* readTranscript(text, given);
     else yield remark('a file that is no transcript was left out', shown);
     options.onRead(size);
   } catch (error) {

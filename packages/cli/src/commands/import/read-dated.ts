@@ -5,7 +5,7 @@ import { isObject, remark, resultOf, type Draft, type Entry, type Fields } from 
 import { fittingFields, keyOfColumn } from './fitting-fields.js';
 import { rowIdOf } from './ids.js';
 import { fittingTags, splitTags, withoutEffects } from './tags.js';
-import { readReleasedTime, readTime, zoneAssumed } from './times.js';
+import { readReleasedTime, readTime } from './times.js';
 
 /** Whether a record has a field that Engram's format lacks, and none that only Engram's has. */
 export function isDatedRecord(record: Fields): boolean {
@@ -29,7 +29,7 @@ function* draftOf(place: string, record: Fields, isReleased: boolean): Generator
   const time = (isReleased ? readReleasedTime : readTime)(record[timeKey]);
   if (time.kind === 'time') {
     delete others[timeKey];
-    if (time.has === 'clock') yield remark(zoneAssumed, place);
+    if (time.assumption !== undefined) yield remark(time.assumption, place);
   } else if (record[timeKey])
     yield remark(
       `${timeKey} is not a clear time, so it is only kept in the metadata`,

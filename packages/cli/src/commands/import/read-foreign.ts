@@ -7,7 +7,7 @@ import { fittingFields, isNested, keyOfColumn } from './fitting-fields.js';
 import { readEngram } from './read-engram.js';
 import { rowOf, type Table } from './rows.js';
 import { fittingTags, splitTags } from './tags.js';
-import { readTime, unclearTime, zoneAssumed } from './times.js';
+import { readTime, unclearTime } from './times.js';
 
 const isString = (value: unknown): boolean => typeof value === 'string';
 const always = (): boolean => true;
@@ -53,7 +53,7 @@ export function* readWithOtherFields(place: string, record: Fields): Generator<E
   }
   const time = readTime(when);
   if (time.kind === 'time') {
-    if (time.has === 'clock') yield remark(zoneAssumed, place);
+    if (time.assumption !== undefined) yield remark(time.assumption, place);
     fields['when'] = time.iso;
   } else if (when !== undefined && when !== '') {
     yield remark(unclearTime('when'), `${place}: ${describeValue(when)}`);

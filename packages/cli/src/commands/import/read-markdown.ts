@@ -22,7 +22,7 @@ import {
 import { split } from './split-text.js';
 import { fittingTags, splitTags, withoutEffects } from './tags.js';
 import type { Text } from './text.js';
-import { readTime, zoneAssumed } from './times.js';
+import { readTime } from './times.js';
 
 export interface NotesOrigin {
   /** Undefined for standard input. */
@@ -136,7 +136,7 @@ function* readPart(
 function* timeOf(date: string | undefined, unclear: string, place: string): Generator<Entry, string | undefined> {
   const time = readTime(date);
   if (date !== undefined && time.kind !== 'time') yield remark(unclear, place);
-  if (time.kind === 'time' && time.has === 'clock') yield remark(zoneAssumed, place);
+  if (time.kind === 'time' && time.assumption !== undefined) yield remark(time.assumption, place);
   return time.kind === 'time' ? time.iso : undefined;
 }
 

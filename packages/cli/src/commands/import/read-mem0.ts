@@ -7,7 +7,7 @@ import { literalIdOf, mem0IdOf } from './ids.js';
 import { hasExpired } from './lifetimes.js';
 import { isDatedRecord } from './read-dated.js';
 import { fittingTags, splitTags, withoutEffects } from './tags.js';
-import { readTime, zoneAssumed } from './times.js';
+import { readTime } from './times.js';
 
 /** What a response says about all of its memories. */
 export interface Mem0Scope {
@@ -152,7 +152,7 @@ function* timeOf(place: string, mem0: Fields, key: string): Generator<Entry, { i
     yield remark(`${key} is not a clear time, so it is only kept in the metadata`, where);
     return undefined;
   }
-  if (time.has === 'clock') yield remark(zoneAssumed, place);
+  if (time.assumption !== undefined) yield remark(time.assumption, place);
   return time;
 }
 

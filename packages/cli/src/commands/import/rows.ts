@@ -9,7 +9,7 @@ import { rowIdOf } from './ids.js';
 import { parseJson } from './json-values.js';
 import { hasExpired } from './lifetimes.js';
 import { fittingTags, splitTags, withoutEffects } from './tags.js';
-import { readReleasedTime, readTime, unclearTime, zoneAssumed, type DateOrder } from './times.js';
+import { readReleasedTime, readTime, unclearTime, type DateOrder } from './times.js';
 
 export interface Table extends Roles {
   readonly names: readonly string[];
@@ -49,7 +49,7 @@ export function* rowOf(
     if (noTime.test(cell)) continue;
     const time = (isReleased ? readReleasedTime : readTime)(cell, table.dateOrder);
     if (time.kind === 'time') {
-      if (time.has === 'clock') yield remark(zoneAssumed, place);
+      if (time.assumption !== undefined) yield remark(time.assumption, place);
       times[role] = take(role, () => time.iso)!;
     } else if (isReleased) return failure(place, 'has no clear time');
     else {

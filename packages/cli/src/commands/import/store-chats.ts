@@ -13,6 +13,8 @@ import type { BatchLine } from '../connection/api-client.js';
 import { forgetCommandFor } from '../memories/mentions.js';
 import { Chunker, lineOf, type Line } from './chunks.js';
 import { remark, type Entry, type Exchange, type Fields, type StoredFact } from './entries.js';
+import { spokenIn } from './exchange-parts.js';
+import { ExportRows } from './export-rows.js';
 import { FactLinks } from './fact-links.js';
 import { exchangePartIdOf, withGeneration } from './ids.js';
 import { eachWithPrefix } from './prefix-list.js';
@@ -78,9 +80,11 @@ class ChatImport {
   async run(entries: AsyncIterable<Entry> | Iterable<Entry>): Promise<void> {
     const { cli, node, report, onStep } = this.#import;
     const optOuts = node === undefined ? [] : await withRetries(cli, () => optOutsOf(node, this.#space));
+    const exportRows = new ExportRows(this.#import);
     for await (const entry of entries) {
       if (entry.kind === 'failure' || entry.kind === 'remark') report.add(entry);
       if (entry.kind !== 'exchange') continue;
+      if (entry.exportedBy !== undefined) await exportRows.note(entry.exportedBy);
       if (entry.isFirst) await this.#beginConversation();
       for (const id of [entry.id, ...entry.earlierIds.slice(0, 1)]) await this.#list(filePrefixIn(id)!);
       const marks = [...marksOfProject(entry.project), ...marksOfMemory({ metadata: this.#project })];
@@ -164,7 +168,7 @@ class ChatImport {
     const parts = exchange.parts.flatMap((part, index) => {
       const partId = exchangePartIdOf(id, index);
       const readings = own.filter((memory) => memory.id.startsWith(partId));
-      const same = readings.findLast((memory) => memory.content === part['content'] && hasOrigin(memory));
+      const same = readings.findLast((memory) => spokenIn(memory) === spokenIn(part) && hasOrigin(memory));
       if (same !== undefined) {
         outdated.delete(same);
         report.alreadyStored += 1;

@@ -22,7 +22,7 @@ export interface TextLine {
   readonly isOpen?: boolean;
 }
 
-/** Its content can be read once, by `lines` or by `whole`. */
+/** Its content can be read once, by `lines`, `whole` or `bytes`. */
 export interface Text {
   readonly name: string;
   /** The start of the text, for judging its form. */
@@ -31,6 +31,10 @@ export interface Text {
   lines(): AsyncIterable<TextLine>;
   /** Every line, blank ones too. @throws Unreadable above `documentBytesMax` */
   whole(): Promise<readonly TextLine[]>;
+  /** Streams the text in an encoding that has ASCII as it is. */
+  bytes(): AsyncIterable<Buffer>;
+  /** @param part Of `bytes`. Undefined if it is too long. */
+  decode(part: Buffer | undefined): Omit<TextLine, 'number'>;
 }
 
 /**
@@ -64,6 +68,8 @@ export async function openText(name: string, source: AsyncIterable<Buffer | stri
       .toString('utf8')
       .replace(/^\uFEFF/, '')
       .replace(/\r\n?/g, '\n'),
+    bytes: () => bytes,
+    decode: (part) => decode(part, encoding, mayGuess),
     async *lines() {
       let hasEnded = false;
       async function* watched(): AsyncGenerator<Buffer> {
@@ -169,7 +175,7 @@ async function readAll(name: string, source: AsyncIterable<Buffer>): Promise<Buf
       throw new Unreadable(
         name,
         `is one document of more than ${documentBytesMax / 1_048_576} MiB`,
-        "Split it, or write JSON Lines, which may have any size: jq -c '.results[]'",
+        "Split it, or write JSON Lines, which may have any size: jq -c '.[]' for an array, or jq -c '.NAME[]' for a list in an object",
       );
     pieces.push(piece);
   }

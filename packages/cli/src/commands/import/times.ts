@@ -4,19 +4,25 @@ import { parseRfc3339 } from '@engram/kernel';
 export type DateOrder = 'day-first' | 'month-first';
 
 export type TimeReading =
-  | { readonly kind: 'time'; readonly iso: string; readonly has: 'date' | 'clock' | 'zone' }
+  | {
+      readonly kind: 'time';
+      readonly iso: string;
+      readonly has: 'date' | 'clock' | 'zone';
+      /** What the user has to be told of its zone. */
+      readonly assumption?: string;
+    }
   /** Such as 01/02/2024. */
   | { readonly kind: 'ambiguous' }
   | { readonly kind: 'unknown' };
 
-export const zoneAssumed = 'a time without a zone was read as UTC';
+const zoneAssumed = 'a time without a zone was read as UTC';
 
 const months = 'january february march april may june july august september october november december'.split(' ');
 const clockPattern =
   /(?:T|,? (?:at )?)(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(?:([ap])\.?m\.?)? ?(Z|UTC|GMT|(?:UTC|GMT)?([+-]\d\d):?(\d\d)?)?$/i;
 const numericDate = /^(\d\d?)([/.-]) ?(\d\d?)\2 ?(\d{4}|\d\d)$/;
 
-/** The abbreviations that mean one offset only. CST, IST and BST do not. */
+/** CST, IST and BST are missing, because each is common for several offsets. */
 const zones: Readonly<Record<string, string>> = {
   UT: '+0000',
   EST: '-0500',
@@ -29,6 +35,12 @@ const zones: Readonly<Record<string, string>> = {
   CET: '+0100',
   CEST: '+0200',
   JST: '+0900',
+};
+
+/** The tz database also has these for the Philippines and for Cuba. */
+const ambiguousZones: Readonly<Record<string, string>> = {
+  PST: 'Pacific Standard Time (UTC-8)',
+  CDT: 'Central Daylight Time (UTC-5)',
 };
 
 /** Applied in this order, these turn further spellings into those of `readReleasedTime`. */
@@ -65,10 +77,11 @@ export function readTime(value: unknown, order?: DateOrder): TimeReading {
   if (reading.kind !== 'unknown' || (typeof value !== 'string' && typeof value !== 'number')) return reading;
   let text = String(value).slice(0, 128).trim().replace(/\s+/g, ' ');
   for (const [pattern, replacement] of respellings) text = text.replace(pattern, replacement);
-  return readReleasedTime(
-    text.replace(/(?<= )[A-Z]{2,4}$/, (zone) => zones[zone] ?? zone),
-    order,
-  );
+  const zone = /(?<= )[A-Z]{2,4}$/.exec(text)?.[0] ?? '';
+  const respelled = readReleasedTime(text.slice(0, text.length - zone.length) + (zones[zone] ?? zone), order);
+  const meaning = ambiguousZones[zone];
+  if (respelled.kind !== 'time' || meaning === undefined) return respelled;
+  return { ...respelled, assumption: `the zone ${zone} was read as ${meaning}; for another one, write its offset` };
 }
 
 /** The spellings that release 0.6.0 read. They find the rows that it has stored, so they must stay as they are. */
@@ -139,7 +152,7 @@ function fullYear(year: string): string {
 }
 
 function timeAt(ms: number, has: 'date' | 'clock' | 'zone'): TimeReading {
-  return { kind: 'time', iso: new Date(ms).toISOString(), has };
+  return { kind: 'time', iso: new Date(ms).toISOString(), has, ...(has === 'clock' && { assumption: zoneAssumed }) };
 }
 
 function twoDigits(value: string | number): string {

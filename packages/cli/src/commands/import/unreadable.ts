@@ -25,9 +25,14 @@ const unpack = 'Unpack it, and import the file inside.';
 const signatures: readonly (readonly [RegExp, string, string?])[] = [
   [/^\x1f\x8b/, 'is compressed with gzip', 'Unpack it first: gunzip -c FILE | engram import -'],
   [/^(\x28\xb5\x2f\xfd|\xfd7zXZ|BZh\d1AY&SY|7z\xbc\xaf)/, 'is compressed', unpack],
+  [/^PK\x03\x04.*conversations[-\d]*\.json/s, 'is a zip archive', 'Unpack it, and import its folder.'],
   [/^PK\x03\x04.*(xl\/|opendocument\.spreadsheet)/s, 'is a spreadsheet (.xlsx or .ods)', saveAsCsv],
   [/^PK\x03\x04.*(word\/|opendocument\.text)/s, 'is a document of a word processor', saveAsText],
-  [/^PK(\x03\x04|\x05\x06)/, 'is a zip archive', `${unpack} In a backup of OpenMemory, that is memories.json.`],
+  [
+    /^PK(\x03\x04|\x05\x06)/,
+    'is a zip archive',
+    `${unpack} Of an export of ChatGPT or Claude, import the folder; of a backup of OpenMemory, memories.json.`,
+  ],
   [/^.{257}ustar[\0 ].*\0/s, 'is a tar archive', unpack],
   [/^\xd0\xcf\x11\xe0/, 'is an Office file (.xls or .doc)', 'Save it as CSV or plain text, and import that.'],
   [/^SQLite format 3\0/, 'is an SQLite database', 'Export its table first: sqlite3 -csv -header FILE "select …"'],

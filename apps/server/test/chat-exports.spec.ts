@@ -1,0 +1,313 @@
+/** Exports of ChatGPT and Claude, from the file to a node. */
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { startNotesLab, type NotesLab } from './notes-lab.js';
+
+let lab: NotesLab;
+let spaces = 0;
+beforeAll(async () => {
+  lab = await startNotesLab();
+});
+afterAll(() => lab.close());
+
+function newSpace() {
+  const space = `exports-${spaces++}`;
+  const engram = (...argv: string[]) => lab.engram([...argv, '--space', space]);
+  const write = (name: string, content: unknown) =>
+    lab.write(`${space}/${name}`, typeof content === 'string' ? content : JSON.stringify(content));
+  const importPath = async (name: string, ...flags: string[]) => {
+    const { out, err, code } = await engram('import', `${lab.home}/${space}/${name}`, '--json', ...flags);
+    return { ...JSON.parse(out), err, code };
+  };
+  return {
+    space,
+    engram,
+    write,
+    importPath,
+    importing(content: unknown, ...flags: string[]) {
+      write('conversations.json', content);
+      return importPath('conversations.json', ...flags);
+    },
+    stored: () => lab.list(space),
+    texts: async () => (await lab.list(space)).map(({ content }) => content),
+  };
+}
+
+/** The id, the id of the parent, the text, and further fields. Requests have ids that begin with `q`. */
+type Said = readonly [string, string | null, string, object?];
+
+const startMs = Date.parse('2026-03-01T10:00:00Z');
+const secondsAt = (minute: number) => startMs / 1_000 + 60 * minute + 0.25;
+const isoAt = (minute: number) => new Date(secondsAt(minute) * 1_000).toISOString();
+
+function chatGpt(said: readonly Said[], { id = 'c', title = '', minute = said.length, ...more } = {}) {
+  const nodes = said.map(([own, parent, text, fields], at) => {
+    const author = { role: own.startsWith('q') ? 'user' : 'assistant' };
+    const content = { content_type: 'text', parts: [text] };
+    return [own, { parent: parent ?? 'root', message: { author, create_time: secondsAt(at), content, ...fields } }];
+  });
+  return {
+    title,
+    create_time: secondsAt(0),
+    update_time: secondsAt(minute),
+    mapping: { root: { parent: null, message: null }, ...Object.fromEntries(nodes) },
+    current_node: said.at(-1)?.[0],
+    id,
+    ...more,
+  };
+}
+
+function claude(said: readonly Said[], { id = 'c', title = '', minute = said.length } = {}) {
+  const messages = said.map(([uuid, parent, text, fields], at) => ({
+    uuid,
+    text,
+    content: [{ type: 'text', text }],
+    sender: uuid.startsWith('q') ? 'human' : 'assistant',
+    created_at: isoAt(at),
+    parent_message_uuid: parent ?? '00000000-0000-4000-8000-000000000000',
+    ...fields,
+  }));
+  return { uuid: id, name: title, updated_at: isoAt(minute), account: { uuid: 'x' }, chat_messages: messages };
+}
+
+const glaze: Said[] = [
+  ['q1', null, 'Why does my glaze crawl?'],
+  ['a1', 'q1', 'It is too thick.'],
+];
+const first = 'User: Why does my glaze crawl?\n\nAssistant: It is too thick.';
+const continued: Said[] = [...glaze, ['q2', 'a1', 'How thin?'], ['a2', 'q2', 'Like cream.']];
+const second = 'User: How thin?\n\nAssistant: Like cream.';
+
+describe.each([
+  ['ChatGPT', chatGpt],
+  ['Claude', claude],
+])('an export of %s', (_product, chat) => {
+  test('becomes exchanges with their times, and recall finds their words and the title', async () => {
+    const { importing, stored, engram } = newSpace();
+    expect(await importing([chat(continued, { title: 'Pottery' })])).toMatchObject({ stored: 2, code: 0 });
+    expect(await stored()).toMatchObject([
+      { content: `${first}\n\n(chat: Pottery)`, when: isoAt(0), metadata: { title: 'Pottery' } },
+      { content: second, when: isoAt(2), metadata: { title: 'Pottery' } },
+    ]);
+    for (const cue of ['glaze', 'pottery']) expect((await engram('recall', cue, '--json')).out).toContain('too thick');
+  });
+
+  test('leaves out abandoned requests and answers', async () => {
+    const { importing, texts } = newSpace();
+    await importing([
+      chat([['q0', null, 'Why does'], ['a0', 'q0', 'Go on.'], glaze[0], ['a9', 'q1', 'Dust.'], glaze[1]]),
+    ]);
+    expect(await texts()).toEqual([first]);
+  });
+
+  test('adds only what is new after a chat was continued and renamed', async () => {
+    const { importing } = newSpace();
+    await importing([chat(glaze, { title: 'New chat' })]);
+    const result = await importing([chat(glaze, { id: 'other' }), chat(continued, { title: 'Pottery' })]);
+    expect(result).toMatchObject({ stored: 2, already_stored: 1 });
+    expect(result).not.toHaveProperty('replaced');
+  });
+
+  test('adds the exchanges of an edited request, and keeps the earlier ones', async () => {
+    const { importing, texts } = newSpace();
+    await importing([chat(continued)]);
+    const edited = chat([...continued, ['q3', 'a1', 'Can I save it?'], ['a3', 'q3', 'Fire it again.']]);
+    expect(await importing([edited])).toMatchObject({ stored: 1, already_stored: 1 });
+    expect((await texts()).toSorted()).toEqual(['User: Can I save it?\n\nAssistant: Fire it again.', second, first]);
+  });
+
+  test('replaces an answer by the one that the user has asked for since, but not by an earlier one', async () => {
+    const { importing, texts } = newSpace();
+    const long: Said[] = [glaze[0], ['a0', 'q1', 'Dust. '.repeat(2_000)]];
+    await importing([chat(long)]);
+    expect(await importing([chat([...long, glaze[1]])])).toMatchObject({ stored: 1, replaced: 2 });
+    expect(await importing([chat(long)])).toMatchObject({ stored: 0 });
+    expect(await texts()).toEqual([first]);
+  });
+
+  test('does not bring back a forgotten exchange', async () => {
+    const { importing, stored, engram, texts } = newSpace();
+    await importing([chat(glaze, { title: 'New chat' })]);
+    await engram('forget', (await stored())[0].id);
+    expect(await importing([chat(continued, { title: 'Pottery' })])).toMatchObject({ stored: 1, forgotten: 1 });
+    expect(await texts()).toEqual([second]);
+  });
+
+  test('keeps what is stored of a chat that has lost its texts', async () => {
+    const { importing, texts } = newSpace();
+    await importing([chat(glaze)]);
+    await importing([
+      chat(
+        glaze.map(([id, parent]) => [id, parent, '']),
+        { minute: 9 },
+      ),
+    ]);
+    expect(await texts()).toEqual([first]);
+  });
+
+  test('that is cut off stores its complete chats and fails, and the whole file adds the rest', async () => {
+    const { importing } = newSpace();
+    const whole = JSON.stringify([chat(glaze), chat(glaze, { id: 'other' })]);
+    const err = expect.stringMatching(/^conversation 2: is cut off/);
+    expect(await importing(whole.slice(0, -40))).toMatchObject({ stored: 1, failed: 1, code: 1, err });
+    expect(await importing(whole)).toMatchObject({ stored: 1, already_stored: 1, code: 0 });
+  });
+
+  test('is the same as lines, as one chat, and in a document', async () => {
+    const { importing } = newSpace();
+    const one = chat(glaze);
+    await importing(JSON.stringify([one], null, 2));
+    for (const content of [`${JSON.stringify(one)}\n${JSON.stringify(chat([]))}\n`, one, { conversations: [one] }])
+      expect(await importing(content)).toMatchObject({ stored: 0, already_stored: 1, failed: 0 });
+  });
+
+  test('points out the rows that release 0.7.0 has made of it, and leaves them', async () => {
+    const { importing, stored } = newSpace();
+    const content = [chat(glaze, { title: 'Pottery' })];
+    const pointer = expect.stringContaining('engram list --match');
+    expect((await importing(content)).notes).not.toContainEqual(pointer);
+    const rows = await importing(content, '--from', 'engram');
+    expect((await importing(content)).notes).toContainEqual(pointer);
+    expect(await stored()).toHaveLength(1 + rows.stored);
+  });
+});
+
+describe('ChatGPT', () => {
+  const chain = (...messages: [string, string, object?][]): Said[] =>
+    messages.map(([id, text, fields], at) => [id, messages[at - 1]?.[0] ?? null, text, fields]);
+
+  test('follows the current node, also to an older branch, and else the newest leaf', async () => {
+    const said: Said[] = [...glaze, ['a2', 'q1', 'Dust.', { create_time: 1_000_000_000 }]];
+    const { importing, texts } = newSpace();
+    await importing([chatGpt(said, { current_node: null })]);
+    expect(await texts()).toEqual([first]);
+    await importing([chatGpt(said, { current_node: 'a2' })]);
+    expect(await texts()).toEqual([first.replace('It is too thick.', 'Dust.')]);
+  });
+
+  test('has hidden, system and tool messages, which are left out', async () => {
+    const { importing, texts } = newSpace();
+    const said = chain(
+      ['system', 'Be kind', { author: { role: 'system' } }],
+      ['q0', 'Profile', { content: { content_type: 'user_editable_context', parts: ['Profile'] } }],
+      ['q1', 'Why does my glaze crawl?', { create_time: null }],
+      ['q2', 'Uploaded', { metadata: { is_visually_hidden_from_conversation: true } }],
+      ['thought', 'Hmm', { content: { content_type: 'reasoning_recap', text: 'Hmm' } }],
+      ['aside', 'I will look', { channel: 'commentary' }],
+      ['call', 'search', { recipient: 'web' }],
+      ['result', 'Ten pages', { author: { role: 'tool' } }],
+      ['a1', 'It is too thick.', { recipient: 'all', channel: 'final' }],
+    );
+    await importing([chatGpt(said)]);
+    expect(await texts()).toEqual([first]);
+  });
+
+  test('has speech, images, answers in two messages, and markers', async () => {
+    const { importing, texts } = newSpace();
+    const parts = [{ content_type: 'image_asset_pointer' }, { content_type: 'audio_transcription', text: 'Who?' }];
+    const said = chain(
+      ['q1', '', { content: { content_type: 'multimodal_text', parts } }],
+      ['a1', 'By \uE200entity\uE202["people","Lucie Rie",0]\uE201.\uE200cite\uE202turn0search1\uE201'],
+      ['a2', 'See \uE200url\uE202this\uE202https://kiln.example\uE201【3†source】 \ud83d'],
+    );
+    await importing([chatGpt(said)]);
+    expect(await texts()).toEqual(['User: Who?\n\nAssistant: By Lucie Rie.\n\nSee this (https://kiln.example) \uFFFD']);
+  });
+
+  test('loses only the chat that is damaged', async () => {
+    const { importing } = newSpace();
+    const circle = chatGpt([['q1', 'a1', 'Why?'], glaze[1]], { id: 'circle' });
+    const whole = JSON.stringify([chatGpt(glaze), { bad: 1 }, { colour: 1 }, { create_time: 1 }, circle]);
+    expect(await importing(whole.replace('"bad":', 'bad:'))).toMatchObject({ stored: 2, failed: 2 });
+  });
+
+  test('masks secrets, also in the title', async () => {
+    const { importing, stored } = newSpace();
+    const token = `ghp_${'a1B2c3'.repeat(6)}`;
+    await importing([chatGpt([['q1', null, `Is ${token} valid?`]], { title: token })]);
+    expect(await stored()).toMatchObject([{ content: 'User: Is [secret] valid?\n\n(chat: [secret])' }]);
+    expect(JSON.stringify(await stored())).not.toContain(token);
+  });
+
+  test('is read from its folder, without the files that the user has uploaded', async () => {
+    const { write, importPath } = newSpace();
+    write('export/conversations-000.json', [chatGpt(glaze)]);
+    write('export/conversations-001.json', [chatGpt(continued, { id: 'other' })]);
+    write('export/shared_conversations.json', [{ title: 'Shared' }]);
+    write('export/file-1.jsonl', 'a,b\n');
+    expect(await importPath('.')).toMatchObject({ stored: 3, failed: 0 });
+    write('export/chat.html', '<html>');
+    write('export/file-2.md', '- An upload\n');
+    write('export/conversations-002.json', '');
+    const err = expect.stringContaining('conversations-002.json, conversation 1: is cut off');
+    expect(await importPath('export')).toMatchObject({ stored: 0, already_stored: 3, failed: 1, err });
+  });
+
+  test('among notes is named, and the notes are imported', async () => {
+    const { write, importPath } = newSpace();
+    write('conversations.json', [chatGpt(glaze)]);
+    write('notes.md', '- Ask Noor first\n');
+    const notes = [expect.stringContaining('left out (conversations.json)')];
+    expect(await importPath('.')).toMatchObject({ stored: 1, notes });
+  });
+
+  test('in a project that opts out is not seen elsewhere', async () => {
+    const { space, importing } = newSpace();
+    lab.repository(space, 'git@git.example:acme/kiln');
+    lab.repository('shop', 'git@git.example:acme/shop');
+    await importing([chatGpt(glaze)]);
+    expect(await (await lab.agent(space, 'shop')).texts('glaze')).toEqual([first]);
+    const env = { CLAUDE_PROJECT_DIR: `${lab.home}/${space}` };
+    await lab.engram(['projects', 'opt-out', '--space', space], { env, directory: `${lab.home}/${space}` });
+    expect(await (await lab.agent(space, 'shop')).texts('glaze')).toEqual([]);
+  });
+});
+
+describe('Claude', () => {
+  const placeholder = '```\nThis block is not supported on your current device yet.\n```';
+
+  test('has attachments, which are kept, and thinking and tools, which are not', async () => {
+    const { importing, texts } = newSpace();
+    const attachments = [
+      { file_name: '', extracted_content: 'Silica 30' },
+      { file_name: 'log.txt', extracted_content: 'Cone 6' },
+    ];
+    const content = [
+      { type: 'thinking', thinking: 'Hmm' },
+      { type: 'text', text: 'Too much.' },
+      { type: 'tool_result', text: 'Ten pages' },
+      { type: 'text', text: 'Use 20.' },
+    ];
+    const said: Said[] = [
+      ['q1', null, '', { content: [], attachments }],
+      ['a1', 'q1', `Hmm Too much. ${placeholder} Use 20.`, { content }],
+    ];
+    await importing([claude(said)]);
+    expect(await texts()).toEqual(['User: Silica 30\n\nlog.txt:\nCone 6\n\nAssistant: Too much.\n\nUse 20.']);
+  });
+
+  test('has older exports without blocks and parents', async () => {
+    const { importing, texts } = newSpace();
+    const older = { content: undefined, parent_message_uuid: undefined };
+    await importing([
+      claude(continued.map(([id, , text]) => [id, null, id === 'a2' ? placeholder + text : text, older])),
+    ]);
+    expect(await texts()).toEqual([first, second]);
+  });
+});
+
+test.each([
+  { content: 'Pottery', metadata: chatGpt(glaze) },
+  { content: 'Pottery', ...claude([]) },
+  { title: 'Pottery', mapping: { colour: 'blue' } },
+  { title: 'Pottery', chat_messages: [{ sender: 'bo' }] },
+])('a record that only has the keys of an export is no chat (%#)', async (record) => {
+  const { importing, texts } = newSpace();
+  await importing([record]);
+  expect(await texts()).toEqual(['Pottery']);
+});
+
+test('a zip archive gets the hint to unpack it', async () => {
+  const { engram, write, space } = newSpace();
+  write('export.zip', 'PK\x03\x04\0\0conversations-000.json xl/');
+  expect((await engram('import', `${lab.home}/${space}/export.zip`)).err).toMatch(/zip archive.*import its folder/s);
+});
