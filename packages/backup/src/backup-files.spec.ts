@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { backupAt, chunkOf, idAt, placeInMemory } from '../test/backup-fixtures.js';
+import { backupAt, chunkOf, idAt, placeInMemory, timeAt } from '../test/backup-fixtures.js';
 import { watchSyncs } from '../../../tools/testing/test-syncs.js';
 import { openPlace } from './backup-place.js';
 import { openShelf } from './backup-shelf.js';
@@ -85,9 +85,10 @@ test('an encrypted file opens only unchanged, with its key, under its name and i
     expect(decrypt(key, 'id', part, Buffer.from(sealed.with(at, byte ^ 1)))).toBeUndefined();
 });
 
-test('an export does not take another backup of the same id for its own', async () => {
-  const other = backupAt(10, [[0, 1, 2, 5]], { description: 'another' });
+test('an export does not take another backup of the same id for its own, and leaves it whole', async () => {
+  const other = backupAt(10, [], { description: 'another' });
   await expect(exportBackup(backup(), async () => other)).rejects.toThrow('another backup');
+  expect((await verifyBackup(other)).manifest).toEqual(other.manifest);
 });
 
 test('a sync copies and encrypts both the backups and the archive', async () => {
@@ -100,4 +101,18 @@ test('a sync copies and encrypts both the backups and the archive', async () => 
     await verifyBackup(await openShelf(to, keyFile).open(each, idAt(10)));
     await expect(verifyBackup(await openShelf(to, undefined).open(each, idAt(10)))).rejects.toThrow('is encrypted');
   }
+});
+
+test('a sync that fails halfway leaves no gap and claims no later time, and the next one completes it', async () => {
+  const [from, to] = [openShelf(temporary(), undefined), openShelf(temporary(), undefined)];
+  for (const seconds of [10, 20, 30]) await exportBackup(backupAt(seconds), (id) => from.open('archive', id));
+  const quiet = { after: timeAt(30), until: timeAt(40) };
+  await from.noteQuietTime(quiet);
+  const second = await from.open('archive', idAt(20));
+  await second.write(part, Buffer.of(1));
+  await expect(syncBackups(from, to)).rejects.toMatchObject({ code: 'store_damaged' });
+  expect([await to.ids('archive'), await to.quietTime()]).toEqual([[idAt(10)], undefined]);
+  await exportBackup(backupAt(20), async () => second);
+  expect(await syncBackups(from, to)).toEqual({ backups: 0, increments: 2 });
+  expect(await to.quietTime()).toEqual(quiet);
 });

@@ -24,6 +24,12 @@ export async function exportBackup(
 ): Promise<ExportedBackup> {
   const manifest = await manifestOf(files);
   const place = await openPlace(manifest.id);
+  const text = manifestText(manifest);
+  const known = await place.size(manifestName);
+  if (known !== undefined && known !== Buffer.byteLength(text))
+    throw new EngramError('precondition_failed', `${place.where} has another backup of the same id.`, {
+      hint: 'Choose another destination.',
+    });
   let [bytes, partsKnown] = [0, 0];
   for (const part of manifest.parts) {
     if ((await place.size(part.name)) === part.bytes) partsKnown += 1;
@@ -35,12 +41,6 @@ export async function exportBackup(
     }
     onProgress((bytes += part.bytes), manifest);
   }
-  const text = manifestText(manifest);
-  const known = await place.size(manifestName);
-  if (known !== undefined && known !== Buffer.byteLength(text))
-    throw new EngramError('precondition_failed', `${place.where} has another backup of the same id.`, {
-      hint: 'Choose another destination.',
-    });
   if (known === undefined) await place.write(manifestName, Buffer.from(text));
   return { manifest, partsKnown };
 }
