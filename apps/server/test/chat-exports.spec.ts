@@ -124,6 +124,12 @@ describe.each([
     expect(await texts()).toEqual([first]);
   });
 
+  test('that has a chat twice leaves its later reading', async () => {
+    const { importing, texts } = newSpace();
+    await importing([chat(glaze.slice(0, 1)), chat(glaze, { id: 'other' }), chat(glaze)]);
+    expect(await texts()).toEqual([first, first]);
+  });
+
   test('does not bring back a forgotten exchange', async () => {
     const { importing, stored, engram, texts } = newSpace();
     await importing([chat(glaze, { title: 'New chat' })]);
@@ -275,11 +281,12 @@ describe('Claude', () => {
       { type: 'thinking', thinking: 'Hmm' },
       { type: 'text', text: 'Too much.' },
       { type: 'tool_result', text: 'Ten pages' },
-      { type: 'text', text: 'Use 20.' },
     ];
     const said: Said[] = [
       ['q1', null, '', { content: [], attachments }],
-      ['a1', 'q1', `Hmm Too much. ${placeholder} Use 20.`, { content }],
+      ['a1', 'q1', `Hmm Too much. ${placeholder}`, { content }],
+      ['q2', 'a1', '', { content: [{ type: 'tool_result' }] }],
+      ['a2', 'q2', 'Use 20.'],
     ];
     await importing([claude(said)]);
     expect(await texts()).toEqual(['User: Silica 30\n\nlog.txt:\nCone 6\n\nAssistant: Too much.\n\nUse 20.']);

@@ -17,6 +17,7 @@ export function isChatExport(head: string): boolean {
     paths.has('mapping/*/message/author') ||
     (paths.has('mapping') && paths.has('current_node')) ||
     paths.has('chat_messages/sender=human') ||
+    (paths.has('chat_messages/sender=assistant') && paths.has('chat_messages/uuid')) ||
     (paths.has('chat_messages') && paths.has('uuid') && paths.has('account/uuid'))
   );
 }

@@ -20,7 +20,7 @@ export function claudeTreeOf(conversation: Fields): ChatTree {
   const ids = records.map(({ uuid }, index) => uuid ?? index);
   const known = new Set<unknown>(ids);
   const messages = records.map((record, index): ChatMessage => {
-    const speaker = speakers.get(record['sender']);
+    const speaker = isOfTool(record) ? undefined : speakers.get(record['sender']);
     const named = record['parent_message_uuid'];
     const isFirst = speaker === 'User' && named === root;
     return {
@@ -43,6 +43,12 @@ export function claudeTreeOf(conversation: Fields): ChatTree {
   };
 }
 
+/** The result of a tool may have the user as its sender. */
+function isOfTool({ content }: Fields): boolean {
+  const blocks = objectsIn(content);
+  return blocks.length > 0 && blocks.every(({ type }) => type === 'tool_result');
+}
+
 /** Claude makes an attachment of a long text that the user pastes. */
 function requestOf(record: Fields): string {
   const attached = objectsIn(record['attachments']).flatMap(({ file_name: name, extracted_content: text }) => {
@@ -56,7 +62,7 @@ function requestOf(record: Fields): string {
 function textOf({ content, text }: Fields): string {
   const blocks = objectsIn(content);
   const spoken = blocks.filter(({ type }) => type === 'text' || type === 'voice_note');
-  const texts = blocks.length === 0 ? [text] : spoken.map((block) => block['text']);
+  const texts = blocks.length === 0 ? [text] : spoken.map((block) => block['text'] ?? block['transcript']);
   return texts.filter(isText).join('\n\n');
 }
 

@@ -20,7 +20,8 @@ export interface ChatExportOptions extends TranscriptOptions {
 }
 
 const titleCharactersMax = 200;
-const leftOut = 'each chat was read as it was last shown, without other branches, thinking, tool calls, images and files';
+const leftOut =
+  'each chat was read as it was last shown, without other branches, thinking, tool calls, images and files';
 const cutOff = 'is cut off or damaged, so the file was read only up to here; download and unpack the export again';
 
 export async function* readChatExport(text: Text, options: ChatExportOptions): AsyncGenerator<Entry> {

@@ -65,6 +65,8 @@ class ChatImport {
   /** What the node has of the present conversation, by the id of the exchange or message. */
   readonly #stored = new Map<string, Stored[]>();
   readonly #listed = new Set<string>();
+  /** The prefixes of the earlier conversations whose changes may still be in the chunker. */
+  readonly #unsent = new Set<string>();
   /** Whether release 0.3.0 has imported the present conversation. Undefined before its first message. */
   #hasMessages: boolean | undefined;
   /** That under which the conversation is stored. Its directory may be gone by now, or have another project. */
@@ -85,7 +87,7 @@ class ChatImport {
       if (entry.kind === 'failure' || entry.kind === 'remark') report.add(entry);
       if (entry.kind !== 'exchange') continue;
       if (entry.exportedBy !== undefined) await exportRows.note(entry.exportedBy);
-      if (entry.isFirst) await this.#beginConversation();
+      if (entry.isFirst) this.#beginConversation();
       for (const id of [entry.id, ...entry.earlierIds.slice(0, 1)]) await this.#list(filePrefixIn(id)!);
       const marks = [...marksOfProject(entry.project), ...marksOfMemory({ metadata: this.#project })];
       if (optOuts.some((optOut) => covers(optOut, marks))) {
@@ -96,7 +98,8 @@ class ChatImport {
       report.lines += entry.parts.length;
       report.masked += entry.secrets;
       const characters = change.parts.reduce((sum, { fields }) => sum + String(fields['content']).length, 0);
-      await this.#apply(this.#chunker.add(change, characters));
+      const full = this.#chunker.add(change, characters);
+      if (full !== undefined) await this.#apply(full);
       onStep();
     }
     await this.#apply(this.#chunker.take());
@@ -104,9 +107,8 @@ class ChatImport {
     for (const id of (await this.#links?.completeForgets()) ?? []) report.removed('a chat', id);
   }
 
-  /** The next file may continue the same conversation, so the node has to have this one first. */
-  async #beginConversation(): Promise<void> {
-    await this.#apply(this.#chunker.take());
+  #beginConversation(): void {
+    for (const prefix of this.#listed) this.#unsent.add(prefix);
     this.#stored.clear();
     this.#listed.clear();
     this.#hasMessages = this.#project = undefined;
@@ -128,6 +130,8 @@ class ChatImport {
 
   async #list(prefix: string): Promise<void> {
     if (this.#listed.has(prefix)) return;
+    // A file may continue the conversation of an earlier one, so the node has to have that first.
+    if (this.#unsent.has(prefix)) await this.#apply(this.#chunker.take());
     this.#listed.add(prefix);
     await this.#each(prefix, (memory) => {
       if (hasProject(memory))
@@ -208,7 +212,8 @@ class ChatImport {
     return false;
   }
 
-  async #apply(changes: readonly Change[] = []): Promise<void> {
+  async #apply(changes: readonly Change[]): Promise<void> {
+    this.#unsent.clear();
     const { sender, report, options } = this.#import;
     const failed = new Set<string>();
     let open = changes.flatMap(({ parts }) => parts);
