@@ -22,9 +22,9 @@ test('a healthy cluster can go to the next release, to a patch of its own, and b
   for (const to of ['0.2.0', '0.1.7', '0.0.9', '1.0.0-rc.1']) expect(problems({}, to)).toEqual([]);
 });
 
-test('a cluster of 0.1.0 can go straight to 0.7.0, and back', () => {
-  expect(problems({}, '0.7.0')).toEqual([]);
-  expect(problems({ nodes: [node('n1', { version: '0.7.0' })] }, '0.1.0')).toEqual([]);
+test('a cluster of 0.1.0 can go straight to 0.8.0, and back', () => {
+  expect(problems({}, '0.8.0')).toEqual([]);
+  expect(problems({ nodes: [node('n1', { version: '0.8.0' })] }, '0.1.0')).toEqual([]);
 });
 
 test('an upgrade that is not finalized does not keep the cluster from going back', () => {
@@ -32,7 +32,7 @@ test('an upgrade that is not finalized does not keep the cluster from going back
 });
 
 test.each([
-  ['a release is left out', {}, '0.8.0', /n1 runs 0.1.0.*intermediate release/],
+  ['a release is left out', {}, '0.9.0', /n1 runs 0.1.0.*intermediate release/],
   ['the versions differ', { nodes: [node('n1'), node('n2', { version: '0.2.0' })] }, '0.2.0', /0.1.0 and 0.2.0/],
   ['there is no majority', { quorum: false }, '0.2.0', /majority/],
   ['a node is dead', { dead_nodes: 1 }, '0.2.0', /1 are not: start them/],

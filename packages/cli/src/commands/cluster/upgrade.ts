@@ -129,9 +129,9 @@ function isLater(version: Version, than: Version | undefined): boolean {
   return than !== undefined && (version[0] > than[0] || (version[0] === than[0] && version[1] > than[1]));
 }
 
-/** Nodes work together with those of the release before and after their own, and so do all from 0.1 to 0.7. */
+/** Nodes work together with those of the release before and after their own, and so do all from 0.1 to 0.8. */
 function isNext(from: Version | undefined, to: Version): boolean {
   if (from === undefined) return false;
-  if ([from, to].every(([major, minor]) => major === 0 && minor >= 1 && minor <= 7)) return true;
+  if ([from, to].every(([major, minor]) => major === 0 && minor >= 1 && minor <= 8)) return true;
   return from[0] === to[0] ? Math.abs(to[1] - from[1]) <= 1 : to[0] === from[0] + 1 && to[1] === 0;
 }
