@@ -71,6 +71,16 @@ test('a repeat continues only the latest copy of an earlier release, and a corre
   expect(await current()).toEqual([foreign.id, correction.id]);
 });
 
+test("a correction comes before another project's rule with the old text, unless the query names that project", async () => {
+  const { space, shop } = await newSpace();
+  const [rule, correction] = ['Run the tests with npm test', 'The suite moved to vitest: use pnpm check for all tests'];
+  await (await lab.agent(space, 'clinic')).remember(rule);
+  await shop.remember(rule);
+  await shop.remember(correction, { supersedes: (await shop.remember(rule, { tags: ['ci'] })).id });
+  expect(await shop.texts('how do I run the tests')).toEqual([correction, rule]);
+  expect((await shop.texts('how do I run the tests in clinic'))[0]).toBe(rule);
+});
+
 test('no call is offered for a copy whose earlier version would return', async () => {
   const { shop, earlier } = await newSpace();
   const corrected = await earlier(node20, { 'engram.supersedes': await earlier(node18) });
@@ -87,9 +97,18 @@ test('the forget of an outdated version offers no call for the present value', a
   expect(await current()).toEqual([correction.id, again.id]);
 });
 
-test('a repeat after an expiry is a new memory', async () => {
+test('a text that is said again as a correction is one memory, whose first id leads to the correction', async () => {
+  const { shop, current } = await newSpace();
+  const [old, said] = [await shop.remember(node18), await shop.remember(node20)];
+  const { id } = await shop.remember(node20, { supersedes: old.id });
+  expect(await current()).toEqual([id]);
+  expect((await shop.call('memory_history', { id: said.id })).memories).toMatchObject([{ id: said.id }, { id }]);
+});
+
+test('a repeat after an expiry is a new memory @slow', async () => {
   const { client, shop, current } = await newSpace();
-  await client.forget((await shop.remember(node18, { expires: '2099-01-01' })).id);
+  const { id } = await shop.remember(node18, { expires: new Date(Date.now() + 3_000).toISOString() });
+  await expect.poll(() => client.get(id), { timeout: 120_000 }).toBeUndefined();
   const again = await shop.remember(node18);
   expect([again.known, await current()]).toEqual([undefined, [again.id]]);
 });

@@ -1,8 +1,9 @@
 /** The versions of a memory: those that it supersedes, and those that supersede it or one of them. */
 import { unlessAbsent, type MemoryOperations } from '@engram/engine/internal/node';
 import { isMemoryId, type MemoryId, type SpaceId } from '@engram/kernel';
-import { metadataKeys, type Memory } from '@engram/memory';
+import { metadataKeys, type Cue, type Memory } from '@engram/memory';
 import { earlierVersionsOf, laterVersionFilters } from './corrections.js';
+import { isMarked } from './repeats/statements.js';
 
 /** Each version costs a request to the primary. */
 export const versionsMax = 50;
@@ -43,16 +44,19 @@ export async function historyOf(operations: MemoryOperations, space: SpaceId, id
     }
   }
   // Two writers may have superseded the same version, also one that is gone.
-  const superseding = (older: MemoryId): Record<string, string> => ({ [metadataKeys.supersedes]: older });
+  const superseding = (older: MemoryId): Cue => ({ metadata: { [metadataKeys.supersedes]: older } });
   const filters = [...memories.map((memory) => memory.id).reverse(), ...forgotten].map(superseding);
-  const acrossGaps = laterVersionFilters(asked.id, asked.metadata);
-  for (let metadata; (metadata = filters.shift() ?? acrossGaps.shift()); ) {
-    const cue = { metadata, superseded: true };
+  const acrossGaps = laterVersionFilters(asked.id, asked.metadata).map((metadata): Cue => ({ metadata }));
+  // A statement may have been replaced along with an equal one, whose chain the next version continues.
+  if (isMarked(asked)) acrossGaps.push({ match: { [metadataKeys.earlierVersions]: { eq: id } } });
+  for (let filter; (filter = filters.shift() ?? acrossGaps.shift()); ) {
+    const cue = { ...filter, superseded: true };
+    const isDirect = filter.metadata?.[metadataKeys.supersedes] !== undefined;
     const answer = await operations.recall({ spaces: [space], cue, limit: versionsMax });
     for (const { reason } of answer.missing) missing.add(reason);
     for (const { memory } of answer.memories.toReversed()) {
       if (!isNew(memory.id)) continue;
-      if (!(metadataKeys.supersedes in metadata || earlierVersionsOf(memory.metadata).includes(id))) continue;
+      if (!(isDirect || earlierVersionsOf(memory.metadata).includes(id))) continue;
       if (!hasRoom()) return { memories, missing: [...missing] };
       memories.push(memory);
       filters.push(superseding(memory.id));

@@ -5,6 +5,7 @@ import { laterFirst } from '../repeats/close-texts.js';
 import { recallDistinct } from '../repeats/distinct.js';
 import { preferring } from '../repeats/projects.js';
 import { tagsMax } from './correction-tags.js';
+import { correctionsFirst } from './corrections-first.js';
 import { excerptStarts } from './excerpts.js';
 import { count, text, texts, toolArguments } from './tool-arguments.js';
 import { filterOf, filters, limitMax, loadCore, searchIn, whereOf, type Toolbox, type ToolCall } from './tool-call.js';
@@ -57,7 +58,8 @@ async function recall({ memories, reader }: ToolCall, given: Given): Promise<z.i
   const { project } = reader;
   const ranked = preferring(project, searchIn(memories, where));
   const search = laterFirst(ranked, (text) => core.analyse(text).terms, project);
-  const { hits, answer, isCrowded } = await recallDistinct(search, cue, { limit, isWanted: isUseful });
+  const { hits: found, answer, isCrowded } = await recallDistinct(search, cue, { limit, isWanted: isUseful });
+  const hits = await correctionsFirst(found, cue.text, searchIn(memories, where), project);
   const matches = hits.flatMap((hit) => (hit.context === true ? [] : [hit.memory]));
   const starts = await excerptStarts(matches, cue.text, core, () =>
     memories.recall(cue, { limit: answer.memories.length, explain: true, ...where }),

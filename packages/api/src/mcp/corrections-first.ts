@@ -1,0 +1,40 @@
+import { metadataKeys } from '@engram/memory/choices';
+import { earlierVersionsOf } from '../corrections.js';
+import { originKeys, type Project } from '../origins.js';
+import { copiesOf } from '../repeats/lookalikes.js';
+import { mentions } from '../repeats/mentions.js';
+import { relationOf } from '../repeats/projects.js';
+import { unlessBug, type Hit, type Search } from '../repeats/search.js';
+
+/** Each costs a recall. */
+const checkedMax = 3;
+
+/**
+ * Puts a project's correction ahead of another project's memory with the corrected text. That memory has the words of the old
+ * question, so it may match far better, and the agent would read the value that it has corrected first.
+ */
+export async function correctionsFirst<Each extends Hit>(
+  hits: readonly Each[],
+  query: string,
+  search: Search,
+  project: Project | undefined,
+): Promise<Each[]> {
+  const ordered = [...hits];
+  if (project === undefined) return ordered;
+  const isOwnCorrection = ({ memory }: Hit): boolean =>
+    memory.metadata?.[metadataKeys.supersedes] !== undefined && relationOf(memory, project) === 'own';
+  const isForeign = ({ memory }: Hit): boolean =>
+    relationOf(memory, project) === 'other' && !mentions(query, String(memory.metadata?.[originKeys.projectName]));
+  for (const foreign of hits.filter(isForeign).slice(0, checkedMax)) {
+    const behind = ordered.slice(ordered.indexOf(foreign)).filter(isOwnCorrection);
+    if (behind.length === 0) break;
+    const copies = (await copiesOf(search, foreign.memory.content).catch(unlessBug)) ?? [];
+    const correction = behind.find(({ memory }) =>
+      copies.some(({ id }) => earlierVersionsOf(memory.metadata).includes(id)),
+    );
+    if (correction === undefined) continue;
+    ordered.splice(ordered.indexOf(correction), 1);
+    ordered.splice(ordered.indexOf(foreign), 0, correction);
+  }
+  return ordered;
+}
