@@ -10,7 +10,9 @@ ip link add name eth0 type veth peer name eth1
 ip address add fd00::5/64 dev eth0 nodad
 ip link set eth0 up
 ip link set eth1 up
+ip -6 route add default dev eth0
 until ip link show eth0 | grep -q 'state UP'; do sleep 0.1; done`;
+const bridge = 'ip address add 172.17.0.1/16 dev eth1';
 const needsNamespace = {
   skip: spawnSync('unshare', [...namespace, network], { timeout: 60_000 }).status !== 0,
   meta: { skipReason: 'no network namespace with IPv6 can be created' },
@@ -25,16 +27,22 @@ for (const node of nodes) await node.join();
 console.log(String(await nodes[1].request(nodes[0].name, '')));
 const released = await createSwim({ cluster: 'shop', name: 'released', bind: '0.0.0.0:7950' });
 console.log(released.address);
-for (const node of [...nodes, released]) await node.close();
+const inside = await createSwim({ cluster: 'shop', listen: '0.0.0.0:7951', peers: ['172.17.0.2'] });
+console.log(inside.address);
+for (const node of [...nodes, released, inside]) await node.close();
 `;
 
-test(
-  'on a host with only IPv6, a node that listens on 0.0.0.0 is reached over IPv6, unless it has the option names of 0.6.0',
+test.each([
+  ['only IPv6', '', '127.0.0.1'],
+  ['IPv6 and a bridge of Docker', bridge, '172.17.0.1'],
+])(
+  'on a host with %s, 0.0.0.0 is reached over IPv6, except with the option names of 0.6.0 or with IPv4 peers',
   needsNamespace,
-  async () => {
+  async (_, more, ipv4) => {
     const hooks = `--import=${urlOf('../../../tools/workspace/typescript.mjs')}`;
     const node = [process.execPath, hooks, '--input-type=module', '--eval', program];
-    const { stdout } = await promisify(execFile)('unshare', [...namespace, `${network}\nexec "$@"`, 'sh', ...node]);
-    expect(stdout).toBe('[fd00::5]:7946\n127.0.0.1:7950\n');
+    const script = `${network}\n${more}\nexec "$@"`;
+    const { stdout } = await promisify(execFile)('unshare', [...namespace, script, 'sh', ...node]);
+    expect(stdout).toBe(`[fd00::5]:7946\n${ipv4}:7950\n${ipv4}:7951\n`);
   },
 );

@@ -265,7 +265,8 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
   const knownPeers = ((await peersFile?.read()) ?? []) as readonly Address[];
   const advertise = options.advertise ?? machine?.outwardHost;
   const isWildcard = advertise === undefined && isUnspecified(bind.host);
-  const ownHost = isWildcard ? await outwardHost(dialect.widensWildcard ? '::' : bind.host) : bind.host;
+  const wildcard = dialect.widensWildcard ? '::' : bind.host;
+  const ownHost = isWildcard ? await outwardHost(isIpv4Network(peers) ? '0.0.0.0' : wildcard) : bind.host;
   // On a host with only IPv6, `0.0.0.0` is out of every other machine's reach. `::` accepts both families.
   const boundHost = bind.host === '0.0.0.0' && familyOf(ownHost) === 6 ? '::' : bind.host;
 
@@ -418,6 +419,13 @@ async function literalOf(option: string, { host, port }: Endpoint, lookup: Looku
   const [literal] = await lookup(host);
   if (literal !== undefined) return { host: literal, port };
   throw new EngramError('invalid_argument', `${option} names ${host}, which has no address`);
+}
+
+/** Peers on a private IPv4 network show the family of the cluster, even if the host's default route is IPv6. */
+function isIpv4Network(peers: SeedSource): boolean {
+  if (!Array.isArray(peers)) return false;
+  const hosts = peers.map((peer: string) => parseRange(peer, 'peers').host);
+  return hosts.every((host) => familyOf(host) === 4) && hosts.some((host) => !isLoopback(host));
 }
 
 function advertisedAddress(advertise: string | undefined, bound: Endpoint): Address {

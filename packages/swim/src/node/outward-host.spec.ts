@@ -9,6 +9,9 @@ test.each([
   ['0.0.0.0', ['169.254.172.2'], undefined, '169.254.172.2'],
   ['0.0.0.0', ['fd00::5'], 'eth0', '127.0.0.1'],
   ['::', ['fd00::5', '10.0.0.5'], undefined, '10.0.0.5'],
+  ['::', ['172.17.0.1', 'fd00::5'], 'eth1', 'fd00::5'],
+  ['::', ['fd00::5', '10.0.0.5'], 'eth1', '10.0.0.5'],
+  ['::', ['172.17.0.1', 'fd00::5'], 'lo', '172.17.0.1'],
   ['::', ['169.254.172.2', 'fe80::1', 'fd00::5', 'fd01::5'], 'eth3', 'fd01::5'],
 ])('%s among %j with the default route at %s advertises %s', async (wildcard, addresses, route, expected) => {
   const interfaces = addresses.map((address, i) => [

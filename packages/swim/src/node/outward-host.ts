@@ -7,7 +7,7 @@ type Family = NetworkInterfaceInfo['family'];
 
 /**
  * The address that a node advertises if it listens everywhere: that of the default route's interface, or else the first external
- * one. IPv4 comes before IPv6, and a link-local address after both.
+ * one. In each case IPv4 comes before IPv6, and a link-local address comes last.
  *
  * @param defaultRoute Gives the name or the address of the route's interface.
  */
@@ -20,13 +20,15 @@ export async function outwardHost(
     .flatMap(([name, addresses = []]) => addresses.map((each) => ({ ...each, name })))
     .filter(({ internal, address }) => !internal && !address.startsWith('fe80'));
   const families: Family[] = wildcard === '0.0.0.0' ? ['IPv4'] : ['IPv4', 'IPv6'];
-  for (const family of families) {
-    const usable = external.filter((each) => each.family === family && !each.address.startsWith('169.254.'));
-    const route = usable.length > 1 ? await defaultRoute(family).catch(() => undefined) : undefined;
-    const chosen = usable.find(({ name, address }) => route === name || route === address) ?? usable[0];
-    if (chosen) return chosen.address;
+  const usable = families.flatMap((family) =>
+    external.filter((each) => each.family === family && !each.address.startsWith('169.254.')),
+  );
+  for (const family of usable.length > 1 ? families : []) {
+    const route = await defaultRoute(family).catch(() => undefined);
+    const routed = usable.find((each) => each.family === family && (route === each.name || route === each.address));
+    if (routed) return routed.address;
   }
-  return external.find(({ family }) => family === 'IPv4')?.address ?? '127.0.0.1';
+  return (usable[0] ?? external.find(({ family }) => family === 'IPv4'))?.address ?? '127.0.0.1';
 }
 
 async function readRoutes(family: Family): Promise<string | undefined> {
