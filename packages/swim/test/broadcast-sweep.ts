@@ -14,7 +14,7 @@ for (let seed = first; seed <= last; seed++) {
   total.gaps += gaps;
   if (violations.length === 0) continue;
   total.failed++;
-  console.log(`seed ${seed}: ${violations.slice(0, 3).join('; ')}`);
+  console.log(`seed ${seed}: ${[...new Set(violations)].slice(0, 5).join('; ')}`);
 }
 console.log(
   `${total.failed} of ${last - first + 1} seeds failed; ${total.deliveries} deliveries, ${total.gaps} reported gaps`,

@@ -1,6 +1,7 @@
 import type { Random } from '@engram/kernel';
 import type { LinkOptions } from '@engram/kernel/sim';
-import { judge, MetadataWatch, numbersHeard, type Sent } from './broadcast-judge.js';
+import { countGaps, judge, MetadataWatch, numbersHeard, type Sent } from './broadcast-judge.js';
+import { stories } from './broadcast-stories.js';
 import { BroadcastWorld, type Life } from './broadcast-world.js';
 import { checkNoneLeftOut, checkReachable } from './reachable-check.js';
 
@@ -12,12 +13,14 @@ export interface TrialResult {
 }
 
 /**
- * Checks the three promises of a cluster:
+ * Checks the promises of a cluster:
  *
  * - Members that start together all join.
  * - Under a lasting fault, each member in `reachable` answers requests and hears broadcasts.
  * - In a rollout without faults, and then under faults, a member that stays gets each broadcast that another such
- *   member got, or is told. It is told only after a cut that outlasts the logs, which every fourth seed has.
+ *   member got, or is told. It is told only after a cut that outlasts the logs, which every fourth seed has, or if the
+ *   sender's next process has overtaken the broadcast.
+ * - After the story of `broadcast-stories.ts` that the seed draws, every member has caught up, or was told, within `catchUpMs`.
  *
  * Every third seed has a member that only gossips. Three of five seeds make the tree deep with few members.
  */
@@ -26,9 +29,13 @@ export async function broadcastTrial(seed: number): Promise<TrialResult> {
   await trial.startTogether();
   await trial.rollOut();
   await trial.endure();
+  await trial.playStory();
   await trial.suffer();
   return trial.result;
 }
+
+/** A member that was declared dead is contacted again within 15 s. */
+const catchUpMs = 20_000;
 
 /** A fault with a protocol concerns all links of a member, and the others concern one. */
 const lastingFaults: readonly { link: LinkOptions; protocol?: string; isMutual?: boolean }[] = [
@@ -63,7 +70,7 @@ class Trial {
   }
 
   get #gaps(): number {
-    return this.#sim.lives.flatMap(({ heard }) => heard).filter(({ text }) => text === undefined).length;
+    return this.#sim.lives.reduce((sum, life) => sum + countGaps(life, this.#sent), 0);
   }
 
   get #warnings(): string[] {
@@ -128,6 +135,22 @@ class Trial {
     await sim.run(5_000);
   }
 
+  async playStory(): Promise<void> {
+    const sim = this.#sim;
+    const story = this.#random.pick(stories);
+    while (sim.running.length < 4) {
+      sim.add();
+      await sim.run(3_000);
+    }
+    const first = this.#sent.length;
+    const broadcast = (life: Life, bytes?: number): void => void this.#broadcast(life, bytes);
+    await story({ sim, random: this.#random, violations: this.#violations, broadcast });
+    sim.world.network.heal();
+    await sim.run(catchUpMs);
+    this.#expectCaughtUp((number) => number >= first);
+    if (this.#gaps > 0) this.#violations.push(`broadcasts were missed in ${story.name}`);
+  }
+
   /** Members broadcast and update large metadata through faults, which then end. */
   async suffer(): Promise<void> {
     const sim = this.#sim;
@@ -144,15 +167,22 @@ class Trial {
     await sim.run(atMs - world.nowMs + 50_000);
 
     const { running } = sim;
-    const survived = new Set(running.flatMap(numbersHeard));
-    const isDue = (number: number): boolean => survived.has(number) || running.includes(this.#sent[number]!.by);
-    for (const life of sim.lives)
-      this.#violations.push(...judge(life, this.#sent, (number) => running.includes(life) && isDue(number)));
+    this.#expectCaughtUp();
     for (const { name, node } of running)
       if (node!.metrics().queued.broadcasts > 0) this.#violations.push(`${name} still has broadcasts queued`);
     this.#violations.push(...checkNoneLeftOut(running.map(({ node }) => node!)));
     this.#metadata.expectCurrent(running);
     if (this.#gaps > 0 && !hasLongCut) this.#violations.push('broadcasts were missed without a long cut');
+  }
+
+  /** A broadcast is due if a running member has sent or heard it, or if `mustSurvive`. */
+  #expectCaughtUp(mustSurvive: (number: number) => boolean = () => false): void {
+    const { running, lives } = this.#sim;
+    const survived = new Set(running.flatMap(numbersHeard));
+    const isDue = (number: number): boolean =>
+      mustSurvive(number) || survived.has(number) || running.includes(this.#sent[number]!.by);
+    for (const life of lives)
+      this.#violations.push(...judge(life, this.#sent, (number) => running.includes(life) && isDue(number)));
   }
 
   #act(step: number): void {
@@ -212,10 +242,10 @@ class Trial {
     await this.#sim.run(ms);
   }
 
-  #broadcast(life: Life): number {
+  #broadcast(life: Life, bytes = 400): number {
     const number = this.#sent.push({ by: life, atMs: this.#sim.world.nowMs }) - 1;
     life
-      .node!.broadcast('t', String(number).padEnd(400))
+      .node!.broadcast('t', String(number).padEnd(bytes))
       .catch((error: Error) => this.#violations.push(`${life.name}: ${error.message}`));
     return number;
   }

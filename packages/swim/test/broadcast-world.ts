@@ -123,7 +123,7 @@ export class BroadcastWorld {
     const { preset = 'lan', protocol = {}, limits, hasDiscovery } = this.#options;
     const life: Life = { name, startedAtMs: this.world.nowMs, heard: [], deathsSeen: 0, blockedProtocols: [] };
     const hear = ({ from, bytes }: { from: string; bytes?: Uint8Array }): void =>
-      void life.heard.push({ from, text: bytes && decoder.decode(bytes), atMs: this.world.nowMs });
+      void life.heard.push({ from, text: bytes && decoder.decode(bytes).trimEnd(), atMs: this.world.nowMs });
     const isRestart = this.lives.some((earlier) => earlier.name === name);
     const discover = () => this.running.slice(0, 2).map(({ node }) => node!.address);
     this.lives.push(life);

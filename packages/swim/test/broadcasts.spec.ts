@@ -211,6 +211,109 @@ describe('a broadcast', () => {
   });
 });
 
+describe('a leave', () => {
+  /** Whether the leave of the member has ended after this time. */
+  async function leavesWithin(sim: BroadcastWorld, name: string, ms: number): Promise<boolean> {
+    let hasLeft = false;
+    void sim.leave(name).then(() => (hasLeft = true));
+    await sim.run(ms);
+    return hasLeft;
+  }
+
+  test.each(['process', 'power'] as const)('beside a crash of a %s ends within a second', async (how) => {
+    const sim = await BroadcastWorld.start(3);
+    sim.crash('n2', how);
+    await sim.node('n1').broadcast('t', 'last');
+    sim
+      .node('n1')
+      .send('n2', 'bye')
+      .catch(() => undefined);
+    expect(await leavesWithin(sim, 'n1', 1_000)).toBe(true);
+    expect([sim.texts('n0'), sim.node('n0').members.get('n1')?.state]).toEqual([['last'], 'left']);
+  });
+
+  test('ends within a second if the only other member was killed', async () => {
+    const sim = await BroadcastWorld.start(2);
+    sim.crash('n1');
+    expect(await leavesWithin(sim, 'n0', 1_000)).toBe(true);
+  });
+
+  test('leaves a stalled member to one that stays', async () => {
+    const sim = await BroadcastWorld.start(3);
+    sim.world.node('n2').pause(3_000);
+    await sim.node('n1').broadcast('t', 'last');
+    expect(await leavesWithin(sim, 'n1', 1_000)).toBe(true);
+    await sim.run(5_000);
+    expect(sim.texts('n2')).toEqual(['last']);
+  });
+
+  test('waits for a stalled member if all others leave too', async () => {
+    const sim = await BroadcastWorld.start(3);
+    sim.world.node('n2').pause(2_000);
+    for (const name of ['n0', 'n1']) {
+      await sim.node(name).broadcast('t', name);
+      void sim.leave(name);
+    }
+    await sim.run(5_000);
+    expect(sim.texts('n2').sort()).toEqual(['n0', 'n1']);
+  });
+
+  test('is not prolonged by further broadcasts, and each one that it accepts arrives', async () => {
+    const sim = await BroadcastWorld.start(2, { link: { delay: 5 } });
+    const node = sim.node('n0');
+    const accepted: string[] = [];
+    const refusals = new Set<string>();
+    const broadcast = (text: string) =>
+      node.broadcast('t', text).then(
+        () => accepted.push(text),
+        (error: Error) => refusals.add(error.message),
+      );
+    await broadcast('first');
+    for (const text of range(500)) sim.world.at(sim.world.nowMs + Number(text), () => void broadcast(text));
+    expect(await leavesWithin(sim, 'n0', 400)).toBe(true);
+    expect(sim.texts('n1')).toEqual(accepted);
+    expect([...refusals]).toEqual([
+      'the node is leaving; join before broadcasting again',
+      'the node has left; join before broadcasting again',
+    ]);
+  });
+});
+
+describe('a newcomer', () => {
+  const burst = range(20).map((text) => text.padStart(50_000, '0'));
+
+  test('does not download what was sent before its join', async () => {
+    const sim = await BroadcastWorld.start(2);
+    await broadcastAll(sim.node('n0'), burst);
+    await sim.run(100);
+    const newcomer = sim.add();
+    await sim.run(100);
+    await sim.node('n0').broadcast('t', 'new');
+    await sim.run(3_000);
+    expect(sim.texts(newcomer)).toEqual(['new']);
+    expect(sim.node(newcomer).metrics().streams.bytesIn).toBeLessThan(150_000);
+  });
+
+  test.each([
+    ['gets it from an older member', ['n1'], burst.length],
+    ['is told, if no older member is left', ['n0', 'n1'], 0],
+  ])('lacks what a member has missed, which %s @slow', async (_, crashing, count) => {
+    const sim = await BroadcastWorld.start(3, { hasDiscovery: true });
+    sim.cutOff('n2');
+    await broadcastAll(sim.node('n1'), burst);
+    await sim.run(500);
+    for (let added = 0; added < 6; added++) sim.add();
+    sim.cutOff('n2');
+    await sim.run(3_000);
+    for (const name of crashing) sim.crash(name);
+    sim.world.network.heal();
+    await sim.run(65_000);
+    const texts = sim.texts('n2');
+    expect(texts.includes(undefined)).toBe(count === 0);
+    if (count > 0) expect(texts.map(Number)).toEqual(burst.map(Number));
+  });
+});
+
 describe('a flood', () => {
   /** Each of these broadcasts counts as 257 bytes or a few more. */
   const aheadMax = 16;

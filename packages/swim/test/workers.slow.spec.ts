@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { installTool } from '../../../tools/workspace/node-versions.mjs';
+import { createSwim } from '../src/index.js';
 import { freeRange } from './free-range.js';
 
 const run = promisify(execFile);
@@ -48,17 +49,40 @@ if (cluster.isPrimary) {
 }
 `;
 
+/** The workers have names of their own and suspect for long, so a killed one stays a member during the whole reload. */
+const protocol = { suspicionMult: 1_000 };
+const leavingProgram = `
+const { writeFileSync } = require('node:fs');
+
+async function work() {
+  await import(${urlOf('../../../tools/workspace/typescript.mjs')});
+  const { createSwim } = await import(${urlOf('../src/index.ts')});
+  const { PORTS } = process.env;
+  const name = String(process.pid);
+  const node = await createSwim({ cluster: 'shop', name, listen: PORTS, peers: [PORTS], protocol: ${JSON.stringify(protocol)} });
+  await node.join();
+  process.on('SIGINT', async () => {
+    await node.broadcast('last', name);
+    await node.leave();
+    writeFileSync('left/' + name, '');
+    process.exit();
+  });
+  process.send('ready');
+}
+work();
+`;
+
 async function project() {
   const home = mkdtempSync(join(tmpdir(), 'swim-workers-'));
   onTestFinished(() => rmSync(home, { recursive: true, force: true, maxRetries: 5 }));
-  for (const directory of ['views', 'errors', '.pm2']) mkdirSync(join(home, directory));
+  for (const directory of ['views', 'errors', 'left', '.pm2']) mkdirSync(join(home, directory));
   writeFileSync(join(home, 'app.cjs'), program);
   // Without this file, PM2's first command asks its makers for the latest version.
   writeFileSync(join(home, '.pm2/touch'), '');
   const env = {
     HOME: home,
     PATH: `${dirname(process.execPath)}:/usr/bin:/bin`,
-    PORTS: (await freeRange(8)).range,
+    PORTS: (await freeRange(10)).range,
     PM2_DISABLE_VERSION_CHECK: 'true',
   };
   const filesIn = (directory: string) =>
@@ -103,4 +127,27 @@ test('the workers of PM2 form one cluster, before and after a reload', options, 
   const first = await threeMembers();
   await run(pm2, ['reload', 'app'], { cwd: home, env });
   await threeMembers(first);
+});
+
+test('after a worker has crashed, the others leave before PM2 kills them, and lose no broadcast', options, async () => {
+  const pm2 = join(await installTool('pm2', '7.0.4'), 'node_modules/.bin/pm2');
+  const { home, env, start } = await project();
+  await using observer = await createSwim({ cluster: 'shop', name: 'observer', listen: env.PORTS, protocol });
+  const heard: string[] = [];
+  observer.on('broadcast', ({ from }) => heard.push(from));
+  await observer.join();
+  const workers = () => observer.members.in('alive').flatMap(({ name }) => (name === 'observer' ? [] : [name]));
+  writeFileSync(join(home, 'app.cjs'), leavingProgram);
+  start(pm2, ['start', 'app.cjs', '-i', '3', '--no-daemon', '--wait-ready', '--listen-timeout', '120000']);
+  await expect.poll(() => workers().length, { timeout: 180_000 }).toBe(3);
+  const [killed, ...others] = workers().sort();
+  // The observer passes a member on to the others once it has answered a probe.
+  await expect.poll(() => observer.rttMs(killed!), { timeout: 180_000 }).toBeDefined();
+
+  process.kill(Number(killed), 'SIGKILL');
+  await expect.poll(() => workers().filter((name) => name !== killed).length, { timeout: 180_000 }).toBe(3);
+  await run(pm2, ['reload', 'app'], { cwd: home, env });
+  expect(readdirSync(join(home, 'left'))).toEqual(expect.arrayContaining(others));
+  expect(heard).toEqual(expect.arrayContaining(others));
+  expect(observer.members.get(killed!)?.state).toBe('suspect');
 });

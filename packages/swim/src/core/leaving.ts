@@ -3,13 +3,20 @@ import { sooner } from './instants.js';
 import type { RequestId } from './messages.js';
 import type { OpenStreams } from './open-streams.js';
 import type { PacketWriter } from './packet-writer.js';
+import { refusals } from './refusal-check.js';
 import type { VersionedMembers } from './versioned-members.js';
 import type { SwimContext } from './swim-context.js';
 
 /** The first pings go to so many members. Those that confirm may be leaving too, and the news would end with them. */
 const toldFirstMax = 32;
 
-/** The departure in progress: pings members until a few have acknowledged it or the timeout expires. */
+/**
+ * How long a leave waits for all members to confirm its broadcasts, and then its goodbye. After that one member is enough,
+ * because it tells the others. Both together stay well below the 1.6 s after which PM2 kills a process.
+ */
+export const leavePatienceMs = 250;
+
+/** The departure in progress: pings members until enough have acknowledged it or the timeout expires. */
 export class Leaving {
   readonly request: RequestId;
   readonly #context: SwimContext;
@@ -17,8 +24,11 @@ export class Leaving {
   readonly #writer: PacketWriter;
   readonly #streams: OpenStreams;
   readonly #endAt: Instant;
+  readonly #patientUntil: Instant;
   #tryAt: Instant;
   readonly #confirmed = new Set<NodeId>();
+  /** Members at whose address no process listens. */
+  readonly #absent = new Set<NodeId>();
   readonly #asked = new Map<number, NodeId>();
 
   constructor(
@@ -35,6 +45,7 @@ export class Leaving {
     this.#writer = writer;
     this.#streams = streams;
     this.#endAt = plusMs(now, context.options.leaveTimeoutMs);
+    this.#patientUntil = plusMs(now, leavePatienceMs);
     this.#tryAt = now;
   }
 
@@ -46,11 +57,9 @@ export class Leaving {
   }
 
   isOver(now: Instant): boolean {
-    return now >= this.#endAt || this.isConfirmed;
-  }
-
-  get isConfirmed(): boolean {
-    return this.#confirmed.size >= this.#confirmationsPossible();
+    if (now >= this.#endAt || this.#confirmed.size >= this.#confirmationsPossible()) return true;
+    if (now < this.#patientUntil) return false;
+    return this.#confirmed.size > 0 || this.#absent.size >= this.#roster.table.reachable.size;
   }
 
   /** Sends pings that carry the `left` claim. Each ack proves that one more peer knows it. Repeated pings also go by stream, in case UDP is blocked. */
@@ -68,11 +77,17 @@ export class Leaving {
       if (!isFirst && options.streamProbes)
         this.#streams.open({ purpose: 'probe', to: peer.address, seq }, goodbye, now);
     }
-    this.#tryAt = sooner(this.#endAt, plusMs(now, options.timeoutMs));
+    const retryAt = plusMs(now, isFirst ? Math.min(options.timeoutMs, leavePatienceMs / 2) : options.timeoutMs);
+    this.#tryAt = sooner(this.#endAt, now < this.#patientUntil ? sooner(retryAt, this.#patientUntil) : retryAt);
   }
 
   acked(seq: number, by: NodeId): void {
     if (this.#asked.get(seq) === by) this.#confirmed.add(by);
+  }
+
+  streamFailed(seq: number, reason: string): void {
+    const id = this.#asked.get(seq);
+    if (id !== undefined && refusals.has(reason)) this.#absent.add(id);
   }
 
   #confirmationsPossible(): number {

@@ -60,7 +60,7 @@ export interface SwimOptions {
   readonly contactMs?: number;
   /** Timeout of a stream, from opening it to its last frame. @default 5_000 */
   readonly streamTimeoutMs?: number;
-  /** Leaving waits until this many peers have acknowledged it. @default 3 */
+  /** Leaving waits until this many peers have acknowledged it. After 250 ms, one is enough. @default 3 */
   readonly leaveConfirmations?: number;
   /** How long leaving waits for running handlers and broadcasts, and then again for acknowledgements. @default 5_000 */
   readonly leaveTimeoutMs?: number;

@@ -9,7 +9,7 @@ import type { SwimContext } from './swim-context.js';
 import type { VersionedMembers } from './versioned-members.js';
 
 /** How a real and a simulated transport say that no process listens at an address. */
-const refusals: ReadonlySet<string> = new Set(['ECONNREFUSED', 'refused']);
+export const refusals: ReadonlySet<string> = new Set(['ECONNREFUSED', 'refused']);
 
 /** A path that refuses half of all connections passes for a killed process in one check of 256. */
 const refusalsNeeded = 8;

@@ -9,6 +9,7 @@ import {
   type Random,
   type Wake,
 } from '@engram/kernel';
+import { earliest } from '@engram/kernel/internal/timing';
 import { ageMs, isReachable } from './claims.js';
 import { ClusterIdentity } from './cluster-identity.js';
 import { clusterTagOf, decodePacket, encodeMessage, type DecodeLimits } from './codec.js';
@@ -16,7 +17,7 @@ import { withEpoch, withGeneration, withOldName, type ByEpoch } from './deprecat
 import { ReconnectTargets } from './reconnect-targets.js';
 import { FullSync } from './full-sync.js';
 import { IdConflictCheck } from './id-conflict-check.js';
-import { earliest, later } from './instants.js';
+import { later } from './instants.js';
 import { Joining } from './joining.js';
 import { ClaimReducer, type ClaimSource } from './claim-reducer.js';
 import { Leaving } from './leaving.js';
@@ -568,7 +569,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     now: Instant,
   ): void {
     if (this.#relays.acked(seq, sender)) return;
-    if (this.#leaving) return this.#goodbyeHeard(this.#leaving, seq, sender.id);
+    if (this.#leaving) return this.#goodbyeHeard(this.#leaving, seq, sender.id, now);
     this.#refusals.acked(seq);
     const newcomer = this.#newcomers.answered(seq, sender.id, now);
     if (newcomer) this.#judgement.welcome(newcomer, now);
@@ -579,9 +580,9 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     if (stranger || this.#isStranger(sender)) this.#sync.beginWithStranger(from, now);
   }
 
-  #goodbyeHeard(leaving: Leaving, seq: number, by: NodeId): void {
+  #goodbyeHeard(leaving: Leaving, seq: number, by: NodeId, now: Instant): void {
     leaving.acked(seq, by);
-    if (leaving.isConfirmed) this.#left(leaving);
+    if (leaving.isOver(now)) this.#left(leaving);
   }
 
   // ── Streams ──────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -705,7 +706,8 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
         return this.#streamOver(stream, messages.length === 0 ? 'not-joined' : 'an unexpected answer', now);
       case 'probe':
         this.#streams.end(stream);
-        if (this.#leaving && message?.kind === 'ack') return this.#goodbyeHeard(this.#leaving, message.seq, from.id);
+        if (this.#leaving && message?.kind === 'ack')
+          return this.#goodbyeHeard(this.#leaving, message.seq, from.id, now);
         if (message?.kind === 'ack' && message.seq === conversation.seq && this.#prober.isAbout(message.seq, from.id)) {
           this.#prober.acked(conversation.seq, from.id, 'acked-by-stream', now);
           this.#judgement.clearSuspicion(from.id);
@@ -770,6 +772,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
       case 'namesake-metadata':
         return this.#inquiry.over(conversation, reason);
       case 'probe':
+        this.#leaving?.streamFailed(conversation.seq, reason);
         this.#refusals.streamFailed(conversation.seq, reason, now);
         return this.#prober.streamFailed(conversation.seq);
       // Metadata is pulled again later.

@@ -7,8 +7,15 @@ import {
   type BroadcastEffect,
   type BroadcastLimits,
 } from '../core/broadcasts/broadcast-core.js';
-import { decodeUpdateResult, encodeUpdate, type Segment, type UpdateResult } from '../core/broadcasts/update.js';
+import {
+  decodeResponse,
+  encodeUpdate,
+  type Segment,
+  type UpdateFormat,
+  type UpdateResponse,
+} from '../core/broadcasts/update.js';
 import { callLimits } from '../core/calls/call-context.js';
+import { notReady } from '../core/calls/call-errors.js';
 import { isTopic, topicBytesMax } from '../core/codec.js';
 import type { MemberChange, RequestId, SwimCore, SwimEvent } from '../core/index.js';
 import { tooLarge } from '../core/metadata.js';
@@ -70,6 +77,7 @@ export class BroadcastDriver {
       clock,
       isStopped: () => this.#driver.stopped,
       accept: (segments, at) => this.#accept(segments, at),
+      status: () => this.#core.status(clock.now()),
       relay: (batch) => this.#sendBatch(batch),
       presentBytes: parts.dialect.presentBytes,
       onBroadcast: parts.onBroadcast,
@@ -86,7 +94,7 @@ export class BroadcastDriver {
     const refusal = this.#refusal(topic, bytes);
     if (refusal) return Promise.reject(refusal);
     return this.#waiting.run(bytes.length, signal, () => {
-      if (this.#parts.membership.phase !== 'joined') return Promise.reject(notJoined());
+      if (this.#parts.membership.phase !== 'joined') return Promise.reject(notJoined(this.#parts.membership.phase));
       this.#dispatch({ kind: 'broadcast', topic, bytes });
       return this.#sending.step() ?? Promise.resolve();
     });
@@ -102,10 +110,10 @@ export class BroadcastDriver {
     if (this.#onDrained && this.#isDrained) this.#onDrained();
   }
 
-  /** Resolves when the links have the broadcasts that this node holds, or at `deadline`. Undefined if they do. */
-  drain(deadline: Instant): Promise<void> | undefined {
+  /** Resolves when the broadcasts that this node holds are handed over, or at `deadline`. Undefined if they are. */
+  drain(seekAt: Instant, deadline: Instant): Promise<void> | undefined {
     if (this.#parts.membership.phase !== 'joined') return undefined;
-    this.#dispatch({ kind: 'leaving' });
+    this.#dispatch({ kind: 'leaving', seekAt });
     if (this.#isDrained || this.#driver.stopped) return undefined;
     return new Promise((resolve) => {
       const cancel = this.#parts.clock.schedule(deadline, () => this.#onDrained?.());
@@ -120,6 +128,7 @@ export class BroadcastDriver {
   /** Rejects the calls that wait. New broadcasts are possible after the next join. */
   stop(error: EngramError): void {
     this.#waiting.rejectAll(error);
+    this.#dispatch({ kind: 'left' });
   }
 
   close(error: EngramError): void {
@@ -134,7 +143,8 @@ export class BroadcastDriver {
 
   #refusal(topic: string, { length }: Uint8Array): EngramError | undefined {
     const { phase, options } = this.#parts.membership;
-    if (phase !== 'joined') return notJoined();
+    if (phase !== 'joined') return notJoined(phase);
+    if (this.#core.isSeekingSuccessor) return notJoined('leaving');
     if (!isTopic(topic)) return new EngramError('invalid_argument', `a topic has 1 to ${topicBytesMax} bytes of UTF-8`);
     if (length <= options.broadcastBytesMax) return undefined;
     const bytesMax = Math.min(Math.max(options.messageBytesMax, options.broadcastBytesMax), storableBytesMax);
@@ -149,8 +159,8 @@ export class BroadcastDriver {
   #perform(effect: BroadcastEffect): void {
     switch (effect.kind) {
       case 'send-update':
-        void this.#sendUpdate(effect.to, effect.segments).then((result) =>
-          this.#dispatch({ kind: 'update-finished', id: effect.id, result }),
+        void this.#sendUpdate(effect.to, effect.segments, effect.format).then((response) =>
+          this.#dispatch({ kind: 'update-finished', id: effect.id, ...response }),
         );
         return;
       case 'deliver':
@@ -181,10 +191,13 @@ export class BroadcastDriver {
     return accepted;
   }
 
-  #sendUpdate(to: NodeId, segments: readonly Segment[]): Promise<UpdateResult> {
-    return this.#call(to, encodeUpdate(segments)).then(decodeUpdateResult, (error: EngramError) =>
-      onlyGossips(error) ? 'gossip' : 'failed',
+  async #sendUpdate(to: NodeId, segments: readonly Segment[], format: UpdateFormat): Promise<UpdateResponse> {
+    const response = await this.#call(to, encodeUpdate(segments, format)).then(
+      decodeResponse,
+      (error: EngramError): UpdateResponse => ({ result: onlyGossips(error) ? 'gossip' : 'failed' }),
     );
+    const triesOlderFormat = response.result === 'batches' && format === 3 && !this.#driver.stopped;
+    return triesOlderFormat ? this.#sendUpdate(to, segments, 2) : response;
   }
 
   #sendBatch(batch: Batch): Promise<Receipt> {
@@ -209,8 +222,9 @@ export class BroadcastDriver {
   }
 }
 
-function notJoined(): EngramError {
-  return new EngramError('not_ready', 'join before broadcasting');
+function notJoined(phase: SwimCore['phase']): EngramError {
+  const { code, message, hint } = notReady(phase, 'broadcasting');
+  return new EngramError(code, message, { ...(hint !== undefined && { hint }) });
 }
 
 function onlyGossips({ code }: EngramError): boolean {

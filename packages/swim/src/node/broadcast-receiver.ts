@@ -2,7 +2,7 @@ import { msBetween, type Clock, type Instant, type NodeId } from '@engram/kernel
 import { encodeReceipt, readBatch, unpack, type Batch, type Receipt } from '../core/broadcasts/batch.js';
 import { BroadcastInbox } from '../core/broadcasts/broadcast-inbox.js';
 import type { Delivery } from '../core/broadcasts/broadcast-store.js';
-import { encodeEnds, readUpdate, type Segment } from '../core/broadcasts/update.js';
+import { encodeResponse, formatOf, readUpdate, type Segment, type Status } from '../core/broadcasts/update.js';
 import type { SwimCore } from '../core/index.js';
 import type { BroadcastEvent } from './swim-events.js';
 import type { RequestContext } from './swim-requests.js';
@@ -19,6 +19,7 @@ export interface ReceiverParts {
   readonly clock: Clock;
   readonly isStopped: () => boolean;
   readonly accept: (segments: readonly Segment[], at: Instant) => Accepted | undefined;
+  readonly status: () => Status;
   /** Passes a batch of release 0.6.0 on to the member that it is for. */
   readonly relay: (batch: Batch) => Promise<Receipt>;
   readonly presentBytes: (bytes: Uint8Array) => Uint8Array;
@@ -47,7 +48,7 @@ export class BroadcastReceiver {
     const at = this.#parts.clock.now();
     const ends = this.#lastUpdate.then(() => this.#receiveUpdate(segments, at, context));
     this.#lastUpdate = ends.catch(() => undefined);
-    return encodeEnds(await ends);
+    return encodeResponse(await ends, this.#parts.status(), formatOf(items)!);
   }
 
   /** Without ends, the caller repeats the update. */

@@ -1,8 +1,10 @@
 import { after, Driver, EngramError, unreachable, type Clock, type NodeId } from '@engram/kernel';
 import { firstCallStream, type CallSettings } from '../core/calls/call-context.js';
 import { CallCore } from '../core/calls/call-core.js';
+import { notReady } from '../core/calls/call-errors.js';
 import type { CallEffect, CallError, CallEvent, CallId, Protocol } from '../core/calls/messages.js';
 import type { Address, Member, ProbeOutcome, Rejection, StreamId } from '../core/index.js';
+import { leavePatienceMs } from '../core/leaving.js';
 import { tooLarge } from '../core/metadata.js';
 import { AbortWatch } from './abort-watch.js';
 import type { CallOptions } from './call-arguments.js';
@@ -38,6 +40,9 @@ interface Pending {
   readonly unwatch: (() => void) | undefined;
 }
 
+/** The dialer asks relays after 1.25 timeouts of a probe. The rest is for their round trips. */
+const detourTimeouts = 1.375;
+
 /** Runs a `CallCore` on the transport of a node. */
 export class CallDriver {
   readonly handlers: Handlers;
@@ -55,6 +60,7 @@ export class CallDriver {
   #nextCall: CallId = 1;
   /** Ends the wait of `drain`. */
   #onDrained: (() => void) | undefined;
+  #awaitsMessages = false;
 
   constructor(parts: CallParts) {
     this.#parts = parts;
@@ -62,7 +68,7 @@ export class CallDriver {
     this.#core = new CallCore(parts);
     this.#driver = new Driver(this.#core, parts.clock, (effect) => {
       this.#perform(effect);
-      if (this.#onDrained && this.#core.mayLeave) this.#onDrained();
+      if (this.#onDrained && this.#isDrained) this.#onDrained();
     });
   }
 
@@ -90,7 +96,7 @@ export class CallDriver {
       options: { messageBytesMax },
     } = this.#parts.membership;
     const notRun = { details: { mayHaveRun: false } };
-    if (phase !== 'joined') throw new EngramError('not_ready', 'join before a query', notRun);
+    if (phase !== 'joined') throw errorOf(notReady(phase, 'a query'), notRun.details);
     if (bytes.length > messageBytesMax)
       throw new EngramError('payload_too_large', tooLarge('a query', bytes.length, messageBytesMax), notRun);
     const outcomes = await Promise.allSettled(members.map((name) => this.call(name, bytes, options)));
@@ -139,17 +145,25 @@ export class CallDriver {
   }
 
   /**
-   * Refuses new requests until `resume`. Resolves when those that have begun are answered and rare messages are sent, or after `limitMs`. Undefined if
-   * there are none.
+   * Refuses new requests until `resume`. Resolves when those that have begun are answered, or after `limitMs`. Rare messages
+   * get only the time for a detour, because their member may be silent. Undefined if there is nothing to wait for.
    */
   drain(limitMs: number): Promise<void> | undefined {
     this.#dispatch({ kind: 'leaving', isLeaving: true });
-    if (this.#core.mayLeave) return undefined;
+    this.#awaitsMessages = true;
+    if (this.#isDrained) return undefined;
+    const { clock, membership } = this.#parts;
+    const messagesMs = Math.max(leavePatienceMs, detourTimeouts * membership.options.timeoutMs);
     return new Promise((resolve) => {
-      const cancel = after(this.#parts.clock, limitMs, () => this.#onDrained?.());
+      const cancel = after(clock, limitMs, () => this.#onDrained?.());
+      const cancelMessages = after(clock, messagesMs, () => {
+        this.#awaitsMessages = false;
+        if (this.#isDrained) this.#onDrained?.();
+      });
       this.#onDrained = () => {
         this.#onDrained = undefined;
         cancel();
+        cancelMessages();
         resolve();
       };
     });
@@ -171,6 +185,10 @@ export class CallDriver {
     for (const [call, { to }] of this.#pending)
       this.#settle(call)?.reject(errorOf(error, { member: to, mayHaveRun: true }));
     this.handlers.abortAll(error);
+  }
+
+  get #isDrained(): boolean {
+    return !this.#core.owesReplies && !(this.#awaitsMessages && this.#core.hasRareMessages);
   }
 
   get #isTakingPart(): boolean {

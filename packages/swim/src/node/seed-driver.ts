@@ -151,7 +151,7 @@ export class SeedDriver {
       'unavailable',
       `${core.self().id} joined ${cluster} alone, because no seed responded: ${failed.map(({ seed, reason }) => `${seed} (${reason})`).join(', ')}`,
       {
-        hint: 'The node keeps trying. Check the peers, that their TCP ports are open, and that they have the same cluster name and keys. A node that may be the first of its cluster must be in its own list of peers.',
+        hint: 'The node keeps trying. Check the peers, that their TCP ports are open, and that they have the same cluster name and keys. A node that may be the first of its cluster must be in its own list of peers. Each cluster on a machine needs its own range of ports.',
         details: { failed },
       },
     );

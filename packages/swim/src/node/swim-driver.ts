@@ -29,6 +29,7 @@ import {
   type SwimEvent,
   type SwimOptions,
 } from '../core/index.js';
+import { leavePatienceMs } from '../core/leaving.js';
 import { BroadcastDriver } from './broadcast-driver.js';
 import { bytesOf, callOptionsOf, isSelected, nameOf, queryOptionsOf, wellFormed } from './call-arguments.js';
 import { CallDriver } from './call-driver.js';
@@ -277,7 +278,9 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
       this.#request((request) => ({ kind: 'leave', request }), undefined);
     const { leaveTimeoutMs } = this.#core.options;
     const deadline = plusMs(this.#parts.clock.now(), leaveTimeoutMs);
-    const flush = (): ReturnType<typeof announce> => this.#broadcasts.drain(deadline)?.then(announce) ?? announce();
+    const patientUntil = plusMs(this.#parts.clock.now(), leavePatienceMs);
+    const flush = (): ReturnType<typeof announce> =>
+      this.#broadcasts.drain(patientUntil, deadline)?.then(announce) ?? announce();
     return this.#calls.drain(leaveTimeoutMs)?.then(flush) ?? flush();
   }
 

@@ -76,8 +76,8 @@ export interface SwimNode<M = Uint8Array> extends AsyncDisposable, DeprecatedNod
 
   /**
    * Refuses new requests, and gives running handlers and queued broadcasts up to `leaveTimeoutMs` to finish. Then
-   * announces that this node leaves, and waits until a few members have acknowledged it or `leaveTimeoutMs` has
-   * passed. Resolves with the number of acknowledgements.
+   * announces that this node leaves, and waits until it is acknowledged or `leaveTimeoutMs` has passed. A silent member
+   * delays it by less than a second if another one stays. Resolves with the number of acknowledgements.
    */
   leave(options?: Waiting): Promise<{ readonly confirmed: number }>;
 
@@ -120,7 +120,7 @@ export interface SwimNode<M = Uint8Array> extends AsyncDisposable, DeprecatedNod
    * Sends a message to all other members, which get it once and in this node's order, as a `broadcast` event with
    * `{from, topic, bytes}`. A member that is more than a minute behind gets `broadcasts-missed` instead.
    *
-   * Resolves when the message is queued, and waits while most members are far behind. Rejects with
+   * Resolves when the message is queued, so a later request may overtake it. Waits while most members are far behind. Rejects with
    * `payload_too_large` beyond `messageBytesMax`, and with `overloaded` after a minute or if 4096 wait already.
    */
   broadcast(topic: string, bytes: Payload, options?: Waiting): Promise<void>;

@@ -12,6 +12,7 @@ import { buildRelease } from '../../releases/build-release.js';
 const releases = [
   ['0.5.0', '426f7972'],
   ['0.6.0', 'c714e0d3'],
+  ['0.7.0', '78e55136'],
 ] as const;
 const current = { createSwim: today.createSwim, simulatedMachine };
 const load = (commit: string, entry: string) =>
@@ -88,8 +89,8 @@ async function simulate(codes: readonly (typeof current)[]) {
   return { world, run, members };
 }
 
-test('in a cluster that needs a tree, members of three releases hear each other once, and without gossip in order', async () => {
-  const codes = [current, current, await simulated('426f7972'), await simulated('c714e0d3')];
+test('in a cluster that needs a tree, members of four releases hear each other once, and without gossip in order', async () => {
+  const codes = [current, await simulated('78e55136'), await simulated('426f7972'), await simulated('c714e0d3')];
   const { run, members } = await simulate(Array.from({ length: 80 }, (_, index) => codes[index % 4]));
   const senders = members.slice(0, 4).map(({ node }) => node);
   const rounds = ['1', '2', '3', '4', '5'];
@@ -121,4 +122,20 @@ test('today’s member relays a broadcast between two members of 0.6.0', async (
   await members[1]!.node.broadcast('t', 'relayed');
   await run(3_000);
   expect(members[2]!.heard).toEqual(['n1 relayed']);
+});
+
+test.each([
+  ['0.7.0 repairs today’s member', true],
+  ['today’s member repairs one of 0.7.0', false],
+])('after a sender has crashed, %s', async (_, isHolderReleased) => {
+  const released = await simulated('78e55136');
+  const codes = isHolderReleased ? [current, released, current] : [released, current, released];
+  const { world, run, members } = await simulate(codes);
+  world.network.partition([['n0', 'n1'], ['n2']]);
+  await members[0]!.node.broadcast('t', 'last');
+  await run(100);
+  world.node('n0').kill();
+  world.network.heal();
+  await run(10_000);
+  expect(members[2]!.heard).toEqual(['n0 last']);
 });

@@ -34,7 +34,7 @@ function nodeOf(names, limits = {}) {
     getsReceipt: (name, receipt) => handle({ kind: 'batch-finished', id: calls.get(name), receipt }),
     sees: (name, fields = {}) =>
       handle({ kind: 'member-changed', member: { ...alive(name), ...fields }, isForgotten: false }),
-    leaves: () => handle({ kind: 'leaving' }),
+    leaves: () => handle({ kind: 'leaving', seekAt: plusMs(now, 250) }),
     wait(ms) {
       now = plusMs(now, ms);
       return handle(wake);
@@ -117,6 +117,21 @@ test('a node that leaves first hands over what only it may have', () => {
   expect(node.core.isHandedOver).toBe(false);
   node.gets('b', [1]);
   expect(node.core.isHandedOver).toBe(true);
+});
+
+test('the search for a successor does not make a leave wait for a member that has everything', () => {
+  const node = settledNodeOf('b');
+  node.leaves();
+  expect(node.wait(250)).toEqual(['b: ']);
+  expect(node.core.isHandedOver).toBe(true);
+});
+
+test('a member that responds without a status gets format 2 from then on', () => {
+  const node = nodeOf('b');
+  node.broadcast('x');
+  node.gets('b', [1]);
+  const [update] = node.core.handle({ kind: 'broadcast', topic: 'y', bytes }, plusMs(instant(0), 10));
+  expect(update.format).toBe(2);
 });
 
 test('a silent majority holds the sender back for one probe period at most', () => {

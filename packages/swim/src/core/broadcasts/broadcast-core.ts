@@ -10,34 +10,42 @@ import {
   type Random,
   type Wake,
 } from '@engram/kernel';
+import { earliest } from '@engram/kernel/internal/timing';
 import { Deadlines } from '../deadlines.js';
-import { earliest } from '../instants.js';
 import type { Member } from '../member.js';
 import type { SwimCore } from '../swim.js';
 import type { Batch, Broadcast, Receipt } from './batch.js';
 import { BroadcastLog, clockMs } from './broadcast-log.js';
 import { BroadcastStore, type Delivery } from './broadcast-store.js';
 import { EarlierMember } from './earlier-member.js';
-import type { Link } from './link.js';
+import { Handover } from './handover.js';
+import type { Link, Peer } from './link.js';
 import { Links } from './links.js';
 import { Repairs } from './repairs.js';
 import { ringSize } from './ring.js';
-import { askLater, type Segment, type UpdateResult } from './update.js';
+import { askLater, type Segment, type Status, type UpdateFormat, type UpdateResponse } from './update.js';
 
 export type BroadcastCoreEvent =
   | ({ readonly kind: 'broadcast' } & Broadcast)
   /** Causes `deliver`. `at` is when the update arrived. */
   | { readonly kind: 'update-received'; readonly segments: readonly Segment[]; readonly at: Instant }
   /** Every `send-update` ends with this event. */
-  | { readonly kind: 'update-finished'; readonly id: number; readonly result: UpdateResult }
+  | ({ readonly kind: 'update-finished'; readonly id: number } & UpdateResponse)
   /** Every `send-batch` ends with this event. */
   | { readonly kind: 'batch-finished'; readonly id: number; readonly receipt: Receipt }
   | { readonly kind: 'member-changed'; readonly member: Member; readonly isForgotten: boolean }
-  /** This node is about to leave; see `isHandedOver`. */
-  | { readonly kind: 'leaving' };
+  /** This node is about to leave; see `isHandedOver`. It seeks a successor from `seekAt` on. */
+  | { readonly kind: 'leaving'; readonly seekAt: Instant }
+  | { readonly kind: 'left' };
 
 export type BroadcastEffect =
-  | { readonly kind: 'send-update'; readonly id: number; readonly to: NodeId; readonly segments: readonly Segment[] }
+  | {
+      readonly kind: 'send-update';
+      readonly id: number;
+      readonly to: NodeId;
+      readonly format: UpdateFormat;
+      readonly segments: readonly Segment[];
+    }
   /** `ends` is the response to the update. */
   | { readonly kind: 'deliver'; readonly deliveries: readonly Delivery[]; readonly ends: readonly number[] }
   | { readonly kind: 'send-batch'; readonly id: number; readonly batch: Batch }
@@ -52,6 +60,8 @@ export interface BroadcastLimits {
   readonly keptMs: number;
   /** New broadcasts wait while most links are this far behind. */
   readonly aheadBytesMax: number;
+  /** A newcomer gets this much of what was sent before its join, so that it can repair members that were away. */
+  readonly pastBytesMax: number;
 }
 
 export const broadcastLimits: BroadcastLimits = {
@@ -59,6 +69,7 @@ export const broadcastLimits: BroadcastLimits = {
   keptBytesMax: 64 * 2 ** 20,
   keptMs: 60_000,
   aheadBytesMax: 2 ** 20,
+  pastBytesMax: 2 ** 16,
 };
 
 const callBytesMax = 262_144;
@@ -85,6 +96,7 @@ type Membership = Pick<SwimCore, 'phase' | 'options' | 'self' | 'stats' | 'joine
  *
  * The promise rests on one invariant: whatever this node has of a log, each of its neighbours on the ring has confirmed,
  * is owed, or will be asked about by `Repairs`. So what one member has reaches all, as entries or as a reported gap.
+ * A newcomer skips most of what was sent before its join. While others keep that, its two sides are neighbours too.
  */
 export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> {
   readonly #membership: Membership;
@@ -98,8 +110,8 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
   readonly #ready = new Set<Link>();
   /** The logs that the next round passes on, each with its first new entry. */
   readonly #fresh = new Map<BroadcastLog, number>();
-  /** Where the logs ended when this node began to leave. */
-  #handOver = new Map<BroadcastLog, number>();
+  /** Present while this node leaves. */
+  #handover: Handover | undefined;
   #roundAt = instant(0);
   #expiryAt: Instant | undefined;
   #nextId = 1;
@@ -111,7 +123,11 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
     own.arc = ringSize;
     this.#membership = membership;
     this.#limits = limits;
-    this.#store = new BroadcastStore(own, { bytesMax: limits.keptBytesMax, sendersMax: options.membersMax });
+    this.#store = new BroadcastStore(own, {
+      bytesMax: limits.keptBytesMax,
+      sendersMax: options.membersMax,
+      keptMs: limits.keptMs,
+    });
     this.#links = new Links(own.origin, limits.nearest);
     this.#repairs = new Repairs(options.periodMs);
   }
@@ -127,15 +143,19 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
     return this.#links.branches.find(({ peer }) => peer.earlier?.takes === 'gossip')?.peer.name;
   }
 
-  /** Whether the links have this node's broadcasts, and the working ones all that it had at `leaving`. */
+  /** Whether this node, after `leaving`, may end without the loss of a broadcast. */
   get isHandedOver(): boolean {
-    const { own } = this.#store;
-    if (this.#fresh.has(own)) return false;
-    return this.#links.all.every((link) => {
-      if (link.debts.has(own)) return false;
-      if (link.isFailing) return true;
-      return [...link.debts].every(([log, { next, goal }]) => next < goal && next >= (this.#handOver.get(log) ?? 0));
-    });
+    return !this.#fresh.has(this.#store.own) && (this.#handover?.isComplete(this.#links.all) ?? true);
+  }
+
+  /** Whether a leave has run out of patience. Each further broadcast would prolong it. */
+  get isSeekingSuccessor(): boolean {
+    return this.#handover !== undefined && this.#handover.seekAt === undefined;
+  }
+
+  status(now: Instant): Status {
+    const joinedAgoMs = msBetween(this.#membership.joinedAt, now);
+    return { joinedAgoMs, isPartial: this.#store.isPartial(clockMs(now)), isLeaving: this.#handover !== undefined };
   }
 
   /** The faster half of the responsive links sets the pace. Other links do so only if none is responsive. */
@@ -161,7 +181,9 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
   nextWake(): Instant | undefined {
     const { dueMs } = this.#repairs;
     const repairAt = dueMs === Infinity ? undefined : plusMs(instant(0), Math.ceil(dueMs));
-    return earliest(this.#retries.next, this.#fresh.size > 0 ? this.#roundAt : undefined, repairAt, this.#expiryAt);
+    const roundAt = this.#fresh.size > 0 ? this.#roundAt : undefined;
+    const seekAt = this.#store.isUnused ? undefined : this.#handover?.seekAt;
+    return earliest(this.#retries.next, roundAt, repairAt, this.#expiryAt, seekAt);
   }
 
   #absorb(event: BroadcastCoreEvent | Wake, now: Instant): void {
@@ -172,15 +194,18 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
       case 'update-received':
         return this.#receive(event.segments, event.at, now);
       case 'update-finished':
-        return this.#finishUpdate(this.#takeCall(event.id), event.result, now);
+        return this.#finishUpdate(this.#takeCall(event.id), event, now);
       case 'batch-finished':
         return this.#finishBatch(this.#takeCall(event.id), event.receipt, now);
       case 'member-changed':
         if (event.member.id === this.#store.own.origin) return;
         return this.#links.memberChanged(event.member, event.isForgotten, now);
       case 'leaving':
-        this.#handOver = new Map([...this.#store.filled].map((log) => [log, log.end]));
+        this.#handover = new Handover(this.#store.own, this.#store.filled, event.seekAt);
         return this.#askNeighbours(this.#repairs.takeAll());
+      case 'left':
+        this.#handover = undefined;
+        return;
       case 'wake':
         return this.#wake(now);
       default:
@@ -212,8 +237,8 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
    * An overloaded member must not get everything from its neighbours too. So the later the tree brings a log, the
    * longer it may take for the next segment.
    */
-  #expectMore(log: BroadcastLog, { entries }: Segment, at: Instant, now: Instant): void {
-    if (entries.length === 0) return;
+  #expectMore(log: BroadcastLog, { first, entries }: Segment, at: Instant, now: Instant): void {
+    if (entries.length === 0 || first > log.end) return;
     const lateMs = Math.min(entries[0]!.ageMs + msBetween(at, now), this.#limits.keptMs / 8);
     log.fedUntilMs = clockMs(now) + this.#membership.options.periodMs + 2 * lateMs;
   }
@@ -253,10 +278,19 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
     if (this.#fresh.size > 0 && this.#roundAt <= now) this.#startRound(now);
     for (const link of changes?.branches ?? []) this.#askBranch(link);
     for (const link of changes?.neighbours ?? []) this.#askNewNeighbour(link, now);
+    this.#seekSuccessor(now);
     // A node that has left keeps its debts for its next join.
     if (this.#membership.phase !== 'joined') return;
     for (const link of this.#ready) this.#send(link, now);
     this.#ready.clear();
+  }
+
+  #seekSuccessor(now: Instant): void {
+    const handover = this.#handover;
+    if (!handover) return;
+    const { own } = this.#store;
+    for (const link of handover.takeCandidates(this.#links.branches, this.#fresh.get(own) ?? own.end, now))
+      for (const [log, end] of handover.ends) this.#owe(link, log, end, end);
   }
 
   #startRound(now: Instant): void {
@@ -295,7 +329,7 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
   }
 
   #send(link: Link, now: Instant): void {
-    const { name: to, generation, earlier } = link.peer;
+    const { name: to, generation, earlier, format } = link.peer;
     const [log] = link.debts.keys();
     if (!log || link.busySince !== undefined || !this.#links.has(link)) return;
     if (link.retryAt > now) return this.#retries.set(link, link.retryAt);
@@ -308,9 +342,11 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
       this.#calls.set(id, { link, at: now, logs: [log], end: batch.first + batch.broadcasts.length });
       this.#effects.push({ kind: 'send-batch', id, batch });
     } else {
-      const segments = link.nextUpdate(bytesMax, clockMs(now));
+      this.#store.own.version = this.#membership.self();
+      const pastBytesMax = this.#limits.pastBytesMax / Math.max(1, this.#store.filled.size);
+      const segments = link.nextUpdate(bytesMax, pastBytesMax, clockMs(now));
       this.#calls.set(id, { link, at: now, logs: [...segments.keys()] });
-      this.#effects.push({ kind: 'send-update', id, to, segments: [...segments.values()] });
+      this.#effects.push({ kind: 'send-update', id, to, format, segments: [...segments.values()] });
     }
   }
 
@@ -321,7 +357,7 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
     return call;
   }
 
-  #finishUpdate({ link, logs }: Call, result: UpdateResult, now: Instant): void {
+  #finishUpdate({ link, at, logs }: Call, { result, status }: UpdateResponse, now: Instant): void {
     if (result === 'batches' || result === 'gossip') {
       const spreadMs = joinGossips * this.#membership.options.gossipMs;
       const joinedMs = result === 'gossip' ? clockMs(link.peer.knownSince) - spreadMs : undefined;
@@ -332,16 +368,34 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
       return this.#finish(link, true, now);
     }
     const isConfirmed = result !== 'failed' && result.length === logs.length;
-    if (isConfirmed) for (const [index, log] of logs.entries()) this.#confirm(link, log, result[index]!, now);
-    this.#finish(link, isConfirmed, now);
+    if (!isConfirmed) return this.#finish(link, false, now);
+    this.#learn(link.peer, status, at);
+    for (const [index, log] of logs.entries()) this.#confirm(link, log, result[index]!, now);
+    if (status?.isLeaving === false && !this.#fresh.has(this.#store.own)) this.#handover?.stays(link);
+    this.#finish(link, true, now);
+  }
+
+  #learn(peer: Peer, status: Status | undefined, askedAt: Instant): void {
+    peer.format = status ? 3 : 2;
+    if (!status) return;
+    peer.joinedMs = Math.max(joinedMsOf(status, askedAt), peer.joinedMs ?? -Infinity);
+    if (peer.isPartial !== status.isPartial) this.#links.conditionChanged();
+    peer.isPartial = status.isPartial;
   }
 
   #confirm(link: Link, log: BroadcastLog, response: number, now: Instant): void {
     const end = response < 0 ? askLater(response) : response;
+    if (link.needsSkipped(log, end, clockMs(now))) {
+      this.#handover?.exclude(link);
+      return this.#postpone(link, log, now);
+    }
     // A node that leaves cannot ask later, and may be the only one that has these entries.
-    if (response >= 0 || end < (this.#handOver.get(log) ?? 0)) return link.confirm(log, end);
+    if (response >= 0 || end < (this.#handover?.ends.get(log) ?? 0)) return link.confirm(log, end);
     // The link has become a branch for this log during the call. Its next segment is no repair.
-    if (link.carries(log)) return;
+    if (!link.carries(log)) this.#postpone(link, log, now);
+  }
+
+  #postpone(link: Link, log: BroadcastLog, now: Instant): void {
     this.#repairs.askAgain(log, link.debts.get(log)?.goal ?? log.end, clockMs(now));
     link.debts.delete(log);
   }
@@ -351,8 +405,7 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
     assert(earlier && log && end !== undefined, 'only an earlier release gets batches');
     if (typeof receipt === 'string') return this.#finish(link, false, now);
     if (earlier.joinedMs !== undefined) earlier.advance(log, end);
-    // The receipt was written after `at`, so this errs towards an earlier join. A thousandth allows for clock drift.
-    earlier.joinedMs ??= clockMs(at) - 1.001 * receipt.joinedAgoMs;
+    earlier.joinedMs ??= joinedMsOf(receipt, at);
     link.confirm(log, earlier.cursor(log));
     this.#finish(link, true, now);
   }
@@ -390,4 +443,9 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
     const { own } = this.#store;
     return Math.min(link.debts.get(own)?.next ?? own.end, this.#fresh.get(own) ?? own.end);
   }
+}
+
+/** The response was written after `askedAt`, so this errs towards an earlier join. A thousandth allows for clock drift. */
+function joinedMsOf({ joinedAgoMs }: Pick<Status, 'joinedAgoMs'>, askedAt: Instant): number {
+  return clockMs(askedAt) - 1.001 * joinedAgoMs;
 }

@@ -1,5 +1,6 @@
 import { assert, instant, msBetween, type Instant, type NodeId } from '@engram/kernel';
 import { encodedBytesMax, type Broadcast } from './batch.js';
+import type { OriginVersion } from './update.js';
 
 /** Entries share slabs, because a buffer for each would take several times the memory of a small payload. */
 export class LogEntry implements Broadcast {
@@ -48,6 +49,10 @@ export function clockMs(now: Instant): number {
 export class BroadcastLog {
   readonly origin: NodeId;
   readonly session: number;
+  /** The highest version of its process that this node knows. */
+  version: OriginVersion | undefined;
+  /** Until when other members keep the entries before `first`, which this copy has skipped. By `clockMs`. */
+  skippedUntilMs = -Infinity;
   /** The length of the arc of the ring in which this node passes the log on. */
   arc = 0;
   /** Until when the tree counts as working for this copy, by `clockMs`. */
@@ -109,6 +114,7 @@ export class BroadcastLog {
     this.#droppedMs = Math.max(sentMs, this.sentMs(Math.min(first, this.end) - 1));
     for (let sequence = Math.min(first, this.end) - 1; sequence >= this.#first; sequence--)
       this.#entries.delete(sequence);
+    if (first > this.#first) this.skippedUntilMs = -Infinity;
     this.#first = first;
     if (this.#entries.size === 0) this.#renewSlab(0);
   }
@@ -123,6 +129,14 @@ export class BroadcastLog {
       else high = middle;
     }
     return low;
+  }
+
+  /** The first of the entries before `end` that together take at most `bytesMax` of memory. */
+  firstWithin(end: number, bytesMax: number): number {
+    const laterBytes = this.bytesFrom(end);
+    let first = end;
+    while (first > this.#first && this.bytesFrom(first - 1) - laterBytes <= bytesMax) first--;
+    return first;
   }
 
   /** The entries from `first` on that fit into `bytesMax`. The first one always fits. */

@@ -4,7 +4,12 @@ import { BroadcastStore } from './broadcast-store.js';
 
 /** A store of a node that joined at 0, and receives at 1000. */
 function storeOf(limits = {}) {
-  const store = new BroadcastStore(new BroadcastLog('self', 1), { bytesMax: 2 ** 20, sendersMax: 10, ...limits });
+  const store = new BroadcastStore(new BroadcastLog('self', 1), {
+    bytesMax: 2 ** 20,
+    sendersMax: 10,
+    keptMs: 60_000,
+    ...limits,
+  });
   /** Accepts one broadcast for each letter, and returns what the application gets. */
   function accept(letters, { ageMs = 0, size = 0, ...fields } = {}) {
     const entries = [...letters].map((topic) => ({ topic, bytes: new Uint8Array(size), ageMs }));
@@ -34,6 +39,34 @@ test('what was sent before the join is kept, but neither delivered nor missed', 
 
 test('a member does not hear its own earlier process', () => {
   expect(storeOf().accept('x', { origin: 'self', session: 2 })).toEqual([]);
+});
+
+const versionOf = (generation, incarnation = 0) => ({ generation, incarnation });
+
+test.each([
+  ['its incarnation is higher, although it seems older', { version: versionOf(2, 1), ageMs: 600 }, ['y', 'z']],
+  ['its generation is lower, although it seems newer', { version: versionOf(1) }, ['missed']],
+  ['it has no version, and is older', { ageMs: 600 }, ['missed']],
+  ['it has the same version, and is older', { version: versionOf(2), ageMs: 600 }, ['missed']],
+  ['its generation is higher, although it seems older', { version: versionOf(3), ageMs: 600 }, ['y', 'z']],
+  ['it has no version, and is newer', {}, ['y', 'z']],
+  ['it has another name', { origin: 'b', version: versionOf(1), ageMs: 600 }, ['y', 'z']],
+])('after one process of a sender, another is delivered only in order: %s', (_, fields, expected) => {
+  const { accept } = storeOf();
+  accept('x', { version: versionOf(2), ageMs: 500 });
+  expect(accept('yz', { session: 2, ...fields })).toEqual(expected);
+});
+
+test('a lower generation is heard again once the higher one has been silent for as long as entries are kept', () => {
+  const { accept } = storeOf({ keptMs: 400 });
+  accept('x', { version: versionOf(2), ageMs: 500 });
+  expect(accept('y', { session: 2, version: versionOf(1) })).toEqual(['y']);
+});
+
+test('skipped broadcasts are not missed, even if their update was late', () => {
+  const { store, accept } = storeOf();
+  expect(accept('z', { first: 5, droppedAgeMs: 500, isSkipped: true })).toEqual(['z']);
+  expect([store.isPartial(59_999), store.isPartial(60_000)]).toEqual([true, false]);
 });
 
 test('the largest log gives way when memory is full', () => {

@@ -1,7 +1,8 @@
 import { assert, type NodeId } from '@engram/kernel';
 import type { Broadcast } from './batch.js';
 import { BroadcastLog } from './broadcast-log.js';
-import type { Segment } from './update.js';
+import { SenderOrder } from './sender-order.js';
+import { compareVersions, type Segment } from './update.js';
 
 /** What the application gets: a broadcast, or without one the news that it has missed some of this sender. */
 export interface Delivery {
@@ -14,6 +15,8 @@ export interface StoreLimits {
   readonly bytesMax: number;
   /** How many logs are offered to a new neighbour. */
   readonly sendersMax: number;
+  /** How long members keep an entry. */
+  readonly keptMs: number;
 }
 
 /** Ages count a thousandth less, so that the drift of clocks cannot make a broadcast look older than a join. */
@@ -29,11 +32,14 @@ export class BroadcastStore {
   /** The logs of other processes. The one that grew last is last. */
   readonly #others = new Map<string, BroadcastLog>();
   readonly #filled = new Set<BroadcastLog>();
+  readonly #order: SenderOrder;
   #bytes = 0;
+  #partialUntilMs = -Infinity;
 
   constructor(own: BroadcastLog, limits: StoreLimits) {
     this.own = own;
     this.#limits = limits;
+    this.#order = new SenderOrder(limits.keptMs);
   }
 
   /** True until this node learns of a broadcast. */
@@ -44,6 +50,11 @@ export class BroadcastStore {
   /** The logs that have entries. */
   get filled(): ReadonlySet<BroadcastLog> {
     return this.#filled;
+  }
+
+  /** Whether this node has skipped entries that other members still keep. */
+  isPartial(nowMs: number): boolean {
+    return nowMs < this.#partialUntilMs;
   }
 
   /** The logs whose last broadcast was sent since this time. */
@@ -67,19 +78,23 @@ export class BroadcastStore {
    * application that joined at `joinedMs`. Older broadcasts are only kept, for the members that were there before.
    */
   accept(segment: Segment, receivedMs: number, joinedMs: number): Delivery[] {
-    const { origin: from, session, first, droppedAgeMs, entries } = segment;
+    const { origin: from, session, version, first, droppedAgeMs, isSkipped, entries } = segment;
     const log = this.find(segment) ?? new BroadcastLog(from, session);
     const hasGap = first > log.end;
     if (log === this.own || first + entries.length <= log.end || (hasGap && droppedAgeMs === undefined)) return [];
+    if (version && compareVersions(version, log.version ?? version) >= 0) log.version = version;
     const deliveries: Delivery[] = [];
     this.#change(log, () => {
-      if (hasGap) {
+      if (hasGap && isSkipped) this.#skip(log, first, Math.min(receivedMs - ageFactor * droppedAgeMs!, joinedMs));
+      else if (hasGap) {
         log.dropBefore(first, receivedMs - ageFactor * droppedAgeMs!);
         if (log.sentMs(first - 1) >= joinedMs) deliveries.push({ from, broadcast: undefined });
       }
       for (const entry of entries.slice(log.end - first)) {
         const broadcast = log.append(entry, receivedMs - ageFactor * entry.ageMs);
-        if (broadcast.sentMs >= joinedMs) deliveries.push({ from, broadcast });
+        if (broadcast.sentMs < joinedMs) continue;
+        if (this.#order.admit(log, broadcast.sentMs)) deliveries.push({ from, broadcast });
+        else if (deliveries.length === 0) deliveries.push({ from, broadcast: undefined });
       }
     });
     this.#remember(log);
@@ -90,6 +105,13 @@ export class BroadcastStore {
 
   dropOlderThan(sinceMs: number): void {
     for (const log of this.#filled) this.#change(log, () => log.dropBefore(log.firstSince(sinceMs)));
+    this.#order.forgetOlderThan(sinceMs);
+  }
+
+  #skip(log: BroadcastLog, first: number, sentMs: number): void {
+    log.dropBefore(first, sentMs);
+    log.skippedUntilMs = sentMs + this.#limits.keptMs;
+    this.#partialUntilMs = Math.max(this.#partialUntilMs, log.skippedUntilMs);
   }
 
   /** Twice as many logs are kept as are offered, so that a forgotten one does not come back as a gap. */

@@ -1,7 +1,8 @@
 import { instant, msBetween, plusMs, type Instant, type NodeId } from '@engram/kernel';
+import { backoffMs } from '@engram/kernel/internal/timing';
 import type { BroadcastLog } from './broadcast-log.js';
 import type { EarlierMember } from './earlier-member.js';
-import { segmentBytesMax, type Segment } from './update.js';
+import { segmentBytesMax, type Segment, type UpdateFormat } from './update.js';
 
 /** One process of another member. */
 export interface Peer {
@@ -12,6 +13,11 @@ export interface Peer {
   readonly knownSince: Instant;
   /** Present once the process has shown that it runs an earlier release. */
   earlier: EarlierMember | undefined;
+  format: UpdateFormat;
+  /** By `clockMs`, and never too late. Known once the process has responded in format 3. */
+  joinedMs: number | undefined;
+  /** As in its latest `Status`. */
+  isPartial: boolean;
 }
 
 /** What a peer has yet to confirm of one log. */
@@ -76,29 +82,51 @@ export class Link {
 
   failed(now: Instant, periodMs: number): void {
     this.busySince = undefined;
-    this.#retryAt = plusMs(now, periodMs * Math.min(1, 2 ** this.#failures / 16));
+    this.#retryAt = plusMs(now, backoffMs(this.#failures, periodMs / 16, periodMs));
     this.#failures++;
   }
 
-  /** The segments of the next update. It exceeds `bytesMax` only if it has a single entry. */
-  nextUpdate(bytesMax: number, nowMs: number): Map<BroadcastLog, Segment> {
+  /** Whether a peer whose copy ends at `next` needs entries that this node has skipped, and must get them from others. */
+  needsSkipped(log: BroadcastLog, next: number, nowMs: number): boolean {
+    return next < log.first && nowMs < log.skippedUntilMs && !this.#joinedAfter(log, log.first - 1);
+  }
+
+  /**
+   * The segments of the next update. It exceeds `bytesMax` only if it has a single entry.
+   * @param pastBytesMax How much the peer gets of each log from before its join.
+   */
+  nextUpdate(bytesMax: number, pastBytesMax: number, nowMs: number): Map<BroadcastLog, Segment> {
     const segments = new Map<BroadcastLog, Segment>();
     let room = bytesMax;
     for (const [log, { next, goal }] of this.debts) {
-      const first = Math.max(next, log.first);
+      const start = this.#startOf(log, next, pastBytesMax);
+      const first = Math.max(next, start);
+      const followsGap = first > 0 && first === start && !this.needsSkipped(log, first - 1, nowMs);
       const entries = next < goal ? log.read(first, room - segmentBytesMax) : [];
       room -= entries.reduce((sum, entry) => sum + entry.encodedBytes, segmentBytesMax);
       if (room < 0 && segments.size > 0) break;
       segments.set(log, {
         origin: log.origin,
         session: log.session,
+        version: log.version,
         first,
-        droppedAgeMs: first > 0 && first === log.first ? ageMs(log.sentMs(first - 1), nowMs) : undefined,
+        droppedAgeMs: followsGap ? ageMs(log.sentMs(first - 1), nowMs) : undefined,
+        isSkipped: followsGap && (first > log.first || nowMs < log.skippedUntilMs),
         arc: this.carries(log) ? Math.min(this.arcEnd!, log.arc) - this.peer.distance : undefined,
         entries: entries.map(({ topic, bytes, sentMs }) => ({ topic, bytes, ageMs: ageMs(sentMs, nowMs) })),
       });
     }
     return segments;
+  }
+
+  /** The first entry that a peer gets if its copy ends at `next`. */
+  #startOf(log: BroadcastLog, next: number, pastBytesMax: number): number {
+    if (next >= log.end || !this.#joinedAfter(log, next)) return log.first;
+    return log.firstWithin(log.firstSince(this.peer.joinedMs!), pastBytesMax);
+  }
+
+  #joinedAfter(log: BroadcastLog, sequence: number): boolean {
+    return log.sentMs(sequence) < (this.peer.joinedMs ?? -Infinity);
   }
 }
 

@@ -51,7 +51,7 @@ export class Links {
     this.#ring.add(peer);
   }
 
-  /** A link has begun or ceased to fail, or its peer has turned out to run an earlier release. */
+  /** A link has begun or ceased to fail, or its peer's release or `isPartial` has turned out to differ. */
   conditionChanged(): void {
     this.#isStale = true;
   }
@@ -63,7 +63,8 @@ export class Links {
     const before = this.#links;
     const conditionOf = (peer: Peer): Condition => {
       if (peer.earlier) return 'earlier';
-      return before.get(peer)?.isFailing ? 'failing' : 'sound';
+      if (before.get(peer)?.isFailing) return 'failing';
+      return peer.isPartial ? 'partial' : 'sound';
     };
     const branches = this.#ring.branches(this.#nearest, conditionOf);
     const neighbours = [...this.#ring.neighbours(conditionOf)];
@@ -82,6 +83,16 @@ export class Links {
   }
 
   #newPeer({ id: name, generation }: Member, now: Instant): Peer {
-    return { name, generation, distance: distanceBetween(this.#self, name), knownSince: now, earlier: undefined };
+    const distance = distanceBetween(this.#self, name);
+    return {
+      name,
+      generation,
+      distance,
+      knownSince: now,
+      earlier: undefined,
+      format: 3,
+      joinedMs: undefined,
+      isPartial: false,
+    };
   }
 }

@@ -22,8 +22,11 @@ export interface OnRing {
   readonly distance: number;
 }
 
-/** `earlier`: the member runs an earlier release, which passes nothing on. `failing`: its last call has failed. */
-export type Condition = 'sound' | 'failing' | 'earlier';
+/**
+ * `earlier`: the member runs an earlier release, which passes nothing on. `failing`: its last call has failed. `partial`: it
+ * passes new broadcasts on, but cannot repair those from before its join.
+ */
+export type Condition = 'sound' | 'failing' | 'earlier' | 'partial';
 
 export function distanceBetween(from: NodeId, to: NodeId): number {
   return (positionOf(to) - positionOf(from) + ringSize) % ringSize;
@@ -58,15 +61,18 @@ export class Ring<Member extends OnRing> {
     return branches;
   }
 
-  /** The next member of this release in each direction. One that is failing is followed by the next. */
+  /** The next member of this release in each direction. One that is failing or partial is followed by the next. */
   neighbours(conditionOf: (member: Member) => Condition): Set<Member> {
     const neighbours = new Set<Member>();
     for (const direction of [1, -1]) {
       const needsSubstitute = substitution(conditionOf);
+      let partial = 0;
       for (let step = 0; step < this.#members.length; step++) {
         const member = this.#members.at(direction === 1 ? step : -1 - step)!;
         if (conditionOf(member) !== 'earlier') neighbours.add(member);
-        if (!needsSubstitute(member)) break;
+        if (conditionOf(member) === 'partial') partial++;
+        else if (!needsSubstitute(member)) break;
+        if (partial > substitutesMax) break;
       }
     }
     return neighbours;

@@ -1,9 +1,18 @@
 import { expect, test } from 'vitest';
 import { readBatch, unpack } from './batch.js';
-import { encodeUpdate, readUpdate } from './update.js';
+import { decodeResponse, encodeResponse, encodeUpdate, readUpdate } from './update.js';
 
 const entries = [{ ageMs: 3, topic: 't', bytes: Buffer.of(1) }];
-const segment = { origin: 'a', session: 2 ** 50, first: 7, droppedAgeMs: undefined, arc: 2 ** 47, entries };
+const segment = {
+  origin: 'a',
+  session: 2 ** 50,
+  version: { generation: 9, incarnation: 1 },
+  first: 7,
+  droppedAgeMs: 4,
+  isSkipped: true,
+  arc: 2 ** 47,
+  entries,
+};
 const items = unpack(encodeUpdate([segment]));
 
 test('an update is read as it was written, and never as a batch', () => {
@@ -14,4 +23,14 @@ test('an update is read as it was written, and never as a batch', () => {
 test('an update with a wrong or a missing item is refused', () => {
   for (const index of items.keys()) expect(readUpdate(items.with(index, -2))).toBeUndefined();
   expect(readUpdate(items.slice(0, -1))).toBeUndefined();
+});
+
+test('format 2 has the items of release 0.7.0', () => {
+  expect(unpack(encodeUpdate([segment], 2))).toEqual([2, 'a', 2 ** 50, 7, 4, 2 ** 47, 1, 3, 't', Buffer.of(1)]);
+});
+
+test('only a response of format 3 has a status', () => {
+  const status = { joinedAgoMs: 5, isPartial: true, isLeaving: false };
+  expect(decodeResponse(encodeResponse([1, -2], status, 3))).toEqual({ result: [1, -2], status });
+  expect(unpack(encodeResponse([1, -2], status, 2))).toEqual([2, 1, -2]);
 });

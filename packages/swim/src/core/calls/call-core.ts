@@ -1,5 +1,5 @@
 import { unreachable, type Core, type Instant, type NodeId, type Wake } from '@engram/kernel';
-import { earliest } from '../instants.js';
+import { earliest } from '@engram/kernel/internal/timing';
 import type { Member } from '../member.js';
 import type { ProbeOutcome, StreamId } from '../messages.js';
 import { CallContext, type CallSettings } from './call-context.js';
@@ -64,9 +64,14 @@ export class CallCore implements Core<CallEvent, CallEffect> {
     return this.#caller.isConnected(name);
   }
 
-  /** False while a handler runs, its reply waits to be sent, or a rare message, such as a last word, is on its way. */
-  get mayLeave(): boolean {
-    return !this.#responder.owesReplies && !this.#caller.hasRareMessages;
+  /** Whether a handler runs, or its reply waits to be sent. */
+  get owesReplies(): boolean {
+    return this.#responder.owesReplies;
+  }
+
+  /** Whether a rare message, such as a last word, is on its way. */
+  get hasRareMessages(): boolean {
+    return this.#caller.hasRareMessages;
   }
 
   handle(event: CallEvent | Wake, now: Instant): readonly CallEffect[] {

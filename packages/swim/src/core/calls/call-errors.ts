@@ -11,12 +11,23 @@ export function unavailable(message: string): CallError {
   return { code: 'unavailable', message };
 }
 
+/** The error of a node that does not take part, for an action such as `sending`. */
+export function notReady(phase: Membership['phase'], action: string): CallError {
+  const message = `join before ${action}`;
+  if (phase !== 'leaving' && phase !== 'left') return { code: 'not_ready', message };
+  return {
+    code: 'not_ready',
+    message: `the node ${phase === 'left' ? 'has left' : 'is leaving'}; ${message} again`,
+    hint: 'Stop the work that uses the node before you call leave(), or catch this error during the shutdown.',
+  };
+}
+
 /** Why a call cannot be made, however many others wait. Undefined if it can. */
 export function invalidCall(membership: Membership, { to, topic, bytes }: StartCall): CallError | undefined {
   const { messageBytesMax } = membership.options;
   const member = membership.member(to);
   const isLocal = topic !== undefined && to === membership.self().id;
-  if (!isLocal && membership.phase !== 'joined') return { code: 'not_ready', message: 'join before sending' };
+  if (!isLocal && membership.phase !== 'joined') return notReady(membership.phase, 'sending');
   if (!member) return unavailable(`${to} is not a member`);
   if (!isLocal && !isReachable(member)) return unavailable(`${to} is not alive`);
   if (bytes.length <= messageBytesMax || topic === batchTopic) return undefined;

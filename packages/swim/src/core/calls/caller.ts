@@ -1,7 +1,7 @@
 import { msBetween, plusMs, type Instant, type NodeId } from '@engram/kernel';
+import { earliest } from '@engram/kernel/internal/timing';
 import { isReachable } from '../claims.js';
 import { Deadlines } from '../deadlines.js';
-import { earliest } from '../instants.js';
 import type { Member } from '../member.js';
 import type { Rejection, StreamId } from '../messages.js';
 import type { CallContext } from './call-context.js';

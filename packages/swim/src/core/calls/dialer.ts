@@ -1,6 +1,6 @@
 import { plusMs, type Instant, type NodeId } from '@engram/kernel';
+import { earliest } from '@engram/kernel/internal/timing';
 import { Deadlines } from '../deadlines.js';
-import { earliest } from '../instants.js';
 import type { Member } from '../member.js';
 import type { StreamId } from '../messages.js';
 import type { Packet } from '../wire.js';

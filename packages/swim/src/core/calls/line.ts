@@ -1,5 +1,5 @@
 import { plusMs, type Instant } from '@engram/kernel';
-import { earliest } from '../instants.js';
+import { earliest } from '@engram/kernel/internal/timing';
 import type { CallContext } from './call-context.js';
 import type { Connection } from './connection.js';
 import { errorPartsId } from './frames.js';

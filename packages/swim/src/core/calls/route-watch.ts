@@ -1,7 +1,7 @@
 import { plusMs, type Instant, type NodeId } from '@engram/kernel';
+import { backoffMs, earliest } from '@engram/kernel/internal/timing';
 import { isReachable } from '../claims.js';
 import { Deadlines } from '../deadlines.js';
-import { earliest } from '../instants.js';
 import type { Member } from '../member.js';
 import { ProbeOrder } from '../probe-order.js';
 import type { CallContext } from './call-context.js';
@@ -160,7 +160,7 @@ export class RouteWatch {
     if (!lost) return;
     const { periodMs, reconnectMs } = this.#context.membership.options;
     this.#due.delete(name);
-    this.#retries.set(name, plusMs(now, Math.min(periodMs * 2 ** lost.failures, reconnectMs / 2)));
+    this.#retries.set(name, plusMs(now, backoffMs(lost.failures, periodMs, reconnectMs / 2)));
     lost.failures += 1;
     if (!this.#context.watchesRoutes || lost.isLeftOut) return;
     if (!lost.isRunning) return this.#context.emit({ kind: 'probe-wanted', name });

@@ -1,0 +1,93 @@
+/** Faults that random steps would rarely line up. The trial ends each one, and then checks that all members catch up. */
+import type { Random } from '@engram/kernel';
+import type { BroadcastWorld, Life } from './broadcast-world.js';
+
+/** What a story uses of its trial. */
+export interface Stage {
+  readonly sim: BroadcastWorld;
+  readonly random: Random;
+  readonly violations: string[];
+  readonly broadcast: (life: Life, bytes?: number) => void;
+}
+
+const leaveMsMax = 1_000;
+const hourMs = 3_600_000;
+
+/** One member falls silent, and a reload replaces up to three others in turn. Each leave ends within a second. */
+async function reloadBesideSilence({ sim, random, violations, broadcast }: Stage): Promise<void> {
+  const [silent, ...others] = random.shuffle(sim.running) as [Life, ...Life[]];
+  random.pick([
+    () => sim.crash(silent.name, 'process'),
+    () => sim.crash(silent.name, 'power'),
+    () => sim.world.node(silent.name).pause(4_000),
+    () => sim.cutOff(silent.name),
+  ])();
+  for (const life of others.slice(0, 3)) {
+    sim.add();
+    await sim.run(random.below(500));
+    broadcast(life);
+    if (random.chance(0.3)) life.node!.send(silent.name, 'goodbye').catch(() => undefined);
+    let hasLeft = false;
+    void sim.leave(life.name).then(() => (hasLeft = true));
+    await sim.run(leaveMsMax);
+    if (!hasLeft) violations.push(`${life.name} needs more than ${leaveMsMax} ms to leave`);
+  }
+}
+
+/** A sender restarts under its name, perhaps with another time and an empty disk, while a reader is away. */
+async function restartUnseen({ sim, random, broadcast }: Stage): Promise<void> {
+  const [reader, { name }] = random.shuffle(sim.running) as [Life, Life];
+  const machine = sim.world.node(name);
+  broadcast(sim.life(name));
+  await sim.run(100);
+  if (random.chance(0.5)) sim.world.node(reader.name).pause(8_000);
+  else sim.cutOff(reader.name);
+  for (const jumpMs of random.pick([[0], [hourMs, -hourMs], [-hourMs, hourMs]])) {
+    for (let count = 0; count < 2; count++) broadcast(sim.life(name));
+    await sim.run(300);
+    sim.crash(name);
+    machine.jumpWallClock(jumpMs);
+    machine.restart(random.chance(0.5) ? { storage: 'lost' } : {});
+    await sim.run(1 + random.below(3_000));
+  }
+  broadcast(sim.life(name));
+  await sim.run(1_000);
+}
+
+/** Members join after a burst, which a member that is cut off has missed. They do not download it. */
+async function joinAfterBurst({ sim, random, violations, broadcast }: Stage): Promise<void> {
+  const [away, ...senders] = random.shuffle(sim.running) as [Life, ...Life[]];
+  sim.cutOff(away.name);
+  for (let count = 0; count < 20; count++) broadcast(random.pick(senders), 20_000);
+  await sim.run(1_000);
+  const newcomers = [sim.add(), sim.add()];
+  sim.cutOff(away.name);
+  await sim.run(2_000);
+  for (const sender of senders) broadcast(sender);
+  await sim.run(2_000);
+  for (const name of newcomers) {
+    const { bytesIn } = sim.node(name).metrics().streams;
+    if (bytesIn > 200_000) violations.push(`the newcomer ${name} has read ${bytesIn} bytes`);
+  }
+  if (random.chance(0.5)) sim.crash(senders[0]!.name);
+}
+
+/** The handler of one member throws, hangs or blocks. A query names that member, and no other. */
+async function breakHandler({ sim, random, violations, broadcast }: Stage): Promise<void> {
+  const [broken, asker] = random.shuffle(sim.running) as [Life, Life];
+  const { world } = sim;
+  const misbehave = random.pick([
+    () => Promise.reject(new Error('broken')),
+    () => new Promise<never>(() => undefined),
+    () => new Promise<never>(() => world.at(world.nowMs, () => world.node(broken.name).pause(6_000))),
+  ]);
+  const removers = sim.running.map((life) => life.node!.handle(life === broken ? misbehave : () => ''));
+  let failed: string | undefined;
+  void asker.node!.query('', { timeoutMs: 500 }).then((result) => (failed = [...result.failed.keys()].join()));
+  await sim.run(600);
+  if (failed !== broken.name) violations.push(`a query names ${failed} instead of ${broken.name}`);
+  for (const life of sim.running) if (life !== broken) broadcast(life);
+  for (const remove of removers) remove();
+}
+
+export const stories = [reloadBesideSilence, restartUnseen, joinAfterBurst, breakHandler] as const;
