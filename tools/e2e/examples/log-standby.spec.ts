@@ -92,6 +92,9 @@ test('a standby with an empty disk starts from a snapshot, and ends equal to its
   await expect.poll(() => Math.min(a.store.position, b.store.position, c.store.position)).toBe(trimmed);
   await c.stop();
   rmSync(join(directory, 'c'), { recursive: true });
+  expect(await b.log.trim(trimmed)).toBeLessThan(trimmed);
+  // The example saves its cursor only once in 1 000 positions.
+  for (const { log } of [a, b]) await log.saveCursor('store', trimmed);
   await b.log.trim(trimmed);
   await expect.poll(() => Math.min(a.log.status().first, b.log.status().first)).toBeGreaterThan(trimmed);
 

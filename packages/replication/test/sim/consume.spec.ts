@@ -1,5 +1,6 @@
 /** A named consumer runs on one replica at a time. */
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { once } from 'node:events';
+import { expect, test } from 'vitest';
 import { someOf } from '../../../../tools/testing/test-tier.js';
 import { SimulatedFileSystem } from '../../src/testing/index.js';
 import { threeReplicas } from './three-replicas.js';
@@ -127,8 +128,6 @@ test('a replica that restarts without the consumer gives up its claim', async ()
 });
 
 test('a handler that throws gets the same entry again, and its failure is shown', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  onTestFinished(() => warn.mockRestore());
   const { a, wait } = await threeReplicas();
   const tried = [];
   const handler = ({ bytes }) => {
@@ -140,7 +139,7 @@ test('a handler that throws gets the same entry again, and its failure is shown'
   expect(a.log.status().problem).toContain('fails at position 1, and tries again: the mail server is down');
   await wait(1_000);
   expect(tried).toEqual(['one', 'one', 'one', 'two']);
-  expect(warn).toHaveBeenCalledOnce();
+  expect(a.warnings).toEqual(['ENGRAM_LOG_HANDLER_FAILED']);
 });
 
 test('saveCursor takes a consumer past an entry on which it is stuck', async () => {
@@ -188,4 +187,84 @@ test('a consumer whose cursor is deleted fails, and does not begin again', async
   const { c, ending } = await mailers('b');
   await c.call((log) => log.deleteCursor('mailer'));
   expect(await ending()).toMatchObject({ code: 'precondition_failed' });
+});
+
+test('a handler that blocks its event loop runs at most twice, and its consumer warns and goes on', async () => {
+  const { a, b, c, wait } = await threeReplicas({ autoPromote: true });
+  const mails = [];
+  for (const each of [a, b, c])
+    each.begin((log) =>
+      log.consume('mailer', async ({ bytes }) => {
+        mails.push(`${bytes}`);
+        if (`${bytes}` !== 'report') return;
+        each.pause(6_000);
+        await each.nextTurn();
+      }),
+    );
+  await wait(200);
+  b.begin((log) => log.append(['report', 'last']));
+  await wait(30_000, () => mails.includes('last'));
+  expect(mails).toEqual(['one', 'report', 'report', 'last']);
+  expect(a.warnings).toContain('ENGRAM_LOG_CLAIM_LOST');
+});
+
+test.for([
+  ['finishes it', ({ finished }) => finished, ['one']],
+  ['may have given it up', ({ signal }) => once(signal, 'abort'), ['one', 'one']],
+])('an entry whose claim is lost is repeated only as needed, if the handler %s', async ([, work, expected]) => {
+  const { b, network, cutOff, wait } = await threeReplicas();
+  const mails = [];
+  let finish;
+  const finished = new Promise((resolve) => (finish = resolve));
+  b.begin((log) =>
+    log.consume('mailer', ({ bytes }, context) => {
+      if (mails.push(`${bytes}`) === 1) return work(Object.assign(context, { finished }));
+    }),
+  );
+  await wait(200);
+  cutOff(b);
+  await wait(5_000);
+  await b.call(async () => finish());
+  network.heal();
+  await wait(3_000);
+  expect([mails, b.log.cursor('mailer')]).toEqual([expected, 1]);
+});
+
+test('a cursor that is set back repeats a finished entry', async () => {
+  const { a, texts, wait } = await mailers('b');
+  await a.call((log) => log.saveCursor('mailer', 0));
+  await wait(200);
+  expect(texts()).toEqual(['one', 'one']);
+});
+
+test('machines on which the handler fails leave the entry to the one on which it works', async () => {
+  const { a, b, c, wait } = await threeReplicas();
+  const mails = [];
+  for (const each of [a, b]) each.begin((log) => log.consume('mailer', () => Promise.reject(new Error('no route'))));
+  await wait(100);
+  c.begin((log) => log.consume('mailer', ({ bytes }) => mails.push(`${bytes}`)));
+  await wait(4_000);
+  expect(mails).toEqual(['one']);
+  expect([a, b, c].map(({ log }) => log.status().problem)).toEqual([undefined, undefined, undefined]);
+});
+
+test('a handler that hangs is a problem of its replica, and all warn once', async () => {
+  const { a, b, c, stall, wait } = await mailers('b');
+  stall(b);
+  const position = await a.append('two');
+  await wait(29_000);
+  expect([b.log.status().problem, a.warnings]).toEqual([undefined, []]);
+  await wait(2_000);
+  expect(b.log.status().problem).toContain(`mailer has been at position ${position}`);
+  expect(a.log.status().problem).toBeUndefined();
+  for (const { warnings } of [a, b, c]) expect(warnings).toEqual(['ENGRAM_LOG_CONSUMER_STUCK']);
+});
+
+test('status lists the cursors, the oldest first', async () => {
+  const { a } = await mailers('b');
+  await a.call((log) => log.saveCursor('index', 0));
+  expect(a.log.status().cursors).toEqual([
+    { name: 'index', position: 0, lag: 1, replicated: false, replica: undefined },
+    { name: 'mailer', position: 1, lag: 0, replicated: true, replica: 'b' },
+  ]);
 });

@@ -32,7 +32,11 @@ test.for(someOf(['abc', 'bc']))('the disks of %s keep the room that a consumer n
 
 test('an append is refused as disk_full until the consumer has caught up', async () => {
   const { a, b, refusal, resume, wait } = await filled('a');
-  expect(refusal).toMatchObject({ code: 'disk_full', message: expect.stringContaining('consumers') });
+  expect(refusal).toMatchObject({
+    code: 'disk_full',
+    message: expect.stringContaining('the cursor mailer at position 0'),
+    details: { cursor: 'mailer' },
+  });
   await b.call(async () => resume());
   await wait(3_000);
   expect(await a.append(order)).toBeTypeOf('number');
@@ -45,6 +49,18 @@ test('a replicated cursor can be saved when appends have filled the disk', async
   await wait(100);
   for (let left = 30; left > 0; left--) await a.append(order);
   expect(await a.call((log) => log.saveCursor('reader', 1))).toBeUndefined();
+});
+
+test.for([
+  [1, 'index'],
+  [2, undefined],
+])('a full disk names a local cursor at %i only if that holds the trim', async ([position, cursor]) => {
+  const { a } = await threeReplicas();
+  await a.append('two');
+  await a.call((log) => log.saveCursor('index', position));
+  a.files.isFull = true;
+  const { code, details } = await a.append(order.repeat(10));
+  expect([code, details.cursor]).toEqual(['disk_full', cursor]);
 });
 
 test('a minority without room refuses nothing', async () => {

@@ -50,6 +50,16 @@ export async function overlappingFaults(trial: Trial): Promise<void> {
     (one) => crash(one, 'power'),
     () => machines.forEach((each) => crash(each, 'power')),
     (one) => one.stop(() => one.start()),
+    (one) => {
+      one.node.jumpWallClock(3_600_000);
+      later(3_000, () => one.node.jumpWallClock(-7_200_000));
+    },
+    // One replica leaves while another crashes.
+    (one) => {
+      trial.faults++;
+      one.stop(() => one.start());
+      later(20, () => crash(random.pick(machines), 'process'));
+    },
     (one) => one.node.alive && one.node.pause(1 + random.below(Math.min(5_000, endMs + 1_000 - world.nowMs))),
     (one) => {
       one.syncMs = 150;

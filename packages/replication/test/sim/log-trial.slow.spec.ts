@@ -20,6 +20,10 @@ test.for(seeds(1, 2, 3, 4))('all readers agree when disks go back in time: seed 
   expect(await violationsOf(seed, 'older-disks')).toEqual([]),
 );
 
+test.for(seeds(1, 2, 3, 4))('each reader catches up, or the log names what stops it: seed %i', async (seed) =>
+  expect(await violationsOf(seed, 'readers')).toEqual([]),
+);
+
 test('a seed replays', async () => {
   expect(await runLogTrial(4)).toEqual(await runLogTrial(4));
 });

@@ -1,11 +1,17 @@
 import { SimWorld } from '@engram/kernel/sim';
 import { olderDisks, overlappingFaults } from './log-faults.js';
 import { operations, type Operation } from './pod-program.js';
+import { readerFaults } from './reader-faults.js';
 import { singleFaults } from './single-faults.js';
 import { drawSpellings, finishRollout, scheduleRollout } from './spellings.js';
 import { Trial } from './trial.js';
 
-export const schedules = { overlapping: overlappingFaults, single: singleFaults, 'older-disks': olderDisks };
+export const schedules = {
+  overlapping: overlappingFaults,
+  single: singleFaults,
+  'older-disks': olderDisks,
+  readers: readerFaults,
+};
 export type Schedule = keyof typeof schedules;
 
 export interface LogTrial {
@@ -24,6 +30,7 @@ const sizes = {
   overlapping: [1, 2, 3, 3, 3, 3, 3, 4, 5, 5],
   single: [3, 3, 3, 4, 5],
   'older-disks': [2, 3, 3, 3, 4, 5],
+  readers: [3, 3, 3, 4, 5],
 };
 
 /** Runs the same program on one to five replicas under faults. Then it heals them, and reads them all again. */
@@ -31,17 +38,27 @@ export async function runLogTrial(seed: number, options: TrialOptions = {}): Pro
   const delay = seed % 2 === 0 ? 1 : { minMs: 1, medianMs: 8, p99Ms: 60, maxMs: 200 };
   const world = new SimWorld({ seed, link: { delay } });
   const random = world.random('plan');
-  const drawn = random.pick<Schedule>(['overlapping', 'overlapping', 'overlapping', 'single', 'single', 'older-disks']);
+  const drawn = random.pick<Schedule>([
+    'overlapping',
+    'overlapping',
+    'overlapping',
+    'single',
+    'single',
+    'older-disks',
+    'readers',
+  ]);
   const schedule = options.schedule ?? drawn;
   const size = random.pick(sizes[schedule]);
   const unused = [...(options.without ?? [])];
-  if (random.chance(0.4) && schedule !== 'single') unused.push('autoPromote');
+  const needsAutoPromote = schedule === 'single' || schedule === 'readers';
+  if (random.chance(0.4) && !needsAutoPromote) unused.push('autoPromote');
   if (random.chance(0.75) || size === 1) unused.push('growth');
   // Each of these holds back trims, so some runs do without.
-  if (random.chance(0.25)) unused.push('consume');
+  if (random.chance(0.25) && schedule !== 'readers') unused.push('consume');
   if (random.chance(0.5)) unused.push('cursors');
-  // Single faults need `autoPromote` on all replicas.
-  const spellings = size === 1 || schedule === 'single' ? [] : drawSpellings(world.random('spellings'), size);
+  // An abort would end a handler's trouble before the log has to.
+  if (schedule === 'readers') unused.push('aborts');
+  const spellings = size === 1 || needsAutoPromote ? [] : drawSpellings(world.random('spellings'), size);
   const isAllLegacy = spellings.length > 0 && spellings.flat().every((spelling) => spelling === 'legacy');
   if (isAllLegacy) unused.push(...operations.filter((operation) => operation !== 'trim'));
   const uses = operations.filter((operation) => !unused.includes(operation));

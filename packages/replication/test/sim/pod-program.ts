@@ -48,6 +48,7 @@ export class PodProgram {
     void this.#keepStandby();
     if (this.#uses('consume')) void this.#consume();
     while (machine.isWriting && !this.#isClosing) {
+      while (machine.isResting) await sleep(this.clock, 500);
       const { role, first, problem = '' } = this.log.status();
       const isKept = !machine.keepsEntries || first <= machine.disk.trimmed + 1;
       model.check(isKept, `the legacy replica ${machine.id} begins at ${first}, which it has not trimmed`);
@@ -216,6 +217,7 @@ export class PodProgram {
     const { id, trial } = this.#machine;
     const handler = async ({ position }: CommittedEntry): Promise<void> => {
       trial.consumer.began(position);
+      await trial.troubleHandler?.(this.#machine, position);
       await sleep(this.clock, this.#random.below(10));
       trial.consumer.ended(position);
     };

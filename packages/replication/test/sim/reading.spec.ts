@@ -16,6 +16,15 @@ const saveReplicated = (name, position) => (log) => log.saveCursor(name, positio
 const trimmedBefore = (first) => ({ code: 'invalid_argument', details: { first } });
 
 describe('read', () => {
+  test('it opens no connection, also after another replica has restarted', async () => {
+    const { a, b } = await threeReplicas();
+    a.kill();
+    await a.start();
+    const { dials } = b;
+    for (let left = 3; left > 0; left--) expect(await b.call(read())).toEqual(['one']);
+    expect(b.dials).toBe(dials);
+  });
+
   test('a replica that has just returned reads what was committed without it', async () => {
     const { a, c, network, cutOff } = await threeReplicas();
     cutOff(c);

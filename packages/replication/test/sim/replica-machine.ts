@@ -11,6 +11,7 @@ import type { Spelling } from './spellings.js';
 import type { Trial } from './trial.js';
 
 const key = Buffer.alloc(32).toString('base64');
+const unusedAddress = '10.0.0.250:7950';
 const wal = { segmentBytesMax: 2_048, groupBytesMax: 1_024, entryBytesMax: 256, layOutBytes: 0, fullProbeBytes: 64 };
 const shipping = { appendEntries: 6, batchEntries: 3, windowEntries: 6, ringEntries: 8 };
 
@@ -34,9 +35,15 @@ export class ReplicaMachine {
   disk = emptyDisk();
   syncMs = 1;
   isWriting = true;
+  /** Whether its program makes no calls of its own for now. */
+  isResting = false;
   wasRestored = false;
   /** The appends at the level `quorum` that have failed here. */
   failures: string[] = [];
+  /** The messages of all warnings of its processes. */
+  warnings: string[] = [];
+  /** Whether it can open connections. Those that are open go on working. */
+  resolvesNames = true;
   program: PodProgram | undefined;
   /** The first is that of the next start, and the last that at the end of the trial. */
   spellings: readonly Spelling[];
@@ -173,6 +180,12 @@ export class ReplicaMachine {
       shipping: { ...settings.tuning.shipping, ...shipping },
       tailBytes: 512,
     };
-    return { ...settings, tuning, warn: (code) => this.trial.model.count(code) };
+    const warn: LogSettings['warn'] = (code, message) => {
+      this.trial.model.count(code);
+      this.warnings.push(message);
+    };
+    const connect: LogSettings['sockets']['connect'] = (address, node) =>
+      settings.sockets.connect(this.resolvesNames ? address : unusedAddress, node);
+    return { ...settings, tuning, warn, sockets: { ...settings.sockets, connect } };
   }
 }

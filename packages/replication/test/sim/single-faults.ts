@@ -116,7 +116,7 @@ export async function singleFaults(trial: Trial): Promise<void> {
 }
 
 /** Heals everything, and waits until every replica has acknowledged an append and the consumer has got there. */
-async function settle(trial: Trial): Promise<void> {
+export async function settle(trial: Trial): Promise<void> {
   const { world, machines } = trial;
   const positions: (number | undefined)[] = [];
   world.network.heal();

@@ -14,6 +14,8 @@ const key = Buffer.alloc(32).toString('base64');
 export class StagedReplica {
   files = new SimulatedFileSystem();
   syncMs = 1;
+  /** How many connections it has opened. */
+  dials = 0;
   log!: DurableLog;
   /** What the program does first. */
   opened: ((log: DurableLog) => unknown) | undefined;
@@ -72,6 +74,10 @@ export class StagedReplica {
     this.#node.pause(ms);
   }
 
+  nextTurn(): Promise<void> {
+    return new Promise((resolve) => after(this.#clock, 1, resolve));
+  }
+
   copyDisk(): SimulatedFileSystem {
     return this.files.afterPowerCut(this.#world.random(`copy ${this.#world.nowMs}`));
   }
@@ -94,7 +100,12 @@ export class StagedReplica {
     const settings = settingsOf({ directory: '/log', ...names, key, host, ...options });
     const shipping = { ...settings.tuning.shipping, ringEntries: 8 };
     const tuning = { ...settings.tuning, shipping, wal: { layOutBytes: 2_048 } };
-    this.log = await LogHandle.open({ ...settings, tuning, warn: (code) => this.warnings.push(code) });
+    const connect = (address, node) => {
+      this.dials++;
+      return settings.sockets.connect(address, node);
+    };
+    const sockets = { ...settings.sockets, connect };
+    this.log = await LogHandle.open({ ...settings, tuning, sockets, warn: (code) => this.warnings.push(code) });
     this.opened?.(this.log);
     await this.#read().catch(() => undefined);
   }

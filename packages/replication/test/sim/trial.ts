@@ -23,6 +23,8 @@ export class Trial {
   isAlone: boolean;
   /** Whether every process opens its log with `name` and `peers`. */
   readonly isAllCurrent: boolean;
+  /** What the handler of the consumer does on a machine, beside its work. */
+  troubleHandler: ((machine: ReplicaMachine, position: number) => unknown) | undefined;
   /** The faults so far. Each may make the consumer repeat one entry. */
   faults = 0;
   #lastPromoted: ReplicaMachine | undefined;

@@ -1,6 +1,7 @@
 import { isPlainArray } from '@engram/kernel';
 import { Packr, reserveStartSpace } from '@engram/kernel/internal/packr';
 import { isBytes } from '@engram/kernel/internal/realms';
+import { isCount } from '@engram/kernel/internal/values';
 import type { Position } from '../shipping/epoch-history.js';
 import { ackLevels, type AckLevel } from '../shipping/partition-assignment.js';
 import { isAppendable } from './entry-forms.js';
@@ -139,5 +140,4 @@ function runOf(fields: unknown): AppendRun | undefined {
 }
 
 const isPair = (value: unknown): value is [number, number] => areCounts(value) && value.length === 2;
-const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
 const areCounts = (value: unknown): value is number[] => Array.isArray(value) && value.every(isCount);

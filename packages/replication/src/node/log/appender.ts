@@ -13,6 +13,7 @@ import { ackLevels, type AckLevel } from '../../core/index.js';
 import { encodeControl, encodeEntry, encodeList, kindOf, listEntriesMax } from '../../core/log/entry-forms.js';
 import { Slabs } from '../../core/log/slabs.js';
 import { notPrimary } from './appends.js';
+import { cursorThatHoldsTrim } from './cursor-list.js';
 import type { Waiting } from './durable-log.js';
 import type { LogStorage } from './log-storage.js';
 import type { Promotions } from './promotions.js';
@@ -48,6 +49,7 @@ export class Appender {
     this.#driver = driver;
     this.#promotions = promotions;
     this.#waitMs = settings.autoPromote ? 10_000 : 5_000;
+    driver.appends.findHolder = () => cursorThatHoldsTrim(storage);
     driver.appends.explainUndelivered = (operation) =>
       this.#explain(kindOf(operation) === 'list' ? listCall : 'this call');
   }

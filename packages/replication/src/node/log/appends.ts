@@ -4,6 +4,7 @@ import type { AppendOutcome, NewAppend } from '../../core/log/append-sender.js';
 import type { AppendFailure } from '../../core/log/forward-messages.js';
 import { positionOf } from '../../core/log/ledger.js';
 import { entryOverheadBytes } from '../../core/shipping/log-writer.js';
+import type { CursorStatus } from './cursor-list.js';
 
 interface Waiter extends NewAppend {
   resolve(position: number): void;
@@ -21,6 +22,8 @@ export class Appends {
   diskError: EngramError | undefined;
   /** Says why no primary has taken an operation. */
   explainUndelivered: (operation: Uint8Array) => Error = () => notPrimary(undefined);
+  /** Finds the cursor that keeps a full disk from being freed. */
+  findHolder: () => CursorStatus | undefined = () => undefined;
   lastSerial = 0;
   readonly #waiting = new Map<number, Waiter>();
   #waitingBytes = 0;
@@ -58,7 +61,8 @@ export class Appends {
   }
 
   refuseGathered(error: Error): void {
-    for (const { serial } of this.takeGathered()) this.reject(serial, error);
+    const refusal = this.#withHolder(error);
+    for (const { serial } of this.takeGathered()) this.reject(serial, refusal);
   }
 
   failAll(error: Error): void {
@@ -72,9 +76,19 @@ export class Appends {
   conclude(serial: number, outcome: AppendOutcome): void {
     const waiter = this.#remove(serial);
     if (outcome.kind === 'acknowledged') waiter?.resolve(positionOf(outcome.seq));
-    else if (outcome.kind === 'undelivered') waiter?.reject(this.explainUndelivered(waiter.operation));
+    else if (outcome.kind === 'undelivered')
+      waiter?.reject(this.#withHolder(this.explainUndelivered(waiter.operation)));
     else if (outcome.kind === 'unknown') waiter?.reject(unknownResult());
-    else waiter?.reject(this.#errorOf(outcome, waiter.level));
+    else waiter?.reject(this.#withHolder(this.#errorOf(outcome, waiter.level)));
+  }
+
+  #withHolder(error: Error): Error {
+    if (!(error instanceof EngramError && error.code === 'disk_full')) return error;
+    const holder = this.findHolder();
+    if (!holder) return error;
+    const message = `${error.message}; no trim passes the cursor ${holder.name} at position ${holder.position}`;
+    const details = { ...error.details, cursor: holder.name };
+    return new EngramError('disk_full', message, { hint: error.hint, cause: error.cause, details });
   }
 
   #remove(serial: number): Waiter | undefined {

@@ -37,6 +37,10 @@ export class Connection {
     socket.on('close', () => this.close(`it closed the connection; ${otherKey}`));
   }
 
+  get isOpen(): boolean {
+    return this.#open.has(this);
+  }
+
   /**
    * The bytes of the message must not change afterwards.
    * @param hasMore Holds the message back, so that it leaves in one write with the next one.

@@ -1,10 +1,11 @@
-import { after, EngramError } from '@engram/kernel';
-import { backoffMs } from '@engram/kernel/internal/timing';
+import { after, EngramError, nowMs } from '@engram/kernel';
 import { sleep, unlessAborted } from '@engram/kernel/node';
 import { cursorsMax, type CursorStart, type LedgerRecord, type ReplicatedCursor } from '../../core/log/ledger.js';
 import { commitRecord } from './control-records.js';
+import { stuckMs } from './cursor-watch.js';
 import { tooManyCursors, type Cursors } from './cursors.js';
 import type { CommittedEntry, EntryHandler } from './durable-log.js';
+import { EntryAttempts } from './entry-attempts.js';
 import { messageOf } from './errors.js';
 import type { QuorumContact } from './quorum-contact.js';
 import { patienceMs } from './read-barrier.js';
@@ -20,18 +21,16 @@ export interface ConsumerParts extends ReplicaParts {
 /** How long a consumer that is told to stop may take for the entry in hand. */
 const stopMsMax = 5_000;
 const askAgainMs = 200;
-const retryMsMin = 100;
-const retryMsMax = 10_000;
 
 /**
  * One call of `consume`. It claims the cursor when nobody has it, and then alternates between the handler and a record that
  * advances the cursor. It begins an entry only when the last one is recorded, so a failover repeats at most one.
+ *
+ * Invariant: once the handler has finished an entry, this consumer does not run it again unless the cursor was set back.
  */
 export class Consumer {
   /** Tells this call from all others, also from those of an earlier process. */
   readonly call: string;
-  /** Why the consumer makes no progress. */
-  problem: string | undefined;
   readonly #parts: ConsumerParts;
   readonly #name: string;
   readonly #handler: EntryHandler;
@@ -40,6 +39,11 @@ export class Consumer {
   /** Aborts when the time for the entry in hand is over too. */
   readonly #abandoned = new AbortController();
   #cancelDeadline: (() => void) | undefined;
+  #lastAttempts = new EntryAttempts(0);
+  /** The entry that the handler is working on. */
+  #inHand: { readonly position: number; readonly sinceMs: number } | undefined;
+  /** Why the last step that needs the other replicas has failed. */
+  #obstacle: string | undefined;
 
   constructor(parts: ConsumerParts, name: string, handler: EntryHandler) {
     const { random } = parts.settings;
@@ -47,6 +51,14 @@ export class Consumer {
     this.#parts = parts;
     this.#name = name;
     this.#handler = handler;
+  }
+
+  /** Why the consumer makes no progress. */
+  get problem(): string | undefined {
+    const inHand = this.#inHand;
+    if (inHand && nowMs(this.#parts.settings.clock) - inHand.sinceMs >= stuckMs)
+      return `the handler of the consumer ${this.#name} has been at position ${inHand.position} for over ${stuckMs / 1_000} s`;
+    return this.#obstacle ?? this.#attempts.failure;
   }
 
   /** Resolves after `stop`. */
@@ -76,6 +88,12 @@ export class Consumer {
     return this.#parts.storage.ledger.cursors.get(this.#name);
   }
 
+  get #attempts(): EntryAttempts {
+    const savedAt = this.#cursor?.savedAt ?? 0;
+    if (this.#lastAttempts.savedAt !== savedAt) this.#lastAttempts = new EntryAttempts(savedAt);
+    return this.#lastAttempts;
+  }
+
   /** The token of this call's claim, while it has one. */
   get #token(): number | undefined {
     const claim = this.#cursor?.claim;
@@ -90,15 +108,15 @@ export class Consumer {
   }
 
   async #work(): Promise<void> {
-    const { driver, contact } = this.#parts;
+    const { contact } = this.#parts;
     await this.#createCursor();
     while (this.#goesOn()) {
       const cursor = this.#cursor;
       const token = this.#token;
       if (!cursor) throw this.#deleted();
       if (token !== undefined) await this.#serve(cursor.position, token);
-      else if (cursor.claim) await driver.changes.until(() => !this.#cursor?.claim, this.#stopping.signal);
-      else await this.#attempt(() => this.#claim(), this.#stopping.signal);
+      else if (cursor.claim) await this.#standBy(cursor.claim.token);
+      else await this.#claimInTurn();
     }
     const token = this.#token;
     // Otherwise the primary ends the claim, once it misses this replica.
@@ -126,29 +144,52 @@ export class Consumer {
     }
   }
 
+  /** Waits for the end of another consumer's claim. */
+  async #standBy(token: number): Promise<void> {
+    this.#obstacle = undefined;
+    const { storage, driver } = this.#parts;
+    await driver.changes.until(() => this.#cursor?.claim?.token !== token, this.#stopping.signal);
+    if ((this.#cursor?.position ?? Infinity) < storage.ledger.lastEntry) this.#attempts.fruitlessClaims++;
+  }
+
+  async #claimInTurn(): Promise<void> {
+    const { settings, driver } = this.#parts;
+    const { signal } = this.#stopping;
+    const attempts = this.#attempts;
+    const isOver = (): boolean => signal.aborted || this.#cursor?.claim !== undefined || this.#attempts !== attempts;
+    const delayMs = attempts.claimDelayMs(settings.random);
+    if (delayMs > 0 && (await driver.changes.until(isOver, delayMs))) return;
+    await this.#attempt(() => this.#claim(), signal);
+  }
+
   #claim(start?: CursorStart): Promise<unknown> {
     const replica = this.#parts.settings.id;
     return this.#commit({ kind: 'claim', name: this.#name, replica, call: this.call, start }, this.#stopping.signal);
   }
 
   async #serve(from: number, token: number): Promise<void> {
-    const { signal } = this.#abandoned;
-    const { changes } = this.#parts.driver;
     const isOver = (): boolean => this.#token !== token || this.#stopping.signal.aborted;
     for await (const entry of this.#parts.readers.follow(from + 1, undefined, isOver)) {
-      const { position } = entry;
-      if (!(await this.#handle(entry, token))) return;
-      const isUnsaved = (): boolean => this.#token === token && this.#cursor!.position < position;
-      while (isUnsaved() && !signal.aborted && !changes.ended)
-        await this.#attempt(() => this.#commit({ kind: 'advance', name: this.#name, token, position }, signal), signal);
+      const attempts = this.#attempts;
+      if (attempts.finished !== entry.position && !(await this.#handle(entry, token, attempts))) return;
+      await this.#advance(entry.position, token);
+      if (this.#token !== token) this.#warnOfLostClaim(entry.position);
     }
   }
 
-  /** Calls the handler until it succeeds. Resolves to false if the consumer has to stop before that. */
-  async #handle(entry: CommittedEntry, token: number): Promise<boolean> {
+  async #advance(position: number, token: number): Promise<void> {
+    const { signal } = this.#abandoned;
+    const { changes } = this.#parts.driver;
+    const isUnsaved = (): boolean => this.#token === token && this.#cursor!.position < position;
+    while (isUnsaved() && !signal.aborted && !changes.ended)
+      await this.#attempt(() => this.#commit({ kind: 'advance', name: this.#name, token, position }, signal), signal);
+  }
+
+  /** Calls the handler until it succeeds. Resolves to false if the consumer stops or gives up its claim before that. */
+  async #handle(entry: CommittedEntry, token: number, attempts: EntryAttempts): Promise<boolean> {
     const { contact } = this.#parts;
     const { signal } = this.#stopping;
-    let failures = 0;
+    let wasInterrupted = false;
     while (this.#goesOn() && this.#token === token) {
       if (!contact.holds()) {
         await this.#attempt(() => contact.renew(signal), signal);
@@ -156,35 +197,68 @@ export class Consumer {
       }
       const deposed = new AbortController();
       try {
-        await this.#callHandler(entry, token, deposed);
-        this.problem = undefined;
+        if (await this.#callHandler(entry, token, deposed)) attempts.finished = entry.position;
+        attempts.failure = undefined;
         return true;
       } catch (error) {
-        if (deposed.signal.aborted) continue;
-        this.problem = `the consumer ${this.#name} fails at position ${entry.position}, and tries again: ${messageOf(error)}`;
-        if (failures === 0) process.emitWarning(this.problem);
-        await this.#pause(backoffMs(failures++, retryMsMin, retryMsMax), signal);
+        wasInterrupted = deposed.signal.aborted;
+        if (wasInterrupted) continue;
+        this.#noteFailure(entry.position, attempts, error);
+        await this.#giveWay(token, attempts);
       }
     }
-    this.problem = undefined;
+    if (wasInterrupted && this.#token !== token) this.#warnOfLostClaim(entry.position);
     return false;
   }
 
-  async #callHandler(entry: CommittedEntry, token: number, deposed: AbortController): Promise<void> {
-    const { driver, contact } = this.#parts;
+  /** Resolves to whether the work is certainly done. A handler that knows of its aborted signal may have returned early. */
+  async #callHandler(entry: CommittedEntry, token: number, deposed: AbortController): Promise<boolean> {
+    const { settings, driver, contact } = this.#parts;
     let isDone = false;
+    let hasSignal = false;
     const mayGoOn = (): boolean => this.#token === token && contact.holds() && !this.#abandoned.signal.aborted;
     void driver.changes
       .until(() => isDone || !mayGoOn())
       .then(() => {
         if (!isDone) deposed.abort(this.#deposed());
       });
+    const context = {
+      get signal(): AbortSignal {
+        hasSignal = true;
+        return deposed.signal;
+      },
+    };
+    this.#obstacle = undefined;
+    this.#inHand = { position: entry.position, sinceMs: nowMs(settings.clock) };
     try {
       // A handler that has failed may have changed its bytes.
-      await this.#handler({ ...entry, bytes: Buffer.from(entry.bytes) }, { signal: deposed.signal });
+      await this.#handler({ ...entry, bytes: Buffer.from(entry.bytes) }, context);
+      return !(hasSignal && deposed.signal.aborted);
     } finally {
       isDone = true;
+      this.#inHand = undefined;
     }
+  }
+
+  #noteFailure(position: number, attempts: EntryAttempts, error: unknown): void {
+    attempts.failure = `the consumer ${this.#name} fails at position ${position}, and tries again: ${messageOf(error)}`;
+    attempts.failures++;
+    if (attempts.failures === 1) this.#parts.settings.warn('ENGRAM_LOG_HANDLER_FAILED', attempts.failure);
+  }
+
+  /** After a failure, it pauses. After several, it lets another replica try, because the cause may lie in this machine. */
+  async #giveWay(token: number, attempts: EntryAttempts): Promise<void> {
+    const { signal } = this.#stopping;
+    if (this.#parts.settings.replicas.ids.length > 1 && attempts.hasFailedEnough)
+      await this.#attempt(() => this.#commit({ kind: 'release', name: this.#name, token }, signal), signal);
+    if (this.#token === token) await this.#pause(attempts.retryMs, signal);
+  }
+
+  #warnOfLostClaim(position: number): void {
+    this.#parts.settings.warn(
+      'ENGRAM_LOG_CLAIM_LOST',
+      `the consumer ${this.#name} has lost its claim during the entry at position ${position}, so another replica may repeat it; check that the handler does not block the event loop, and that the replicas reach each other`,
+    );
   }
 
   #commit(record: LedgerRecord, signal: AbortSignal): Promise<unknown> {
@@ -195,11 +269,11 @@ export class Consumer {
   async #attempt(step: () => Promise<unknown>, signal: AbortSignal): Promise<void> {
     try {
       await step();
-      this.problem = undefined;
+      this.#obstacle = undefined;
     } catch (error) {
       if (signal.aborted) return;
       if (!(error instanceof EngramError)) throw error;
-      this.problem = `the consumer ${this.#name} waits: ${error.message}`;
+      this.#obstacle = `the consumer ${this.#name} waits: ${error.message}`;
       await this.#pause(askAgainMs, signal);
     }
   }

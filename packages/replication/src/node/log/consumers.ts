@@ -3,6 +3,7 @@ import { onAbort } from '@engram/kernel/internal/node';
 import type { Claim } from '../../core/log/ledger.js';
 import { Consumer, type ConsumerParts } from './consumer.js';
 import { commitRecord } from './control-records.js';
+import { CursorWatch } from './cursor-watch.js';
 import { stallMs } from './disk-stall.js';
 import type { EntryHandler } from './durable-log.js';
 import { isAttached } from './quorum-contact.js';
@@ -65,12 +66,14 @@ export class Consumers {
   async run(): Promise<void> {
     const { storage, driver } = this.#parts;
     const { changes } = driver;
+    const watch = new CursorWatch(this.#parts);
     while (!changes.ended) {
       if (storage.ledger.cursors.size === 0) this.#absentSinceMs.clear();
       await changes.until(() => storage.ledger.cursors.size > 0);
       await changes.sleep(checkMs);
       if (this.#isStopping || changes.ended) return;
       this.#noteAbsences();
+      watch.check();
       for (const [name, { claim }] of storage.ledger.cursors)
         if (claim && this.#isUnused(claim)) void this.#release(name, claim.token);
       // A silence is no event, so a handler would not be told of it otherwise.

@@ -11,8 +11,8 @@ export interface CommittedEntry {
 }
 
 /**
- * Does the work for one entry of `consume`. The signal aborts when another replica may take the entry over. If the handler throws,
- * it is called again with the same entry.
+ * Does the work for one entry of `consume`. The signal aborts when another replica may take the entry over. A handler that
+ * returns has finished its entry. If it throws, the entry is repeated, on this replica or another.
  */
 export type EntryHandler = (entry: CommittedEntry, context: { readonly signal: AbortSignal }) => unknown;
 
@@ -51,6 +51,16 @@ export interface DurableLogStatus {
   readonly last: number;
   /** Why this replica cannot write or read its files, that it has lost entries, or why its consumer makes no progress. */
   readonly problem: string | undefined;
+  /** The replicated cursors and those of this replica, the oldest first. No trim passes the first one. */
+  readonly cursors: readonly {
+    readonly name: string;
+    readonly position: number;
+    /** How many positions it is behind `committed`. */
+    readonly lag: number;
+    readonly replicated: boolean;
+    /** The replica that runs its consumer now. */
+    readonly replica: string | undefined;
+  }[];
   /** The other replicas. */
   readonly peers: readonly {
     readonly name: string;

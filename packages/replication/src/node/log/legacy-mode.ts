@@ -76,7 +76,7 @@ export class LegacyMode {
     let failures = 0;
     while ((await changes.until(() => told !== this.isOn)) && !changes.ended) {
       const { isOn } = this;
-      if (await links.ask(to, { kind: 'report' })) told = isOn;
+      if (await links.reportOf(to)) told = isOn;
       else await changes.sleep(backoffMs(failures++, pauseMsMin, pauseMsMax));
     }
   }

@@ -6,6 +6,7 @@ import { positionOf } from '../../core/log/ledger.js';
 import type { PrimaryState } from '../../core/shipping/primary-state.js';
 import { Appender } from './appender.js';
 import { AutoPromotions } from './auto-promotions.js';
+import { listCursors } from './cursor-list.js';
 import type {
   CommittedEntry,
   DurableLog,
@@ -202,6 +203,7 @@ export class LogHandle implements DurableLog {
         differenceIn(replica.reign) ??
         loss ??
         this.#readSide.consumers.problem,
+      cursors: listCursors(this.#storage),
       peers,
     };
   }

@@ -9,6 +9,8 @@ export const patienceMs = 10_000;
 const askAgainMs = 200;
 /** How long a majority without the primary waits for the other replicas, as a restarted primary does. */
 const graceMs = 200;
+/** How long a survey tries to do without a new connection. */
+const spareMs = 250;
 
 /**
  * Waits until this replica has everything that was committed before the call.
@@ -19,9 +21,6 @@ const graceMs = 200;
  */
 export class ReadBarrier {
   readonly #parts: ReplicaParts;
-  /** For each replica, the request in flight and the one that follows it. Concurrent calls share the latter. */
-  readonly #asking = new Map<NodeId, Promise<unknown>>();
-  readonly #queued = new Map<NodeId, Promise<ReplicaReport | undefined>>();
 
   constructor(parts: ReplicaParts) {
     this.#parts = parts;
@@ -34,16 +33,22 @@ export class ReadBarrier {
 
   /** Resolves to new reports of a majority of voters, or of all replicas. */
   async survey(what: string, signal?: AbortSignal): Promise<ReplicaReport[]> {
-    const { settings, driver } = this.#parts;
+    const { settings, driver, links } = this.#parts;
     const { id, replicas, clock } = settings;
     const { changes } = driver;
     const deadlineMs = nowMs(clock) + patienceMs;
     const others = new Map<NodeId, ReplicaReport>();
     const reports = (): ReplicaReport[] => [driver.report(), ...others.values()];
+    const isEnough = (): boolean => replicas.canElect(reports());
+    // One of a majority may run on an older disk. Only a primary has compared its log with the others already.
+    const isCertain = (): boolean => replicas.areAll(reports()) || includePrimary(reports());
+    const spare = this.#spareReplicas();
     let isAsking = true;
     const ask = async (other: NodeId): Promise<void> => {
+      if (spare.includes(other)) await changes.until(isEnough, spareMs);
+      if (spare.includes(other) && isEnough() && isCertain()) return;
       while (isAsking && !changes.ended) {
-        const report = await this.#reportOf(other);
+        const report = await links.reportOf(other);
         if (report) others.set(other, report);
         changes.notify();
         if (report?.isVoter || !isAsking) return;
@@ -52,11 +57,9 @@ export class ReadBarrier {
     };
     for (const other of replicas.ids) if (other !== id) void ask(other);
     try {
-      const isEnough = (): boolean => replicas.canElect(reports());
       if (!(await this.#until(isEnough, deadlineMs - nowMs(clock), signal)))
         throw this.#unavailable(`${what} needs a majority of the replicas`);
-      // One of this majority may run on an older disk. Only a primary has compared its log with the others already.
-      await this.#until(() => replicas.areAll(reports()) || includePrimary(reports()), graceMs, signal);
+      await this.#until(isCertain, graceMs, signal);
       return reports();
     } finally {
       isAsking = false;
@@ -89,17 +92,12 @@ export class ReadBarrier {
     return doesHold;
   }
 
-  /** The request leaves after this call, and a replica that hangs gets only one at a time. */
-  #reportOf(other: NodeId): Promise<ReplicaReport | undefined> {
-    const queued = this.#queued.get(other);
-    if (queued) return queued;
-    const next = Promise.resolve(this.#asking.get(other)).then(() => {
-      this.#queued.delete(other);
-      return this.#parts.links.ask(other, { kind: 'report' });
-    });
-    this.#queued.set(other, next);
-    this.#asking.set(other, next);
-    return next;
+  /** The replicas that would have to be dialed, although the primary and those with an open connection are a majority. */
+  #spareReplicas(): NodeId[] {
+    const { settings, links, driver } = this.#parts;
+    const { id, replicas } = settings;
+    const spare = replicas.ids.filter((other) => other !== id && other !== driver.primary && links.needsDial(other));
+    return driver.primary !== undefined && 2 * spare.length < replicas.ids.length ? spare : [];
   }
 
   #unavailable(need: string): EngramError {

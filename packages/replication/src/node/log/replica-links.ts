@@ -1,16 +1,18 @@
 import { after, isClusterId, type NodeId } from '@engram/kernel';
 import { stageOf, stages } from '../../core/log/format-stage.js';
 import type { ReplicaReport } from '../../core/log/replica-set.js';
-import { Connection } from './connection.js';
+import { Connection, type Receiver } from './connection.js';
 import { messageOf } from './errors.js';
 import type { FormatGate } from './format-gate.js';
+import { KeptConnections } from './kept-connections.js';
 import type { LegacyMode } from './legacy-mode.js';
 import type { LogSettings } from './settings.js';
 import type { LogSocket } from './sockets.js';
 
 /**
  * A connection begins with one request and its response, the report of the replica, both in JSON. After `stream` it carries
- * the messages of the shipping core. After the others, the caller closes it.
+ * the messages of the shipping core. If both say `staysOpen`, which releases before 0.8.0 never do, it carries further requests.
+ * After the others, the caller closes it.
  */
 export type Request =
   /** With `cursor`, the report has the position of that local cursor. A restarted primary sets `isResuming`. */
@@ -20,6 +22,7 @@ export type Request =
       readonly isResuming?: boolean;
       readonly wantsRoom?: boolean;
       readonly wantsTrimmable?: boolean;
+      readonly staysOpen?: boolean;
     }
   | { readonly kind: 'stream' }
   /** The primary is closing: promote yourself. */
@@ -53,6 +56,11 @@ export class ReplicaLinks {
   readonly #settings: LogSettings;
   readonly #responder: Responder;
   readonly #open = new Set<Connection>();
+  readonly #dialed = new KeptConnections();
+  readonly #accepted = new KeptConnections();
+  /** For each replica, the request in flight on its kept connection, and the one that follows it. */
+  readonly #asking = new Map<NodeId, Promise<unknown>>();
+  readonly #queued = new Map<NodeId, Promise<ReplicaReport | undefined>>();
   #listener: { close(): unknown } | undefined;
   #isClosed = false;
 
@@ -101,36 +109,32 @@ export class ReplicaLinks {
   /** @param keep Takes over the connection, before its next message. */
   ask(to: NodeId, request: Request, keep?: (connection: Connection) => void): Promise<ReplicaReport | undefined> {
     if (this.#isClosed) return Promise.resolve(undefined);
-    const { id: from, replicas, addresses, sockets, clock } = this.#settings;
-    return new Promise((resolve) => {
-      const connection = new Connection(sockets.connect(addresses.get(to)!, to), this.#open);
-      const timeoutMs = timeoutsMs[request.kind];
-      const cancel = after(clock, timeoutMs, () => connection.close(`no response within ${timeoutMs} ms`));
-      connection.receiver = {
-        message: (bytes) => {
-          const response = decode(bytes);
-          const { report, refused } = response;
-          if (!isReport(report, to))
-            return connection.close(typeof refused === 'string' ? refused : 'its response is malformed');
-          if (!this.#admits(to, response)) return connection.close(needsUpgrade);
-          cancel();
-          this.problems.delete(to);
-          connection.receiver = undefined;
-          if (keep) keep(connection);
-          else connection.close();
-          resolve(report);
-        },
-        closed: (reason) => {
-          cancel();
-          this.problems.set(to, reason);
-          resolve(undefined);
-        },
-      };
-      const { logId } = this.#responder.report();
-      connection.send(
-        encode({ ...request, version, ...this.#greeting(), from, to, replicas: replicas.ids.join(', '), logId }),
-      );
+    return this.#exchange(this.#dial(to), to, request, (connection) => {
+      if (keep) keep(connection);
+      else connection.close();
+      if (request.kind === 'stream') this.#reopen(to);
     });
+  }
+
+  /**
+   * Asks for a report over a connection that stays open. The request leaves after this call. A replica that hangs gets only one at
+   * a time, and the calls that arrive meanwhile share the next.
+   */
+  reportOf(to: NodeId): Promise<ReplicaReport | undefined> {
+    const queued = this.#queued.get(to);
+    if (queued) return queued;
+    const next = Promise.resolve(this.#asking.get(to)).then(() => {
+      this.#queued.delete(to);
+      return this.#askOverKept(to);
+    });
+    this.#queued.set(to, next);
+    this.#asking.set(to, next);
+    return next;
+  }
+
+  /** Whether `reportOf` has to open a connection: the replica is away, or its release closes each one. */
+  needsDial(to: NodeId): boolean {
+    return !this.#dialed.has(to);
   }
 
   /** Names the replicas that cannot be reached, with the reasons. */
@@ -144,6 +148,63 @@ export class ReplicaLinks {
     await this.#listener?.close();
   }
 
+  #dial(to: NodeId): Connection {
+    const { addresses, sockets } = this.#settings;
+    return new Connection(sockets.connect(addresses.get(to)!, to), this.#open);
+  }
+
+  /** A new stream shows that the replica can be reached now. A later read may find that its name no longer resolves. */
+  #reopen(to: NodeId): void {
+    if (this.needsDial(to)) void this.reportOf(to);
+  }
+
+  async #askOverKept(to: NodeId): Promise<ReplicaReport | undefined> {
+    const request = { kind: 'report', staysOpen: true } as const;
+    const keep = (connection: Connection, staysOpen: boolean): void =>
+      staysOpen ? this.#dialed.set(to, connection) : connection.close();
+    const kept = this.#dialed.get(to);
+    const report = kept && (await this.#exchange(kept, to, request, keep));
+    if (report || this.#isClosed) return report;
+    // The kept connection may have led to a process that has ended since.
+    return this.#exchange(this.#dial(to), to, request, keep);
+  }
+
+  /** @param responded Gets the connection before its next message, and whether the other end takes a further request on it. */
+  #exchange(
+    connection: Connection,
+    to: NodeId,
+    request: Request,
+    responded: (connection: Connection, staysOpen: boolean) => void,
+  ): Promise<ReplicaReport | undefined> {
+    const { id: from, replicas, clock } = this.#settings;
+    return new Promise((resolve) => {
+      const timeoutMs = timeoutsMs[request.kind];
+      const cancel = after(clock, timeoutMs, () => connection.close(`no response within ${timeoutMs} ms`));
+      connection.receiver = {
+        message: (bytes) => {
+          const response = decode(bytes);
+          const { report, refused } = response;
+          if (!isReport(report, to))
+            return connection.close(typeof refused === 'string' ? refused : 'its response is malformed');
+          if (!this.#admits(to, response)) return connection.close(needsUpgrade);
+          cancel();
+          this.problems.delete(to);
+          connection.receiver = undefined;
+          responded(connection, response['staysOpen'] === true);
+          resolve(report);
+        },
+        closed: (reason) => {
+          cancel();
+          this.problems.set(to, reason);
+          resolve(undefined);
+        },
+      };
+      const { logId } = this.#responder.report();
+      const sender = { version, ...this.#greeting(), from, to, replicas: replicas.ids.join(', '), logId };
+      connection.send(encode({ ...request, ...sender }));
+    });
+  }
+
   #accept(socket: LogSocket): void {
     const connection = new Connection(socket, this.#open);
     if (this.#isClosed) return connection.close();
@@ -152,15 +213,23 @@ export class ReplicaLinks {
       connection.receiver = { message: () => connection.close(), closed: cancel };
       const request = this.#checked(decode(bytes));
       const report = await this.#responder.respond(request, request.from);
-      connection.send(encode({ report, ...this.#greeting() }));
-      if (!['stream', 'snapshot'].includes(request.kind) || !this.#open.has(connection)) return;
+      const staysOpen = request.kind === 'report' && request.staysOpen === true;
+      connection.send(encode({ report, ...this.#greeting(), staysOpen }));
+      if (!(staysOpen || ['stream', 'snapshot'].includes(request.kind)) || !connection.isOpen) return;
       cancel();
+      if (staysOpen) {
+        this.#accepted.set(request.from, connection);
+        connection.receiver = awaitingRequest;
+        return;
+      }
       this.problems.delete(request.from);
-      if (request.kind === 'stream') this.#responder.acceptStream(connection);
-      else this.#responder.sendSnapshot(connection);
+      if (request.kind === 'snapshot') return this.#responder.sendSnapshot(connection);
+      this.#responder.acceptStream(connection);
+      this.#reopen(request.from);
     };
     const refuse = (error: unknown): void => connection.send(encode({ refused: messageOf(error) }));
-    connection.receiver = { message: (bytes) => void respond(bytes).catch(refuse), closed: cancel };
+    const awaitingRequest: Receiver = { message: (bytes) => void respond(bytes).catch(refuse), closed: cancel };
+    connection.receiver = awaitingRequest;
   }
 
   #checked(given: Record<string, unknown>): Request & { readonly from: NodeId } {

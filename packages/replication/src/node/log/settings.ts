@@ -61,7 +61,12 @@ export interface DurableLogOptions {
   readonly host?: ServiceHost | undefined;
 }
 
-export type WarningCode = 'ENGRAM_LOG_TRIM_IS_LOCAL' | 'ENGRAM_LOG_ENTRIES_SKIPPED';
+export type WarningCode =
+  | 'ENGRAM_LOG_HANDLER_FAILED'
+  | 'ENGRAM_LOG_CLAIM_LOST'
+  | 'ENGRAM_LOG_CONSUMER_STUCK'
+  | 'ENGRAM_LOG_TRIM_IS_LOCAL'
+  | 'ENGRAM_LOG_ENTRIES_SKIPPED';
 
 export interface LogSettings {
   readonly directory: string;
