@@ -10,7 +10,7 @@ export const subjects = {
   ],
   shipping: [
     'replication/src/core/shipping/{ack-tracker,diverged-*,early-*,epoch-*,follower,partition-*,position-waiters,primary-*}.ts',
-    'replication/src/core/shipping/{provisional-primary,replica-progress,replication,shipper,snapshot-receiver}.ts',
+    'replication/src/core/shipping/{incoming-messages,needed-entries,provisional-primary,replica-progress,replication,shipper,snapshot-receiver}.ts',
   ],
   log: [
     'replication/src/core/{recovery,retention,segment-scan,write-ahead-log}.ts',

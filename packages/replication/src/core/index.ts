@@ -57,10 +57,9 @@ export {
 export {
   emptyStart,
   ReplicationCore,
-  type PartitionStatus,
   type ReplicationStart,
-  type ReplicationStatus,
 } from './shipping/replication.js';
+export type { PartitionStatus, ReplicationStatus } from './shipping/replication-status.js';
 export type {
   AppliedEntry,
   ReplicaRecord,

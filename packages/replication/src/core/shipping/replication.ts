@@ -10,21 +10,22 @@ import {
   type Random,
   type Wake,
 } from '@engram/kernel';
+import { earliest } from '@engram/kernel/internal/timing';
 import type { Checksum } from '../checksum.js';
 import type { LogEntry } from '../entry.js';
 import { lsn, plus, type Lsn } from '../lsn.js';
 import type { LogHold } from '../retention.js';
-import { readMessage } from './codec.js';
 import { Counters, type CountersSnapshot } from './counters.js';
 import { DriverDialect, isLegacyEvent } from './deprecated-messages.js';
 import { EarlyShipping } from './early-shipping.js';
 import { EntryChecksum } from './entry-checksum.js';
 import { EpochChecks } from './epoch-checks.js';
 import { Follower } from './follower.js';
-import { lagOf, watchLag, type PeerLag } from './lag.js';
+import { IncomingMessages } from './incoming-messages.js';
+import { watchLag } from './lag.js';
+import { neededByFollowers, retainFrom, slowestFollower } from './needed-entries.js';
 import type { ReplicaCursor } from './primary-state.js';
 import { PrimaryRole } from './primary-role.js';
-import type { Position } from './epoch-history.js';
 import { LogReplay } from './log-replay.js';
 import { LogWriter } from './log-writer.js';
 import type {
@@ -43,6 +44,7 @@ import type { PartitionReplica } from './partition-replica.js';
 import { Peers, type Peer } from './peers.js';
 import { RecentEntries } from './recent-entries.js';
 import { confirmAsFollower, progressOf, type ReplicaProgress } from './replica-progress.js';
+import { partitionStatusOf, statusOf, type PartitionStatus, type ReplicationStatus } from './replication-status.js';
 import { persist, replicaOf, type Identity, type ReplicationContext } from './context.js';
 import { Shipper } from './shipper.js';
 import {
@@ -53,7 +55,7 @@ import {
   type PartitionAssignment,
 } from './partition-assignment.js';
 import { PositionWaiters } from './position-waiters.js';
-import { protocolVersion, type AppendedItem, type WireMessage } from './wire.js';
+import type { AppendedItem } from './wire.js';
 
 type EventOf<K extends ReplicationEvent['kind']> = Extract<ReplicationEvent, { kind: K }>;
 
@@ -76,52 +78,10 @@ export interface ReplicationStart {
 /** The start state of a node with an empty disk. */
 export const emptyStart: ReplicationStart = Object.freeze({ records: [], entries: [], nextLsn: lsn(1) });
 
-/** State of one partition on this node. */
-export interface PartitionStatus {
-  readonly partition: number;
-  readonly role: 'primary' | 'replica' | 'idle';
-  readonly epoch: number;
-  readonly promised: number;
-  readonly position: Position;
-  readonly committed: number;
-  /** The end of the primary's log, as last reported. */
-  readonly primarySeq: number;
-  /** When the last message from the primary arrived. */
-  readonly heardAt: Instant | undefined;
-  readonly entriesSetAside: number;
-  /** The end of the log, with the entries that still wait for the disk. @internal */
-  readonly queued?: Position;
-  /** See `setStale`. @internal */
-  readonly isStale?: true;
-  /** The last entries that a replica which has moved would offer again after a recovery. @internal */
-  readonly offeredAway?: { readonly epoch: number; readonly to: number };
-}
-
-/** State of replication on this node. */
-export interface ReplicationStatus {
-  readonly partitions: readonly PartitionStatus[];
-  readonly peers: readonly (PeerLag & {
-    readonly connected: boolean;
-    /** True after `lag-high`, until `lag-normal`. */
-    readonly isLagging: boolean;
-    readonly inFlightEntries: number;
-    readonly inFlightBytes: number;
-  })[];
-  /** Entries that this node has as a primary and no quorum has. They would be lost with the disk of this node. */
-  readonly unshippedEntries: number;
-  /** Memory use. Each value has a limit in the options. */
-  readonly held: {
-    readonly recentEntries: number;
-    readonly recentBytes: number;
-    readonly queuedBytes: number;
-    readonly pending: number;
-    readonly waiters: number;
-  };
-}
-
 /**
  * The replication core of one node: all its replicas and its streams to other nodes. It contains the control flow.
  * `primary-role.ts` implements the primary, `follower.ts` the follower, and `shipper.ts` sends entries to peers.
+ * `incoming-messages.ts` passes the messages of peers to them.
  *
  * ```text
  * client  append ─▶ primary ─▶ log writer ─▶ append-log … log-appended ─┬─▶ apply
@@ -140,6 +100,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
   readonly #offers: DivergedEntryOffers;
   readonly #waiters: PositionWaiters;
   readonly #epochChecks: EpochChecks;
+  readonly #incoming: IncomingMessages;
   #lastId = 0;
   #nextLsn: Lsn;
   #heartbeatAt: Instant | undefined;
@@ -181,6 +142,15 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     this.#offers = new DivergedEntryOffers(this.#shared, this.#peers, this.#leader);
     this.#waiters = new PositionWaiters(this.#shared);
     this.#epochChecks = new EpochChecks(this.#shared, this.#peers);
+    this.#incoming = new IncomingMessages(this.#shared, this.#peers, {
+      leader: this.#leader,
+      follower: this.#follower,
+      shipper: this.#shipper,
+      offers: this.#offers,
+      epochChecks: this.#epochChecks,
+      endRest: () => (this.#isAtRest = false),
+      startHeartbeats: (now) => this.#startHeartbeats(now),
+    });
     this.#nextLsn = start.nextLsn;
     const replay = start.replay ?? new LogReplay(start.records);
     for (const logged of start.entries) {
@@ -280,7 +250,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
         this.#peers.back(event.peer, now);
         break;
       case 'stream-received':
-        this.#received(event.stream, event.bytes, now);
+        this.#incoming.received(event.stream, event.bytes, now);
         break;
       case 'stream-receiving':
         this.#peers.heardOf(event.stream, now);
@@ -318,8 +288,10 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     // A heartbeat may be a little late, so that it can leave when this node is awake anyway.
     const heartbeatBy = this.#heartbeatAt && plusMs(this.#heartbeatAt, this.#shared.options.heartbeatMs / 4);
     let next = earliest(
-      earliest(heartbeatBy, this.#leader.nextDeadline()),
-      earliest(this.#waiters.nextDeadline(), this.#peers.nextRetry()),
+      heartbeatBy,
+      this.#leader.nextDeadline(),
+      this.#waiters.nextDeadline(),
+      this.#peers.nextRetry(),
     );
     for (const peer of this.#peers.all) next = earliest(next, this.#shipper.nextWake(peer));
     return earliest(next, this.#epochChecks.nextDeadline());
@@ -330,52 +302,14 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
    * not per request.
    */
   status(now: Instant): ReplicationStatus {
-    const copies = [...this.#shared.replicas.values()];
-    return {
-      partitions: copies.map((copy) => this.partition(copy.partition)!),
-      peers: [...this.#peers.all].map((peer) => ({
-        ...lagOf(this.#shared, peer.node, now),
-        connected: peer.storage !== undefined,
-        isLagging: peer.lagHigh,
-        inFlightEntries: peer.inFlightEntries,
-        inFlightBytes: peer.inFlightBytes,
-      })),
-      unshippedEntries: copies.reduce(
-        (sum, { reign, durable }) =>
-          sum + (reign === undefined ? 0 : durable - Math.max(reign.committed, reign.epochStartSeq - 1)),
-        0,
-      ),
-      held: {
-        recentEntries: this.#shared.recent.entries,
-        recentBytes: this.#shared.recent.bytes,
-        queuedBytes: this.#shared.writer.bytes,
-        pending: this.#leader.pending,
-        waiters: this.#waiters.size,
-      },
-    };
+    const held = { pending: this.#leader.pending, waiters: this.#waiters.size };
+    return statusOf(this.#shared, this.#peers, held, now);
   }
 
   /** Returns the state of one partition, or undefined if this node has no state of it. */
   partition(partition: number): PartitionStatus | undefined {
     const copy = this.#shared.replicas.get(partition);
-    if (copy === undefined) return undefined;
-    // A primary reports only changes. While its stream is alive, a partition without news is therefore up to date.
-    const primary = copy.following && copy.entry && this.#peers.get(copy.entry.primary);
-    const heardAt = primary?.lastContactAt ?? copy.heardAt;
-    return {
-      partition,
-      role: copy.reign !== undefined ? 'primary' : copy.following !== undefined ? 'replica' : 'idle',
-      epoch: copy.reign?.epoch ?? copy.following?.epoch ?? copy.entry?.epoch ?? 0,
-      promised: copy.promisedEpoch,
-      position: copy.position,
-      committed: copy.committed,
-      primarySeq: copy.reign === undefined ? copy.primarySeq : copy.durable,
-      heardAt,
-      entriesSetAside: copy.diverged.entries,
-      ...(copy.offeredAway.length > 0 && { offeredAway: copy.offeredAway.at(-1)! }),
-      ...(copy.isStale && { isStale: true }),
-      ...(!copy.isIdle && { queued: { epoch: copy.lineage.epoch, seq: copy.lineage.seq } }),
-    };
+    return copy && partitionStatusOf(copy, this.#peers);
   }
 
   /**
@@ -529,28 +463,12 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
    * while writes are accepted at `local` and no other replica is reachable.
    */
   retainFrom(): { readonly needed: Lsn; readonly mustKeep: Lsn } {
-    let needed: Lsn = this.#nextLsn;
-    let mustKeep: Lsn = this.#nextLsn;
-    const lower = (a: Lsn, b: Lsn | undefined): Lsn => (b === undefined || a < b ? a : b);
-    for (const copy of this.#shared.replicas.values()) {
-      // 0 stands for entries that the log has released, and later ones may be anywhere in it.
-      mustKeep = lower(mustKeep, copy.diverged.lsn === 0 ? lsn(1) : copy.diverged.lsn);
-      // Entries without a quorum may still diverge. Only the log has them in a form that can be offered to the
-      // primary.
-      if (copy.committed < copy.durable) mustKeep = lower(mustKeep, copy.logIndex.from(copy.committed + 1));
-      for (const { acked } of copy.reign?.cursors.values() ?? [])
-        if (acked < copy.durable) needed = lower(needed, copy.logIndex.floor(acked + 1));
-    }
-    return { needed: lower(needed, mustKeep), mustKeep };
+    return retainFrom(this.#shared, this.#nextLsn);
   }
 
   /** The first entry that a follower may lack, whether or not it is connected. @internal */
   neededByFollowers(): Lsn {
-    let needed: number = this.#nextLsn;
-    for (const { reign, durable, logIndex } of this.#shared.replicas.values())
-      for (const { acked } of reign?.cursors.values() ?? [])
-        if (acked < durable) needed = Math.min(needed, logIndex.searchFrom(acked + 1) ?? 0);
-    return lsn(needed);
+    return neededByFollowers(this.#shared, this.#nextLsn);
   }
 
   /** The log without which a snapshot would have to be repeated. @internal */
@@ -560,14 +478,7 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
 
   /** Returns the connected follower that needs the oldest entry of the log, and the position of that entry. */
   slowestFollower(): { readonly node: NodeId; readonly lsn: Lsn } | undefined {
-    let slowest: { readonly node: NodeId; readonly lsn: Lsn } | undefined;
-    for (const { reign, durable, logIndex } of this.#shared.replicas.values())
-      for (const { node, acked } of reign?.cursors.values() ?? []) {
-        if (acked >= durable || this.#peers.get(node)?.storage === undefined) continue;
-        const at = logIndex.from(acked + 1);
-        if (at !== undefined && at < (slowest?.lsn ?? Infinity)) slowest = { node, lsn: at };
-      }
-    return slowest;
+    return slowestFollower(this.#shared, this.#peers);
   }
 
   /** True if the store may hold data of the partition, also of a replica that has moved away. */
@@ -600,6 +511,10 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
       this.#leader.updateRole(copy, now);
     }
     if (changed) this.#peers.retainPeers(this.#assignedNodes());
+    this.#startHeartbeats(now);
+  }
+
+  #startHeartbeats(now: Instant): void {
     this.#heartbeatAt ??= plusMs(now, this.#shared.options.heartbeatMs);
   }
 
@@ -714,105 +629,6 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     for (const copy of this.#shared.replicas.values()) copy.logIndex.trim(first);
   }
 
-  #received(stream: number, bytes: Uint8Array, now: Instant): void {
-    const outcome = readMessage(bytes);
-    const peer = this.#peers.byStream(stream);
-    if (peer === undefined && !this.#peers.isStranger(stream)) return;
-    if (outcome.kind === 'other-version')
-      return this.#peers.refuse(
-        stream,
-        'other-version',
-        `protocol version ${protocolVersion}`,
-        `protocol version ${outcome.theirs}`,
-        now,
-      );
-    if (outcome.kind === 'malformed') {
-      this.#shared.counters.messagesMalformed++;
-      return this.#peers.refuse(stream, 'malformed', 'a message of replication', outcome.reason, now);
-    }
-    const { message } = outcome;
-    this.#peers.heardOf(stream, now);
-    if (message.kind !== 'heartbeat' || message.items.length > 0) this.#isAtRest = false;
-    if (message.kind === 'goodbye') return this.#goodbye(stream, peer, message, now);
-    if (message.kind === 'hello') return this.#hello(stream, message, now);
-    // Refuse every message before `hello`.
-    if (peer?.storage === undefined) return this.#peers.refuse(stream, 'malformed', 'hello first', message.kind, now);
-    this.#dispatch(peer, peer.storage, stream, message, now);
-  }
-
-  #dispatch(
-    peer: Peer,
-    storage: string,
-    stream: number,
-    message: Exclude<WireMessage, { kind: 'hello' | 'goodbye' }>,
-    now: Instant,
-  ): void {
-    switch (message.kind) {
-      case 'epoch-histories':
-        return this.#follower.epochHistories(stream, message.items);
-      case 'positions':
-        return this.#leader.positions(peer, message.items, now);
-      case 'entries':
-        return this.#follower.entries(peer, stream, message.groups, now);
-      case 'appended':
-        return this.#leader.appended(peer, message.items, now);
-      case 'refused':
-        return this.#leader.refused(peer, message);
-      case 'fence':
-        return this.#follower.fence(stream, message.partition, message.epoch);
-      case 'fenced':
-        return this.#follower.fenced(peer.node, storage, message);
-      case 'offer':
-        return this.#leader.reappendOffered(peer, message);
-      case 'offered':
-        return this.#offered(message.partition, message.id, now);
-      case 'snapshot-begin':
-        return this.#follower.snapshotBegin(stream, message);
-      case 'snapshot-chunk':
-        return this.#follower.snapshotChunk(stream, message);
-      case 'snapshot-end':
-        return this.#follower.snapshotEnd(stream, message);
-      case 'snapshot-ack':
-        return this.#shipper.snapshotAcked(peer, message.partition, message.epoch, message.cursor, message.outcome);
-      case 'heartbeat':
-        return this.#follower.heartbeat(stream, message.items, now);
-      case 'check-epoch':
-      case 'epoch-checked':
-        return this.#epochChecks.received(peer, storage, stream, message);
-      default:
-        return unreachable(message);
-    }
-  }
-
-  #hello(stream: number, message: Extract<WireMessage, { kind: 'hello' }>, now: Instant): void {
-    const peer = this.#peers.greeted(stream, message, now);
-    if (peer === undefined) return;
-    this.#leader.peerReady(peer);
-    this.#offers.tick(now);
-    this.#heartbeatAt ??= plusMs(now, this.#shared.options.heartbeatMs);
-  }
-
-  #goodbye(
-    stream: number,
-    peer: Peer | undefined,
-    { reason, ours, theirs }: Extract<WireMessage, { kind: 'goodbye' }>,
-    now: Instant,
-  ): void {
-    this.#shared.effects.push({
-      kind: 'peer-refused',
-      peer: peer?.node,
-      reason: `${reason}, says the peer`,
-      ours: theirs,
-      theirs: ours,
-    });
-    this.#peers.drop(stream, reason, now);
-  }
-
-  #offered(partition: number, id: number, now: Instant): void {
-    const copy = this.#shared.replicas.get(partition);
-    if (copy !== undefined) this.#offers.offered(copy, id, now);
-  }
-
   #lost(peer: Peer, stream: number): void {
     this.#isAtRest = false;
     this.#shipper.lost(peer);
@@ -860,9 +676,4 @@ export class ReplicationCore implements Core<ReplicationEvent, ReplicationEffect
     if (append === undefined) return;
     this.#shared.effects.push({ kind: 'append-log', id: append.id, entries: append.entries });
   }
-}
-
-function earliest(a: Instant | undefined, b: Instant | undefined): Instant | undefined {
-  if (a === undefined) return b;
-  return b === undefined || a < b ? a : b;
 }
