@@ -22,6 +22,8 @@ export interface Process {
 
 interface StartOptions {
   readonly peers?: readonly string[];
+  /** Those of another kind of map. */
+  readonly records?: MapRecords<number>;
   /** What its file has. */
   readonly stored?: Iterable<readonly [key: string, value: number]>;
 }
@@ -73,8 +75,10 @@ export class CopyWorld {
     });
   }
 
-  start(name: string, { peers = [], stored = [] }: StartOptions = {}): Process {
-    const records = new MapRecords(codecOf<number>(Math.max));
+  start(
+    name: string,
+    { peers = [], stored = [], records = new MapRecords(codecOf<number>(Math.max)) }: StartOptions = {},
+  ): Process {
     for (const [key, value] of stored) records.set(key, value);
     const core = new MapCore(name, records, Random.fromSeed(this.random.uint32()), { messageBytesMax: 2_000 });
     const driver = new Driver(core, this.#clock, (effect: MapEffect) => this.#perform(name, process, effect));

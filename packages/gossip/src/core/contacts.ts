@@ -35,6 +35,8 @@ export interface Contact {
   hasAccepted: boolean;
   /** Its `dropped` requests. */
   drops: number;
+  /** After this many it counts as absent, if it has never done anything else. */
+  readonly dropsMax: number;
   /** When it was first asked, has last made an offer, or its transfer has last advanced. */
   heardAt: Instant;
   isListed: boolean;
@@ -55,9 +57,15 @@ const triesMax = 8;
  * died drops one and refuses the next, and a proxy that gives up on a busy peer after 5 s uses up the time of the opening first.
  */
 const dropsMax = 6;
+/**
+ * A process without file descriptors drops requests too. In a map without a merge, a write that misses the content of that process
+ * replaces it. Such a map therefore asks for about 24 s, which is most of the time that an opening has.
+ */
+const strictDropsMax = 64;
 
 /** Whether a process may have been there. */
-export const wasThere = ({ hasAccepted, drops }: Contact): boolean => hasAccepted || (drops > 0 && drops < dropsMax);
+export const wasThere = (contact: Contact): boolean =>
+  contact.hasAccepted || (contact.drops > 0 && contact.drops < contact.dropsMax);
 
 /** Whether a request may still get a response, as far as the link can tell. */
 export function mayRespond(contact: Contact): boolean {
@@ -77,9 +85,11 @@ export class Contacts {
   readonly #isOpening: boolean;
   readonly #ask: Uint8Array;
   readonly #answerMs: number;
+  readonly #dropsMax: number;
   #calls: number;
 
-  constructor(isOpening: boolean, answerMs: number) {
+  constructor(isOpening: boolean, answerMs: number, isStrict = false) {
+    this.#dropsMax = isStrict ? strictDropsMax : dropsMax;
     this.#isOpening = isOpening;
     this.#ask = encodeAsk(isOpening);
     this.#answerMs = answerMs;
@@ -104,6 +114,7 @@ export class Contacts {
           outcome: undefined,
           hasAccepted: false,
           drops: 0,
+          dropsMax: this.#dropsMax,
           heardAt: now,
           isListed: true,
           call: undefined,

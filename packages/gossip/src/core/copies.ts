@@ -60,13 +60,14 @@ export class Copies {
   /** The opening waits for the first list of peers. */
   open(): void {
     const { id, records, answerMs } = this.#parts;
-    const contacts = new Contacts(true, answerMs);
+    // Programs with a merge rely on opening beside a peer with another key, which is then reported, or a member that has just died.
+    const isStrict = !records.trees.includes(plainTree);
+    const contacts = new Contacts(true, answerMs, isStrict);
     const decider = new Opening(contacts, {
       id,
       tree: records.trees[0]!,
       wantsAll: records.actor?.isInDoubt ?? false,
-      // Programs with a merge rely on opening beside a peer with another key, which is then reported, or a member that has just died.
-      isStrict: !records.trees.includes(plainTree),
+      isStrict,
       transferFrom: (peer, offer) => this.#transferFrom(peer, offer),
     });
     this.phase = 'opening';

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { CopyWorld, keysOf } from '../../test/copy-world.js';
+import { LastWriteRecords } from './last-write/last-write-records.js';
 
 function worldWith(keys = 300) {
   const world = new CopyWorld();
@@ -148,4 +149,16 @@ test.each([
   world.dropsAfterMs = () => 1;
   world.until(() => opener.opening);
   expect(opener.opening.kind).toBe('not-opened');
+});
+
+test.each([
+  [20_000, 'old'],
+  [Infinity, undefined],
+])('a map without a merge whose requests are dropped for %d ms opens with the source %s', (untilMs, source) => {
+  const world = new CopyWorld();
+  world.open('old', { records: new LastWriteRecords('0000000001') });
+  world.dropsAfterMs = () => (world.nowMs < untilMs ? 1 : undefined);
+  const { opening } = world.open('new', { peers: ['old'], records: new LastWriteRecords('0000000002') });
+  expect(opening).toMatchObject({ kind: 'opened', source });
+  expect(opening.atMs).toBeGreaterThanOrEqual(20_000);
 });
