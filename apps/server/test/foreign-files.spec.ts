@@ -50,7 +50,7 @@ test.each([
   expect(await importing(file)).toMatchObject({ stored: 0, already_stored: 2 });
 });
 
-test.each([{}, { id: 7 }, { id: 7, user_id: 'bo', created_at: '2000-01-01', model: 'T14' }])(
+test.each([{}, { id: 7 }, { id: 7, owner: 'ops' }, { id: 7, user_id: 'bo', created_at: '2000-01-01', model: 'T14' }])(
   'a record that only looks like one of mem0 does not expire: %j',
   async (fields) => {
     const { importing, stored } = newSpace();

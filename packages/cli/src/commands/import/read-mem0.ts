@@ -26,8 +26,21 @@ const mem0Fields = new Set([
   ...ownerFields,
   ...'id memory data hash metadata categories tags score score_breakdown event messages input'.split(' '),
   ...'created_at updated_at deleted_at expiration_date immutable structured_attributes memory_type'.split(' '),
-  ...'actor_id role attributed_to session_id organization replaced_by synthesized lifecycle_state'.split(' '),
+  ...'actor_id role attributed_to session_id organization replaced_by synthesized lifecycle_state text_lemmatized'.split(
+    ' ',
+  ),
 ]);
+
+/** A record of another product is unlikely to have all fields of one of these. */
+const marks = [
+  ['user_id'],
+  ['agent_id'],
+  ['app_id'],
+  ['run_id'],
+  ['hash'],
+  ['owner', 'organization'],
+  ['id', 'created_at'],
+];
 
 export function isMem0Record(record: Fields): boolean {
   if (!('content' in record)) return 'memory' in record || textOf(record) !== undefined;
@@ -128,7 +141,7 @@ export function* readMem0(
 
 /** A list of computers also has `memory` and `expiration_date`, and its records must not expire. */
 function isWrittenByMem0(record: Fields): boolean {
-  const hasMark = [...ownerFields, 'hash'].some((key) => key in record) || ('id' in record && 'created_at' in record);
+  const hasMark = marks.some((keys) => keys.every((key) => key in record));
   return hasMark && Object.keys(record).every((key) => mem0Fields.has(key));
 }
 
