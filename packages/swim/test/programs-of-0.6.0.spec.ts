@@ -5,7 +5,7 @@ import { createSwim, EngramError } from '../src/index.js';
 import { simulatedMachine } from '../src/testing/index.js';
 
 const seeds = ['10.0.0.1:7946'];
-const bytes = Uint8Array.of(104, 105);
+const bytes = Uint8Array.of(104, 255);
 
 /** A simulated cluster. Each member has the options that `optionsOf` gives for its address, and records its changes. */
 function clusterOf(optionsOf) {
@@ -32,6 +32,7 @@ function clusterOf(optionsOf) {
 describe.each([
   ['the option names of 0.6.0', (bind) => ({ bind, seeds }), true],
   ['the current option names', (listen) => ({ listen, peers: seeds }), false],
+  ['a new name without a value', (bind) => ({ bind, seeds, directory: undefined }), false],
   ['names of both kinds', (bind) => ({ bind, peers: seeds }), false],
 ])('a program with %s', (_, optionsOf, isOld) => {
   test(`gets ${isOld ? 'internal' : 'the code'} for an EngramError of a handler`, async () => {
@@ -47,7 +48,7 @@ describe.each([
     expect(error.cause?.code).toBe(isOld ? 'unavailable' : undefined);
   });
 
-  test(`prints bytes as ${isOld ? 'numbers' : 'text'}`, async () => {
+  test(`prints text as text, and other bytes as ${isOld ? 'numbers' : 'text'}`, async () => {
     const { run, start } = clusterOf(optionsOf);
     const [a, b] = [await start('a'), await start('b')];
     const printed = [`${a.members.get('b').metadata}`];
@@ -61,7 +62,10 @@ describe.each([
     void b.send('a', bytes, { reliable: false });
     void b.broadcast('news', bytes);
     await run(100);
-    expect(printed).toEqual(Array(6).fill(isOld ? '104,105' : 'hi'));
+    expect(printed.splice(0)).toEqual(Array(6).fill(isOld ? '104,255' : 'h\ufffd'));
+    void b.send('a', 'hi');
+    await run(100);
+    expect(printed).toEqual(['hi']);
   });
 
   test(`hears ${isOld ? 'of a' : 'of no'} member that left before it came`, async () => {

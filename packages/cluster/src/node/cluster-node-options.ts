@@ -275,8 +275,8 @@ export function storeBytesMaxOf(options: GivenNodeOptions, memory: MemoryLimits 
   throw new OptionsError('storeBytesMax', `must be a positive whole number, not ${describeValue(storeBytesMax)}`);
 }
 
-function hasOnlyDeprecatedNames({ name, directory, peers, key }: GivenNodeOptions): boolean {
-  return [name, directory, peers, key].every((value) => value === undefined);
+function hasOnlyDeprecatedNames(options: GivenNodeOptions): boolean {
+  return !['name', 'directory', 'peers', 'key'].some((option) => option in options);
 }
 
 function textOf(option: string, value: unknown): string {

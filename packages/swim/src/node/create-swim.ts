@@ -342,7 +342,8 @@ function dialectOf<M>(options: CreateSwimOptions<M>, listen: AddressRange): Dial
     const ofClusterNode = { reportsFormerMembers: true, widensWildcard: false };
     return { ...(options.hasDeprecatedNames === true ? deprecatedDialect : currentDialect), ...ofClusterNode };
   }
-  const hasNewName = [options.listen, options.peers, options.key, options.directory].some((each) => each !== undefined);
+  // A name counts even if its value is undefined, so that all processes of one program agree.
+  const hasNewName = ['listen', 'peers', 'key', 'directory'].some((option) => option in options);
   const hasNewValue = options.name === undefined || listen.lastPort !== listen.port;
   return hasNewName || hasNewValue ? currentDialect : deprecatedDialect;
 }

@@ -1,4 +1,4 @@
-import { printable } from '@engram/kernel/internal/node';
+import { printable, printableIfText } from '@engram/kernel/internal/node';
 
 /** What a program observes differently, depending on the release whose option names it uses. */
 export interface Dialect {
@@ -24,7 +24,7 @@ export const currentDialect: Dialect = {
 
 /** That of release 0.6.0 and earlier ones. */
 export const deprecatedDialect: Dialect = {
-  presentBytes: (bytes) => bytes,
+  presentBytes: printableIfText,
   passesHandlerCodes: false,
   reportsFormerMembers: true,
   reportsRoutes: false,
