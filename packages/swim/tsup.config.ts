@@ -5,5 +5,5 @@ export default library([
   'src/core/index.ts',
   'src/testing/index.ts',
   'src/socket-io.ts',
-  'src/node/known-peers-file.ts',
+  'src/node/membership/known-peers-file.ts',
 ]);

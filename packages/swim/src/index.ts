@@ -24,7 +24,7 @@ export type {
   RequestHandler,
   RequestOptions,
   SwimRequests,
-} from './node/swim-requests.js';
+} from './node/requests/swim-requests.js';
 
 // Members, changes and events.
 export {
@@ -33,7 +33,7 @@ export {
   type MetadataCodec,
   type SwimMember,
   type SwimMembers,
-} from './node/member-view.js';
+} from './node/membership/member-view.js';
 export type {
   BlockedEvent,
   BroadcastEvent,
@@ -45,13 +45,13 @@ export type {
   SwimEvents,
   SwimEventType,
 } from './node/swim-events.js';
-export type { RejectedEvent, RejectionReason } from './node/rejection-log.js';
-export type { StreamRejection } from './node/tcp-transport.js';
-export type { SealRejection } from './node/seal.js';
+export type { RejectedEvent, RejectionReason } from './node/transport/rejection-log.js';
+export type { StreamRejection } from './node/transport/tcp-transport.js';
+export type { SealRejection } from './node/transport/seal.js';
 
 // Seeds and name lookup.
-export type { FailedSeed, SeedSource } from './node/seeds.js';
-export type { Lookup } from './node/lookup.js';
+export type { FailedSeed, SeedSource } from './node/membership/seeds.js';
+export type { Lookup } from './node/transport/lookup.js';
 
 // Encryption keys.
 export { generateKey, Keyring, type KeyId, type KeyMaterial } from '@engram/kernel/internal/node';
@@ -59,8 +59,8 @@ export { generateKey, Keyring, type KeyId, type KeyMaterial } from '@engram/kern
 // Protocol options and metrics.
 export { swimPresets, type MemberState, type IdConflict, type SwimOptions, type SwimPreset } from './core/index.js';
 export type { SwimMetrics } from './node/swim-metrics.js';
-export type { TcpCounters } from './node/tcp-transport.js';
-export type { UdpCounters } from './node/udp-transport.js';
+export type { TcpCounters } from './node/transport/tcp-transport.js';
+export type { UdpCounters } from './node/transport/udp-transport.js';
 export type { HistogramSnapshot } from './node/histogram.js';
 
 // Re-exported, so that users need not install the kernel.

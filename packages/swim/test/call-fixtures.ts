@@ -1,10 +1,10 @@
 import { instant, plusMs, Random, wake, type Instant, type Wake } from '@engram/kernel';
-import { callLimits, type CallLimits } from '../src/core/calls/call-context.js';
-import { CallCore } from '../src/core/calls/call-core.js';
-import { encodeCallFrame, type CallMessage } from '../src/core/calls/frames.js';
-import type { CallEffect, CallEvent } from '../src/core/calls/messages.js';
+import { callLimits, type CallLimits } from '../src/core/requests/call-context.js';
+import { CallCore } from '../src/core/requests/call-core.js';
+import { encodeCallFrame, type CallMessage } from '../src/core/requests/frames.js';
+import type { CallEffect, CallEvent } from '../src/core/requests/messages.js';
 import { resolveSwimOptions, type Member } from '../src/core/index.js';
-import { noMetadata } from '../src/core/member.js';
+import { noMetadata } from '../src/core/membership/member.js';
 import { addressOf, cluster, id, identity } from './swim-fixtures.js';
 
 export const alive = (name: string): Member => ({

@@ -1,6 +1,6 @@
 import { assert, Random } from '@engram/kernel';
-import { encodeCallFrame, failures, type CallMessage } from '../src/core/calls/frames.js';
-import type { CallEffect } from '../src/core/calls/messages.js';
+import { encodeCallFrame, failures, type CallMessage } from '../src/core/requests/frames.js';
+import type { CallEffect } from '../src/core/requests/messages.js';
 import { alive, CallBench } from './call-fixtures.js';
 import type { TrialOptions } from './fuzz-trial.js';
 import { HostileDatagrams, lies, oddities } from './hostile-datagrams.js';

@@ -10,8 +10,8 @@ import {
   type SwimEvent,
 } from '../src/core/index.js';
 import { createSwim, generateKey, Keyring } from '../src/index.js';
-import { Seal } from '../src/node/seal.js';
-import { sealedDatagrams } from '../src/node/datagram-guard.js';
+import { Seal } from '../src/node/transport/seal.js';
+import { sealedDatagrams } from '../src/node/transport/datagram-guard.js';
 import type { SwimDriver } from '../src/node/swim-driver.js';
 import { HostileDatagrams } from './hostile-datagrams.js';
 

@@ -1,6 +1,6 @@
 import { instant } from '@engram/kernel';
-import { noMetadata, type MemberState } from '../src/core/member.js';
-import { MemberTable } from '../src/core/member-table.js';
+import { noMetadata, type MemberState } from '../src/core/membership/member.js';
+import { MemberTable } from '../src/core/membership/member-table.js';
 import { addressOf, id, identity } from './swim-fixtures.js';
 
 /** The table of node `a`. */

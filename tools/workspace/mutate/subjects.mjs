@@ -57,7 +57,7 @@ export const subjects = {
     'api/src/http/{authorize,cross-origin,known-hosts}.ts',
     'peers/src/{peer-encryption,peer-identity,peer-keys}.ts',
     'kernel/src/node/keyring.ts',
-    'swim/src/node/{frame-guard,replay-*,seal}.ts',
+    'swim/src/node/transport/{frame-guard,replay-*,seal}.ts',
     'gossip/src/node/message-seal.ts',
     'cluster/src/node/tls/{key-tls,node-name,peer-tls,revocation-list}.ts',
     'replication/src/node/log/sockets.ts',

@@ -4,7 +4,7 @@
  * In results the old names are not enumerable, so JSON, spreads and comparisons do not see them. In arguments an old
  * name takes precedence, because `{ ...claim, epoch }` and `{ ...swimPresets.lan, contactMs }` contain both names.
  */
-import { generationMax, type Address } from './member.js';
+import { generationMax, type Address } from './membership/member.js';
 
 /** @deprecated Use `generationMax`. */
 export const epochMax = generationMax;

@@ -18,7 +18,7 @@ import {
   readable,
   sentMessages,
 } from '../../test/swim-fixtures.js';
-import { encodePacket, packetHeader } from './codec.js';
+import { encodePacket, packetHeader } from './transport/codec.js';
 import { SwimCore } from './swim.js';
 
 test('dead at incarnation 100 and restarted at 0: the later start is believed at once', () => {

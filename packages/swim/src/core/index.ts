@@ -32,7 +32,7 @@ export {
   type MembershipView,
   type MemberState,
   type Metadata,
-} from './member.js';
+} from './membership/member.js';
 export {
   resolveSwimOptions,
   swimPresets,
@@ -41,10 +41,16 @@ export {
   type SwimPreset,
 } from './options.js';
 export type { SwimStats } from './stats.js';
-export { checkMetadata } from './metadata.js';
+export { checkMetadata } from './membership/metadata.js';
 
-export type { Order } from './digest.js';
-export { compareClaims, decodePacket, encodeMessage, encodePacket, encodeSender } from './deprecated-codec.js';
+export type { Order } from './membership/digest.js';
+export {
+  compareClaims,
+  decodePacket,
+  encodeMessage,
+  encodePacket,
+  encodeSender,
+} from './transport/deprecated-codec.js';
 export {
   assemblePacket,
   clusterTag,
@@ -56,7 +62,15 @@ export {
   wireVersion,
   type DecodeLimits,
   type DecodeOutcome,
-} from './codec.js';
-export type { BroadcastMessage, Channel, Claim, ClaimedMetadata, DigestEntry, Packet, WireMessage } from './wire.js';
+} from './transport/codec.js';
+export type {
+  BroadcastMessage,
+  Channel,
+  Claim,
+  ClaimedMetadata,
+  DigestEntry,
+  Packet,
+  WireMessage,
+} from './transport/wire.js';
 
 export { epochMax, type Namesake } from './deprecated.js';

@@ -1,6 +1,6 @@
 import type { ErrorCode, NodeId } from '@engram/kernel';
 import type { HasEpoch } from './deprecated.js';
-import type { Address, Member, Metadata } from './member.js';
+import type { Address, Member, Metadata } from './membership/member.js';
 
 /**
  * Input of the core, sent by a driver.

@@ -1,4 +1,4 @@
-import type { MemberState } from './member.js';
+import type { MemberState } from './membership/member.js';
 import type { Rejection } from './messages.js';
 
 /** Counters since construction, as plain numbers. */

@@ -1,6 +1,6 @@
 import type { Random } from '@engram/kernel';
-import { LocalHealth } from './local-health.js';
-import type { Address } from './member.js';
+import { LocalHealth } from './membership/local-health.js';
+import type { Address } from './membership/member.js';
 import type { RefusalCode, Rejection, RequestId, SwimEffect } from './messages.js';
 import type { ResolvedSwimOptions } from './options.js';
 import { newStats, type SwimCounters } from './stats.js';

@@ -1,6 +1,6 @@
 import { assert, EngramError, isNodeId, parseClusterId, type ClusterId, type NodeId } from '@engram/kernel';
 import type { HasEpoch } from './deprecated.js';
-import { generationMax, generationStepMax, isAddress, type Address } from './member.js';
+import { generationMax, generationStepMax, isAddress, type Address } from './membership/member.js';
 
 /** The identity and the addresses of this node. Fixed while the process runs. */
 export interface SwimSelf extends Partial<HasEpoch> {

@@ -14,11 +14,11 @@ import {
   packetOf,
 } from '../../test/swim-fixtures.js';
 import { datagramMessages, frameMessages, identities } from '../../test/wire-arbitraries.js';
-import { assemblePacket, encodeSender } from './codec.js';
-import { compareClaims } from './digest.js';
-import { incarnationMax, metadataVersionMax, type Member, type MemberState } from './member.js';
+import { assemblePacket, encodeSender } from './transport/codec.js';
+import { compareClaims } from './membership/digest.js';
+import { incarnationMax, metadataVersionMax, type Member, type MemberState } from './membership/member.js';
 import type { SwimEffect } from './messages.js';
-import type { Claim, ClaimedMetadata } from './wire.js';
+import type { Claim, ClaimedMetadata } from './transport/wire.js';
 
 /**
  * Claims as correct members make them: an address and metadata belong to an identity, and only a member's own claims

@@ -15,8 +15,8 @@ import {
   readable,
   sentMessages,
 } from '../../test/swim-fixtures.js';
-import { packetHeader, encodePacket } from './codec.js';
-import { generationStepMax, incarnationMax, type Address } from './member.js';
+import { packetHeader, encodePacket } from './transport/codec.js';
+import { generationStepMax, incarnationMax, type Address } from './membership/member.js';
 import type { SwimEffect } from './messages.js';
 import { SwimCore } from './swim.js';
 

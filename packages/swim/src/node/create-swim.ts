@@ -27,28 +27,28 @@ import {
   type SwimOptions,
   type SwimPreset,
 } from '../core/index.js';
-import { bytesOf } from './call-arguments.js';
-import { bindTransports, type TransportOptions, type Transports } from './bind-transports.js';
-import { plainFrames, sealedFrames, type FrameGuards } from './frame-guard.js';
-import { plainDatagrams, sealedDatagrams, type DatagramGuard } from './datagram-guard.js';
-import { defaultName } from './default-name.js';
+import { bytesOf } from './requests/call-arguments.js';
+import { bindTransports, type TransportOptions, type Transports } from './transport/bind-transports.js';
+import { plainFrames, sealedFrames, type FrameGuards } from './transport/frame-guard.js';
+import { plainDatagrams, sealedDatagrams, type DatagramGuard } from './transport/datagram-guard.js';
+import { defaultName } from './membership/default-name.js';
 import { currentDialect, deprecatedDialect, type Dialect } from './dialect.js';
 import { withSoon, type DeprecatedNodeMethods } from './deprecated.js';
-import { addressOf, parseEndpoint, parseRange, type Endpoint } from './endpoint.js';
-import { GenerationFile } from './generation-file.js';
-import type { StallOptions } from './event-loop-stalls.js';
-import { HostResolver } from './host-resolver.js';
-import { KnownPeersFile } from './known-peers-file.js';
-import { lookupWithin, machineLookup, type Lookup } from './lookup.js';
-import { NonceSource } from './nonce-source.js';
-import { bytesCodec, type MetadataCodec } from './member-view.js';
-import { outwardHost } from './outward-host.js';
-import { Seal, sealOverheadBytes } from './seal.js';
-import { checkSeeds, Seeds, type SeedSource } from './seeds.js';
+import { addressOf, parseEndpoint, parseRange, type Endpoint } from './transport/endpoint.js';
+import { GenerationFile } from './membership/generation-file.js';
+import type { StallOptions } from './membership/event-loop-stalls.js';
+import { HostResolver } from './transport/host-resolver.js';
+import { KnownPeersFile } from './membership/known-peers-file.js';
+import { lookupWithin, machineLookup, type Lookup } from './transport/lookup.js';
+import { NonceSource } from './transport/nonce-source.js';
+import { bytesCodec, type MetadataCodec } from './membership/member-view.js';
+import { outwardHost } from './transport/outward-host.js';
+import { Seal, sealOverheadBytes } from './transport/seal.js';
+import { checkSeeds, Seeds, type SeedSource } from './membership/seeds.js';
 import { SwimDriver } from './swim-driver.js';
 import type { Joined, SwimNode, Waiting } from './swim-node.js';
-import type { SwimRequests } from './swim-requests.js';
-import type { TextFiles } from './text-files.js';
+import type { SwimRequests } from './requests/swim-requests.js';
+import type { TextFiles } from './membership/text-files.js';
 
 /** Identity, addresses, peers and protocol options of a node. */
 export interface CreateSwimOptions<M = Uint8Array> {

@@ -1,7 +1,7 @@
 /** What release af5a3e8 offers on a node. See also `core/deprecated.ts`. */
 import type { Clock, TimerClock } from '@engram/kernel';
 import type { Address, Namesake, StreamId } from '../core/index.js';
-import type { RejectionReason } from './rejection-log.js';
+import type { RejectionReason } from './transport/rejection-log.js';
 import type { Waiting } from './swim-node.js';
 
 /** The deprecated methods of a node. The result of `createSwim` has them; other implementations need not. */

@@ -29,31 +29,37 @@ import {
   type SwimEvent,
   type SwimOptions,
 } from '../core/index.js';
-import { leavePatienceMs } from '../core/leaving.js';
-import { BroadcastDriver } from './broadcast-driver.js';
-import { bytesOf, callOptionsOf, isSelected, nameOf, queryOptionsOf, wellFormed } from './call-arguments.js';
-import { CallDriver } from './call-driver.js';
+import { leavePatienceMs } from '../core/membership/leaving.js';
+import { BroadcastDriver } from './broadcasts/broadcast-driver.js';
+import { bytesOf, callOptionsOf, isSelected, nameOf, queryOptionsOf, wellFormed } from './requests/call-arguments.js';
+import { CallDriver } from './requests/call-driver.js';
 import type { Dialect } from './dialect.js';
-import type { GenerationFile } from './generation-file.js';
-import { EventLoopStalls, type StallOptions } from './event-loop-stalls.js';
+import type { GenerationFile } from './membership/generation-file.js';
+import { EventLoopStalls, type StallOptions } from './membership/event-loop-stalls.js';
 import { Histogram } from './histogram.js';
-import type { KnownPeersFile } from './known-peers-file.js';
-import { MemberViews, type MetadataCodec, type SwimMember, type SwimMembers } from './member-view.js';
-import { MetadataCalls } from './metadata-calls.js';
-import { OutgoingMessages } from './outgoing-messages.js';
-import { blockedEvent } from './port-warning.js';
-import { RejectionLog, type RejectionReason } from './rejection-log.js';
-import { ReportedMembers } from './reported-members.js';
-import { RoundTrips } from './round-trips.js';
-import { SeedDriver } from './seed-driver.js';
-import { checkSeeds, type Seeds } from './seeds.js';
-import { Sockets, type SocketParts } from './sockets.js';
-import { stallWarning, StallWarnings } from './stall-warning.js';
+import type { KnownPeersFile } from './membership/known-peers-file.js';
+import { MemberViews, type MetadataCodec, type SwimMember, type SwimMembers } from './membership/member-view.js';
+import { MetadataCalls } from './membership/metadata-calls.js';
+import { OutgoingMessages } from './requests/outgoing-messages.js';
+import { blockedEvent } from './requests/port-warning.js';
+import { RejectionLog, type RejectionReason } from './transport/rejection-log.js';
+import { ReportedMembers } from './membership/reported-members.js';
+import { RoundTrips } from './membership/round-trips.js';
+import { SeedDriver } from './membership/seed-driver.js';
+import { checkSeeds, type Seeds } from './membership/seeds.js';
+import { Sockets, type SocketParts } from './transport/sockets.js';
+import { stallWarning, StallWarnings } from './membership/stall-warning.js';
 import type { BlockedEvent, Change, MemberChange, MessageEvent, SwimEvents, SwimEventType } from './swim-events.js';
 import { SwimListeners } from './swim-listeners.js';
 import { rttBoundsSeconds, swimMetrics, type SwimMetrics } from './swim-metrics.js';
 import type { Joined, Payload, SwimNode, Waiting } from './swim-node.js';
-import type { QueryOptions, QueryResult, RequestHandler, RequestOptions, SwimRequests } from './swim-requests.js';
+import type {
+  QueryOptions,
+  QueryResult,
+  RequestHandler,
+  RequestOptions,
+  SwimRequests,
+} from './requests/swim-requests.js';
 
 /** The parts that `createSwim` assembles. */
 export interface SwimParts<M> extends SocketParts {

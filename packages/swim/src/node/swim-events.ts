@@ -1,9 +1,9 @@
 import type { NodeId } from '@engram/kernel';
 import type { HasEpoch } from '../core/deprecated.js';
 import type { Address, MemberChange as CoreMemberChange } from '../core/index.js';
-import type { SwimMember, SwimMembers } from './member-view.js';
-import type { RejectedEvent } from './rejection-log.js';
-import type { FailedSeed } from './seeds.js';
+import type { SwimMember, SwimMembers } from './membership/member-view.js';
+import type { RejectedEvent } from './transport/rejection-log.js';
+import type { FailedSeed } from './membership/seeds.js';
 
 type WithoutMember<Kind extends string> = Kind extends `member-${infer Type}` ? Type : never;
 

@@ -1,8 +1,8 @@
 import { describeValue, EngramError, nearest, wrongArgument, type Clock } from '@engram/kernel';
 import { inContextOfCaller, onAbort } from '@engram/kernel/internal/node';
-import { ChangeFeed } from './change-feed.js';
+import { ChangeFeed } from './membership/change-feed.js';
 import { callIsolated, EventDispatcher } from './event-dispatcher.js';
-import type { SwimMember, SwimMembers } from './member-view.js';
+import type { SwimMember, SwimMembers } from './membership/member-view.js';
 import { swimEventTypes, type Change, type MemberChange, type SwimEvents, type SwimEventType } from './swim-events.js';
 
 export interface ListenerParts<M> {

@@ -1,7 +1,7 @@
 import type { MemberState, ProbeOutcome, SwimStats } from '../core/index.js';
 import type { HistogramSnapshot } from './histogram.js';
-import type { TcpCounters } from './tcp-transport.js';
-import type { UdpCounters } from './udp-transport.js';
+import type { TcpCounters } from './transport/tcp-transport.js';
+import type { UdpCounters } from './transport/udp-transport.js';
 
 /** Bounds of the round-trip histogram, in seconds: from one machine to across the world. */
 export const rttBoundsSeconds: readonly number[] = [

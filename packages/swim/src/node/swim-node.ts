@@ -1,8 +1,8 @@
 import type { ClusterId, NodeId } from '@engram/kernel';
 import type { Address, IdConflict } from '../core/index.js';
 import type { DeprecatedNodeMethods } from './deprecated.js';
-import type { SwimMember, SwimMembers } from './member-view.js';
-import type { FailedSeed } from './seeds.js';
+import type { SwimMember, SwimMembers } from './membership/member-view.js';
+import type { FailedSeed } from './membership/seeds.js';
 import type { Change, MessageEvent, SwimEvents, SwimEventType } from './swim-events.js';
 import type { SwimMetrics } from './swim-metrics.js';
 

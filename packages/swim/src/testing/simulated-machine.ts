@@ -1,12 +1,12 @@
 import { plusMs } from '@engram/kernel';
 import type { SimEnv, SimStream, SimStreams, StreamHandlers } from '@engram/kernel/sim';
 import type { Address, StreamId } from '../core/index.js';
-import type { TransportOptions } from '../node/bind-transports.js';
+import type { TransportOptions } from '../node/transport/bind-transports.js';
 import type { SwimMachine } from '../node/create-swim.js';
-import { addressOf, endpointOf } from '../node/endpoint.js';
-import type { LoopDelay } from '../node/event-loop-stalls.js';
-import { framed, FrameReader } from '../node/frame-reader.js';
-import type { Datagrams, Streams } from '../node/sockets.js';
+import { addressOf, endpointOf } from '../node/transport/endpoint.js';
+import type { LoopDelay } from '../node/membership/event-loop-stalls.js';
+import { framed, FrameReader } from '../node/transport/frame-reader.js';
+import type { Datagrams, Streams } from '../node/transport/sockets.js';
 
 /** No measurement is needed: a stall of a simulated process always shows as a late wake. */
 export const noLoopDelay: LoopDelay = { max: 0, enable: () => true, disable: () => true, reset: () => {} };

@@ -1,8 +1,8 @@
 import { Driver, plusMs, type ClusterId, type NodeId } from '@engram/kernel';
 import type { SimEnv, SimProcess, SimStream, StreamHandlers } from '@engram/kernel/sim';
 import { SwimCore, type Address, type SwimEffect, type SwimEvent, type SwimOptions } from '../core/index.js';
-import { EventLoopStalls } from '../node/event-loop-stalls.js';
-import { framed, FrameReader } from '../node/frame-reader.js';
+import { EventLoopStalls } from '../node/membership/event-loop-stalls.js';
+import { framed, FrameReader } from '../node/transport/frame-reader.js';
 import type { BugHooks } from './bug-hooks.js';
 import { noLoopDelay, storedGeneration, storeGeneration, turnMs } from './simulated-machine.js';
 

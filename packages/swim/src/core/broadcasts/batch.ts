@@ -12,7 +12,7 @@
 import { isNodeId, isPlainArray, type NodeId } from '@engram/kernel';
 import { Packr } from '@engram/kernel/internal/packr';
 import { isBytes } from '@engram/kernel/internal/realms';
-import { isTopic } from '../codec.js';
+import { isTopic } from '../transport/codec.js';
 
 export const batchTopic = '\0engram.broadcasts';
 

@@ -12,7 +12,7 @@ import {
 } from '@engram/kernel';
 import { earliest } from '@engram/kernel/internal/timing';
 import { Deadlines } from '../deadlines.js';
-import type { Member } from '../member.js';
+import type { Member } from '../membership/member.js';
 import type { SwimCore } from '../swim.js';
 import type { Batch, Broadcast, Receipt } from './batch.js';
 import { BroadcastLog, clockMs } from './broadcast-log.js';

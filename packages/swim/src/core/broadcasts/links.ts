@@ -1,6 +1,6 @@
 import type { Instant, NodeId } from '@engram/kernel';
-import { isReachable } from '../claims.js';
-import type { Member } from '../member.js';
+import { isReachable } from '../membership/claims.js';
+import type { Member } from '../membership/member.js';
 import { Link, type Peer } from './link.js';
 import { distanceBetween, Ring, ringSize, type Condition } from './ring.js';
 

@@ -8,7 +8,7 @@
  * The links do not depend on the sender, and a join or a leave changes few of them.
  */
 import { mix32, type NodeId } from '@engram/kernel';
-import { hashText } from '../digest.js';
+import { hashText } from '../membership/digest.js';
 
 /** Large enough that two names practically never share a position. */
 export const ringSize = 2 ** 48;

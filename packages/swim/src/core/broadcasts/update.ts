@@ -13,8 +13,8 @@
  */
 import { isNodeId, type NodeId } from '@engram/kernel';
 import { isBytes } from '@engram/kernel/internal/realms';
-import { isTopic } from '../codec.js';
-import type { Identity } from '../member.js';
+import { isTopic } from '../transport/codec.js';
+import type { Identity } from '../membership/member.js';
 import { isWhole, pack, unpack, type Broadcast } from './batch.js';
 
 export interface SegmentEntry extends Broadcast {

@@ -1,0 +1,125 @@
+import type { NodeId } from '@engram/kernel';
+import type { HasEpoch } from '../deprecated.js';
+import type { Address, Identity, MemberState } from '../membership/member.js';
+
+/**
+ * Messages between members. A packet is one datagram or one frame on a stream. It contains the sender and a list of
+ * messages. Some examples, started by `a`:
+ *
+ *     probe        a -> ping(b) -> b -> ack -> a
+ *     by relay     a -> ping-req(c, b) -> c -> ping(b) -> b -> ack -> c -> ack -> a
+ *                  a -> ping-req(c, b) -> c -> ping(b) -> (nothing) ........ c -> nack -> a
+ *     gossip       claims and broadcasts are piggybacked on all of these, and sent in packets of their own
+ *     full sync    a => claim(a), sync-buckets => b => claim(b), sync-digest => a => claims, sync-wants => b
+ *                  b => claims, sync-done => a
+ *     metadata     a => metadata-pull => b => metadata => a
+ *     message      a => message => b => received => a            (or one datagram, without an answer)
+ *
+ *     -> datagram      => frame on one stream
+ */
+export type WireMessage =
+  /**
+   * Names its target, so that a node that reuses the address does not answer for a failed member. `view` is the
+   * fingerprint of all members that the sender knows. A receiver with another view starts a full sync soon, without
+   * waiting for the next regular one. `view` is 0 in a ping that only checks whether the member is alive.
+   */
+  | { readonly kind: 'ping'; readonly seq: number; readonly target: NodeId; readonly view: number }
+  /**
+   * `unknownSender`: the receiver does not have the sender of the ping as alive, or knows a newer identity of it.
+   * The sender should start a full sync.
+   */
+  | {
+      readonly kind: 'ack';
+      readonly seq: number;
+      readonly unknownSender: boolean;
+      /** @deprecated Use `unknownSender`. */
+      readonly stranger?: boolean;
+    }
+  | { readonly kind: 'ping-req'; readonly seq: number; readonly relay: NodeId; readonly target: NodeId }
+  /** The relay works, but got no answer from the target. */
+  | { readonly kind: 'nack'; readonly seq: number }
+  | Claim
+  | BroadcastMessage
+  /**
+   * Names its target and the target's generation, so that a recorded message is useless to other members and after a
+   * restart.
+   */
+  | ({
+      readonly kind: 'message';
+      readonly target: NodeId;
+      readonly generation: number;
+      readonly bytes: Uint8Array;
+    } & Partial<HasEpoch>)
+  | { readonly kind: 'received' }
+  /** A fingerprint for each bucket of the sender's members; see `bucketCount`. */
+  | { readonly kind: 'sync-buckets'; readonly fingerprints: readonly number[] }
+  /** All members of the buckets that differ. `more` is true if some of those buckets did not fit. */
+  | {
+      readonly kind: 'sync-digest';
+      readonly buckets: readonly number[];
+      readonly entries: readonly DigestEntry[];
+      readonly more: boolean;
+    }
+  | { readonly kind: 'sync-wants'; readonly ids: readonly NodeId[] }
+  | { readonly kind: 'sync-done' }
+  | ({ readonly kind: 'metadata-pull'; readonly generation: number; readonly version: number } & Partial<HasEpoch>)
+  | ({
+      readonly kind: 'metadata';
+      readonly generation: number;
+      readonly version: number;
+      readonly bytes: Uint8Array;
+    } & Partial<HasEpoch>)
+  /**
+   * The full id of the sender's cluster; the header only has a hash of it. Sent in every frame, and by gossip for
+   * members that do not know the id yet.
+   */
+  | { readonly kind: 'cluster-id'; readonly clusterId: string };
+
+/** A statement about the state of a member, by the member itself or by another one. */
+export interface Claim extends Identity {
+  readonly kind: 'claim';
+  readonly state: MemberState;
+  readonly address: Address;
+  /** The member that suspects it or declared it dead. Only different accusers confirm a suspicion. */
+  readonly by: NodeId | undefined;
+  /**
+   * Seconds since the member died or left; 0 for other states. Without it, every node that receives a tombstone
+   * would keep it for the full time again, and tombstones would never expire.
+   */
+  readonly ageS: number;
+  /** Only with `alive`, and absent if the member has none. */
+  readonly metadata: ClaimedMetadata | undefined;
+}
+
+/** Small metadata is included. For larger metadata there is only the hash, and the value is pulled from its owner. */
+export interface ClaimedMetadata {
+  readonly version: number;
+  readonly bytesLength: number;
+  readonly bytes: Uint8Array | undefined;
+  readonly hash: Uint8Array | undefined;
+}
+
+/** A message for all members, identified by its origin and a random number. */
+export interface BroadcastMessage {
+  readonly kind: 'broadcast';
+  readonly origin: NodeId;
+  /** The random number: 64 bits in two halves. */
+  readonly high: number;
+  readonly low: number;
+  readonly topic: string;
+  readonly bytes: Uint8Array;
+}
+
+export interface DigestEntry extends Identity {
+  readonly state: MemberState;
+  readonly metadataVersion: number;
+}
+
+/** One datagram or one frame: the sender and its messages. */
+export interface Packet {
+  readonly from: Identity;
+  readonly messages: readonly WireMessage[];
+}
+
+/** How a packet arrived. Some messages are allowed on one channel only. */
+export type Channel = 'datagram' | 'stream';
