@@ -87,3 +87,35 @@ export const releasedTables = [
       'dqf fxq qdf fxq fdq xbq qdb bxq bdq xbq bdq bxq qdb qxb bdq xbq qdf qxf fdq xqf fdq mdx dmx mxd mxd dxm mxd xdm mxd dmx xmd dxm',
   },
 ] as const;
+
+/** As above, from release 0.7.0 with its default strategy. `aged` has the history that the name says, and its next plan left it as it was. */
+export const tablesOfRelease7 = [
+  {
+    name: 'growth without labels',
+    nodes: 'm// d// x// b// q// f// z//',
+    first:
+      'dfm xbq fzq zmd bxf zxb qmd mdf bxz qfd mzq dbx fbx mqz qbd xfm zfm xqd bzm dbf qxz xdz fbq mfd zmx bqf dxb zmq fmx dzq mbx bfz',
+    aged: 'zmf zdb fqz fbz qbz zqf fbz qfz zqf bqf qfz zqf bfz qbf fqz fmq bdq bxq mbq dxb xmb mdb dxb xmd mxd dxm xmd xdm mxd dmx xmd dxm',
+  },
+  {
+    name: 'growth over three racks',
+    nodes: 'm//1 d//1 x//2 b//2 q//3 f//1 z//3',
+    first:
+      'dxq bzm fqx zbm bfz xdq mzx qbd fbz qxf zmb dxq fbz mxq qdb xzf zmb xdq mxz dbq bfq xzd bfz mxq zxm qbf dxz fbq mxz dqb xqm bzf',
+    aged: 'fbz xfz fxz fbz zbf fxz zbf zbf bmz fbz zbf zmb bmz xdz mbz bdz qbd bmq mbq qdx qxm mbq dxq qxd mxq dxq xdq xmq mxq dxq xdq dxq',
+  },
+  {
+    name: 'growth over two zones with racks',
+    nodes: 'm/a/1 d/b/1 x/a/1 b/a/2 q/b/1 f/b/2 z/b/2',
+    first:
+      'dmf xqb qzm zxd bfd zxb mqf fdm bzx qbf mzq dxz fbx bmd xqz fmd zqm qxf mdb dbf xqz xdz bfq mfd zmq qbx fxd zbm dfm xzq mbq bfx',
+    aged: 'mbf qxz xqz fmq fmq fxq fxq qmf fmq qxf qmf mqf xqf qxf mqf xqf bdz bdz bmz dxz bdz zdb zxb zxd zdb dmz dbz xdb mdb dmb xdb dmb',
+  },
+  {
+    name: 'a replacement in a new rack',
+    nodes: 'd//1 x//1 b//2 q//2 f//2 z//3',
+    first:
+      'dzf zxb xqz qdz bzd fxz xzq dzf bzd fxz qzx zdb fzx bdz xqz zdf qzd xbz dzq bxz dfz zxb fzd qxz qzd xzb fzd zxf dzq bxz qzx bdz',
+    aged: 'dfz zxf fqx zbx bdz qxz qxz zdb xfz qdz fqd dbz zfx dqz zqd fxz fdz xbz bdz xfz qdz bxz dbz qxz xfz qdz fdz bqx xfz dbz xqz bdz',
+  },
+] as const;

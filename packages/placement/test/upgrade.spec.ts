@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { initialTable, planPlacement, previewMoves, rosterNode } from '../src/index.js';
-import { releasedTables } from './released-tables.js';
+import { releasedTables, tablesOfRelease7 } from './released-tables.js';
 
 const policies = { followersWanted: 2 };
 const tableOf = (rows) => rows.split(' ').map(([primary, ...followers]) => ({ primary, followers }));
@@ -40,6 +40,13 @@ test.each(releasedTables.filter(({ nodes, strategy }) => strategy !== 'zone_awar
     expect(rowsOf(initialTable(rosterOf(nodes), 32, policies, { strategy }))).toBe(first);
   },
 );
+
+test.each(tablesOfRelease7)('the tables of 0.7.0 stay as they are: $name', ({ nodes, first, aged }) => {
+  const roster = rosterOf(nodes);
+  expect(rowsOf(initialTable(roster, 32, policies))).toBe(first);
+  for (const rows of [first, aged])
+    expect(rowsOf(planPlacement({ roster, policies, table: tableOf(rows) }).table)).toBe(rows);
+});
 
 test('one plan with rack_aware separates the replicas that share a rack, and default plans keep them apart', () => {
   const { nodes, first } = releasedTables.find(({ name }) => name === 'racks of unequal size');

@@ -43,6 +43,8 @@ export class Layout {
   readonly load: number[];
   /** The load of each node in a balanced table. The first shares ignore racks; if there are racks, the second consider them. */
   readonly balancedShares: readonly (readonly number[])[];
+  /** Whether there are racks, and the current table is spread over those that it uses. */
+  readonly wasSpreadOverRacks: boolean;
   /** Of `balancedShares`, those that the plan aims at. They consider racks if the current table does. */
   readonly share: readonly number[];
 
@@ -85,7 +87,8 @@ export class Layout {
       for (const node of replicas) this.load[node]! += this.weight[partition]!;
     const shares = balancedShares(nodes, options.strategy, this.totalWeight, this.#reachableReplicas());
     this.balancedShares = shares;
-    this.share = shares[1] && this.#isSpreadOverRacks(rows) ? shares[1] : shares[0];
+    this.wasSpreadOverRacks = shares.length > 1 && this.#isSpreadOverRacks(rows);
+    this.share = shares[this.wasSpreadOverRacks ? 1 : 0]!;
   }
 
   /** Whether each row is in as many racks as it can be, of those in use. A node that is gone may have been in any rack. */

@@ -1,5 +1,6 @@
 /** The step of a plan that moves replicas for balance. */
 import { keepsSpreadOver, type Layout } from './layout.js';
+import { Offers } from './offers.js';
 import { SortedList } from './orderings.js';
 
 interface Move {
@@ -20,8 +21,7 @@ const freeMoveBonus = 1e-6;
 export function levelReplicas(layout: Layout, isRepair: boolean): void {
   const { tolerance } = layout.options;
   if (isBalanced(layout, tolerance)) return;
-  const considersRacks = layout.share !== layout.balancedShares[0];
-  if (considersRacks && !isRepair && !hasMoveForBalance(layout)) return;
+  if (layout.wasSpreadOverRacks && !isRepair && !hasMoveForBalance(layout)) return;
   const leveller = new Leveller(layout, layout.share, isRepair);
   let previous: Move | undefined;
   for (let movesLeft = layout.replicas.length * layout.wanted - 1; movesLeft >= 0; movesLeft--) {
@@ -62,6 +62,8 @@ class Leveller {
   readonly #byLoad: SortedList;
   /** The partitions whose replica each node may give away. */
   readonly #movable: readonly SortedList[];
+  /** Undefined if only new replicas move. Those are scattered already, and a new table must not change between releases. */
+  readonly #offers: Offers | undefined;
   /** For each node, the number of its replicas that this plan has placed. */
   readonly #freeReplicas: number[];
   readonly #domainExits: Exits;
@@ -84,6 +86,7 @@ class Leveller {
     for (const [partition, replicas] of layout.replicas.entries())
       for (const node of replicas) if (this.#isMovable(partition, node)) movable[node]!.push(partition);
     this.#movable = movable.map((partitions) => new SortedList(partitions));
+    this.#offers = isRepair ? undefined : new Offers(layout, this.#movable);
     this.#freeReplicas = movable.map((partitions, node) => partitions.filter((at) => !layout.hasData(at, node)).length);
     this.#domainExits = new Exits(layout, layout.domain, this.#movable);
     this.#rackExits = new Exits(layout, layout.rack, this.#movable);
@@ -119,6 +122,7 @@ class Leveller {
     if (!this.#layout.hasData(partition, to)) this.#freeReplicas[to]!++;
     this.#movable[from]!.delete(partition);
     if (this.#isMovable(partition, to)) this.#movable[to]!.add(partition);
+    this.#offers?.forget(to);
     for (const node of [from, ...this.#layout.replicas[partition]!]) {
       this.#changed.push(node);
       this.#domainExits.forget(node);
@@ -182,20 +186,22 @@ class Leveller {
     if (!layout.isActive[from] || !layout.receives(to, this.#isRepair)) return undefined;
     if (!this.#domainExits.isOpen(from, to) || !this.#rackExits.isOpen(from, to)) return undefined;
     let chosen = -1;
-    for (const partition of this.#movable[from]!.items) {
+    const consider = (partition: number): boolean => {
       const worse = Math.max(
         (load[from]! - weight[partition]!) / share[from]!,
         (load[to]! + weight[partition]!) / share[to]!,
       );
-      if (worse - bonusMax >= least || layout.replicas[partition]!.includes(to)) continue;
-      if (this.#requiresGains && worse >= gap - epsilon) continue;
+      if (worse - bonusMax >= least || layout.replicas[partition]!.includes(to)) return false;
+      if (this.#requiresGains && worse >= gap - epsilon) return false;
       const score = layout.hasData(partition, from) ? worse : worse - freeMoveBonus;
-      if (score >= least || !layout.keepsSpread(partition, from, to)) continue;
+      if (score >= least || !layout.keepsSpread(partition, from, to)) return false;
       chosen = partition;
       least = score;
       // With equal weights the first match is as good as any other, and there may be thousands.
-      if (lightest === layout.heaviest) break;
-    }
+      return lightest === layout.heaviest;
+    };
+    if (this.#offers) this.#offers.search(from, to, consider);
+    else this.#movable[from]!.items.some(consider);
     return chosen < 0 ? undefined : { partition: chosen, from, to };
   }
 }

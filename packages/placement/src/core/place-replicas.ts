@@ -6,24 +6,37 @@ import { best, scatter } from './orderings.js';
 /**
  * Gives each partition the wanted number of replicas, spreads them, and levels the loads.
  *
- * Invariant: racks decide where a replica goes, but are never the only reason for a plan to move one. A table that was
- * planned without regard to racks, as releases up to 0.6 did, therefore stays as it is.
+ * Invariant: a table that is spread over racks stays so. In any other, replicas leave a shared rack only when a rack
+ * joins. A table that was planned without regard to racks, as releases up to 0.6 did, therefore stays as it is.
  */
 export function placeReplicas(layout: Layout): void {
-  const inNewRacks = nodesInUnusedRacks(layout);
+  const hasEmptyRack = hasRackOf(layout, (node) => layout.load[node] === 0);
   trim(layout);
   const hasAdded = fill(layout);
   const isRepair = hasAdded || layout.primary.some((_, partition) => layout.hasLostPrimary(partition));
-  const spreadsOverNewRacks = inNewRacks.length > 0 && (isRepair || hasMoveForBalance(layout));
+  const spreads = isRepair ? hasEmptyRack || layout.wasSpreadOverRacks : isRackJoining(layout, hasEmptyRack);
   spreadOverDomains(layout, isRepair);
-  if (spreadsOverNewRacks) spreadOverRacks(layout, inNewRacks, isRepair);
+  if (spreads) spreadOverRacks(layout, isRepair);
   levelReplicas(layout, isRepair);
 }
 
-function nodesInUnusedRacks({ takers, rack, load, nodes, options }: Layout): number[] {
-  if (options.strategy !== 'zone_aware' || nodes.every((node) => node.rack === '')) return [];
-  const used = new Set(rack.filter((_, node) => load[node]! > 0));
-  return takers.filter((node) => !used.has(rack[node]!));
+/**
+ * A rack joins for as long as all its nodes wait for their shares, because a caller may plan again when only some moves
+ * are done. A share below one replica asks for no move, so an empty rack also joins a table that is otherwise spread,
+ * unless there are too few partitions to use all nodes.
+ */
+function isRackJoining(layout: Layout, hasEmptyRack: boolean): boolean {
+  const { balancedShares, options, replicas, takers } = layout;
+  if (hasEmptyRack && layout.wasSpreadOverRacks && replicas.length >= takers.length) return true;
+  const isWaiting = (node: number): boolean => layout.relativeLoad(node, balancedShares[0]) < 1 - options.tolerance;
+  return (hasEmptyRack || hasRackOf(layout, isWaiting)) && hasMoveForBalance(layout);
+}
+
+/** Whether the strategy spreads over racks, and one with an active node consists of such nodes. */
+function hasRackOf({ takers, rack, nodes, options }: Layout, isSuch: (node: number) => boolean): boolean {
+  if (options.strategy !== 'zone_aware' || nodes.every((node) => node.rack === '')) return false;
+  const others = new Set(rack.filter((_, node) => !isSuch(node)));
+  return takers.some((node) => !others.has(rack[node]!));
 }
 
 /**
@@ -92,14 +105,16 @@ function spreadOverDomains(layout: Layout, isRepair: boolean): void {
   }
 }
 
-/** Moves followers that share a rack to those of `nodes` whose rack has no replica of the partition. */
-function spreadOverRacks(layout: Layout, nodes: readonly number[], isRepair: boolean): void {
-  const receivers = nodes.filter((node) => layout.receives(node, isRepair));
+/** Moves followers that share a rack to a rack without a replica of the partition. */
+function spreadOverRacks(layout: Layout, isRepair: boolean): void {
+  const receivers = layout.takers.filter((node) => layout.receives(node, isRepair));
   const candidates = new Candidates(layout, receivers);
   const onePerRack = oneOfEach(receivers, layout.rack);
-  for (const partition of layout.replicas.keys()) {
+  for (const [partition, replicas] of layout.replicas.entries()) {
+    const isCrowded = (node: number): boolean => layout.inRackOf(partition, node) > 1;
+    if (!replicas.some(isCrowded)) continue;
     for (const from of followersByUrgency(layout, partition)) {
-      if (layout.inRackOf(partition, from) < 2) continue;
+      if (!isCrowded(from)) continue;
       const isBetter = (to: number): boolean =>
         layout.inRackOf(partition, to) === 0 && layout.keepsSpread(partition, from, to);
       if (!onePerRack.some(isBetter)) continue;

@@ -1,0 +1,112 @@
+/** A table with a past is as good as a new one. */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { cases } from '../../../../tools/testing/test-tier.js';
+import { anyHistory, tablesOf } from '../../test/histories.js';
+import { initialTable, planPlacement, previewMoves } from './balancer.js';
+import { rosterNode } from './cluster-map.js';
+
+const three = { followersWanted: 2 };
+const anyZones = fc.constantFrom([''], ['a'], ['a', 'b'], ['a', 'b', 'c']);
+const anyPolicies = (max) => fc.record({ followersWanted: fc.integer({ min: 1, max }) });
+/** The first letter of a name is the rack. */
+const inRacks = (names, capacity = 1) => names.split(' ').map((name) => rosterNode(name, { rack: name[0], capacity }));
+
+/** The rows in which a replica could leave a shared rack for an unused one, without crowding a zone. */
+function crowdedRows(table, roster) {
+  const zoneOf = ({ id, zone }) => zone || id;
+  const rackOf = ({ zone, rack }) => `${zone}/${rack}`;
+  return table.filter(({ primary, followers }) => {
+    const replicas = roster.filter(({ id }) => id === primary || followers.includes(id));
+    const alike = (groupOf, node) => replicas.filter((other) => groupOf(other) === groupOf(node)).length;
+    const canMove = (from, to) => zoneOf(from) === zoneOf(to) || alike(zoneOf, to) < alike(zoneOf, from);
+    const free = roster.filter((node) => alike(rackOf, node) === 0);
+    return replicas.some((from) => alike(rackOf, from) > 1 && free.some((to) => canMove(from, to)));
+  });
+}
+
+/** How far the busiest survivor exceeds its share of primaries, or of replicas, after the worst loss of a node. */
+function worstLoss(table, roster, policies) {
+  const plans = roster.map((_, at) => planPlacement({ roster: roster.toSpliced(at, 1), policies, table }));
+  return {
+    primaries: Math.max(...plans.map(({ primaryImbalance }) => primaryImbalance)),
+    replicas: Math.max(...plans.map(({ imbalance }) => imbalance)),
+  };
+}
+
+test('after any history, replicas share a rack only if no other has room', () => {
+  const anyPlace = (zones) =>
+    fc.record({
+      zone: fc.constantFrom(...zones),
+      rack: fc.constantFrom('1', '1', '2', '2', '3', '4'),
+      capacity: fc.constantFrom(1, 1, 2, 16),
+    });
+  const histories = anyZones.chain((zones) => anyHistory(anyPlace(zones), 6));
+  fc.assert(
+    fc.property(histories, anyPolicies(3), (rosters, policies) => {
+      for (const { roster, planned, table } of tablesOf(rosters, 32, policies))
+        expect(crowdedRows([...planned, ...table], roster)).toEqual([]);
+    }),
+    { numRuns: cases(300) },
+  );
+});
+
+test("after any history, a loss is shared within 10 points of a new table's @slow", () => {
+  const histories = anyZones.chain((zones) => anyHistory(fc.record({ zone: fc.constantFrom(...zones) }), 10));
+  fc.assert(
+    fc.property(histories, anyPolicies(2), (rosters, policies) => {
+      const { roster, table } = tablesOf(rosters, 512, policies).at(-1);
+      const fresh = worstLoss(initialTable(roster, 512, policies), roster, policies);
+      const aged = worstLoss(table, roster, policies);
+      expect(aged.primaries).toBeLessThanOrEqual(fresh.primaries + 0.1);
+      expect(aged.replicas).toBeLessThanOrEqual(fresh.replicas + 0.1);
+    }),
+    { numRuns: cases(40) },
+  );
+});
+
+test('in a table that has grown node by node, each node shares partitions with all others', () => {
+  const nodes = Array.from({ length: 9 }, (_, at) => rosterNode(`n${at}`));
+  const rosters = [3, 4, 5, 6, 7, 8, 9].map((size) => nodes.slice(0, size));
+  const { table } = tablesOf(rosters, 256, three).at(-1);
+  const rows = table.map(({ primary, followers }) => [primary, ...followers]);
+  const partners = nodes.map(({ id }) => new Set(rows.filter((row) => row.includes(id)).flat()).size - 1);
+  expect(partners).toEqual(Array(9).fill(8));
+});
+
+test.each([
+  ['a node is replaced by one in a new rack', inRacks('a1 a2 a3 b1 b2 b3'), inRacks('a2 a3 b1 b2 b3 c1')],
+  ['a tiny node joins in a new rack', inRacks('a1 a2 b1 b2', 64), [...inRacks('a1 a2 b1 b2', 64), ...inRacks('c1')]],
+])('one plan spreads all partitions when %s', (_, before, roster) => {
+  const { table } = planPlacement({ roster, policies: three, table: initialTable(before, 16, three) });
+  expect(crowdedRows(table, roster)).toEqual([]);
+});
+
+test('a replacement in another zone does not leave a rack unused', () => {
+  const roster = ['a1', 'a1', 'a2', 'b1', 'b1'].map(([zone, rack], at) => rosterNode(`n${at}`, { zone, rack }));
+  const table = [
+    { primary: 'n0', followers: ['n1', 'lost', 'n3'] },
+    { primary: 'n0', followers: ['n1', 'n2', 'n3'] },
+  ];
+  const plan = planPlacement({ roster, policies: { followersWanted: 3 }, table });
+  expect(crowdedRows(plan.table, roster)).toEqual([]);
+});
+
+test('a new rack is filled although the plan is repeated after its first moves', () => {
+  const roster = inRacks('a1 a2 a3 b1 b2 b3 c1');
+  const before = initialTable(roster.slice(0, 6), 64, three);
+  const planned = planPlacement({ roster, policies: three, table: before }).table;
+  const begun = [...planned.slice(0, 8), ...before.slice(8)];
+  expect(crowdedRows(planPlacement({ roster, policies: three, table: begun }).table, roster)).toEqual([]);
+});
+
+test('a plan that is repeated halfway moves the same partitions', () => {
+  const roster = Array.from({ length: 7 }, (_, at) => rosterNode(`n${at}`));
+  const before = initialTable(roster.slice(0, 6), 256, three);
+  const movedBy = (table) => previewMoves(before, table).replicas.map(({ partition }) => partition);
+  const planned = planPlacement({ roster, policies: three, table: before }).table;
+  const begun = [...planned.slice(0, 128), ...before.slice(128)];
+  const again = movedBy(planPlacement({ roster, policies: three, table: begun }).table);
+  const others = again.filter((partition) => !movedBy(planned).includes(partition));
+  expect(others.length).toBeLessThan(again.length / 10);
+});
