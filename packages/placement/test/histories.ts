@@ -5,14 +5,14 @@ import { initialTable, planPlacement, rosterNode } from '../src/index.js';
  * The rosters of a cluster over time. Each step adds nodes, loses one, or does both in one plan. Names do not follow the
  * order of joining.
  */
-export function anyHistory(anyPlace, stepsMax) {
+export function anyHistory(anyPlace, stepsMax, anyFirstPlace = anyPlace) {
   const joining = fc.array(anyPlace, { minLength: 1, maxLength: 3 });
   const step = fc.oneof(
     { weight: 3, arbitrary: fc.record({ joining }) },
-    fc.record({ lost: fc.nat() }),
-    fc.record({ lost: fc.nat(), joining: fc.tuple(anyPlace) }),
+    { weight: 1, arbitrary: fc.record({ lost: fc.nat() }) },
+    { weight: 3, arbitrary: fc.record({ lost: fc.nat(), joining: fc.tuple(anyPlace) }) },
   );
-  const founders = fc.array(anyPlace, { minLength: 3, maxLength: 6 });
+  const founders = fc.array(anyFirstPlace, { minLength: 3, maxLength: 6 });
   return fc
     .tuple(founders, fc.array(step, { minLength: 1, maxLength: stepsMax, size: 'max' }))
     .map(([first, steps]) => {

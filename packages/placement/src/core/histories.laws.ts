@@ -8,7 +8,7 @@ import { rosterNode } from './cluster-map.js';
 
 const three = { followersWanted: 2 };
 const anyZones = fc.constantFrom([''], ['a'], ['a', 'b'], ['a', 'b', 'c']);
-const anyPolicies = (max) => fc.record({ followersWanted: fc.integer({ min: 1, max }) });
+const anyPolicies = fc.record({ followersWanted: fc.integer({ min: 1, max: 2 }) });
 /** The first letter of a name is the rack. */
 const inRacks = (names, capacity = 1) => names.split(' ').map((name) => rosterNode(name, { rack: name[0], capacity }));
 
@@ -35,16 +35,17 @@ function worstLoss(table, roster, policies) {
 }
 
 test('after any history, replicas share a rack only if no other has room', () => {
-  const anyPlace = (zones) =>
+  const anyPlace = (zones, racks) =>
     fc.record({
       zone: fc.constantFrom(...zones),
-      rack: fc.constantFrom('1', '1', '2', '2', '3', '4'),
+      rack: fc.constantFrom(...racks),
       capacity: fc.constantFrom(1, 1, 2, 16),
     });
-  const histories = anyZones.chain((zones) => anyHistory(anyPlace(zones), 6));
+  // Replicas have to share racks at first, and each new rack changes that.
+  const histories = anyZones.chain((zones) => anyHistory(anyPlace(zones, '12345'), 4, anyPlace(zones, '12')));
   fc.assert(
-    fc.property(histories, anyPolicies(3), (rosters, policies) => {
-      for (const { roster, planned, table } of tablesOf(rosters, 32, policies))
+    fc.property(histories, fc.constantFrom(1, 2, 2, 3), (rosters, followersWanted) => {
+      for (const { roster, planned, table } of tablesOf(rosters, 32, { followersWanted }))
         expect(crowdedRows([...planned, ...table], roster)).toEqual([]);
     }),
     { numRuns: cases(300) },
@@ -52,9 +53,9 @@ test('after any history, replicas share a rack only if no other has room', () =>
 });
 
 test("after any history, a loss is shared within 10 points of a new table's @slow", () => {
-  const histories = anyZones.chain((zones) => anyHistory(fc.record({ zone: fc.constantFrom(...zones) }), 10));
+  const histories = anyZones.chain((zones) => anyHistory(fc.record({ zone: fc.constantFrom(...zones) }), 12));
   fc.assert(
-    fc.property(histories, anyPolicies(2), (rosters, policies) => {
+    fc.property(histories, anyPolicies, (rosters, policies) => {
       const { roster, table } = tablesOf(rosters, 512, policies).at(-1);
       const fresh = worstLoss(initialTable(roster, 512, policies), roster, policies);
       const aged = worstLoss(table, roster, policies);
