@@ -3,6 +3,7 @@ import { unlessAbsent, type MemoryOperations } from '@engram/engine/internal/nod
 import { isMemoryId, type MemoryId, type SpaceId } from '@engram/kernel';
 import { metadataKeys, type Cue, type Memory } from '@engram/memory';
 import { earlierVersionsOf, laterVersionFilters } from './corrections.js';
+import { unlessBug } from './repeats/search.js';
 import { isMarked } from './repeats/statements.js';
 
 /** Each version costs a request to the primary. */
@@ -52,7 +53,10 @@ export async function historyOf(operations: MemoryOperations, space: SpaceId, id
   for (let filter; (filter = filters.shift() ?? acrossGaps.shift()); ) {
     const cue = { ...filter, superseded: true };
     const isDirect = filter.metadata?.[metadataKeys.supersedes] !== undefined;
-    const answer = await operations.recall({ spaces: [space], cue, limit: versionsMax });
+    const recall = async () => operations.recall({ spaces: [space], cue, limit: versionsMax });
+    // A cluster refuses `match` until it has finalized the upgrade that brought it.
+    const answer = await (filter.match === undefined ? recall() : recall().catch(unlessBug));
+    if (answer === undefined) continue;
     for (const { reason } of answer.missing) missing.add(reason);
     for (const { memory } of answer.memories.toReversed()) {
       if (!isNew(memory.id)) continue;
