@@ -124,6 +124,14 @@ describe.each([
     expect(await texts()).toEqual([first]);
   });
 
+  test('gets a note for a message of an unknown role, and none for one of the system', async () => {
+    const { importing, texts } = newSpace();
+    const from = (role: string) => [chat([...glaze, ['b', 'a1', 'Be kind', { author: { role }, sender: role }]])];
+    expect((await importing(from('System'))).notes.join()).not.toContain('role');
+    expect((await importing(from('critic'))).notes.join()).toContain('role is not known');
+    expect(await texts()).toEqual([first]);
+  });
+
   test('that has a chat twice leaves its later reading', async () => {
     const { importing, texts } = newSpace();
     await importing([chat(glaze.slice(0, 1)), chat(glaze, { id: 'other' }), chat(glaze)]);

@@ -10,7 +10,7 @@ const depthMax = 5;
 
 /** The keys must be those of the conversations: a memory may have the same ones in its metadata. */
 export function isChatExport(head: string): boolean {
-  if (!/"(mapping|chat_messages)"\s*:/.test(head) || !/^\s*(```\w*\s*)?[[{]/.test(head)) return false;
+  if (!/"(mapping|chat_messages)"\s*:/.test(head) || !/^\s*(```\w*\n\s*|\/\/.*\n\s*)?[[{]/.test(head)) return false;
   const paths = pathsIn(head);
   if (paths.has('content')) return false;
   return (

@@ -1,11 +1,12 @@
 /** A conversation in an export of ChatGPT or Claude. Each edited request and each repeated answer begins a branch. */
+import { plainName } from './columns.js';
 import { readTime } from './times.js';
 
 export interface ChatMessage {
   readonly id: unknown;
   readonly parent: unknown;
   /** Undefined for a hidden message, and for one of the system or of a tool. */
-  readonly speaker: 'User' | 'Assistant' | undefined;
+  readonly speaker: 'User' | 'Assistant' | 'unknown' | undefined;
   /** Empty for a message that has only an image, for example. */
   readonly text: string;
   readonly whenMs: number | undefined;
@@ -21,6 +22,20 @@ export interface ChatTree {
   readonly messages: readonly ChatMessage[];
   /** The id of the message that the user saw last, if the export has it. */
   readonly current: unknown;
+}
+
+const speakers = new Map<string, ChatMessage['speaker']>([
+  ['user', 'User'],
+  ['human', 'User'],
+  ['assistant', 'Assistant'],
+  ['system', undefined],
+  ['developer', undefined],
+  ['tool', undefined],
+]);
+
+export function speakerOf(role: unknown): ChatMessage['speaker'] {
+  const name = typeof role === 'string' ? plainName(role.normalize('NFKC')) : '';
+  return speakers.has(name) ? speakers.get(name) : 'unknown';
 }
 
 /** The messages that the user saw last, in their order. */

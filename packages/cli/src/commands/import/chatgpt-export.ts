@@ -1,12 +1,7 @@
 /** A conversation as ChatGPT exports it. OpenAI publishes no specification, so any field may be missing. */
-import { msOf, type ChatMessage, type ChatTree } from './chat-tree.js';
+import { msOf, speakerOf, type ChatMessage, type ChatTree } from './chat-tree.js';
 import { isObject, isText, type Fields } from './entries.js';
 import { parseJson } from './json-values.js';
-
-const speakers = new Map<unknown, ChatMessage['speaker']>([
-  ['user', 'User'],
-  ['assistant', 'Assistant'],
-]);
 
 /** The user's profile, the model's notes, and its thinking. */
 const hiddenTypes: readonly unknown[] = [
@@ -37,7 +32,7 @@ export function chatGptTreeOf(conversation: Fields): ChatTree {
 
 function messageOf(id: string, node: Fields): ChatMessage {
   const message = fieldsOf(node['message']);
-  const speaker = isHidden(message) ? undefined : speakers.get(fieldsOf(message['author'])['role']);
+  const speaker = isHidden(message) ? undefined : speakerOf(fieldsOf(message['author'])['role']);
   const text = speaker === undefined ? '' : textOf(fieldsOf(message['content']));
   return {
     id,

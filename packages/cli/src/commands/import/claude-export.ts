@@ -1,15 +1,11 @@
 /** A conversation as Claude exports it. Anthropic publishes no specification, so any field may be missing. */
-import { msOf, type ChatMessage, type ChatTree } from './chat-tree.js';
+import { msOf, speakerOf, type ChatMessage, type ChatTree } from './chat-tree.js';
 import { isObject, isText, type Fields } from './entries.js';
-
-const speakers = new Map<unknown, ChatMessage['speaker']>([
-  ['human', 'User'],
-  ['user', 'User'],
-  ['assistant', 'Assistant'],
-]);
 
 /** The parent of each first request. */
 const root = '00000000-0000-4000-8000-000000000000';
+
+const hiddenTypes: readonly unknown[] = ['thinking', 'tool_use', 'tool_result'];
 
 /** What stands for a call of a tool in the field `text`, and the thinking of older models. */
 const notShown =
@@ -20,7 +16,7 @@ export function claudeTreeOf(conversation: Fields): ChatTree {
   const ids = records.map(({ uuid }, index) => uuid ?? index);
   const known = new Set<unknown>(ids);
   const messages = records.map((record, index): ChatMessage => {
-    const speaker = isOfTool(record) ? undefined : speakers.get(record['sender']);
+    const speaker = isOfTool(record) ? undefined : speakerOf(record['sender']);
     const named = record['parent_message_uuid'];
     const isFirst = speaker === 'User' && named === root;
     return {
@@ -61,7 +57,7 @@ function requestOf(record: Fields): string {
 /** The field `text` repeats all blocks, including the thinking, so it counts only without them. */
 function textOf({ content, text }: Fields): string {
   const blocks = objectsIn(content);
-  const spoken = blocks.filter(({ type }) => type === 'text' || type === 'voice_note');
+  const spoken = blocks.filter(({ type }) => !hiddenTypes.includes(type));
   const texts = blocks.length === 0 ? [text] : spoken.map((block) => block['text'] ?? block['transcript']);
   return texts.filter(isText).join('\n\n');
 }

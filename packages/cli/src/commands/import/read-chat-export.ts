@@ -53,7 +53,11 @@ function* readObject(place: string, json: string, options: ChatExportOptions): G
 function* readConversation(place: string, conversation: Fields, options: ChatExportOptions): Generator<Entry> {
   const tree = treeOf(conversation);
   if (tree === undefined) return yield failure(place, 'is no conversation of ChatGPT or Claude');
-  const exchanges = [...exchangesOf(place, tree, options)];
+  const branch = lastSeenBranch(tree);
+  if (branch.some(({ speaker, text }) => speaker === 'unknown' && isText(text)))
+    yield remark('a message whose role is not known was left out', place);
+  const turns = turnsOf(branch.filter(({ speaker }) => speaker !== 'unknown'));
+  const exchanges = [...exchangesOf(place, tree, turns, options)];
   if (exchanges.length === 0) yield remark('a chat without text was left out', place);
   yield* exchanges;
 }
@@ -64,8 +68,12 @@ function treeOf(conversation: Fields): ChatTree | undefined {
   return isOfChatGpt ? chatGptTreeOf(conversation) : undefined;
 }
 
-function* exchangesOf(place: string, tree: ChatTree, options: ChatExportOptions): Generator<Exchange> {
-  const turns = turnsOf(lastSeenBranch(tree));
+function* exchangesOf(
+  place: string,
+  tree: ChatTree,
+  turns: readonly ChatMessage[][],
+  options: ChatExportOptions,
+): Generator<Exchange> {
   const identity = [tree.product, tree.id ?? [tree.createdMs, turns[0]?.[0]]];
   // Another answer to a request may be a shorter one, so the time tells which of two exports is the later one.
   const steps = tree.messages.reduce((latest, { whenMs = 0 }) => Math.max(latest, whenMs), tree.updatedMs ?? 0);
