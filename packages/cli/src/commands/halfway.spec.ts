@@ -1,5 +1,5 @@
 /** Commands of several steps, with a proxy before a real node that refuses every request from a chosen one on. */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -104,7 +104,8 @@ test('an export that fails at any request leaves the earlier file', async () => 
 test.each(['', '{"content":"a"}'])('an export of %j whose file cannot be opened fails, and names it', async (lines) => {
   const { engram, home } = await startNode();
   await engram(['import', '-'], lines);
-  const { code, err } = await engram(['export', '--output', join(home, 'missing/all.jsonl')]);
+  mkdirSync(join(home, 'all.jsonl.partial'));
+  const { code, err } = await engram(['export', '--output', join(home, 'all.jsonl')]);
   expect([code, err]).toEqual([1, expect.stringContaining('all.jsonl.partial')]);
 });
 
