@@ -24,6 +24,8 @@ export class LegacyMode {
   readonly #settings: LogSettings;
   readonly #storage: LogStorage;
   readonly #changes: Changes;
+  /** The replicas whose mode has just changed. Connections overtake each other, so that news may be out of date. */
+  readonly #unconfirmed = new Set<NodeId>();
   #isUnsaved = false;
 
   constructor(settings: LogSettings, storage: LogStorage, changes: Changes) {
@@ -58,6 +60,7 @@ export class LegacyMode {
     if (legacyPeers.has(id) === isLegacy) return;
     if (isLegacy) legacyPeers.add(id);
     else legacyPeers.delete(id);
+    this.#unconfirmed.add(id);
     this.#isUnsaved = true;
     this.#changes.notify();
   }
@@ -69,15 +72,18 @@ export class LegacyMode {
     await this.#keepSaved();
   }
 
-  /** Followers have no other reason to talk to each other. */
+  /** Exchanges modes after each change at either end. Followers have no other reason to talk to each other. */
   async #announce(links: ReplicaLinks, to: NodeId): Promise<void> {
     const changes = this.#changes;
     let told: boolean | undefined;
     let failures = 0;
-    while ((await changes.until(() => told !== this.isOn)) && !changes.ended) {
+    const isDue = (): boolean => told !== this.isOn || this.#unconfirmed.has(to);
+    while ((await changes.until(isDue)) && !changes.ended) {
       const { isOn } = this;
-      if (await links.reportOf(to)) told = isOn;
-      else await changes.sleep(backoffMs(failures++, pauseMsMin, pauseMsMax));
+      this.#unconfirmed.delete(to);
+      const report = await links.reportOf(to);
+      told = report && isOn;
+      if (!report) await changes.sleep(backoffMs(failures++, pauseMsMin, pauseMsMax));
     }
   }
 
