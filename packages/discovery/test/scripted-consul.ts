@@ -4,10 +4,10 @@ import { ScriptedServer, sendJson } from './scripted-server.js';
 /** Stands in for the services of a Consul agent in the quick tier, which starts no other program. It ends with the test. */
 export async function startScriptedConsul() {
   const services = new Map();
-  const state = { status: 200 };
+  const state = { status: 200, refuses: '/' };
   const server = await ScriptedServer.start(({ method, path, body }, response) => {
     const last = decodeURIComponent(path.split('/').at(-1)!);
-    if (state.status !== 200) return sendJson(response, {}, state.status);
+    if (state.status !== 200 && path.includes(state.refuses)) return sendJson(response, {}, state.status);
     if (path.endsWith('/register')) {
       const service = JSON.parse(body);
       services.set(service.ID, service);

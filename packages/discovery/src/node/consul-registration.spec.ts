@@ -1,4 +1,5 @@
 /** Renewals against a scripted server. `consul-registration.slow.spec.ts` uses a real Consul. */
+import { posix } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { startScriptedConsul } from '../../test/scripted-consul.js';
 import { forever } from '../../test/scripted-server.js';
@@ -80,3 +81,30 @@ test('a predecessor that goes on gets an entry of its own, and removes only that
   await registration.remove(forever.signal);
   expect(owners()).toEqual({ 'engram:orders:api-1': 'b' });
 });
+
+test('a removal whose new registration is refused still removes the service, and reports the refusal', async () => {
+  const { state, credentials, registration, owners } = await registered();
+  await registration.abandon();
+  credentials.token = 'second';
+  Object.assign(state, { status: 403, refuses: '/register' });
+  await expect(registration.remove(forever.signal)).rejects.toThrow('status 403');
+  expect(owners()).toEqual({});
+});
+
+test('a new registration passes its check at once, and stands even if that fails', async () => {
+  const { state, registration, register, tokensOf, credentials, owners } = await registered();
+  await registration.abandon();
+  credentials.token = 'second';
+  Object.assign(state, { status: 500, refuses: '/check/' });
+  await register('b', 60_000);
+  expect(tokensOf('/check/pass/').at(-1)).toBe('second');
+  expect(owners()).toEqual({ 'engram:orders:api-1': 'b' });
+});
+
+test.each(['api//1', 'api/../1', 'api/.'])(
+  'the id for the name %s has no part that Consul would remove from a path',
+  (nodeId) => {
+    const { ID } = serviceDefinition({ service: 'engram', instance: 'a', ttlMs: 30 }, { ...self, nodeId });
+    expect(posix.normalize(ID)).toBe(ID);
+  },
+);

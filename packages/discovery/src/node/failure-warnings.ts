@@ -17,7 +17,8 @@ export class FailureWarnings {
         return warnIfNew(this.#failingLookUps, event, effect, 'ENGRAM_SOURCE_FAILED');
       }
       case 'source-recovered':
-        return void this.#failingLookUps.delete(event.source);
+        this.#failingLookUps.delete(event.source);
+        return;
       case 'registration-failed':
         return warnIfNew(
           this.#failingRegistrations,
@@ -26,7 +27,8 @@ export class FailureWarnings {
           'ENGRAM_NOT_REGISTERED',
         );
       case 'registered':
-        return void this.#failingRegistrations.delete(event.source);
+        this.#failingRegistrations.delete(event.source);
+        return;
       default:
         return;
     }

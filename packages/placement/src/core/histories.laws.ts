@@ -111,3 +111,13 @@ test('a plan that is repeated halfway moves the same partitions', () => {
   const others = again.filter((partition) => !movedBy(planned).includes(partition));
   expect(others.length).toBeLessThan(again.length / 10);
 });
+
+test.each([
+  ['full', 'a1 a2 a3 b1 b2 c1'],
+  ['full', 'a2 a3 b1 b2 c1'],
+  ['avoided', 'a2 a3 b1 b2 c1'],
+])('a node in a new rack that is %s gets no replica beside %s', (option, names) => {
+  const table = initialTable(inRacks('a1 a2 a3 b1 b2'), 16, three);
+  const plan = planPlacement({ roster: inRacks(names), policies: three, table }, undefined, { [option]: ['c1'] });
+  expect(previewMoves(table, plan.table).replicas.map(({ to }) => to)).not.toContain('c1');
+});
