@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { initialTable, planPlacement, previewMoves, rosterNode } from '../src/index.js';
+import { hash64, initialTable, planPlacement, previewMoves, rosterNode } from '../src/index.js';
 import { releasedTables, tablesOfRelease7 } from './released-tables.js';
 
 const policies = { followersWanted: 2 };
@@ -55,5 +55,25 @@ test('one plan with rack_aware separates the replicas that share a rack, and def
   const separated = planPlacement({ roster, policies, table: tableOf(first) }, undefined, { strategy: 'rack_aware' });
   const { table } = planPlacement({ roster, policies, table: separated.table });
   expect(first.split(' ').map(racksOf)).toContain(2);
+  expect(rowsOf(table).split(' ').map(racksOf)).toEqual(Array(32).fill(3));
+});
+
+test('initial tables that need levelling are those of 0.6.0 and 0.7.0, by their hash', () => {
+  const tables = [];
+  for (const size of [4, 5, 7, 10]) {
+    for (const zones of ['aab', 'aabc', 'abbbcd']) {
+      const placeOf = (at) => ({ zone: zones[at % zones.length], capacity: 1 + (at % 3) });
+      const roster = Array.from({ length: size }, (_, at) => rosterNode(`n${at}`, placeOf(at)));
+      for (const followersWanted of [1, 2]) tables.push(rowsOf(initialTable(roster, 24, { followersWanted })));
+    }
+  }
+  expect(hash64(tables.join()).toString(16)).toBe('4580eba1ca45f254');
+});
+
+test('a table that ignores racks is spread over them when a node is replaced by one in a new rack', () => {
+  const { nodes, first } = releasedTables.find(({ name }) => name === 'racks without zones');
+  const roster = rosterOf(nodes.replace('m//1', 'n//4'));
+  const racksOf = (row) => new Set(roster.filter(({ id }) => row.includes(id)).map(({ rack }) => rack)).size;
+  const { table } = planPlacement({ roster, policies, table: tableOf(first) });
   expect(rowsOf(table).split(' ').map(racksOf)).toEqual(Array(32).fill(3));
 });
