@@ -134,6 +134,31 @@ test('a follower forwards once another replica runs a consumer', async () => {
   expect(await b.append('two')).toBeGreaterThan(1);
 });
 
+test('if only another replica makes a later call, a trim warns, and a reader on a replaced disk skips nothing', async () => {
+  const { a, b, c, wait } = await threeReplicas(legacy);
+  await b.call((log) => log.append(['two']).catch(() => undefined));
+  await wait(300);
+  await trim(a, 1);
+  expect(a.warnings).toEqual(['ENGRAM_LOG_TRIM_IS_LOCAL']);
+
+  let got;
+  c.opened = (log) => {
+    const reader = log.follow(log.cursor('mailer') + 1);
+    reader.next().then(
+      ({ value }) => (got = value.position),
+      (error) => (got = error.details),
+    );
+  };
+  await restart(c, legacy, new SimulatedFileSystem());
+  expect(got).toEqual({ first: 2 });
+});
+
+test('deleting an unknown cursor needs no majority', async () => {
+  const { a, b, c } = await threeReplicas(legacy);
+  for (const each of [b, c]) each.kill();
+  expect(await a.call((log) => log.deleteCursor('unknown').then(() => 'deleted'))).toBe('deleted');
+});
+
 test('during a rollout, a trim is local and warns, and after it a trim reaches all', async () => {
   const { a, b, c, wait } = await threeReplicas(legacy);
   for (const each of [a, b]) await restart(each, {});

@@ -45,7 +45,7 @@ export class Cursors {
   /** In legacy mode, a reader without a cursor begins at the oldest entry, even if this replica has missed earlier ones. */
   allowsSkip(): boolean {
     const { settings, storage, driver } = this.#parts;
-    if (!driver.legacy.isOn) return false;
+    if (!driver.legacy.isUndisputed) return false;
     if (this.#hasWarned) return true;
     this.#hasWarned = true;
     settings.warn(
@@ -87,7 +87,8 @@ export class Cursors {
     const wasLocal = storage.cursors.delete(name);
     const isKnown = wasLocal || storage.ledger.cursors.has(name);
     // Another replica may have created it a moment ago.
-    if (!isKnown && driver.gate.isOpen && driver.primary !== undefined) await this.#barrier.pass('deleteCursor');
+    const mayBeReplicated = driver.gate.isOpen && driver.primary !== undefined && !driver.legacy.isUndisputed;
+    if (!isKnown && mayBeReplicated) await this.#barrier.pass('deleteCursor');
     await storage.save();
     if (storage.ledger.cursors.has(name)) await commitRecord(this.#parts, 'deleteCursor', { kind: 'delete', name });
   }

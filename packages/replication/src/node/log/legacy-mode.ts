@@ -26,6 +26,8 @@ export class LegacyMode {
   readonly #changes: Changes;
   /** The replicas whose mode has just changed. Connections overtake each other, so that news may be out of date. */
   readonly #unconfirmed = new Set<NodeId>();
+  /** The replicas that have said that they are not in legacy mode. Release 0.7.0 says nothing. */
+  readonly #laterPeers = new Set<NodeId>();
   #isUnsaved = false;
 
   constructor(settings: LogSettings, storage: LogStorage, changes: Changes) {
@@ -47,6 +49,11 @@ export class LegacyMode {
     return this.isOn && storage.ledger.cursorsUpTo(storage.knownCommitted).size === 0;
   }
 
+  /** Whether nothing shows a later program, which would expect an error in place of a gap, and trims that reach all replicas. */
+  get isUndisputed(): boolean {
+    return this.refusesForwarding && this.#laterPeers.size === 0;
+  }
+
   /** The program has made a call that release 0.6.0 lacks. */
   end(): void {
     if (!this.isOn) return;
@@ -54,8 +61,11 @@ export class LegacyMode {
     this.#changes.notify();
   }
 
-  /** Notes the mode in a request or a response. */
-  heard(id: NodeId, isLegacy: boolean): void {
+  /** Notes the mode in a request or a response. @param said Undefined from a replica of release 0.7.0. */
+  heard(id: NodeId, said: boolean | undefined): void {
+    if (said === false) this.#laterPeers.add(id);
+    else this.#laterPeers.delete(id);
+    const isLegacy = said === true;
     const { legacyPeers } = this.#storage;
     if (legacyPeers.has(id) === isLegacy) return;
     if (isLegacy) legacyPeers.add(id);

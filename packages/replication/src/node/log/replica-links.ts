@@ -260,7 +260,8 @@ export class ReplicaLinks {
   #admits(id: NodeId, greeting: Record<string, unknown>): boolean {
     const stage = stageOf(greeting['stage']);
     if (!this.#responder.gate().admits(id, stage)) return false;
-    this.#responder.legacy().heard(id, stage === stages.old || greeting['isLegacy'] === true);
+    const said = typeof greeting['isLegacy'] === 'boolean' ? greeting['isLegacy'] : undefined;
+    this.#responder.legacy().heard(id, stage === stages.old || said);
     return true;
   }
 }

@@ -156,7 +156,7 @@ export class Trims {
   #warnIfUnexpected(legacy: readonly NodeId[]): void {
     const { settings, storage, driver } = this.#parts;
     const wasShared = storage.ledger.trimmed >= Math.max(1, storage.firstPosition - 1);
-    if (this.#hasWarned || (driver.legacy.isOn && !wasShared)) return;
+    if (this.#hasWarned || (driver.legacy.isUndisputed && !wasShared)) return;
     this.#hasWarned = true;
     settings.warn(
       'ENGRAM_LOG_TRIM_IS_LOCAL',
