@@ -11,6 +11,7 @@ import { openLog } from '@engram/replication';
 import { createSwim, generateKey } from '@engram/swim';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { someOf } from '../../../tools/testing/test-tier.js';
+import { startClusterNode } from '../src/index.js';
 
 const key = generateKey();
 
@@ -221,6 +222,16 @@ describe('a swim node that has stopped', () => {
     map.set('late', 1);
     expect(await reported).toEqual({ peer: 'a', reason: expect.stringContaining('node of this map has stopped') });
   });
+});
+
+test.each([
+  ['id', 'dataDirectory', 'internal'],
+  ['name', 'directory', 'not_primary'],
+])('the swim of a cluster node with %s and %s rejects a handler’s error as %s', async (name, directory, code) => {
+  await using node = await startClusterNode({ [name]: 'a', [directory]: await temporaryDirectory() });
+  node.swim.handle(() => Promise.reject(new EngramError('not_primary', 'ask b')));
+  await node.swim.joined();
+  await expect(node.swim.request('a', '')).rejects.toMatchObject({ code });
 });
 
 describe('bytes that arrive print as text', () => {

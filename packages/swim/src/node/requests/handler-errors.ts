@@ -15,6 +15,9 @@ const bytesMax = 16_384;
 /** Returns undefined for any other error. Details that are too large or cannot be read are replaced by `detailsOmitted`. */
 export function encodeErrorParts(error: unknown): Uint8Array | undefined {
   if (!(error instanceof EngramError)) return undefined;
+  // A handler that passes on the failure of its own request passes on the error behind `internal`.
+  if (error.code === 'internal' && 'mayHaveRun' in error.details && error.cause instanceof EngramError)
+    return encodeErrorParts(error.cause);
   const { code } = error;
   return (
     encode(() => ({ code, hint: error.hint, details: error.details })) ??
