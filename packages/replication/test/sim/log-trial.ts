@@ -94,7 +94,9 @@ async function beginAlone(trial: Trial): Promise<void> {
 async function finish(trial: Trial): Promise<void> {
   const { world, model, machines, consumer, uses } = trial;
   for (const machine of machines) machine.isWriting = false;
-  await trial.run(1_100);
+  // The faults end with the last slow sync. A disk that was full is probed within a second of that.
+  const faultsEndAtMs = Math.max(world.nowMs, ...machines.map(({ syncsEndAtMs }) => syncsEndAtMs));
+  await trial.run(faultsEndAtMs - world.nowMs + 1_100);
   await trial.reach('a call does not end', () => machines.every(({ program }) => program?.calls === 0));
   const any = world.random('last primary').pick(machines);
   if (!trial.promotesItself) {

@@ -34,6 +34,8 @@ export class ReplicaMachine {
   files = new SimulatedFileSystem();
   disk = emptyDisk();
   syncMs = 1;
+  /** When the last sync ends that has begun. It keeps its duration if `syncMs` changes. */
+  syncsEndAtMs = 0;
   isWriting = true;
   /** Whether its program makes no calls of its own for now. */
   isResting = false;
@@ -160,9 +162,15 @@ export class ReplicaMachine {
     }
   }
 
+  #drawSyncMs(random: Random): number {
+    const ms = this.syncMs * 2 * random.float();
+    this.syncsEndAtMs = Math.max(this.syncsEndAtMs, this.trial.world.nowMs + ms);
+    return ms;
+  }
+
   #settings(env: SimEnv, random: Random, spelling: Spelling): LogSettings {
     const { peers, uses, isAlone, rollsEarly } = this.trial;
-    const files = slowFileSystem(this.files, env.clock, () => this.syncMs * 2 * random.float());
+    const files = slowFileSystem(this.files, env.clock, () => this.#drawSyncMs(random));
     const snapshot = () => ({ position: this.disk.store.position, bytes: Buffer.from(`${this.disk.store.state}`) });
     const current = {
       ...(!isAlone && { name: this.id, peers, key }),
