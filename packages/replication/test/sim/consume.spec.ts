@@ -208,6 +208,29 @@ test('a handler that blocks its event loop runs at most twice, and its consumer 
   expect(a.warnings).toContain('ENGRAM_LOG_CLAIM_LOST');
 });
 
+test('a handler that takes its signal and blocks runs a bounded number of times', async () => {
+  const { a, b, c, wait } = await threeReplicas({ autoPromote: true });
+  const mails = [];
+  for (const each of [a, b, c])
+    each.begin((log) =>
+      log.consume('mailer', async ({ bytes }, { signal }) => {
+        if (`${bytes}` === 'report') {
+          each.pause(6_000);
+          await each.nextTurn();
+          await each.nextTurn();
+        }
+        mails.push([`${bytes}`, signal.aborted]);
+      }),
+    );
+  await wait(200);
+  b.begin((log) => log.append(['report', 'last']));
+  await wait(90_000, () => mails.at(-1)[0] === 'last');
+  expect(mails.at(-1)).toEqual(['last', false]);
+  expect(mails).toContainEqual(['report', true]);
+  expect(mails).toContainEqual(['report', false]);
+  expect(mails.length).toBeLessThanOrEqual(2 + 3 * 3);
+});
+
 test.for([
   ['finishes it', ({ finished }) => finished, ['one']],
   ['may have given it up', ({ signal }) => once(signal, 'abort'), ['one', 'one']],

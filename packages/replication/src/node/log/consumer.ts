@@ -198,6 +198,7 @@ export class Consumer {
       const deposed = new AbortController();
       try {
         if (await this.#callHandler(entry, token, deposed)) attempts.finished = entry.position;
+        else attempts.doubtfulReturns++;
         attempts.failure = undefined;
         return true;
       } catch (error) {
@@ -216,7 +217,9 @@ export class Consumer {
     const { settings, driver, contact } = this.#parts;
     let isDone = false;
     let hasSignal = false;
-    const mayGoOn = (): boolean => this.#token === token && contact.holds() && !this.#abandoned.signal.aborted;
+    const { mayAbort } = this.#attempts;
+    const hasClaim = (): boolean => this.#token === token && contact.holds();
+    const mayGoOn = (): boolean => (hasClaim() || !mayAbort) && !this.#abandoned.signal.aborted;
     void driver.changes
       .until(() => isDone || !mayGoOn())
       .then(() => {
