@@ -35,8 +35,8 @@ export interface Contact {
   hasAccepted: boolean;
   /** Its `dropped` requests. */
   drops: number;
-  /** After this many it counts as absent, if it has never done anything else. */
-  readonly dropsMax: number;
+  /** Whether it has dropped enough requests to count as absent, unless it has also done something else. */
+  hasNoBackend: boolean;
   /** When it was first asked, has last made an offer, or its transfer has last advanced. */
   heardAt: Instant;
   isListed: boolean;
@@ -59,13 +59,13 @@ const triesMax = 8;
 const dropsMax = 6;
 /**
  * A process without file descriptors drops requests too. In a map without a merge, a write that misses the content of that process
- * replaces it. Such a map therefore asks for about 24 s, which is most of the time that an opening has.
+ * replaces it. Such a map therefore also asks for this long, which is most of the time that an opening has.
  */
-const strictDropsMax = 64;
+const strictDroppingMs = 20_000;
 
 /** Whether a process may have been there. */
 export const wasThere = (contact: Contact): boolean =>
-  contact.hasAccepted || (contact.drops > 0 && contact.drops < contact.dropsMax);
+  contact.hasAccepted || (contact.drops > 0 && !contact.hasNoBackend);
 
 /** Whether a request may still get a response, as far as the link can tell. */
 export function mayRespond(contact: Contact): boolean {
@@ -85,11 +85,11 @@ export class Contacts {
   readonly #isOpening: boolean;
   readonly #ask: Uint8Array;
   readonly #answerMs: number;
-  readonly #dropsMax: number;
+  readonly #droppingMs: number;
   #calls: number;
 
   constructor(isOpening: boolean, answerMs: number, isStrict = false) {
-    this.#dropsMax = isStrict ? strictDropsMax : dropsMax;
+    this.#droppingMs = isStrict ? strictDroppingMs : 0;
     this.#isOpening = isOpening;
     this.#ask = encodeAsk(isOpening);
     this.#answerMs = answerMs;
@@ -114,7 +114,7 @@ export class Contacts {
           outcome: undefined,
           hasAccepted: false,
           drops: 0,
-          dropsMax: this.#dropsMax,
+          hasNoBackend: false,
           heardAt: now,
           isListed: true,
           call: undefined,
@@ -154,7 +154,10 @@ export class Contacts {
   called({ to, number }: Omit<Call, 'bytes'>, outcome: Outcome, now: Instant): void {
     const contact = this.#all.get(to);
     if (contact?.call !== number) return;
-    if (outcome === 'dropped') contact.drops += 1;
+    if (outcome === 'dropped') {
+      contact.drops += 1;
+      contact.hasNoBackend = contact.drops >= dropsMax && isSilentFor(contact, this.#droppingMs, now);
+    }
     contact.outcome = outcome === 'dropped' && !wasThere(contact) ? 'absent' : outcome;
     contact.hasAccepted ||= outcome === 'delivered' || outcome === 'unanswered';
     const pauseMs = outcome === 'delivered' ? this.#answerMs : retryMs;

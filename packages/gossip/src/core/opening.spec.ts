@@ -152,13 +152,14 @@ test.each([
 });
 
 test.each([
-  [20_000, 'old'],
-  [Infinity, undefined],
-])('a map without a merge whose requests are dropped for %d ms opens with the source %s', (untilMs, source) => {
+  [1, 19_000, 'old'],
+  [1, Infinity, undefined],
+  [3_000, Infinity, undefined],
+])('without a merge, if requests are dropped after %i ms until %d ms, the source is %s', (ms, untilMs, source) => {
   const world = new CopyWorld();
   world.open('old', { records: new LastWriteRecords('0000000001') });
-  world.dropsAfterMs = () => (world.nowMs < untilMs ? 1 : undefined);
+  world.dropsAfterMs = () => (world.nowMs < untilMs ? ms : undefined);
   const { opening } = world.open('new', { peers: ['old'], records: new LastWriteRecords('0000000002') });
   expect(opening).toMatchObject({ kind: 'opened', source });
-  expect(opening.atMs).toBeGreaterThanOrEqual(20_000);
+  expect(opening.atMs).toBeGreaterThanOrEqual(19_000);
 });

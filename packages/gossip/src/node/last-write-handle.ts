@@ -126,7 +126,9 @@ export class LastWriteHandle<Value> implements LastWriteMap<Value> {
     if (typeof tied !== 'boolean') throw new OptionsError('tied', `must be true or false, not ${describeValue(tied)}`);
     const json = jsonOfValue(value);
     checkValueSize(key, Buffer.byteLength(json));
-    if (options === undefined && value === this.#objects.get(key) && Object.isFrozen(value)) warnOfUnchanged();
+    const isUnchanged = options === undefined && value === this.#objects.get(key) && Object.isFrozen(value);
+    // Such a set is also the way to remove a deadline or a tie.
+    if (isUnchanged && this.#records.isLasting(key)) warnOfUnchanged();
     this.#advance();
     this.#records.set(key, json, ttlMs, tied);
     this.#written();

@@ -198,6 +198,7 @@ test('to set the frozen object again causes a warning, unless it gets a deadline
   const rooms = await open();
   rooms.set('none', null).set('none', rooms.get('none')).set('lobby', { topic: 'old' });
   rooms.set('lobby', rooms.get('lobby'), { ttlMs: 60_000 });
+  rooms.set('lobby', rooms.get('lobby'));
   rooms.set('lobby', { ...rooms.get('lobby'), topic: 'new' });
   expect(warnings()).toEqual([]);
   rooms.set('lobby', rooms.get('lobby'));

@@ -58,6 +58,16 @@ describe('the later write', () => {
     }
   });
 
+  test('keeps a value that it has replaced from returning when the clock goes back', () => {
+    const a = replica();
+    a.set('key', '1', minuteMs);
+    a.advance(startMs + 2 * minuteMs);
+    a.set('key', '2', undefined, true);
+    a.delete('key');
+    a.advance(startMs);
+    expect(a.json('key')).toBeUndefined();
+  });
+
   test('wins once it has heard of the other, even of a clock that is a year ahead', () => {
     const fast = replica(365 * 24 * 60 * minuteMs);
     const slow = replica();

@@ -15,7 +15,7 @@ import { ReplacedWrites } from './replaced-writes.js';
 import { Stamps } from './stamps.js';
 import { TiedKeys } from './tied-keys.js';
 import { WriteTable } from './write-table.js';
-import { checkWrite, deleteText, jsonOf, setText, stampMsOf, writerLength } from './write-text.js';
+import { deadlineOf, checkWrite, deleteText, jsonOf, setText, stampMsOf, writerLength } from './write-text.js';
 
 /** The time between two calls of `tick`. */
 export const tickMs = 2_000;
@@ -121,6 +121,12 @@ export class LastWriteRecords implements Records {
   *keys(): IterableIterator<string> {
     for (const key of this.#writes.keys()) if (this.#writes.live(key) !== undefined) yield key;
     for (const key of this.#ties.keys()) if (this.#writes.live(key) === undefined) yield key;
+  }
+
+  /** Whether the key has a value that neither expires nor is tied. */
+  isLasting(key: string): boolean {
+    const text = this.#writes.live(key);
+    return text !== undefined && deadlineOf(text) === 0;
   }
 
   set(key: string, json: string, ttlMs?: number, isTied = false): void {

@@ -97,10 +97,10 @@ export class WriteTable implements Remains {
     this.#replace(key, present, isObsolete ? tombstoneFor(text, this.#context.stamps.nowMs) : text);
   }
 
-  /** Deletes the present value of a key, and no later one. */
+  /** Deletes the present value of a key, and no later one. An expired one counts, because it returns if the clock goes back. */
   deletePresent(key: string): void {
-    const text = this.live(key);
-    if (text !== undefined) this.write(key, tombstoneFor(text, this.#context.stamps.nowMs));
+    const text = this.#texts.get(key);
+    if (text !== undefined && !isDelete(text)) this.write(key, tombstoneFor(text, this.#context.stamps.nowMs));
   }
 
   /** Removes a record without a trace. */
