@@ -257,7 +257,7 @@ function refusal(
 ): EngramError {
   const where = servers ? servers.join(', ') : "the machine's DNS servers";
   const hint = why.startsWith(notFound)
-    ? 'Create the record, or check the spelling: the whole name is needed, as no search list is applied to SRV. Peers known before still count.'
+    ? 'Create the record, or check the spelling: the whole name is needed, as no search list is applied to SRV. A headless Service has no record until a pod is ready, unless it sets publishNotReadyAddresses. Peers known before still count.'
     : 'Check that the DNS server can be reached from here and answers for this name; the lookup is retried automatically.';
   return new EngramError('discovery_failed', `${sourceName}: asking ${where} for ${what} ${name}: ${why}`, {
     hint,
