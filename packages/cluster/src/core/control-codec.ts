@@ -1,4 +1,5 @@
 import { isNodeId, utf8Encode, type NodeId } from '@engram/kernel';
+import { isCount } from '@engram/kernel/internal/values';
 import {
   clusterMapCodec,
   decodeAcceptorState,
@@ -234,7 +235,6 @@ function leaseReplyOf(fields: Fields | undefined): LeaseReply | undefined {
   return { kind, attempt, mapEpoch, others: leases, unknownForMs };
 }
 
-const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
 const isMs = (value: unknown): value is number => typeof value === 'number' && value >= 0 && value <= 86_400_000;
 const isStorageId = (value: unknown): value is string =>
   typeof value === 'string' && /^[\x21-\x7e]+$/.test(value) && value.length <= storageIdLengthMax;

@@ -1,3 +1,4 @@
+import { objectOf } from '@engram/kernel/internal/values';
 import type { CollectedEndpoints } from './collected-endpoints.js';
 
 export interface AwsPlace {
@@ -40,8 +41,4 @@ export function isRegion(text: unknown): text is string {
 
 function arrayOf(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [];
-}
-
-function objectOf(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {};
 }

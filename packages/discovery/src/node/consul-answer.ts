@@ -1,3 +1,4 @@
+import { objectOf } from '@engram/kernel/internal/values';
 import type { SelfRegistration, SourceAnswer } from '../source.js';
 import { CollectedEndpoints } from './collected-endpoints.js';
 
@@ -63,8 +64,4 @@ function endpointsOf(
     if (found.admits(objectOf(meta)['engram_cluster'], cluster)) found.add(host, port);
   }
   return found.answer();
-}
-
-function objectOf(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {};
 }

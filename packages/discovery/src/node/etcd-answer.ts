@@ -1,3 +1,4 @@
+import { objectOf } from '@engram/kernel/internal/values';
 import { tryParseEndpoint } from '../core/endpoint.js';
 import type { SelfRegistration, SourceAnswer } from '../source.js';
 import { CollectedEndpoints, sourceEndpointsMax } from './collected-endpoints.js';
@@ -136,8 +137,4 @@ function numberOf(value: unknown): number {
 
 function textOf(base64: unknown): string {
   return typeof base64 === 'string' ? Buffer.from(base64, 'base64').toString('utf8') : '';
-}
-
-function objectOf(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {};
 }

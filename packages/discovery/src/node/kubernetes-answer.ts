@@ -1,4 +1,5 @@
 /** The kind of Kubernetes object to list and watch. */
+import { objectOf } from '@engram/kernel/internal/values';
 export type KubernetesResource = 'pods' | 'endpointslices';
 
 /** The SWIM port of a pod or a slice: its number, or its name in the manifest. */
@@ -136,8 +137,4 @@ function isText(value: unknown): value is string {
 
 function arrayOf(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [];
-}
-
-function objectOf(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {};
 }

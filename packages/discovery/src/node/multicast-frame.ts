@@ -1,4 +1,5 @@
 import { isClusterId, isNodeId } from '@engram/kernel';
+import { isCount } from '@engram/kernel/internal/values';
 import { tryParseEndpoint, formatEndpoint } from '../core/index.js';
 
 /** Maximum size of a frame. It fits into one datagram on every network, even through a tunnel. */
@@ -74,8 +75,4 @@ function frameOf(fields: Readonly<Record<string, unknown>>): MulticastFrame | un
     everyMs,
     ...(clusterId !== undefined && { clusterId }),
   };
-}
-
-function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
 }

@@ -1,4 +1,5 @@
 import { canonicalJson, describeValue, EngramError } from '@engram/kernel';
+import { isCount } from '@engram/kernel/internal/values';
 
 /** JSON values of keys that were never deleted, and `null` for the first delete. Every release compares this tree. */
 export const plainTree = 'records';
@@ -54,8 +55,6 @@ export function userKeyOf({ tree, key }: RecordId): string | undefined {
 /** Canonical JSON, without its cost for a value that has no keys to sort. */
 export const textOf = (json: unknown): string =>
   typeof json === 'object' ? canonicalJson(json) : JSON.stringify(json);
-
-export const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
 
 export const notARecord = (record: unknown): EngramError =>
   new EngramError('invalid_argument', `${describeValue(record)} is not a record of a shared map.`);

@@ -1,7 +1,7 @@
 import { msBetween, utf8Length, type Instant } from '@engram/kernel';
 import { copyMessageOf, encodeCopy, textPart } from './copy-messages.js';
 import type { Part } from './gossip-messages.js';
-import { isCount } from './map-trees.js';
+import { isCount } from '@engram/kernel/internal/values';
 import type { Records } from './records.js';
 import type { MergeRecord, Transfer } from './transfer.js';
 

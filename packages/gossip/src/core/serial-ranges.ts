@@ -1,4 +1,4 @@
-import { isCount } from './map-trees.js';
+import { isCount } from '@engram/kernel/internal/values';
 
 /** A set of whole numbers from 0, as the lengths of its gaps and runs: `[2, 3, 1, 1]` has 2, 3, 4 and 6. */
 export type Ranges = readonly number[];

@@ -1,4 +1,5 @@
 /** Names the memories that stay although they resemble what is forgotten or corrected. */
+import { distinct } from '@engram/kernel/internal/values';
 import { inBatches } from '@engram/api/in-batches';
 import { isOfChat } from '@engram/api/origins';
 import { callsAtOnce, lookalikesOf, unlessBug, type Copy } from '@engram/api/repeats';
@@ -34,7 +35,10 @@ export async function lookalikesLeftBy(
     lookalikesOf(search, fact, going, termsOf).catch(unlessBug),
   );
   const kinds = ['sameText', 'chats', 'similar'] as const;
-  return distinct(kinds.flatMap((kind) => found.flatMap((each) => each?.[kind] ?? [])));
+  return distinct(
+    kinds.flatMap((kind) => found.flatMap((each) => each?.[kind] ?? [])),
+    ({ id }) => id,
+  );
 }
 
 export function lookalikeFields(memories: readonly Fact[]): { mentioned_in?: string[]; similar?: string[] } {
@@ -46,17 +50,13 @@ export function lookalikeFields(memories: readonly Fact[]): { mentioned_in?: str
 
 export function printLookalikes(cli: Cli, memories: readonly Fact[], place: Place): void {
   if (memories.length === 0 || place.json === true) return;
-  const all = distinct(memories);
+  const all = distinct(memories, ({ id }) => id);
   const shown = all.slice(0, shownMax);
   print(cli.stderr, 'note: these memories have the same or similar words, and stay:');
   for (const { id, content } of shown) print(cli.stderr, `  ${id}  ${oneLine(maskedPart(content, 0, 1_000), 100)}`);
   if (all.length > shownMax) print(cli.stderr, `  … and ${all.length - shownMax} more, which a recall finds`);
   // They may be another project's, or the present value, so the command must not be one to paste as it is.
   print(cli.stderr, harmless(`if you mean one of them too: ${forgetCommandFor([], place)} -- ID`));
-}
-
-function distinct<Memory extends Fact>(memories: readonly Memory[]): Memory[] {
-  return [...new Map(memories.map((memory) => [memory.id, memory])).values()];
 }
 
 /** With the options that lead to the same node and space. */

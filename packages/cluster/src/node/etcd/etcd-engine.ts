@@ -1,6 +1,7 @@
 import { EtcdClient, endOfPrefix, grantedLease, remainingTtl, type EtcdClientOptions } from '@engram/discovery';
 import { EngramError, isNodeId, OptionsError, type NodeId } from '@engram/kernel';
 import { withAnySignal } from '@engram/kernel/internal/node';
+import { objectOf } from '@engram/kernel/internal/values';
 import type { ExternalAnswer, ExternalLease, ExternalRequest, ExternalView } from '../../core/index.js';
 import { EtcdPatience } from './etcd-patience.js';
 import type { ExternalEngine } from './external-engine.js';
@@ -232,8 +233,4 @@ function parsed(json: string): unknown {
 
 function bytesOf(base64: unknown): Buffer {
   return Buffer.from(typeof base64 === 'string' ? base64 : '', 'base64');
-}
-
-function objectOf(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {};
 }
