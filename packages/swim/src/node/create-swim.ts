@@ -160,6 +160,8 @@ export interface SwimMachine {
   readonly files?: TextFiles;
   /** How stalls of the event loop are measured. @internal */
   readonly stalls: Pick<StallOptions, 'loopDelay' | 'afterPoll'>;
+  /** Gets what a handler has thrown. @internal */
+  readonly onHandlerError?: (error: unknown) => void;
   /** Lets a few members form a deep tree of broadcasts. @internal */
   readonly broadcastLimits?: BroadcastLimits;
 }
@@ -324,6 +326,7 @@ export async function createSwim<M = Uint8Array>(options: CreateSwimOptions<M>):
       random: (machine?.random ?? systemRandom()).fork('swim'),
       stalls: machine?.stalls ?? {},
       dialect,
+      onHandlerError: machine?.onHandlerError,
       broadcastLimits: machine?.broadcastLimits,
       datagrams: guards.datagrams,
       changesBufferMax: options.changesBufferMax,

@@ -82,6 +82,7 @@ export interface SwimParts<M> extends SocketParts {
   /** How stalls of the event loop are measured. */
   readonly stalls: Pick<StallOptions, 'loopDelay' | 'afterPoll'>;
   readonly dialect: Dialect;
+  readonly onHandlerError?: ((error: unknown) => void) | undefined;
   readonly broadcastLimits?: BroadcastLimits | undefined;
   readonly changesBufferMax: number | undefined;
   /** Closes the node when aborted. */
@@ -176,6 +177,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
       sendAlone: (to, bytes, signal) => this.#outgoing.sendAlone(to, bytes, signal),
       onMessage: (from, bytes) => this.#listeners.put('message', { from, bytes, reliable: true }),
       onRejected: (reason, from) => this.reject(reason, from),
+      onHandlerError: parts.onHandlerError,
       dialect: parts.dialect,
       onError: (error) => this.#fail(error),
     });

@@ -26,6 +26,7 @@ export interface CallParts extends CallSettings {
   readonly onRouteChanged: (name: NodeId, hasRoute: boolean) => void;
   readonly onPortBlocked: (member: Member, protocols: readonly Protocol[]) => void;
   readonly onRejected: (reason: Rejection, from: Address) => void;
+  readonly onHandlerError?: ((error: unknown) => void) | undefined;
   /** The core has violated an invariant. */
   readonly onError: (error: unknown) => void;
 }
@@ -64,7 +65,7 @@ export class CallDriver {
 
   constructor(parts: CallParts) {
     this.#parts = parts;
-    this.handlers = new Handlers(parts.clock, (outcome) => this.#dispatch(outcome));
+    this.handlers = new Handlers(parts.clock, (outcome) => this.#dispatch(outcome), parts.onHandlerError);
     this.#core = new CallCore(parts);
     this.#driver = new Driver(this.#core, parts.clock, (effect) => {
       this.#perform(effect);

@@ -45,10 +45,12 @@ export class Handlers {
   readonly #waiting = new Map<RunId, Request>();
   readonly #clock: Clock;
   readonly #report: (outcome: Outcome) => void;
+  readonly #onError: ((error: unknown) => void) | undefined;
   #isScheduled = false;
   #spentMs = 0;
 
-  constructor(clock: Clock, report: (outcome: Outcome) => void) {
+  constructor(clock: Clock, report: (outcome: Outcome) => void, onError?: (error: unknown) => void) {
+    this.#onError = onError;
     this.#clock = clock;
     this.#report = report;
   }
@@ -126,6 +128,7 @@ export class Handlers {
       hasReturned = true;
       return { kind: 'handler-returned', run, bytes: bytesOf(answer ?? '') };
     } catch (error) {
+      this.#onError?.(error);
       const text = isError(error) && typeof error.message === 'string' ? error.message : describeValue(error);
       // An answer that cannot be sent is a bug of the handler, and no wrong argument of the caller.
       const errorParts = hasReturned ? undefined : encodeErrorParts(error);
