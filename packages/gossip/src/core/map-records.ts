@@ -1,10 +1,10 @@
+import { isCount } from '@engram/kernel/internal/values';
 import { Cells, type Content, type Input, type ValueCodec } from './cells.js';
 import { Creations, lifeOf, sourceOfLife, type Creation, type Source } from './creations.js';
 import {
   collectedTree,
   creationsTree,
   extendedTree,
-  isCount,
   mapTrees,
   notARecord,
   plainTree,

@@ -1,5 +1,4 @@
 import { canonicalJson, describeValue, EngramError } from '@engram/kernel';
-import { isCount } from '@engram/kernel/internal/values';
 
 /** JSON values of keys that were never deleted, and `null` for the first delete. Every release compares this tree. */
 export const plainTree = 'records';
