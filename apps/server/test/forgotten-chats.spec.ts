@@ -83,7 +83,9 @@ test.each(someOf(['id', 'filter', 'tool', 'import']))(
     const [exchange] = await lab.list(space);
     expect(said).toContain(exchange.id);
     if (door === 'tool') return;
-    await lab.engram(/engram (forget [^`\n]+)/.exec(said)![1].replace(/ID$/, exchange.id).split(' '));
+    const command = /engram (forget [^`\n]+)/.exec(said)![1];
+    expect(command).not.toContain(exchange.id);
+    await lab.engram(command.replace(/ID$/, exchange.id).split(' '));
     expect(await texts()).toEqual([unrelated]);
   },
 );

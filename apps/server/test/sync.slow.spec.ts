@@ -140,6 +140,19 @@ test.each(['shop/handbook', 'shop'])('a sync of %s notices that the imported dir
   ]);
 });
 
+test('a note that only resembles a corrected one names the correction, without a command that removes it', async () => {
+  const { space, write, at, sync, engram, find, texts } = newNotes();
+  write('ops.md', '- We deploy the shop on Friday evenings');
+  await sync();
+  const note = await find('Friday');
+  const { id } = await lab.client(space).remember('Deploy on Monday', { metadata: { 'engram.supersedes': note.id } });
+  write('ops.md', '- We deploy the shop on Friday mornings');
+  const { err } = await engram('import', at('.'), '--sync');
+  expect(err).toContain(`resembles ${note.id}, whose correction ${id} still holds`);
+  expect(err).toMatch(/`engram forget [^`]* -- ID…`/);
+  expect(await texts()).toContain('Deploy on Monday');
+});
+
 test('the correction of a note holds through a move, a rename and a change of branch', async () => {
   const { write, at, sync, engram, find, texts } = newNotes();
   write('a.md', '- port 1\n- x\n- y');

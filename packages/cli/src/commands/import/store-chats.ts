@@ -50,6 +50,12 @@ const projectKeys: readonly string[] = [
 const forgottenRemark = 'an exchange that was forgotten or has expired is not stored again; --restore brings it back';
 const statingRemark = 'an exchange that stored a fact is left out, because that fact was forgotten';
 
+/** The words may be about something else, so the command must not be one to paste as it is. */
+function mentionRemark(id: string, options: NotesImport['options']): string {
+  const command = forgetCommandFor([], options);
+  return `the exchange ${id} may mention a forgotten fact, and stays; if it does, \`${command} -- ID\` removes it`;
+}
+
 const hasProject = ({ metadata = {} }: Stored): boolean => originKeys.project in metadata;
 
 export function storeChats(given: NotesImport, entries: AsyncIterable<Entry> | Iterable<Entry>): Promise<void> {
@@ -234,13 +240,7 @@ class ChatImport {
       const next = await inBatches(open, requestsAtOnce, async (part, at) => {
         const [{ error }, id] = [results.get(lines[at]!)!, withGeneration(part.id, part.generation)];
         if (error === undefined) this.#links?.noteStored(id, part.facts);
-        if (error === undefined && part.mentionsForgotten)
-          report.add(
-            remark(
-              `an exchange may mention a forgotten fact; \`${forgetCommandFor([id], options)}\` removes it`,
-              part.place,
-            ),
-          );
+        if (error === undefined && part.mentionsForgotten) report.add(remark(mentionRemark(id, options), part.place));
         if (error?.code !== 'id_forgotten') return [];
         const generation = await this.#tombstones.openGeneration(part.id, part.generation);
         if (generation !== part.generation) return [{ ...part, generation }];

@@ -148,10 +148,11 @@ class TreeImport {
     const correction = predecessor?.isCorrected ? await this.#correctionBefore(predecessor, changedMs) : undefined;
     const hides = note.isGuessed ? undefined : correction;
     if (correction !== undefined && note.isGuessed) {
-      const command = forgetCommandFor([predecessor!.id, correction], this.#import.options);
+      // The correction may be the present value, so the command must not be one to paste as it is.
+      const command = `${forgetCommandFor([], this.#import.options)} -- ID…`;
       this.#import.report.add(
         remark(
-          `a new note resembles a corrected one, whose correction still holds; if that is outdated, run \`${command}\``,
+          `a new note resembles ${predecessor!.id}, whose correction ${correction} still holds; if that is outdated, give both ids to \`${command}\``,
           note.place,
         ),
       );
