@@ -88,6 +88,47 @@ test('no call is offered for a copy whose earlier version would return', async (
   expect([correction.same_text, offeredIn(correction)]).toMatchObject([[{ id: corrected }], null]);
 });
 
+test.each(['remember', 'forget'])(
+  '%s offers a call for a copy of an earlier release that was repeated',
+  async (tool) => {
+    const { shop, earlier, current } = await newSpace();
+    const [first] = [await earlier(node18), await earlier(node18)];
+    await shop.remember(node18, { tags: ['runtime'] });
+    const result = await shop.call(tool, tool === 'forget' ? { id: first } : { content: node20, supersedes: first });
+    await shop.call('forget', offeredIn(result));
+    expect(await current()).toEqual(tool === 'forget' ? [] : [result.id]);
+  },
+);
+
+test('no call is offered for the repeat of a correction', async () => {
+  const { shop, earlier } = await newSpace();
+  const first = await earlier(node20);
+  await earlier(node20, { 'engram.supersedes': await earlier(node18) });
+  const repeat = await shop.remember(node20, { tags: ['runtime'] });
+  const correction = await shop.remember(node22, { supersedes: first });
+  expect([correction.same_text, offeredIn(correction)]).toMatchObject([[{ id: repeat.id }], null]);
+});
+
+test("the correction of a personal memory offers a call for the project's copy, and its forget does not", async () => {
+  const { space, shop, current } = await newSpace();
+  const foreign = await (await lab.agent(space, 'clinic')).remember(node18);
+  const { id } = await shop.remember(node18, { tags: ['personal'] });
+  await shop.remember(node18);
+  expect(offeredIn(await shop.call('forget', { id, dry_run: true }))).toBeNull();
+  const correction = await shop.remember(node20, { supersedes: id });
+  await shop.call('forget', offeredIn(correction));
+  expect(await current()).toEqual([foreign.id, correction.id]);
+});
+
+test("a project's correction names a personal copy, offers no call for it, and comes before it", async () => {
+  const { shop } = await newSpace();
+  const [rule, better] = ['Run the tests with npm test', 'The suite moved to vitest: use pnpm check for all tests'];
+  const { id } = await shop.remember(rule, { tags: ['personal'] });
+  const correction = await shop.remember(better, { supersedes: (await shop.remember(rule)).id });
+  expect([correction.same_text, offeredIn(correction)]).toMatchObject([[{ id }], null]);
+  expect(await shop.texts('how do I run the tests')).toEqual([better, rule]);
+});
+
 test('the forget of an outdated version offers no call for the present value', async () => {
   const { shop, current } = await newSpace();
   const { id } = await shop.remember(node18);

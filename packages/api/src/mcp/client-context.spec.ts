@@ -84,7 +84,7 @@ test('a client that has given up a call for its folders is not asked again, and 
   const { stored, remember } = await connect(stateless, noFolder, orDirectory);
   await expect(remember()).rejects.toThrow('no folders');
   await remember();
-  await remember();
+  expect((await remember()).warning).toContain('the project is directory');
   expect(stored).toMatchObject([{ engram_project: 'directory' }, { engram_project: 'directory' }]);
 });
 

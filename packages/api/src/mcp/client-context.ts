@@ -112,7 +112,7 @@ export class ClientContexts {
     const key = JSON.stringify(roots ?? []);
     if (this.#last?.roots !== key) this.#last = { roots: key, project: this.#findProject!(async () => roots ?? []) };
     const project = await this.#last.project;
-    return { project, lacksRoots: roots === undefined && project === undefined };
+    return { project, lacksRoots: roots === undefined };
   }
 }
 

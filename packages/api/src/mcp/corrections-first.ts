@@ -10,8 +10,8 @@ import { unlessBug, type Hit, type Search } from '../repeats/search.js';
 const checkedMax = 3;
 
 /**
- * Puts a project's correction ahead of another project's memory with the corrected text. That memory has the words of the old
- * question, so it may match far better, and the agent would read the value that it has corrected first.
+ * Puts a project's correction ahead of another project's or a personal memory with the corrected text. That has the words
+ * of the old question, so it may match far better, and the agent would read the value that it has corrected first.
  */
 export async function correctionsFirst<Each extends Hit>(
   hits: readonly Each[],
@@ -25,7 +25,9 @@ export async function correctionsFirst<Each extends Hit>(
     memory.metadata?.[metadataKeys.supersedes] !== undefined && relationOf(memory, project) === 'own';
   const isForeign = ({ memory }: Hit): boolean =>
     relationOf(memory, project) === 'other' && !mentions(query, String(memory.metadata?.[originKeys.projectName]));
-  for (const foreign of hits.filter(isForeign).slice(0, checkedMax)) {
+  const isPersonal = ({ memory }: Hit): boolean => relationOf(memory, project) === 'personal';
+  const checked = [isForeign, isPersonal].flatMap((isOfKind) => hits.filter(isOfKind).slice(0, checkedMax));
+  for (const foreign of checked) {
     const behind = ordered.slice(ordered.indexOf(foreign)).filter(isOwnCorrection);
     if (behind.length === 0) break;
     const copies = (await copiesOf(search, foreign.memory.content).catch(unlessBug)) ?? [];

@@ -186,7 +186,7 @@ async function adviceAbout(
     const counting = sameText.some(isStatement)
       ? await currentCopiesOf(remaining, target.content).catch(unlessBug)
       : [];
-    const offered = safeToForget(counting ?? [], current, project);
+    const offered = await safeToForget({ get, search: remaining }, counting ?? [], current, project);
     return { sameText: inReach(sameText), offered, similar: inReach(similar), chats: inReach(chats), isComplete };
   });
   const sameText = found.flatMap((each) => each.sameText);

@@ -15,7 +15,7 @@ import { taskWordsLabel } from '../repeats/task-words.js';
 import { correctionTags, tagsMax } from './correction-tags.js';
 import { correctionOrigin, newOrigin } from './new-origin.js';
 import { alsoReplacing, beforePinning, enriched, versionsRepeatedBy } from './next-version.js';
-import { isInReach, safeToForget } from './offered-copies.js';
+import { endedByCorrecting, isInReach, safeToForget } from './offered-copies.js';
 import { knownCopies, similarMemories, targetOf, unchangedBy } from './repeated-writes.js';
 import { text, texts, toolArguments } from './tool-arguments.js';
 import {
@@ -36,10 +36,10 @@ import { fields, memory, named, sourceMax, textsOf, timestamp } from './tool-res
 import {
   aboutPresentVersion,
   foreignWarning,
-  noProjectWarning,
   sentences,
   warningAbout,
   warningOfCopies,
+  warningWithoutRoots,
 } from './write-warnings.js';
 
 /** A write goes ahead without the search for copies after this time, while the agent still waits. */
@@ -144,11 +144,12 @@ async function remember(call: ToolCall, given: Given): Promise<z.infer<typeof ou
 
   const onlySimilar = similar.filter(({ id }) => ![...staying, ...rivals].some((copy) => copy.id === id));
   const isShared = older !== undefined && (await isSeenElsewhere(call, stored, where).catch(unlessBug));
-  const offered = older === undefined ? [] : safeToForget(staying, [older], project);
+  const ended = older === undefined ? [] : endedByCorrecting(older, project);
+  const offered = await safeToForget({ get, search }, staying, ended, project);
   const warning = sentences(
     isForeign && foreignWarning,
     isShared && sharedWarning,
-    call.lacksRoots && noProjectWarning,
+    call.lacksRoots && warningWithoutRoots(project),
     warningAbout(stored, asked, known, target, secrets, core),
     warningOfCopies('the corrected text', staying, offered, where),
   );

@@ -2,6 +2,7 @@
 import { shorten } from '@engram/kernel';
 import { pinnedTag } from '@engram/memory/choices';
 import type * as Core from '@engram/memory/core';
+import type { Project } from '../origins.js';
 import type { Copy } from '../repeats/copies.js';
 import { maskedPart, secretMask } from '../secrets/index.js';
 import type { Target } from './repeated-writes.js';
@@ -13,8 +14,14 @@ export const forgottenAtOnceMax = 50;
 export const foreignWarning =
   'The memory to supersede is of another project, and still holds there. Yours was stored as a new one.';
 
-export const noProjectWarning =
-  'The client has not named its folders, so the memory belongs to no project, and agents in every project can recall it.';
+/** For a client that has folders and has not named them. */
+export function warningWithoutRoots(project: Project | undefined): string {
+  const outcome =
+    project === undefined
+      ? 'the memory belongs to no project, and agents in every project can recall it'
+      : `the project is ${project.name}, in which it has started Engram`;
+  return `The client has not named its folders, so ${outcome}.`;
+}
 
 /** @param known The earlier copies of its text. */
 export function warningAbout(
