@@ -125,8 +125,8 @@ class Leveller {
     this.#offers?.forget(to);
     for (const node of [from, ...this.#layout.replicas[partition]!]) {
       this.#changed.push(node);
-      this.#domainExits.forget(node);
-      this.#rackExits.forget(node);
+      this.#domainExits.update(node, partition);
+      this.#rackExits.update(node, partition);
       this.#noDonorAt[node] = -1;
       this.#noReceiverAt[node] = -1;
     }
@@ -215,6 +215,8 @@ class Exits {
   readonly #group: readonly number[];
   readonly #movable: readonly SortedList[];
   readonly #sizeOfGroup: Int32Array;
+  /** A node of each group. */
+  readonly #memberOf: Int32Array;
   readonly #known: readonly Map<number, boolean>[];
   /** For each node, the group that was last found closed, or -1. Most questions repeat that one. */
   readonly #lastClosed: Int32Array;
@@ -225,6 +227,8 @@ class Exits {
     this.#movable = movable;
     this.#sizeOfGroup = new Int32Array(group.length);
     for (const number of group) this.#sizeOfGroup[number]!++;
+    this.#memberOf = new Int32Array(group.length);
+    for (const [node, number] of group.entries()) this.#memberOf[number] = node;
     this.#known = group.map(() => new Map());
     this.#lastClosed = new Int32Array(group.length).fill(-1);
   }
@@ -250,9 +254,12 @@ class Exits {
     return isOpen;
   }
 
-  /** To be called when a partition of the node has changed. */
-  forget(node: number): void {
-    if (this.#known[node]!.size > 0) this.#known[node]!.clear();
+  /** To be called when a partition of the node has changed. Only that partition can open a group that was closed. */
+  update(node: number, partition: number): void {
+    const known = this.#known[node]!;
+    const replicas = this.#layout.replicas[partition]!;
     this.#lastClosed[node] = -1;
+    for (const [group, isOpen] of known)
+      if (isOpen || keepsSpreadOver(this.#group, replicas, node, this.#memberOf[group]!)) known.delete(group);
   }
 }

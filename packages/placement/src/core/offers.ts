@@ -20,13 +20,13 @@ export class Offers {
   readonly #movable: readonly SortedList[];
   /** By giver, and then by receiver. */
   readonly #queues: readonly Map<number, Queue>[];
-  readonly #salts: readonly number[];
+  /** By receiver. Most nodes receive nothing, and need none. */
+  readonly #salts = new Map<number, number>();
 
   constructor(layout: Layout, movable: readonly SortedList[]) {
     this.#layout = layout;
     this.#movable = movable;
     this.#queues = layout.nodes.map(() => new Map());
-    this.#salts = layout.nodes.map(({ id }) => Number(BigInt.asUintN(32, hash64(id))));
   }
 
   /** Offers each partition that `from` may give away, until `takes` returns true. */
@@ -48,9 +48,15 @@ export class Offers {
   #queueOf(from: number, to: number): Queue {
     const known = this.#queues[from]!.get(to);
     if (known) return known;
-    const queue = { partitions: shuffled(this.#movable[from]!.items, this.#salts[to]!), at: 0 };
+    const queue = { partitions: shuffled(this.#movable[from]!.items, this.#saltOf(to)), at: 0 };
     this.#queues[from]!.set(to, queue);
     return queue;
+  }
+
+  #saltOf(node: number): number {
+    const salt = this.#salts.get(node) ?? Number(BigInt.asUintN(32, hash64(this.#layout.nodes[node]!.id)));
+    this.#salts.set(node, salt);
+    return salt;
   }
 }
 
