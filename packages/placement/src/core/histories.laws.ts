@@ -7,9 +7,12 @@ import { initialTable, planPlacement, previewMoves } from './balancer.js';
 import { rosterNode } from './cluster-map.js';
 
 const three = { followersWanted: 2 };
+const two = { followersWanted: 1 };
 const anyZones = fc.constantFrom([''], ['a'], ['a', 'b'], ['a', 'b', 'c']);
 /** The first letter of a name is the rack. */
 const inRacks = (names, capacity = 1) => names.split(' ').map((name) => rosterNode(name, { rack: name[0], capacity }));
+/** The first letter of a name is the zone. */
+const inZones = (names) => names.split(' ').map((name) => rosterNode(name.slice(1), { zone: name[0] }));
 
 /** The rows in which a replica could leave a shared rack for an unused one, without crowding a zone. */
 function crowdedRows(table, roster) {
@@ -24,10 +27,21 @@ function crowdedRows(table, roster) {
   });
 }
 
-/** How far the busiest survivor exceeds its share of primaries, after the worst loss of a node. */
+/** How far the busiest survivor exceeds its share of primaries, and of replicas, after the worst loss of a node. */
 function worstLoss(table, roster, policies) {
   const plans = roster.map((_, at) => planPlacement({ roster: roster.toSpliced(at, 1), policies, table }));
-  return Math.max(...plans.map(({ primaryImbalance }) => primaryImbalance));
+  return {
+    primaries: Math.max(...plans.map(({ primaryImbalance }) => primaryImbalance)),
+    replicas: Math.max(...plans.map(({ imbalance }) => imbalance)),
+  };
+}
+
+function expectLossAsInNewTable(rosters, policies, points = 10) {
+  const { roster, table } = tablesOf(rosters, 512, policies).at(-1);
+  const fresh = worstLoss(initialTable(roster, 512, policies), roster, policies);
+  const aged = worstLoss(table, roster, policies);
+  expect(aged.primaries).toBeLessThanOrEqual(fresh.primaries + points / 100);
+  expect(aged.replicas).toBeLessThanOrEqual(fresh.replicas + points / 100);
 }
 
 test('after any history, replicas share a rack only if no other has room', () => {
@@ -49,21 +63,38 @@ test('after any history, replicas share a rack only if no other has room', () =>
 });
 
 test("after any history, a loss is shared within 10 points of a new table's @slow", () => {
-  const clusterIn = (zones, policies) =>
-    fc.tuple(anyHistory(fc.record({ zone: fc.constantFrom(...zones) }), 12), fc.constant(policies));
-  // With two replicas, zones can leave a node few partners, and only copies beyond the fewest possible would mend that.
-  const clusters = fc.oneof(
-    anyZones.chain((zones) => clusterIn(zones, three)),
-    clusterIn([''], { followersWanted: 1 }),
-  );
+  const histories = anyZones.chain((zones) => anyHistory(fc.record({ zone: fc.constantFrom(...zones) }), 12));
+  const anyPolicies = fc.record({ followersWanted: fc.integer({ min: 1, max: 2 }) });
   fc.assert(
-    fc.property(clusters, ([rosters, policies]) => {
-      const { roster, table } = tablesOf(rosters, 512, policies).at(-1);
-      const fresh = worstLoss(initialTable(roster, 512, policies), roster, policies);
-      expect(worstLoss(table, roster, policies)).toBeLessThanOrEqual(fresh + 0.1);
-    }),
+    fc.property(histories, anyPolicies, (rosters, policies) => expectLossAsInNewTable(rosters, policies)),
     { numRuns: cases(40) },
   );
+});
+
+test('with two replicas, a replacement in another zone does not pair a node mostly with one other', () => {
+  const rosters = [
+    'cn0 cn37 bn74 an10 cn47',
+    'cn0 cn37 bn74 an10 cn47 an84 an20',
+    'cn0 cn37 bn74 an10 cn47 an20',
+    'cn0 cn37 bn74 an10 an20 an57',
+    'cn37 bn74 an10 an20 an57 bn94',
+  ];
+  expectLossAsInNewTable(rosters.map(inZones), two);
+});
+
+test('with two replicas, the plan of a replacement levels the pairs, because no later plan has to move data', () => {
+  expectLossAsInNewTable(['a1 b2 c3 c4 c5', 'a1 b2 c3 c4 b6'].map(inZones), two, 3);
+});
+
+test('uneven pairs are no reason for a copy in a settled table, or after a loss', () => {
+  const roster = inZones('a1 a2 a3 b4 b5 b6');
+  const table = Array.from({ length: 96 }, (_, at) => ({
+    primary: roster[at % 6].id,
+    followers: [roster[(at + 3) % 6].id],
+  }));
+  expect(planPlacement({ roster, policies: two, table }).table).toEqual(table);
+  const { replicas } = previewMoves(table, planPlacement({ roster: roster.slice(1), policies: two, table }).table);
+  expect(replicas.map(({ from }) => from)).toEqual(Array(32).fill('1'));
 });
 
 test('in a table that has grown node by node, each node shares partitions with all others', () => {

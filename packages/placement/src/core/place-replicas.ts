@@ -1,5 +1,6 @@
 /** The steps of a plan that decide which nodes hold a partition. */
 import type { Layout } from './layout.js';
+import { levelPairs } from './level-pairs.js';
 import { hasMoveForBalance, levelReplicas } from './level-replicas.js';
 import { best, scatter } from './orderings.js';
 
@@ -11,6 +12,7 @@ import { best, scatter } from './orderings.js';
  */
 export function placeReplicas(layout: Layout): void {
   const hasEmptyRack = hasRackOf(layout, (node) => layout.load[node] === 0);
+  const newcomers = layout.takers.filter((node) => layout.load[node] === 0);
   trim(layout);
   const hasAdded = fill(layout);
   const isRepair = hasAdded || layout.primary.some((_, partition) => layout.hasLostPrimary(partition));
@@ -18,6 +20,8 @@ export function placeReplicas(layout: Layout): void {
   spreadOverDomains(layout, isRepair);
   if (spreads) spreadOverRacks(layout, isRepair);
   levelReplicas(layout, isRepair);
+  // A loss alone copies only what was lost.
+  levelPairs(layout, isRepair ? newcomers : layout.takers);
 }
 
 /**
