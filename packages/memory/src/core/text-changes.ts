@@ -49,6 +49,8 @@ export class TextChanges {
   #begun: Steps | undefined;
   /** Of the words in the first change. */
   #repetitions = 0;
+  /** The change that the last step has worked on. Some of its terms may be in the postings, even if that step has failed. */
+  #touched: Change | undefined;
 
   constructor(index: TextIndex) {
     this.#index = index;
@@ -85,9 +87,33 @@ export class TextChanges {
     return characters;
   }
 
+  /** Whether `withdraw` would succeed. */
+  canWithdraw(ordinal: number): boolean {
+    return this.#placeOfPut(ordinal) >= 0;
+  }
+
+  /** Takes back the text of a key's memory, if none of it has been added yet. Returns whether it has done so. */
+  withdraw(ordinal: number): boolean {
+    const place = this.#placeOfPut(ordinal);
+    if (place < 0) return false;
+    this.#weight -= this.#changes[place]!.weight;
+    this.#changes.splice(place, 1);
+    return true;
+  }
+
+  #placeOfPut(ordinal: number): number {
+    for (let place = this.#changes.length - 1; place >= this.#first; place--) {
+      const change = this.#changes[place]!;
+      if (change.ordinal === ordinal)
+        return change.kind === 'add' && change.hasKey && change !== this.#touched ? place : -1;
+    }
+    return -1;
+  }
+
   /** Applies a short text, or a part of a long one. A text must be waiting. */
   step(): void {
     const change = this.#changes[this.#first]!;
+    this.#touched = change;
     try {
       if (change.longMemory === undefined) this.#applyShort(change);
       else if ((this.#begun ??= this.#applyLong(change, change.longMemory)).next().done !== true) return;
@@ -104,6 +130,7 @@ export class TextChanges {
 
   #shift({ weight }: Change): void {
     this.#begun = undefined;
+    this.#touched = undefined;
     this.#weight -= weight;
     this.#changes[this.#first++] = undefined;
     if (2 * this.#first < this.#changes.length) return;
