@@ -34,6 +34,31 @@ async function reloadBesideSilence({ sim, random, violations, broadcast }: Stage
   }
 }
 
+/** All other members are replaced, once or twice, while one is away. It has missed more than a newcomer gets. */
+async function replaceAllAfterBurst({ sim, random, violations, broadcast }: Stage): Promise<void> {
+  const away = random.pick(sim.running);
+  const others = (): Life[] => random.shuffle(sim.running.filter((life) => life !== away));
+  const isPaused = random.chance(0.5);
+  if (isPaused) sim.world.node(away.name).pause(random.pick([6_000, 15_000]));
+  else sim.cutOff(away.name);
+  const senders = others().slice(0, 2);
+  for (let count = 0; count < 20; count++) broadcast(random.pick(senders), 20_000);
+  await sim.run(random.pick([300, 8_000]));
+  for (let rounds = 1 + random.below(2); rounds > 0; rounds--) {
+    const old = others();
+    for (let count = 0; count < 3; count++) sim.add();
+    if (!isPaused) sim.cutOff(away.name);
+    await sim.run(1_500);
+    let leaving = old.length;
+    for (const { name } of old) {
+      void sim.leave(name).then(() => leaving--);
+      await sim.run(random.pick([0, 100, 600]));
+    }
+    await sim.run(leaveMsMax);
+    if (leaving > 0) violations.push(`${leaving} members need more than ${leaveMsMax} ms to leave`);
+  }
+}
+
 /** A sender restarts under its name, perhaps with another time and an empty disk, while a reader is away. */
 async function restartUnseen({ sim, random, broadcast }: Stage): Promise<void> {
   const [reader, { name }] = random.shuffle(sim.running) as [Life, Life];
@@ -90,4 +115,10 @@ async function breakHandler({ sim, random, violations, broadcast }: Stage): Prom
   for (const remove of removers) remove();
 }
 
-export const stories = [reloadBesideSilence, restartUnseen, joinAfterBurst, breakHandler] as const;
+export const stories = [
+  reloadBesideSilence,
+  replaceAllAfterBurst,
+  restartUnseen,
+  joinAfterBurst,
+  breakHandler,
+] as const;

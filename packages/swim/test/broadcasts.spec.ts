@@ -238,6 +238,90 @@ describe('a leave', () => {
     expect(await leavesWithin(sim, 'n0', 1_000)).toBe(true);
   });
 
+  test.each([
+    ['the only other member', 2],
+    ['one member, and all others leave too', 4],
+  ])('after a broadcast ends within a second if a kill has hit %s', async (_, size) => {
+    const sim = await BroadcastWorld.start(size);
+    sim.crash('n1');
+    await sim.run(50);
+    await sim.node('n0').broadcast('t', 'last');
+    for (const name of sim.names.slice(2)) void sim.leave(name);
+    expect(await leavesWithin(sim, 'n0', 1_000)).toBe(true);
+  });
+
+  test('does not take a member behind a firewall for a killed one', async () => {
+    const sim = await BroadcastWorld.start(2);
+    await sim.node('n0').broadcast('t', 'first');
+    await sim.run(50);
+    sim.world.network.disturb('n0', 'n1', { streamRefuse: 1, streamReset: 1 });
+    await sim.node('n0').broadcast('t', 'last');
+    await sim.run(10);
+    sim.world.network.heal();
+    sim.world.network.disturb('n0', 'n1', { streamRefuse: 1 });
+    void sim.leave('n0');
+    await sim.run(6_000);
+    expect(sim.texts('n1')).toEqual(['first', 'last']);
+  });
+
+  describe('after a burst that a newcomer skips', () => {
+    const burst = range(20).map((text) => text.padStart(20_000, '0'));
+    const numbers = (sim: BroadcastWorld) => sim.texts('n2').map((text) => text && String(Number(text)));
+
+    /** The member n2 is cut off. A newcomer takes the place of each of these. */
+    async function replace(sim: BroadcastWorld, names: readonly string[]): Promise<void> {
+      for (const name of names) {
+        sim.add();
+        sim.cutOff('n2');
+        await sim.run(1_000);
+        expect(await leavesWithin(sim, name, 1_000)).toBe(true);
+      }
+    }
+
+    test.each([
+      ['silent', 500],
+      ['declared dead', 15_000],
+    ])('loses nothing in two reloads, for a member that is %s', async (_, ms) => {
+      const sim = await BroadcastWorld.start(3, { hasDiscovery: true });
+      sim.cutOff('n2');
+      await broadcastAll(sim.node('n0'), burst);
+      await sim.run(ms);
+      await replace(sim, ['n0', 'n1', 'n3', 'n4']);
+      sim.world.network.heal();
+      await sim.run(20_000);
+      expect(numbers(sim)).toEqual(range(20));
+      expect(sim.texts('n6')).toEqual([]);
+    });
+
+    test('gives the newcomer only what the silent member has not confirmed', async () => {
+      const sim = await BroadcastWorld.start(3, { hasDiscovery: true });
+      await broadcastAll(sim.node('n0'), burst);
+      await sim.run(2_000);
+      sim.cutOff('n2');
+      await sim.node('n0').broadcast('t', '20');
+      await replace(sim, ['n1', 'n0']);
+      for (const name of ['n3', 'n4']) expect(sim.node(name).metrics().streams.bytesIn).toBeLessThan(150_000);
+      sim.world.network.heal();
+      await sim.run(20_000);
+      expect(numbers(sim)).toEqual(range(21));
+    });
+
+    test('reports the gap, and sends the rest, if those who had the burst have crashed', async () => {
+      const sim = await BroadcastWorld.start(3, { hasDiscovery: true });
+      sim.cutOff('n2');
+      await broadcastAll(sim.node('n0'), burst);
+      await sim.run(500);
+      const newcomer = sim.add();
+      sim.cutOff('n2');
+      await sim.run(1_000);
+      for (const name of ['n0', 'n1']) sim.crash(name);
+      sim.world.network.heal();
+      await sim.run(20_000);
+      expect(await leavesWithin(sim, newcomer, 1_000)).toBe(true);
+      expect(numbers(sim)).toEqual([undefined, '17', '18', '19']);
+    });
+  });
+
   test('leaves a stalled member to one that stays', async () => {
     const sim = await BroadcastWorld.start(3);
     sim.world.node('n2').pause(3_000);

@@ -32,7 +32,7 @@ export type BroadcastCoreEvent =
   /** Every `send-update` ends with this event. */
   | ({ readonly kind: 'update-finished'; readonly id: number } & UpdateResponse)
   /** Every `send-batch` ends with this event. */
-  | { readonly kind: 'batch-finished'; readonly id: number; readonly receipt: Receipt }
+  | { readonly kind: 'batch-finished'; readonly id: number; readonly receipt: Receipt; readonly isRefused?: boolean }
   | { readonly kind: 'member-changed'; readonly member: Member; readonly isForgotten: boolean }
   /** This node is about to leave; see `isHandedOver`. It seeks a successor from `seekAt` on. */
   | { readonly kind: 'leaving'; readonly seekAt: Instant }
@@ -86,9 +86,10 @@ interface Call {
   readonly logs: readonly BroadcastLog[];
   /** For a batch: where it ends. */
   readonly end?: number;
+  readonly isBackfill?: boolean;
 }
 
-type Membership = Pick<SwimCore, 'phase' | 'options' | 'self' | 'stats' | 'joinedAt'>;
+type Membership = Pick<SwimCore, 'phase' | 'options' | 'self' | 'stats' | 'joinedAt' | 'stateAgeMs'>;
 
 /**
  * Replicates the log of each sender to all members. New entries go down a tree (see `ring.ts`), which is fast, but
@@ -145,12 +146,12 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
 
   /** Whether this node, after `leaving`, may end without the loss of a broadcast. */
   get isHandedOver(): boolean {
-    return !this.#fresh.has(this.#store.own) && (this.#handover?.isComplete(this.#links.all) ?? true);
+    return !this.#fresh.has(this.#store.own) && (this.#handover?.isComplete ?? true);
   }
 
   /** Whether a leave has run out of patience. Each further broadcast would prolong it. */
   get isSeekingSuccessor(): boolean {
-    return this.#handover !== undefined && this.#handover.seekAt === undefined;
+    return this.#handover?.isSeeking ?? false;
   }
 
   status(now: Instant): Status {
@@ -182,8 +183,8 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
     const { dueMs } = this.#repairs;
     const repairAt = dueMs === Infinity ? undefined : plusMs(instant(0), Math.ceil(dueMs));
     const roundAt = this.#fresh.size > 0 ? this.#roundAt : undefined;
-    const seekAt = this.#store.isUnused ? undefined : this.#handover?.seekAt;
-    return earliest(this.#retries.next, roundAt, repairAt, this.#expiryAt, seekAt);
+    const handoverAt = this.#store.isUnused ? undefined : this.#handover?.nextDeadline;
+    return earliest(this.#retries.next, roundAt, repairAt, this.#expiryAt, handoverAt);
   }
 
   #absorb(event: BroadcastCoreEvent | Wake, now: Instant): void {
@@ -196,13 +197,11 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
       case 'update-finished':
         return this.#finishUpdate(this.#takeCall(event.id), event, now);
       case 'batch-finished':
-        return this.#finishBatch(this.#takeCall(event.id), event.receipt, now);
+        return this.#finishBatch(this.#takeCall(event.id), event.receipt, event.isRefused, now);
       case 'member-changed':
-        if (event.member.id === this.#store.own.origin) return;
-        return this.#links.memberChanged(event.member, event.isForgotten, now);
+        return this.#memberChanged(event.member, event.isForgotten, now);
       case 'leaving':
-        this.#handover = new Handover(this.#store.own, this.#store.filled, event.seekAt);
-        return this.#askNeighbours(this.#repairs.takeAll());
+        return this.#beginHandover(event.seekAt, now);
       case 'left':
         this.#handover = undefined;
         return;
@@ -213,11 +212,32 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
     }
   }
 
+  #memberChanged(member: Member, isForgotten: boolean, now: Instant): void {
+    if (member.id === this.#store.own.origin) return;
+    this.#links.memberChanged(member, isForgotten, this.#membership.stateAgeMs(member.id, now), now);
+  }
+
+  #beginHandover(seekAt: Instant, now: Instant): void {
+    const { own, filled } = this.#store;
+    this.#handover = new Handover(
+      own,
+      [...filled, ...this.#store.skipped(clockMs(now))],
+      this.#links,
+      seekAt,
+      clockMs(now) - this.#limits.keptMs,
+    );
+    this.#askNeighbours(this.#repairs.takeAll());
+  }
+
   #receive(segments: readonly Segment[], at: Instant, now: Instant): void {
     const joinedMs = clockMs(this.#membership.joinedAt);
     const deliveries: Delivery[][] = [];
     const ends: number[] = [];
     for (const segment of segments) {
+      if (segment.isBackfill) {
+        ends.push(this.#receiveBackfill(segment, at));
+        continue;
+      }
       const endBefore = this.#store.find(segment)?.end ?? 0;
       deliveries.push(this.#store.accept(segment, clockMs(at), joinedMs));
       const log = this.#store.find(segment);
@@ -231,6 +251,16 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
       if (log.end > endBefore) this.#grew(log, endBefore);
     }
     this.#effects.push({ kind: 'deliver', deliveries: deliveries.flat(), ends });
+  }
+
+  /** Returns where the log begins. The members that lack its new entries need not be neighbours. */
+  #receiveBackfill(segment: Segment, at: Instant): number {
+    const log = this.#store.find(segment);
+    if (!log) return 0;
+    const firstBefore = log.first;
+    this.#store.backfill(log, segment, clockMs(at));
+    if (log.first < firstBefore) for (const link of this.#links.all) if (!link.peer.earlier) this.#ask(link, log);
+    return log.first;
   }
 
   /**
@@ -289,8 +319,19 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
     const handover = this.#handover;
     if (!handover) return;
     const { own } = this.#store;
-    for (const link of handover.takeCandidates(this.#links.branches, this.#fresh.get(own) ?? own.end, now))
+    for (const link of handover.takeCandidates(this.#fresh.get(own) ?? own.end, now))
       for (const [log, end] of handover.ends) this.#owe(link, log, end, end);
+    const heir = handover.chooseHeir(now, this.#membership.options.periodMs);
+    if (heir) this.#ready.add(heir);
+    for (const [link, logs] of handover.takeAbandoned()) this.#reportGaps(link, logs);
+  }
+
+  /** What this node has skipped counts as dropped, so the link gets a gap and then the entries after it. */
+  #reportGaps(link: Link, logs: Iterable<BroadcastLog>): void {
+    for (const log of logs) {
+      log.skippedUntilMs = -Infinity;
+      this.#ask(link, log);
+    }
   }
 
   #startRound(now: Instant): void {
@@ -307,7 +348,8 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
   }
 
   #askBranch(link: Link): void {
-    for (const log of [...this.#store.filled, this.#store.own]) if (link.carries(log)) this.#ask(link, log);
+    for (const log of [...this.#store.filled, this.#store.own])
+      if (link.carries(log) || (log.isBackfilled && !link.peer.earlier)) this.#ask(link, log);
   }
 
   /** The neighbour may have been away for as long as a dead member is remembered. */
@@ -330,11 +372,14 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
 
   #send(link: Link, now: Instant): void {
     const { name: to, generation, earlier, format } = link.peer;
+    if (link.busySince !== undefined || !this.#links.has(link)) return;
+    const bytesMax = Math.min(callBytesMax, this.#membership.options.streamBytesMax - headersBytes);
+    const backfill = this.#handover?.nextBackfill(link, bytesMax, now);
+    if (backfill) return this.#sendBackfill(link, backfill, now);
     const [log] = link.debts.keys();
-    if (!log || link.busySince !== undefined || !this.#links.has(link)) return;
+    if (!log) return;
     if (link.retryAt > now) return this.#retries.set(link, link.retryAt);
     if (earlier?.takes === 'gossip') return this.#retries.setIfEarlier(link, now);
-    const bytesMax = Math.min(callBytesMax, this.#membership.options.streamBytesMax - headersBytes);
     const id = this.#nextId++;
     link.busySince = now;
     if (earlier) {
@@ -350,6 +395,13 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
     }
   }
 
+  #sendBackfill(link: Link, segments: ReadonlyMap<BroadcastLog, Segment>, now: Instant): void {
+    const id = this.#nextId++;
+    link.busySince = now;
+    this.#calls.set(id, { link, at: now, logs: [...segments.keys()], isBackfill: true });
+    this.#effects.push({ kind: 'send-update', id, to: link.peer.name, format: 3, segments: [...segments.values()] });
+  }
+
   #takeCall(id: number): Call {
     const call = this.#calls.get(id);
     assert(call, 'a call finishes once', { id });
@@ -357,7 +409,11 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
     return call;
   }
 
-  #finishUpdate({ link, at, logs }: Call, { result, status }: UpdateResponse, now: Instant): void {
+  #finishUpdate(
+    { link, at, logs, isBackfill }: Call,
+    { result, status, isRefused }: UpdateResponse,
+    now: Instant,
+  ): void {
     if (result === 'batches' || result === 'gossip') {
       const spreadMs = joinGossips * this.#membership.options.gossipMs;
       const joinedMs = result === 'gossip' ? clockMs(link.peer.knownSince) - spreadMs : undefined;
@@ -368,9 +424,16 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
       return this.#finish(link, true, now);
     }
     const isConfirmed = result !== 'failed' && result.length === logs.length;
-    if (!isConfirmed) return this.#finish(link, false, now);
+    if (!isConfirmed) {
+      // An ordinary question takes the place of a backfill, so that the link is tried again.
+      if (isBackfill) for (const log of logs) this.#ask(link, log);
+      return this.#finish(link, false, now, isRefused);
+    }
     this.#learn(link.peer, status, at);
-    for (const [index, log] of logs.entries()) this.#confirm(link, log, result[index]!, now);
+    for (const [index, log] of logs.entries()) {
+      if (isBackfill) this.#handover?.backfilled(link, log, result[index]!);
+      else this.#confirm(link, log, result[index]!, now);
+    }
     if (status?.isLeaving === false && !this.#fresh.has(this.#store.own)) this.#handover?.stays(link);
     this.#finish(link, true, now);
   }
@@ -381,12 +444,14 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
     peer.joinedMs = Math.max(joinedMsOf(status, askedAt), peer.joinedMs ?? -Infinity);
     if (peer.isPartial !== status.isPartial) this.#links.conditionChanged();
     peer.isPartial = status.isPartial;
+    peer.isLeaving = status.isLeaving;
   }
 
   #confirm(link: Link, log: BroadcastLog, response: number, now: Instant): void {
     const end = response < 0 ? askLater(response) : response;
+    link.peer.confirmed.set(log, end);
     if (link.needsSkipped(log, end, clockMs(now))) {
-      this.#handover?.exclude(link);
+      this.#handover?.exclude(link, log);
       return this.#postpone(link, log, now);
     }
     // A node that leaves cannot ask later, and may be the only one that has these entries.
@@ -400,20 +465,25 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
     link.debts.delete(log);
   }
 
-  #finishBatch({ link, at, logs: [log], end }: Call, receipt: Receipt, now: Instant): void {
+  #finishBatch(
+    { link, at, logs: [log], end }: Call,
+    receipt: Receipt,
+    isRefused: boolean | undefined,
+    now: Instant,
+  ): void {
     const { earlier } = link.peer;
     assert(earlier && log && end !== undefined, 'only an earlier release gets batches');
-    if (typeof receipt === 'string') return this.#finish(link, false, now);
+    if (typeof receipt === 'string') return this.#finish(link, false, now, isRefused);
     if (earlier.joinedMs !== undefined) earlier.advance(log, end);
     earlier.joinedMs ??= joinedMsOf(receipt, at);
     link.confirm(log, earlier.cursor(log));
     this.#finish(link, true, now);
   }
 
-  #finish(link: Link, hasSucceeded: boolean, now: Instant): void {
+  #finish(link: Link, hasSucceeded: boolean, now: Instant, isRefused = false): void {
     if (link.isFailing === hasSucceeded) this.#links.conditionChanged();
     if (hasSucceeded) link.succeeded();
-    else link.failed(now, this.#membership.options.periodMs);
+    else link.failed(now, this.#membership.options.periodMs, isRefused);
     this.#ready.add(link);
   }
 

@@ -40,6 +40,10 @@ const noSlab = new Uint8Array(0);
 /** About what an entry takes in memory besides its topic and payload. */
 const entryOverheadBytes = 256;
 
+function memoryOf({ topic, bytes }: Broadcast): number {
+  return entryOverheadBytes + topic.length + bytes.length;
+}
+
 /** The time as a plain number, because a broadcast may be older than the first instant of this process. */
 export function clockMs(now: Instant): number {
   return msBetween(instant(0), now);
@@ -53,6 +57,8 @@ export class BroadcastLog {
   version: OriginVersion | undefined;
   /** Until when other members keep the entries before `first`, which this copy has skipped. By `clockMs`. */
   skippedUntilMs = -Infinity;
+  /** A member that left has sent this copy entries from before its join. Perhaps no other member has them. */
+  isBackfilled = false;
   /** The length of the arc of the ring in which this node passes the log on. */
   arc = 0;
   /** Until when the tree counts as working for this copy, by `clockMs`. */
@@ -98,19 +104,25 @@ export class BroadcastLog {
   }
 
   append(broadcast: Broadcast, sentMs: number): LogEntry {
-    const { topic, bytes } = broadcast;
-    if (this.#slabUsed + bytes.length > this.#slab.length) this.#renewSlab(bytes.length);
     const orderedMs = Math.max(sentMs, this.sentMs(this.end - 1));
-    const entry = new LogEntry(broadcast, orderedMs, this.#endOffset, this.#slab, this.#slabUsed);
-    this.#slabUsed += bytes.length;
+    const entry = this.#newEntry(broadcast, orderedMs, this.#endOffset);
     this.#entries.set(this.end, entry);
-    this.#endOffset += entryOverheadBytes + topic.length + bytes.length;
+    this.#endOffset += memoryOf(broadcast);
     return entry;
+  }
+
+  /** Adds the entry before `first`. `earlierMs` is when the one before that was sent. */
+  prepend(broadcast: Broadcast, earlierMs: number): void {
+    assert(this.#first > 0, 'no entry precedes the first broadcast');
+    const offset = this.#endOffset - this.bytes - memoryOf(broadcast);
+    this.#entries.set(this.#first - 1, this.#newEntry(broadcast, this.#droppedMs, offset));
+    this.#first--;
+    this.#droppedMs = Math.min(this.#droppedMs, earlierMs);
   }
 
   /** Drops everything before `first`, which may lie beyond the end. `sentMs` belongs to the last of these. */
   dropBefore(first: number, sentMs = this.sentMs(first - 1)): void {
-    assert(first >= this.#first, 'a log never grows backwards', { first });
+    assert(first >= this.#first, 'dropping adds no entries', { first });
     this.#droppedMs = Math.max(sentMs, this.sentMs(Math.min(first, this.end) - 1));
     for (let sequence = Math.min(first, this.end) - 1; sequence >= this.#first; sequence--)
       this.#entries.delete(sequence);
@@ -149,6 +161,27 @@ export class BroadcastLog {
       entries.push(entry);
     }
     return entries;
+  }
+
+  /** The last of the entries from `first` to before `end` that fit into `bytesMax`. One always fits. */
+  readLast(first: number, end: number, bytesMax: number): readonly LogEntry[] {
+    const entries: LogEntry[] = [];
+    let bytes = 0;
+    for (let sequence = end - 1; sequence >= first; sequence--) {
+      const entry = this.get(sequence)!;
+      bytes += entry.encodedBytes;
+      if (bytes > bytesMax && entries.length > 0) break;
+      entries.push(entry);
+    }
+    return entries.reverse();
+  }
+
+  #newEntry(broadcast: Broadcast, sentMs: number, offset: number): LogEntry {
+    const { length } = broadcast.bytes;
+    if (this.#slabUsed + length > this.#slab.length) this.#renewSlab(length);
+    const entry = new LogEntry(broadcast, sentMs, offset, this.#slab, this.#slabUsed);
+    this.#slabUsed += length;
+    return entry;
   }
 
   /** A slab grows with the log, and holds a whole number of such payloads, so that little of it stays unused. */

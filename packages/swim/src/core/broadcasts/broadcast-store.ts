@@ -57,6 +57,11 @@ export class BroadcastStore {
     return nowMs < this.#partialUntilMs;
   }
 
+  /** The logs that make this node partial. They may have no entries. */
+  skipped(nowMs: number): BroadcastLog[] {
+    return [...this.#others.values()].filter((log) => nowMs < log.skippedUntilMs);
+  }
+
   /** The logs whose last broadcast was sent since this time. */
   activeSince(sinceMs: number): BroadcastLog[] {
     const logs = [...this.#others.values()].slice(-this.#limits.sendersMax);
@@ -101,6 +106,21 @@ export class BroadcastStore {
     this.#makeRoom();
     // An earlier process of this member has sent these.
     return from === this.own.origin ? [] : deliveries;
+  }
+
+  /** Prepends the entries of a segment that directly precede the log. They are kept for others, and never delivered. */
+  backfill(log: BroadcastLog, { first, droppedAgeMs, entries }: Segment, receivedMs: number): void {
+    const count = log.first - first;
+    if (log === this.own || count <= 0 || count > entries.length) return;
+    this.#change(log, () => {
+      for (let index = count - 1; index >= 0; index--) {
+        const earlierAgeMs = entries[index - 1]?.ageMs ?? droppedAgeMs ?? Infinity;
+        log.prepend(entries[index]!, receivedMs - ageFactor * earlierAgeMs);
+      }
+    });
+    log.skippedUntilMs = Math.min(log.skippedUntilMs, log.sentMs(first - 1) + this.#limits.keptMs);
+    log.isBackfilled = true;
+    this.#makeRoom();
   }
 
   dropOlderThan(sinceMs: number): void {

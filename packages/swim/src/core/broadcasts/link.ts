@@ -1,11 +1,19 @@
 import { instant, msBetween, plusMs, type Instant, type NodeId } from '@engram/kernel';
 import { backoffMs } from '@engram/kernel/internal/timing';
-import type { BroadcastLog } from './broadcast-log.js';
+import type { BroadcastLog, LogEntry } from './broadcast-log.js';
 import type { EarlierMember } from './earlier-member.js';
-import { segmentBytesMax, type Segment, type UpdateFormat } from './update.js';
+import { segmentBytesMax, type Segment, type SegmentEntry, type UpdateFormat } from './update.js';
+
+/** What this node knows about the broadcasts that one process needs. */
+export interface Progress {
+  /** By `clockMs`, and never too late. Known once the process has responded in format 3. */
+  joinedMs: number | undefined;
+  /** Where its copies ended in its latest responses. */
+  readonly confirmed: WeakMap<BroadcastLog, number>;
+}
 
 /** One process of another member. */
-export interface Peer {
+export interface Peer extends Progress {
   readonly name: NodeId;
   readonly generation: number;
   /** On the ring, clockwise from this node. */
@@ -14,10 +22,9 @@ export interface Peer {
   /** Present once the process has shown that it runs an earlier release. */
   earlier: EarlierMember | undefined;
   format: UpdateFormat;
-  /** By `clockMs`, and never too late. Known once the process has responded in format 3. */
-  joinedMs: number | undefined;
-  /** As in its latest `Status`. */
+  /** These two are as in its latest `Status`. */
   isPartial: boolean;
+  isLeaving: boolean;
 }
 
 /** What a peer has yet to confirm of one log. */
@@ -27,6 +34,9 @@ export interface Debt {
   /** The debt is paid when the peer's copy reaches this sequence number. */
   goal: number;
 }
+
+/** After a connection has broken, the first refusal comes before any detour was tried. */
+const refusalsNeeded = 2;
 
 /** What this node owes to one peer. A link has one call at a time, and repeats it until the peer responds. */
 export class Link {
@@ -38,6 +48,7 @@ export class Link {
   /** When the call in progress began. */
   busySince: Instant | undefined;
   #failures = 0;
+  #refusals = 0;
   #retryAt = instant(0);
 
   constructor(peer: Peer) {
@@ -46,6 +57,11 @@ export class Link {
 
   get isFailing(): boolean {
     return this.#failures > 0;
+  }
+
+  /** Whether the latest calls have found that no process listens at the peer's address. */
+  get isAbsent(): boolean {
+    return this.#refusals >= refusalsNeeded;
   }
 
   get retryAt(): Instant {
@@ -78,12 +94,14 @@ export class Link {
   succeeded(): void {
     this.busySince = undefined;
     this.#failures = 0;
+    this.#refusals = 0;
   }
 
-  failed(now: Instant, periodMs: number): void {
+  failed(now: Instant, periodMs: number, isRefused: boolean): void {
     this.busySince = undefined;
     this.#retryAt = plusMs(now, backoffMs(this.#failures, periodMs / 16, periodMs));
     this.#failures++;
+    this.#refusals = isRefused ? this.#refusals + 1 : 0;
   }
 
   /** Whether a peer whose copy ends at `next` needs entries that this node has skipped, and must get them from others. */
@@ -113,7 +131,7 @@ export class Link {
         droppedAgeMs: followsGap ? ageMs(log.sentMs(first - 1), nowMs) : undefined,
         isSkipped: followsGap && (first > log.first || nowMs < log.skippedUntilMs),
         arc: this.carries(log) ? Math.min(this.arcEnd!, log.arc) - this.peer.distance : undefined,
-        entries: entries.map(({ topic, bytes, sentMs }) => ({ topic, bytes, ageMs: ageMs(sentMs, nowMs) })),
+        entries: segmentEntriesOf(entries, nowMs),
       });
     }
     return segments;
@@ -130,6 +148,10 @@ export class Link {
   }
 }
 
-function ageMs(sentMs: number, nowMs: number): number {
+export function segmentEntriesOf(entries: readonly LogEntry[], nowMs: number): SegmentEntry[] {
+  return entries.map(({ topic, bytes, sentMs }) => ({ topic, bytes, ageMs: ageMs(sentMs, nowMs) }));
+}
+
+export function ageMs(sentMs: number, nowMs: number): number {
   return Math.floor(nowMs - sentMs);
 }

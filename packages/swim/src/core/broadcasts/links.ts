@@ -1,7 +1,8 @@
 import type { Instant, NodeId } from '@engram/kernel';
 import { isReachable } from '../membership/claims.js';
 import type { Member } from '../membership/member.js';
-import { Link, type Peer } from './link.js';
+import { clockMs } from './broadcast-log.js';
+import { Link, type Peer, type Progress } from './link.js';
 import { distanceBetween, Ring, ringSize, type Condition } from './ring.js';
 
 /** What has changed since the links were last chosen. */
@@ -20,6 +21,8 @@ export class Links {
   readonly #nearest: number;
   /** Includes the dead, which may only be cut off. */
   readonly #peers = new Map<NodeId, Peer>();
+  /** When each was declared dead, by `clockMs`. This node may never have seen it alive. */
+  readonly #deadAtMs = new Map<NodeId, number>();
   readonly #ring = new Ring<Peer>();
   #links = new Map<Peer, Link>();
   #isStale = false;
@@ -37,7 +40,19 @@ export class Links {
     return this.#links.get(link.peer) === link;
   }
 
-  memberChanged(member: Member, isForgotten: boolean, now: Instant): void {
+  /** The members that were declared dead since this time, and may come back for repairs. */
+  deadSince(sinceMs: number): Progress[] {
+    return [...this.#deadAtMs].flatMap(([name, atMs]) => {
+      const peer = this.#peers.get(name);
+      if (atMs < sinceMs || peer?.earlier) return [];
+      return peer ?? { joinedMs: undefined, confirmed: new WeakMap() };
+    });
+  }
+
+  /** @param stateAgeMs For how long the member has been in its state. */
+  memberChanged(member: Member, isForgotten: boolean, stateAgeMs: number, now: Instant): void {
+    if (member.state === 'dead' && !isForgotten) this.#deadAtMs.set(member.id, clockMs(now) - stateAgeMs);
+    else this.#deadAtMs.delete(member.id);
     const known = this.#peers.get(member.id);
     const isSameProcess = known?.generation === member.generation;
     const isOnRing = isReachable(member) && !isForgotten;
@@ -92,7 +107,9 @@ export class Links {
       earlier: undefined,
       format: 3,
       joinedMs: undefined,
+      confirmed: new WeakMap(),
       isPartial: false,
+      isLeaving: false,
     };
   }
 }

@@ -25,6 +25,11 @@ test('an update with a wrong or a missing item is refused', () => {
   expect(readUpdate(items.slice(0, -1))).toBeUndefined();
 });
 
+test('a backfill is read as one', () => {
+  const backfill = { ...segment, isSkipped: undefined, isBackfill: true };
+  expect(readUpdate(unpack(encodeUpdate([backfill])))).toEqual([backfill]);
+});
+
 test('format 2 has the items of release 0.7.0', () => {
   expect(unpack(encodeUpdate([segment], 2))).toEqual([2, 'a', 2 ** 50, 7, 4, 2 ** 47, 1, 3, 't', Buffer.of(1)]);
 });

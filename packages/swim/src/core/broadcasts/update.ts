@@ -9,7 +9,7 @@
  *
  * A member takes an unknown format for a malformed batch, and responds with the receipt `failed`. So a sender tries
  * format 3, then format 2 of release 0.7.0, and then the batches of release 0.6.0. Format 2 has no `version`, no
- * `isSkipped` and no `Status`.
+ * `isSkipped`, no `isBackfill` and no `Status`.
  */
 import { isNodeId, type NodeId } from '@engram/kernel';
 import { isBytes } from '@engram/kernel/internal/realms';
@@ -42,6 +42,8 @@ export interface Segment {
   readonly droppedAgeMs: number | undefined;
   /** The broadcasts before `first` are left out because they are older than the receiver's join. Others still keep them. */
   readonly isSkipped?: boolean | undefined;
+  /** The entries precede the receiver's copy. The response says where that copy begins, instead of where it ends. */
+  readonly isBackfill?: boolean | undefined;
   /** The length of the arc in which the receiver passes this log on. Absent in a repair, which does not change it. */
   readonly arc: number | undefined;
   readonly entries: readonly SegmentEntry[];
@@ -58,6 +60,8 @@ export interface Status {
 export interface UpdateResponse {
   readonly result: UpdateResult;
   readonly status?: Status | undefined;
+  /** The call has failed because no process listens at the member's address. */
+  readonly isRefused?: boolean;
 }
 
 /** The first item of an update and of its response. */
@@ -83,15 +87,22 @@ export const segmentBytesMax = 136;
 const absent = -1;
 const segmentFields = { 2: 6, 3: 9 } as const;
 const entryFields = 3;
+const segmentKinds = { plain: 0, skipped: 1, backfill: 2 } as const;
 
 export function encodeUpdate(segments: readonly Segment[], format: UpdateFormat = 3): Uint8Array {
   const items: unknown[] = [format];
-  for (const { origin, session, version, first, droppedAgeMs, isSkipped, arc, entries } of segments) {
+  for (const segment of segments) {
+    const { origin, session, version, first, droppedAgeMs, arc, entries } = segment;
     items.push(origin, session, first, droppedAgeMs ?? absent, arc ?? absent, entries.length);
-    if (format === 3) items.push(version?.generation ?? absent, version?.incarnation ?? 0, Number(isSkipped === true));
+    if (format === 3) items.push(version?.generation ?? absent, version?.incarnation ?? 0, kindOf(segment));
     for (const { ageMs, topic, bytes } of entries) items.push(ageMs, topic, bytes);
   }
   return pack(items);
+}
+
+function kindOf({ isSkipped, isBackfill }: Segment): number {
+  if (isBackfill) return segmentKinds.backfill;
+  return isSkipped ? segmentKinds.skipped : segmentKinds.plain;
 }
 
 export function formatOf([head]: readonly unknown[]): UpdateFormat | undefined {
@@ -130,8 +141,9 @@ export function decodeResponse(encoded: Uint8Array): UpdateResponse {
 function readSegment(items: readonly unknown[], start: number, format: UpdateFormat): Segment | undefined {
   const fields = items.slice(start, start + segmentFields[format]);
   const [origin, session, first, dropped, arc, count] = fields;
-  const [generation, incarnation, skipped] = format === 3 ? fields.slice(segmentFields[2]) : [absent, 0, 0];
-  if (!isWholeOrAbsent(generation) || !isWhole(incarnation) || !isFlag(skipped)) return undefined;
+  const [generation, incarnation, kind] = format === 3 ? fields.slice(segmentFields[2]) : [absent, 0, 0];
+  if (!isWholeOrAbsent(generation) || !isWhole(incarnation) || !isWhole(kind) || kind > segmentKinds.backfill)
+    return undefined;
   if (!isNodeId(origin) || !isWhole(session) || !isWhole(first) || !isWhole(count)) return undefined;
   if (!isWholeOrAbsent(dropped) || !isWholeOrAbsent(arc) || !isWhole(first + count)) return undefined;
   const entries: SegmentEntry[] = [];
@@ -148,7 +160,8 @@ function readSegment(items: readonly unknown[], start: number, format: UpdateFor
     version: generation === absent ? undefined : { generation, incarnation },
     first,
     droppedAgeMs: unlessAbsent(dropped),
-    ...(skipped === 1 && { isSkipped: true }),
+    ...(kind === segmentKinds.skipped && { isSkipped: true }),
+    ...(kind === segmentKinds.backfill && { isBackfill: true }),
     arc: unlessAbsent(arc),
     entries,
   };

@@ -3,12 +3,18 @@ import { batchTopic } from '../broadcasts/batch.js';
 import { isReachable } from '../membership/claims.js';
 import type { Member } from '../membership/member.js';
 import { tooLarge } from '../membership/metadata.js';
+import { refusals } from '../membership/refusal-check.js';
 import type { Membership } from './call-context.js';
 import { leavingText, type Failure } from './frames.js';
 import type { CallError, StartCall } from './messages.js';
 
 export function unavailable(message: string): CallError {
   return { code: 'unavailable', message };
+}
+
+/** `reason` is why the direct connection has failed. */
+export function noRoute(to: NodeId, reason: string): CallError {
+  return { ...unavailable(`${to} cannot be reached: ${reason}`), ...(refusals.has(reason) && { isRefused: true }) };
 }
 
 /** The error of a node that does not take part, for an action such as `sending`. */

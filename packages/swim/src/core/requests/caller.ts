@@ -5,7 +5,7 @@ import { Deadlines } from '../deadlines.js';
 import type { Member } from '../membership/member.js';
 import type { Rejection, StreamId } from '../messages.js';
 import type { CallContext } from './call-context.js';
-import { departure, invalidCall, reported, takesNoRequests, tooLate, unavailable } from './call-errors.js';
+import { departure, invalidCall, noRoute, reported, takesNoRequests, tooLate, unavailable } from './call-errors.js';
 import { Connection } from './connection.js';
 import type { Dial, Dialer, Found, Search } from './dialer.js';
 import { errorPartsId, type Reply } from './frames.js';
@@ -238,7 +238,7 @@ export class Caller {
         onFailed: (reason, at) => {
           this.#endSearch(peer, at);
           if (peer.line) this.#proceed(peer, at);
-          else this.#drop(peer, unavailable(`${peer.name} cannot be reached: ${reason}`));
+          else this.#drop(peer, noRoute(peer.name, reason));
         },
       },
       now,

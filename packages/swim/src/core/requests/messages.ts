@@ -55,6 +55,8 @@ export interface CallError {
   readonly code: ErrorCode;
   readonly message: string;
   readonly hint?: string;
+  /** The member's address has refused the connection, and no detour was found. */
+  readonly isRefused?: boolean;
 }
 
 export type CallEffect =

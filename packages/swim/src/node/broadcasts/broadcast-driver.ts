@@ -32,7 +32,7 @@ const storableBytesMax = broadcastLimits.keptBytesMax / 4;
 /** What broadcasts use of their node. */
 export interface BroadcastParts {
   readonly membership: SwimCore;
-  readonly calls: Pick<CallDriver, 'call' | 'handlers'>;
+  readonly calls: Pick<CallDriver, 'call' | 'handlers' | 'isRefusal'>;
   readonly clock: Clock;
   readonly random: Random;
   readonly limits: BroadcastLimits | undefined;
@@ -78,7 +78,7 @@ export class BroadcastDriver {
       isStopped: () => this.#driver.stopped,
       accept: (segments, at) => this.#accept(segments, at),
       status: () => this.#core.status(clock.now()),
-      relay: (batch) => this.#sendBatch(batch),
+      relay: (batch) => this.#sendBatch(batch).then(({ receipt }) => receipt),
       presentBytes: parts.dialect.presentBytes,
       onBroadcast: parts.onBroadcast,
       onMissed: parts.onMissed,
@@ -167,8 +167,8 @@ export class BroadcastDriver {
         this.#accepted = effect;
         return;
       case 'send-batch':
-        void this.#sendBatch(effect.batch).then((receipt) =>
-          this.#dispatch({ kind: 'batch-finished', id: effect.id, receipt }),
+        void this.#sendBatch(effect.batch).then((response) =>
+          this.#dispatch({ kind: 'batch-finished', id: effect.id, ...response }),
         );
         return;
       case 'gossip-copy': {
@@ -194,15 +194,22 @@ export class BroadcastDriver {
   async #sendUpdate(to: NodeId, segments: readonly Segment[], format: UpdateFormat): Promise<UpdateResponse> {
     const response = await this.#call(to, encodeUpdate(segments, format)).then(
       decodeResponse,
-      (error: EngramError): UpdateResponse => ({ result: onlyGossips(error) ? 'gossip' : 'failed' }),
+      (error: EngramError): UpdateResponse => ({
+        result: onlyGossips(error) ? 'gossip' : 'failed',
+        isRefused: this.#parts.calls.isRefusal(error),
+      }),
     );
     const triesOlderFormat = response.result === 'batches' && format === 3 && !this.#driver.stopped;
     return triesOlderFormat ? this.#sendUpdate(to, segments, 2) : response;
   }
 
-  #sendBatch(batch: Batch): Promise<Receipt> {
-    return this.#call(batch.to, encodeBatch(batch)).then(decodeReceipt, (error: EngramError) =>
-      onlyGossips(error) ? 'gossip-only' : 'failed',
+  #sendBatch(batch: Batch): Promise<{ receipt: Receipt; isRefused?: boolean }> {
+    return this.#call(batch.to, encodeBatch(batch)).then(
+      (bytes) => ({ receipt: decodeReceipt(bytes) }),
+      (error: EngramError) => ({
+        receipt: onlyGossips(error) ? 'gossip-only' : 'failed',
+        isRefused: this.#parts.calls.isRefusal(error),
+      }),
     );
   }
 

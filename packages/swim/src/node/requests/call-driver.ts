@@ -58,6 +58,7 @@ export class CallDriver {
   readonly #local = new Set<StreamId>();
   /** What is on its way over that connection. A stream keeps its order, which `soon` does not promise. */
   readonly #localEvents: CallEvent[] = [];
+  readonly #refused = new WeakSet<EngramError>();
   #nextCall: CallId = 1;
   /** Ends the wait of `drain`. */
   #onDrained: (() => void) | undefined;
@@ -75,6 +76,11 @@ export class CallDriver {
 
   isConnected(name: NodeId): boolean {
     return this.#core.isConnected(name);
+  }
+
+  /** Whether this error of a call means that no process listens at the member's address. */
+  isRefusal(error: EngramError): boolean {
+    return this.#refused.has(error);
   }
 
   call(to: NodeId, bytes: Uint8Array, { topic, timeoutMs, signal, isRare }: CallOptions): Promise<Uint8Array> {
@@ -221,7 +227,10 @@ export class CallDriver {
         return this.#settle(effect.call)?.resolve(this.#present(effect.bytes));
       case 'call-failed': {
         const pending = this.#settle(effect.call);
-        return pending?.reject(this.#failureOf(effect, pending.to));
+        if (!pending) return;
+        const error = this.#failureOf(effect, pending.to);
+        if (effect.error.isRefused) this.#refused.add(error);
+        return pending.reject(error);
       }
       case 'message-returned': {
         const pending = this.#settle(effect.call);
