@@ -60,8 +60,6 @@ export interface BroadcastLimits {
   readonly keptMs: number;
   /** New broadcasts wait while most links are this far behind. */
   readonly aheadBytesMax: number;
-  /** A newcomer gets this much of what was sent before its join, so that it can repair members that were away. */
-  readonly pastBytesMax: number;
 }
 
 export const broadcastLimits: BroadcastLimits = {
@@ -69,9 +67,10 @@ export const broadcastLimits: BroadcastLimits = {
   keptBytesMax: 64 * 2 ** 20,
   keptMs: 60_000,
   aheadBytesMax: 2 ** 20,
-  pastBytesMax: 2 ** 16,
 };
 
+/** A newcomer gets this much of what was sent before its join, so that it can repair members that were away. */
+const newcomerBytesMax = 2 ** 16;
 const callBytesMax = 262_144;
 /** Room in a frame for the headers of the request. */
 const headersBytes = 2_048;
@@ -388,7 +387,7 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
       this.#effects.push({ kind: 'send-batch', id, batch });
     } else {
       this.#store.own.version = this.#membership.self();
-      const pastBytesMax = this.#limits.pastBytesMax / Math.max(1, this.#store.filled.size);
+      const pastBytesMax = newcomerBytesMax / Math.max(1, this.#store.filled.size);
       const segments = link.nextUpdate(bytesMax, pastBytesMax, clockMs(now));
       this.#calls.set(id, { link, at: now, logs: [...segments.keys()] });
       this.#effects.push({ kind: 'send-update', id, to, format, segments: [...segments.values()] });
