@@ -95,7 +95,8 @@ export class ScriptedReplicas implements CommitLog {
   async #replicate(what: string, level: AckLevel): Promise<Durability> {
     const call = `${what} at ${level}`;
     this.calls.push(call);
-    if (await this.answers(call)) this.#confirmed = this.#position().seq;
+    const { seq } = this.#position();
+    if (await this.answers(call)) this.#confirmed = Math.max(this.#confirmed, seq);
     else if (level !== 'local')
       throw new EngramError('unavailable', 'No quorum.', { details: { indeterminate: true } });
     return { requested: level, reached: level, copies: 1, token: { partition: 0, ...this.#position() } };

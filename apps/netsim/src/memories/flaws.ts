@@ -1,7 +1,7 @@
 import { allOf, answerBeforeSync, patchFiles } from '@engram/cluster/internal/simulation';
 import { ClusterDriver } from '@engram/cluster/internal/node';
 import { deliverLastMessageLate, keepFirstVoteOnly, patched } from '@engram/cluster/testing';
-import { KeyLocks, Router } from '@engram/engine/internal/node';
+import { KeyLocks, Router, WritePath } from '@engram/engine/internal/node';
 import { LeaseGranter } from '@engram/placement/core';
 import type { ClusterFlaw } from '../clusters/flaws.js';
 
@@ -93,6 +93,15 @@ const flaws: readonly (Omit<MemoryFlaw, 'scenario'> & { readonly scenario?: stri
     habits: ['keys'],
     plant: () => patched(KeyLocks.prototype, 'firstHeld', () => () => undefined),
   },
+  {
+    name: 'hasty-puts',
+    summary: 'A put is acknowledged with the one before it, if they are in flight together.',
+    caughtBy: 'key-holds',
+    seed: 1,
+    shows: /still has the put/,
+    habits: ['keys'],
+    plant: acknowledgeWithFirstPut,
+  },
 ];
 
 /** The bugs that can be planted in whole nodes. */
@@ -107,6 +116,23 @@ function confirmEverything(): () => void {
       function (this: ClusterDriver, partition) {
         const progress = right.call(this, partition);
         return progress && { ...progress, reached };
+      },
+  );
+}
+
+function acknowledgeWithFirstPut(): () => void {
+  const firstCommits = new WeakMap<object, ReturnType<WritePath['commit']>>();
+  return patched(
+    WritePath.prototype,
+    'commit',
+    (right) =>
+      function (this: WritePath, writes, ...rest) {
+        const own = right.call(this, writes, ...rest);
+        const turn = writes[0]?.shared?.turn;
+        if (turn === undefined) return own;
+        if (!firstCommits.has(turn)) firstCommits.set(turn, own);
+        own.catch(() => undefined);
+        return firstCommits.get(turn)!;
       },
   );
 }

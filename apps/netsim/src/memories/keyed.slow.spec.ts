@@ -20,9 +20,9 @@ test('keys need format 5 and a majority, and a diverged put or import is hidden,
     expect((await ask(primary, put(key, `old ${key}`))).durability.requested).toBe('quorum');
 
   cluster.world.network.partition([[primary.id], cluster.machines.flatMap(({ id }) => (id === primary.id ? [] : id))]);
-  const failing = ['city', 'city', 'plan'].map((key) =>
-    primary.process.request(3_000, put(key, 'diverged')).catch(({ details }) => details.indeterminate === true),
-  );
+  const mayHappen = (request) =>
+    primary.process.request(3_000, request).catch(({ details }) => details.indeterminate === true);
+  const failing = ['city', 'city', 'plan'].map((key) => mayHappen(put(key, 'diverged')));
   for (const [key, options] of Object.entries({ diet: { ifVersion: versionZero(slotOfKey('diet')) }, pet: {} })) {
     const id = [1n, 2n, 3n].reduce((latest, stamp) => nextVersion(slotOfKey(key), latest, 99, stamp), undefined);
     const exported = { space, id, content: 'imported', tags: [], metadata: { 'engram.key': key } };
@@ -30,9 +30,11 @@ test('keys need format 5 and a majority, and a diverged put or import is hidden,
     failing.push(primary.process.request(3_000, importing).catch(({ details }) => details.indeterminate));
   }
   await cluster.run(100, () => false);
+  // A condition waits for the puts before it, and is not judged against them.
+  failing.push(mayHappen(put('city', 'never', { ifVersion: null })));
   expect(await ask(primary, texts)).toEqual(['old city', 'old plan']);
   expect((await ask(primary, (memory) => memory.get(space, slotOfKey('city')))).content).toBe('old city');
-  expect(await cluster.settle(Promise.all(failing))).toEqual([true, false, true, true, true]);
+  expect(await cluster.settle(Promise.all(failing))).toEqual([true, true, true, true, true, false]);
   await expect(ask(primary, put('other', 'alone'))).rejects.toMatchObject({ code: 'unavailable' });
 
   for (const key of ['city', 'diet', 'pet']) await ask(follower, put(key, `new ${key}`));

@@ -316,12 +316,18 @@ describe('a key', () => {
     expect(run.said()).toEqual(containing(said));
   });
 
+  function overlapping(run, order) {
+    const puts = [run.put(), run.put(order[0] === 0 ? { endMs: Infinity, ...unknown } : { startMs: 1_000 })];
+    for (const at of order) run.read(city, [puts[at]]);
+  }
   const rivals = (run, expected, outcome) => [run.put({ expected }), run.put({ expected, startMs: 3_000, ...outcome })];
   test.each([
     ['shows a refused put', (run) => run.read(city, [run.put(refused)]), invented],
     ['shows the put of another key', (run) => run.read(city, [run.put({}, 'plan')]), invented],
     ['shows a later put', (run) => run.read(city, [run.put({ startMs: 4_001, endMs: 5_000 })]), invented],
     ['shows a simultaneous put', (run) => run.read(city, [run.put({ startMs: 4_000, endMs: 5_000 })]), []],
+    ['shows overlapping puts in one order', (run) => overlapping(run, [0, 0, 1, 1]), []],
+    ['goes back to one of two overlapping puts', (run) => overlapping(run, [1, 0]), stays],
     ['is written without a quorum', (run) => run.put(provisional), ['was written as provisional']],
     ['is created once', (run) => run.put({ expected: null }), []],
     ['is created twice', (run) => (run.put(), run.put({ expected: null })), lacks],

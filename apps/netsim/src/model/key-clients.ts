@@ -6,6 +6,7 @@ import type { Drafts } from './drafts.js';
 import type { KeyWrite } from './journal.js';
 
 const keys = ['city', 'plan'];
+const hotKey = 'city';
 const triesMax = 5;
 
 export class KeyClients {
@@ -21,7 +22,26 @@ export class KeyClients {
 
   async move(space: string, node: string, level: WriteTerms): Promise<unknown> {
     const { random } = this.#options;
-    const [key, dice] = [random.pick(keys), random.float()];
+    if (random.chance(0.1)) return this.#crowd(space, level);
+    return this.#step(space, node, random.pick(keys), level);
+  }
+
+  /** Puts of one key that follow each other faster than a commit, among other calls about that key. */
+  #crowd(space: string, level: WriteTerms): Promise<unknown> {
+    const { target, random } = this.#options;
+    const spreadMs = random.pick([1, 10, 50]);
+    const call = async (): Promise<unknown> => {
+      await target.sleep(random.below(spreadMs));
+      if (random.chance(0.25)) return this.#step(space, this.#anyNode(), hotKey, level);
+      await this.#put(space, this.#anyNode(), hotKey, random.chance(0.15) ? { ...level, ack: 'all' } : level);
+      return this.#get(space, this.#anyNode(), hotKey, 'primary');
+    };
+    return Promise.all(Array.from({ length: 3 + random.below(8) }, call));
+  }
+
+  async #step(space: string, node: string, key: string, level: WriteTerms): Promise<unknown> {
+    const { random } = this.#options;
+    const dice = random.float();
     if (dice < 0.1) return this.#write(space, node, { key }, level);
     if (dice < 0.45) return this.#put(space, node, key, level);
     const found = await this.#get(

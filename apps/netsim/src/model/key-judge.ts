@@ -16,6 +16,8 @@ export class KeyJudge {
   readonly #report: (atMs: number, text: string) => void;
   /** By when a write had taken effect: it was acknowledged, or a current read had shown it. */
   readonly #doneMs: Map<KeyWrite, number>;
+  /** The puts that current reads have shown. They reveal the order of puts that overlap. */
+  readonly #sightings: (Observation & { readonly put: KeyWrite })[] = [];
 
   constructor(
     space: string,
@@ -46,6 +48,7 @@ export class KeyJudge {
       shown.set(put.key, put);
       if (!isCurrent) continue;
       this.#has(read, put);
+      if (!read.restored) this.#sightings.push({ node, startMs: read.startMs, endMs, put });
       if (!this.#doneMs.has(put) && !read.restored) this.#doneMs.set(put, Math.max(endMs, put.endMs));
     }
     if (!isCurrent) return;
@@ -86,7 +89,10 @@ export class KeyJudge {
 
   #has(read: Observation, put: KeyWrite): void {
     const during = { fromMs: read.startMs, untilMs: read.endMs };
-    const later = this.#successor(put, read.startMs) ?? this.#model.erasureOf(this.#versionOf(put), during, false);
+    const later =
+      this.#successor(put, read.startMs) ??
+      this.#shownAfter(put, read.startMs) ??
+      this.#model.erasureOf(this.#versionOf(put), during, false);
     if (later) this.#say(read, put.key, `still has the ${described(put)} after the ${described(later)}`);
   }
 
@@ -109,6 +115,14 @@ export class KeyJudge {
     return this.#writes.find(
       (other) => other.key === write.key && this.#isDone(write, other.startMs) && this.#isDone(other, byMs),
     );
+  }
+
+  /** Another put that a read has shown, after this one had taken effect. */
+  #shownAfter(write: KeyWrite, byMs: number): KeyWrite | undefined {
+    return this.#sightings.find(
+      ({ put, startMs, endMs }) =>
+        put !== write && put.key === write.key && endMs < byMs && this.#isDone(write, startMs),
+    )?.put;
   }
 
   #isDone(write: KeyWrite, byMs: number): boolean {

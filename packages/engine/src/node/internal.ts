@@ -38,3 +38,4 @@ export {
   type ForgottenStep,
 } from './erasure/erasure-operations.js';
 export { KeyLocks } from './engine/key-locks.js';
+export { WritePath } from './engine/write-path.js';

@@ -12,6 +12,8 @@ interface BatchPart<Item> {
   /** One for each write. */
   readonly items: Item[];
   readonly locks: LockSet;
+  /** Whether it is the first of its space. */
+  readonly isFirst: boolean;
   bytes: number;
 }
 
@@ -25,20 +27,29 @@ export class BatchParts<Item> {
     this.#locks = locks;
   }
 
+  /** False for a put that may follow one of its key in another part, which could fail by itself. */
+  accepts(write: Write): boolean {
+    const part = write.shared?.turn.hasBegun === true ? this.#open.get(write.space) : undefined;
+    return part === undefined || (part.isFirst && hasRoom(part, write));
+  }
+
   /** Takes the locks of the write, which must be free. */
   add(write: Write, item: Item): void {
-    const bytes = write.payload.byteLength;
     let part = this.#open.get(write.space);
-    if (!part || part.writes.length === partEntriesMax || part.bytes + bytes > partBytesMax) {
-      part = { writes: [], items: [], locks: this.#locks.newSet(), bytes: 0 };
+    if (!part || !hasRoom(part, write)) {
+      part = { writes: [], items: [], locks: this.#locks.newSet(), isFirst: !part, bytes: 0 };
       this.all.push(part);
       this.#open.set(write.space, part);
     }
     part.writes.push(write);
     part.items.push(item);
-    part.locks.acquire(write.locks);
-    part.bytes += bytes;
+    part.locks.take(write);
+    part.bytes += write.payload.byteLength;
   }
+}
+
+function hasRoom({ writes, bytes }: BatchPart<unknown>, { payload }: Write): boolean {
+  return writes.length < partEntriesMax && bytes + payload.byteLength <= partBytesMax;
 }
 
 /** Keeps the result for each space, while the items of one batch are handled. An error is not kept. */

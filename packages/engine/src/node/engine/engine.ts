@@ -302,6 +302,7 @@ export class Engine {
       partitionOf: (space) => this.#partitions.of(space),
       checkOpen: () => this.#checkOpen(),
       hasDoubts: (space) => this.unconfirmed.doubts(space).length > 0,
+      hidesReplacedPuts: (space) => this.unconfirmed.hidesReplacedPuts(space),
       hasWaitingForgets: (space) => this.withoutPrimary?.hasWaitingForgets(space) === true,
       levelOf: (space) => this.#writes.levelOf(space, undefined),
       commit: (space, writes, level) =>

@@ -1,12 +1,32 @@
 import type { Operation } from '@engram/memory';
 import { isVersion, slotOf } from '@engram/memory/internal/node';
-import type { MemoryId, SpaceId } from '@engram/kernel';
+import { assert, type MemoryId, type SpaceId } from '@engram/kernel';
 import { InFlight } from '@engram/kernel/internal/in-flight';
+
+/** The locks that one write needs. All that it does not share must be free. */
+export interface Claims {
+  /** Keys that other writes must wait for: the id, the idempotency key, the dimension of the space. */
+  readonly locks: readonly string[];
+  /** Further ones, which it holds together with other puts of its key. */
+  readonly shared?: { readonly turn: SharedTurn; readonly locks: readonly string[] } | undefined;
+}
+
+/** What all puts of a shared turn derive their versions from. */
+export interface TurnTerms {
+  /** The latest version when the turn began. A quorum has it. */
+  readonly base: MemoryId | undefined;
+  readonly epoch: number;
+  readonly generation: number;
+}
+
+/** A turn keeps a lock for each of its versions. */
+const putsOfTurnMax = 4_096;
 
 /** The locks of writes that succeed or fail together. Others rarely wait for them, so the promise is created only then. */
 export class LockSet {
   readonly #held: InFlight<string, LockSet>;
   readonly #claims: string[] = [];
+  #turns: SharedTurn[] | undefined;
   #landed: Promise<void> | undefined;
   #settle: (() => void) | undefined;
 
@@ -16,6 +36,19 @@ export class LockSet {
 
   get landed(): Promise<void> {
     return (this.#landed ??= new Promise((resolve) => (this.#settle = resolve)));
+  }
+
+  protected get isAwaited(): boolean {
+    return this.#landed !== undefined;
+  }
+
+  /** Takes the locks of a write. */
+  take({ locks, shared }: Claims): this {
+    if (shared) {
+      shared.turn.enter(shared.locks);
+      (this.#turns ??= []).push(shared.turn);
+    }
+    return this.acquire(locks);
   }
 
   /** Takes locks on keys that are free. */
@@ -29,8 +62,42 @@ export class LockSet {
 
   readonly release = (): void => {
     for (const claim of this.#claims) this.#held.delete(claim);
+    if (this.#turns) for (const turn of this.#turns) turn.leave();
     this.#settle?.();
   };
+}
+
+/**
+ * The locks of a key while unconditional puts of it are in flight together. They are released when the last of these has succeeded
+ * or failed. Once another write waits for them, no further put may join, so that write cannot starve.
+ */
+export class SharedTurn extends LockSet {
+  readonly terms: TurnTerms;
+  #entered = 0;
+  #left = 0;
+
+  constructor(held: InFlight<string, LockSet>, terms: TurnTerms) {
+    super(held);
+    this.terms = terms;
+  }
+
+  get hasBegun(): boolean {
+    return this.#entered > 0;
+  }
+
+  get isOpen(): boolean {
+    return !this.isAwaited && this.#entered < putsOfTurnMax;
+  }
+
+  enter(claims: readonly string[]): void {
+    assert(!this.hasBegun || this.#left < this.#entered, 'no put joins a turn that has ended');
+    this.#entered++;
+    this.acquire(claims);
+  }
+
+  leave(): void {
+    if (++this.#left === this.#entered) this.release();
+  }
 }
 
 /**
@@ -59,6 +126,17 @@ export class KeyLocks {
   /** A set without locks. @internal */
   newSet(): LockSet {
     return new LockSet(this.#held);
+  }
+
+  /** A turn that no put has entered yet. @internal */
+  newTurn(terms: TurnTerms): SharedTurn {
+    return new SharedTurn(this.#held, terms);
+  }
+
+  /** The turn that holds a lock, if it is shared. @internal */
+  turnOf(claim: string): SharedTurn | undefined {
+    const holder = this.#held.get(claim);
+    return holder instanceof SharedTurn ? holder : undefined;
   }
 
   /** Resolves when every lock that is held now has been released. */

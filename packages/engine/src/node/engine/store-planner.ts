@@ -24,18 +24,16 @@ import type { RecentDeletions } from '../erasure/recent-deletions.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
 import type { CommitLog } from './commit-log.js';
 import { idempotencyMs } from './idempotency-key.js';
-import { dimensionLock, idempotencyLock, idLock, recordLock, type KeyLocks } from './key-locks.js';
+import { dimensionLock, idempotencyLock, idLock, recordLock, type Claims, type KeyLocks } from './key-locks.js';
 import { checkDimension, deletedSince, earlierWriteUnconfirmed, idempotencyConflict } from './refusals.js';
 import { idOfDraft, idOfRequest, requestOf } from './request-id.js';
 
 /** A write that passed every check. */
-export interface Write {
+export interface Write extends Claims {
   readonly space: SpaceId;
   readonly operation: Operation;
   /** The operation as encoded in the log. */
   readonly payload: Uint8Array;
-  /** Keys that other writes must wait for: the id, the idempotency key, the dimension of the space. */
-  readonly locks: readonly string[];
   /** Set if another node has accepted it already. It may then use room on the disk that new stores may not. */
   readonly isAccepted?: true;
 }
@@ -223,12 +221,18 @@ export function newWrite(
   store: Pick<CompleteStore, 'generationOf'>,
   operation: Operation,
   locks: readonly string[],
+  shared?: Claims['shared'],
 ): Write {
   const space = spaceOfOperation(operation);
-  return writeOf(space, inGeneration(operation, store.generationOf(space)), locks);
+  return writeOf(space, inGeneration(operation, store.generationOf(space)), locks, shared);
 }
 
 /** The write of an operation that has its generation already. */
-export function writeOf(space: SpaceId, operation: Operation, locks: readonly string[]): Write {
-  return { space, operation, locks, payload: encodeOperation(operation) };
+export function writeOf(
+  space: SpaceId,
+  operation: Operation,
+  locks: readonly string[],
+  shared?: Claims['shared'],
+): Write {
+  return { space, operation, locks, shared, payload: encodeOperation(operation) };
 }

@@ -221,6 +221,16 @@ export class UnconfirmedWrites {
     return !this.hides(space, id) && this.doubts(space, id).length === 0;
   }
 
+  /** Whether a put of the space is not confirmed, and a later write of its key has taken it out of the store. */
+  hidesReplacedPuts(space: SpaceId): boolean {
+    const { partitionOf, latestVersion = noVersion } = this.#parts;
+    for (const { operation } of this.pendingIn(partitionOf(space))) {
+      const version = operation.kind === 'store' && operation.memory.space === space ? versionIn(operation) : undefined;
+      if (version !== undefined && version !== latestVersion(space, version)) return true;
+    }
+    return false;
+  }
+
   /** The writes to a space, or to one id, that are hidden although they may have been acknowledged. */
   doubts(space: SpaceId, id?: MemoryId): readonly UnconfirmedWrite[] {
     const doubts = this.doubtsIn(this.isEmpty ? -1 : this.#parts.partitionOf(space));

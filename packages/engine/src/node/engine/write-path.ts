@@ -115,7 +115,8 @@ export class WritePath {
           await prepared.until;
           break;
         case 'append': {
-          const durability = await this.commit([prepared.write], level, this.#locks.acquire(prepared.write.locks));
+          const { release } = this.#locks.newSet().take(prepared.write);
+          const durability = await this.commit([prepared.write], level, release);
           return { outcome: prepared.outcome, memory: storedBy(prepared.write), durability };
         }
       }
@@ -146,7 +147,7 @@ export class WritePath {
           delayedKeys.size > 0 && delayedKeys.has(keyWrittenBy(draft))
             ? undefined
             : this.#planStore(draft, itemKey(options.idempotencyKey, firstItem + index), options);
-        if (prepared?.kind === 'append') {
+        if (prepared?.kind === 'append' && accepted.accepts(prepared.write)) {
           accepted.add(prepared.write, { index, level, outcome: prepared.outcome });
           continue;
         }

@@ -6,6 +6,7 @@ import type { CommitLog } from '../engine/commit-log.js';
 import type { AckLevel, Durability } from '../engine/engine-types.js';
 import { idLock, policyLock, type KeyLocks } from '../engine/key-locks.js';
 import type { PendingWrites } from '../engine/pending-writes.js';
+import { lastingLevel } from '../engine/policy-level.js';
 import { checkNotProvisional } from '../engine/provisional-primary.js';
 import { indeterminate, isIndeterminate, spaceNotFound } from '../engine/refusals.js';
 import { newWrite, writeOf, type Write } from '../engine/store-planner.js';
@@ -48,6 +49,8 @@ export interface ErasureParts {
   readonly hasDoubts: (space: SpaceId) => boolean;
   /** Whether they leave out memories that only this node has forgotten, provisionally. */
   readonly hasWaitingForgets: (space: SpaceId) => boolean;
+  /** Whether an unconfirmed put has replaced another one. No list has the earlier of them, which may still be shown. */
+  readonly hidesReplacedPuts: (space: SpaceId) => boolean;
   /** The level of an ordinary write to a space. */
   readonly levelOf: (space: SpaceId) => AckLevel;
   /** Resolves when the writes have reached the level. Without any, when all earlier ones of the partition have. */
@@ -69,7 +72,7 @@ export class Erasure implements ErasureOperations {
   }
 
   async forgetMatching(space: SpaceId, request: ForgetMatchingRequest): Promise<ForgottenStep> {
-    const { store, commit, levelOf, wallClockMs } = this.#parts;
+    const { store, commit, commitLog, levelOf, wallClockMs } = this.#parts;
     const { confirm, cursor, ...filter } = request;
     checkForgetFilter(filter);
     this.#checkWritable(space);
@@ -90,7 +93,8 @@ export class Erasure implements ErasureOperations {
     );
     const step = { matched: counted.length, ...(next !== undefined && { next }), missingNodes: [] };
     if (confirm !== true) return step;
-    const [level, atMs] = [levelOf(space), wallClockMs()];
+    const level = this.#parts.hidesReplacedPuts(space) ? lastingLevel(commitLog(), levelOf(space)) : levelOf(space);
+    const atMs = wallClockMs();
     if (level !== 'local' && this.#parts.hasWaitingForgets(space)) throw inDoubt(space);
     const writes = [...forgotten].map((id) => newWrite(store, { kind: 'forget', space, id, atMs }, [idLock(id)]));
     const locks = writes.flatMap((write) => write.locks);

@@ -1,5 +1,5 @@
 import { assert, EngramError, hlcPhysicalMs, type MemoryId, type SpaceId } from '@engram/kernel';
-import type { MemoryDraft, StoreOperation } from '@engram/memory';
+import type { IdempotencyRecord, MemoryDraft, StoreOperation } from '@engram/memory';
 import {
   checkCorrection,
   checkImport,
@@ -21,7 +21,7 @@ import {
 } from '@engram/memory/internal/node';
 import type { WriteOptions } from '../engine/engine-types.js';
 import { idempotencyMs } from '../engine/idempotency-key.js';
-import { dimensionLock, idempotencyLock, idLock, slotLock } from '../engine/key-locks.js';
+import { dimensionLock, idempotencyLock, idLock, slotLock, type SharedTurn } from '../engine/key-locks.js';
 import { checkNotProvisional } from '../engine/provisional-primary.js';
 import { deletedSince, earlierWriteUnconfirmed, idempotencyConflict, spaceNotFound } from '../engine/refusals.js';
 import { requestOf } from '../engine/request-id.js';
@@ -46,6 +46,17 @@ interface Turn {
   /** The time of storing of `next`. */
   readonly atMs: number;
   readonly locks: string[];
+  /** Set for an unconditional put. If the turn has begun, `latest` may not be confirmed, and nothing may be concluded from it. */
+  readonly shared: Write['shared'];
+}
+
+/** How a write takes its turn. By default it waits for all others of its key, and they wait for it. */
+interface TurnRequest {
+  readonly idempotencyKey: string | undefined;
+  /** The version whose stamp it keeps. */
+  readonly imported?: MemoryId | undefined;
+  /** Whether it replaces whatever the key has, so that it need not know the fate of the puts before it. */
+  readonly mayShare?: boolean;
 }
 
 /**
@@ -80,14 +91,18 @@ export class KeyPlanner {
     const slot = slotWrittenBy(given);
     const isImport = !corrected && id !== undefined && (givenKey === undefined || requestOf(given, givenKey) === given);
     if (isImport) completeDraft(given, id, 0);
-    const turn = this.#turn(space, slot, idempotencyKey, isImport ? id : undefined);
+    const mayShare = !isImport && ifVersion === undefined;
+    const turn = this.#turn(space, slot, { idempotencyKey, imported: isImport ? id : undefined, mayShare });
     if (turn.kind === 'wait') return turn;
     const place = isImport && ifVersion === undefined ? this.#import(turn, given, id) : 'next';
     if (place === undefined) return undefined;
     const draft = corrected ? correctionAsPut(store, given, corrected) : given;
     const memory = draft && completeDraft(draft, turn.next, turn.atMs);
     const mark = this.#mark(space, idempotencyKey, () => fingerprintOfPut(given, ifVersion));
-    const earlier = this.#earlierAttempt(turn, mark) ?? (place === 'next' ? undefined : place);
+    const record = this.#recordOf(mark);
+    // The response to a retry depends on what has become of the key.
+    if (record && turn.shared?.turn.hasBegun) return { kind: 'wait', until: turn.shared.turn.landed };
+    const earlier = this.#earlierAttempt(turn, mark, record) ?? (place === 'next' ? undefined : place);
     if (earlier?.fate === 'deleted' || (!earlier && retryAgeMs && deletions.isWithin(space, retryAgeMs())))
       throw deletedSince(space, slot);
     if (memory === undefined) throw earlier ? replacedSince(space) : versionConflict(space, null);
@@ -106,17 +121,17 @@ export class KeyPlanner {
     const operation = { kind: 'store', memory, ...mark } as const;
     store.checkCapacity(operation);
     const outcome = earlier ? 'already-stored' : 'stored';
-    return { kind: 'append', write: newWrite(store, operation, turn.locks), outcome };
+    return { kind: 'append', write: newWrite(store, operation, turn.locks, turn.shared), outcome };
   }
 
   /** Undefined if nothing is left to append. Even a key without a memory gets a tombstone, because a put of it may have diverged. */
   forget(space: SpaceId, slot: MemoryId, { idempotencyKey }: WriteOptions): Wait | Write | undefined {
     const { store, wallClockMs } = this.#parts;
-    const turn = this.#turn(space, slot, idempotencyKey);
+    const turn = this.#turn(space, slot, { idempotencyKey });
     if (turn.kind === 'wait') return turn;
     if (!store.space(space)) throw spaceNotFound(space);
     const mark = this.#mark(space, idempotencyKey, () => fingerprintOf({ space, id: slot, content: '', tags: [] }));
-    const earlier = this.#earlierAttempt(turn, mark);
+    const earlier = this.#earlierAttempt(turn, mark, this.#recordOf(mark));
     if (earlier && earlier.fate !== 'unsafe') return undefined;
     const operation = { kind: 'forget', space, id: turn.next, atMs: wallClockMs(), ...mark } as const;
     store.checkCapacity(operation);
@@ -142,25 +157,42 @@ export class KeyPlanner {
     return void checkImport(store, space, id);
   }
 
-  #turn(space: SpaceId, slot: MemoryId, idempotencyKey: string | undefined, imported?: MemoryId): Wait | Turn {
-    const { store, clock, isConfirmed, wallClockMs } = this.#parts;
+  #turn(space: SpaceId, slot: MemoryId, { idempotencyKey, imported, mayShare }: TurnRequest): Wait | Turn {
+    const { store, locks, clock, isConfirmed, wallClockMs } = this.#parts;
     const [log, partition] = [this.#parts.commitLog(), this.#parts.partitionOf(space)];
     log.checkWritable(partition);
     checkFormat(log, 'A memory with a key', keyedFormat);
     checkNotProvisional(log, partition, space);
     const latest = store.latestVersion(space, slot);
-    const locks = [slotLock(space, slot)];
-    if (latest !== undefined) locks.push(idLock(latest));
-    if (idempotencyKey !== undefined) locks.push(idempotencyLock(`${space}/${idempotencyKey}`));
-    const until = this.#parts.locks.firstHeld(locks);
-    if (until) return { kind: 'wait', until };
-    if (latest !== undefined && !isConfirmed(space, latest)) throw earlierWriteUnconfirmed(space, slot);
     const epoch = log.progress?.(partition)?.primaryIn ?? 0;
+    const keyLock = slotLock(space, slot);
+    const joined = mayShare ? this.#openTurn(keyLock, space, latest, epoch) : undefined;
+    const ofKey = joined ? [] : [keyLock];
+    if (!joined && latest !== undefined) ofKey.push(idLock(latest));
+    const own = idempotencyKey === undefined ? [] : [idempotencyLock(`${space}/${idempotencyKey}`)];
+    const until = locks.firstHeld(ofKey) ?? locks.firstHeld(own);
+    if (until) return { kind: 'wait', until };
+    if (!joined && latest !== undefined && !isConfirmed(space, latest)) throw earlierWriteUnconfirmed(space, slot);
     const nowMs = wallClockMs();
     const stamp = imported ? stampOf(imported) : clock.tick(nowMs);
     const atMs = storedAtOf(imported, nowMs);
     assert(imported !== undefined || atMs <= hlcPhysicalMs(stamp), 'a put is stored no later than its stamp');
-    return { kind: 'turn', space, latest, locks, next: nextVersion(slot, latest, epoch, stamp), atMs };
+    const next = nextVersion(slot, joined ? joined.terms.base : latest, epoch, stamp);
+    assert(isLater(next, latest), 'a write of a key replaces its latest version');
+    if (!mayShare) return { kind: 'turn', space, latest, next, atMs, locks: ofKey.concat(own), shared: undefined };
+    const turn = joined ?? locks.newTurn({ base: latest, epoch, generation: store.generationOf(space) });
+    ofKey.push(idLock(next));
+    return { kind: 'turn', space, latest, next, atMs, locks: own, shared: { turn, locks: ofKey } };
+  }
+
+  /** The turn that a put may join: one of this epoch and this generation, which has made every change of the key since it began. */
+  #openTurn(keyLock: string, space: SpaceId, latest: MemoryId | undefined, epoch: number): SharedTurn | undefined {
+    const { store, locks } = this.#parts;
+    const turn = locks.turnOf(keyLock);
+    if (!turn?.isOpen || turn.terms.epoch !== epoch || turn.terms.generation !== store.generationOf(space))
+      return undefined;
+    const isOwn = latest === turn.terms.base || (latest !== undefined && locks.turnOf(idLock(latest)) === turn);
+    return isOwn ? turn : undefined;
   }
 
   #mark(space: SpaceId, key: string | undefined, fingerprint: () => string): Mark {
@@ -169,11 +201,19 @@ export class KeyPlanner {
     return { idempotency: { key: `${space}/${key}`, fingerprint: fingerprint(), expiresAtMs } };
   }
 
-  #earlierAttempt({ space, latest, next }: Turn, { idempotency }: Mark): Attempt | undefined {
+  #recordOf({ idempotency }: Mark): IdempotencyRecord | undefined {
     const { store, keyTimeMs } = this.#parts;
-    const record = idempotency && store.findIdempotencyRecord(idempotency.key, keyTimeMs());
+    return idempotency && store.findIdempotencyRecord(idempotency.key, keyTimeMs());
+  }
+
+  #earlierAttempt(
+    { space, latest, next }: Turn,
+    { idempotency }: Mark,
+    record: IdempotencyRecord | undefined,
+  ): Attempt | undefined {
+    const { store } = this.#parts;
     if (!record) return undefined;
-    if (record.fingerprint !== idempotency.fingerprint) throw idempotencyConflict();
+    if (record.fingerprint !== idempotency?.fingerprint) throw idempotencyConflict();
     if ((record.generation ?? 0) < store.generationOf(space)) return { fate: 'deleted', id: next };
     // The keys of a partition outlast its replica, so a record may name a version that this store no longer knows.
     const [id] = record.results.flatMap(({ id }) => (isVersion(id) && !isLater(id, latest) ? [id] : [])).sort();

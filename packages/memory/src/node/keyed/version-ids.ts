@@ -2,9 +2,9 @@
  * Each version of a key is an immutable memory, or a tombstone, whose id is `:key:HASH:COUNT EPOCH STAMP`. The part up to the hash
  * is the *slot*, which names the key itself.
  *
- * A version counts one more than the one it replaces, and a primary replaces only a version that a quorum has. So a version that
- * has diverged counts at most as much as the next one of a later primary, and loses against that one's epoch. The stamp keeps an id
- * from returning after its space was deleted.
+ * A version counts one more than a version that a quorum has. So a version that has diverged counts at most as much as the next one
+ * of a later primary, and loses against that one's epoch. Puts that are in flight together have the same count, and their stamps
+ * order them. The stamp also keeps an id from returning after its space was deleted.
  *
  * Later versions sort first, so a reader who pages by id meets a key once, however often it is put meanwhile.
  */
