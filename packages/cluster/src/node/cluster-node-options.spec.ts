@@ -54,7 +54,11 @@ test.each([{ tokensAbove: 0 }, { tokensAbove: 4e15 }, { tls }, { advertise: 'a' 
 test('the deprecated names of options mean the same as the current ones', () => {
   const keys = [1, 2].map((byte) => Buffer.alloc(32, byte).toString('base64'));
   const current = resolveClusterNodeOptions({ name: 'a', directory: 'a', peers: ['b:1'], key: keys.join(', ') });
-  expect(resolved({ join: ['b:1'], keys })).toEqual({ ...current, partitionOf: expect.any(Function) });
+  expect(resolved({ join: ['b:1'], keys })).toEqual({
+    ...current,
+    hasDeprecatedNames: true,
+    partitionOf: expect.any(Function),
+  });
 });
 
 test.each([
