@@ -49,7 +49,8 @@ test('after any history, replicas share a rack only if no other has room', () =>
     fc.record({
       zone: fc.constantFrom(...zones),
       rack: fc.constantFrom(...racks),
-      capacity: fc.constantFrom(1, 1, 2, 16),
+      // Each node's share is at least one replica. The test of a tiny node below has the other case.
+      capacity: fc.constantFrom(1, 1, 2),
     });
   // Replicas have to share racks at first, and each new rack changes that.
   const histories = anyZones.chain((zones) => anyHistory(anyPlace(zones, '12345'), 4, anyPlace(zones, '12')));
@@ -106,13 +107,13 @@ test('in a table that has grown node by node, each node shares partitions with a
   expect(partners).toEqual(Array(9).fill(8));
 });
 
-test.each([
-  ['a node is replaced by one in a new rack', inRacks('a1 a2 a3 b1 b2 b3'), inRacks('a2 a3 b1 b2 b3 c1')],
-  ['a tiny node joins in a new rack', inRacks('a1 a2 b1 b2', 64), [...inRacks('a1 a2 b1 b2', 64), ...inRacks('c1')]],
-])('one plan spreads all partitions when %s', (_, before, roster) => {
-  const { table } = planPlacement({ roster, policies: three, table: initialTable(before, 16, three) });
-  expect(crowdedRows(table, roster)).toEqual([]);
-});
+test.each([['a node is replaced by one in a new rack', inRacks('a1 a2 a3 b1 b2 b3'), inRacks('a2 a3 b1 b2 b3 c1')]])(
+  'one plan spreads all partitions when %s',
+  (_, before, roster) => {
+    const { table } = planPlacement({ roster, policies: three, table: initialTable(before, 16, three) });
+    expect(crowdedRows(table, roster)).toEqual([]);
+  },
+);
 
 test('a replacement in another zone does not leave a rack unused', () => {
   const roster = ['a1', 'a1', 'a2', 'b1', 'b1'].map(([zone, rack], at) => rosterNode(`n${at}`, { zone, rack }));
@@ -151,4 +152,13 @@ test.each([
   const table = initialTable(inRacks('a1 a2 a3 b1 b2'), 16, three);
   const plan = planPlacement({ roster: inRacks(names), policies: three, table }, undefined, { [option]: ['c1'] });
   expect(previewMoves(table, plan.table).replicas.map(({ to }) => to)).not.toContain('c1');
+});
+
+test('a node whose share is below one replica gets none from a settled table, unless the plan is rack_aware', () => {
+  const before = inRacks('a1 a2 b1 b2', 64);
+  const roster = [...before, ...inRacks('c1')];
+  const table = initialTable(before, 16, three);
+  expect(previewMoves(table, planPlacement({ roster, policies: three, table }).table).replicas).toEqual([]);
+  const spread = planPlacement({ roster, policies: { ...three, strategy: 'rack_aware' }, table });
+  expect(crowdedRows(spread.table, roster)).toEqual([]);
 });

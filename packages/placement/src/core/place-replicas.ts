@@ -26,12 +26,11 @@ export function placeReplicas(layout: Layout): void {
 
 /**
  * A rack joins for as long as all its nodes wait for their shares, because a caller may plan again when only some moves
- * are done. A share below one replica asks for no move, so an empty rack also joins a table that is otherwise spread,
- * unless there are too few partitions to use all nodes.
+ * are done. A node whose share is below one replica does not wait: it looks the same in a table that an earlier release
+ * has settled, and an upgrade must move nothing.
  */
 function isRackJoining(layout: Layout, hasEmptyRack: boolean): boolean {
-  const { balancedShares, options, replicas, takers } = layout;
-  if (hasEmptyRack && layout.wasSpreadOverRacks && replicas.length >= takers.length) return true;
+  const { balancedShares, options } = layout;
   const isWaiting = (node: number): boolean => layout.relativeLoad(node, balancedShares[0]) < 1 - options.tolerance;
   return (hasEmptyRack || hasRackOf(layout, isWaiting)) && hasMoveForBalance(layout);
 }
