@@ -66,7 +66,8 @@ const holdsNothing = (): void => undefined;
 
 /** Serves the routes that have `config.shortPath`. Must be called before they are added. */
 export function addShortPath(server: HttpServer, parts: ShortPathParts): void {
-  const [reads, posts] = [new Map<string, KnownRoute>(), new Map<string, KnownRoute>()];
+  const reads = new Map<string, KnownRoute>();
+  const posts = new Map<string, KnownRoute>();
   server.addHook('onRoute', (route) => {
     // The framework adds a HEAD route with the same settings to each GET route.
     if (route.config?.shortPath === undefined || route.method === 'HEAD') return;

@@ -137,7 +137,8 @@ async function pace(
 
 /** Each connection stops at its first failure. Returns how many keys are left. */
 async function forgetAll({ mix, connections }: Run): Promise<number> {
-  let [next, forgotten] = [0, 0];
+  let next = 0;
+  let forgotten = 0;
   await Promise.all(
     connections.map(async (connection) => {
       while (next < mix.written && (await connection.forget(next++))) forgotten += 1;

@@ -15,7 +15,8 @@ export async function bench(cli: Cli, client: ApiClient, options: BenchOptions):
   const asked = client.with({ connections });
   const nodes = [asked, ...addresses.map((address) => asked.at(address))] as const;
   const total = Math.max(1, Math.floor((rate * duration) / 1_000));
-  const [stored, recalled] = [new Answers(), new Answers()];
+  const stored = new Answers();
+  const recalled = new Answers();
   const ids: string[] = [];
   let late = 0;
   let underWay = 0;
@@ -31,8 +32,8 @@ export async function bench(cli: Cli, client: ApiClient, options: BenchOptions):
       const node = nodes[at % nodes.length]!;
       underWay += 1;
       await answers.time(due, async () => {
-        if (isRecall) return void (await node.recall({ cue: { text: cueOf(at) }, spaces: [space] }));
-        ids.push((await node.store({ content: sentenceOf(at), memory_space: space })).id);
+        if (isRecall) await node.recall({ cue: { text: cueOf(at) }, spaces: [space] });
+        else ids.push((await node.store({ content: sentenceOf(at), memory_space: space })).id);
       });
       underWay -= 1;
       progress.update(at + 1, `${underWay} under way`);
@@ -72,7 +73,8 @@ async function forgetAll(client: ApiClient, ids: string[], space: string, atOnce
       try {
         await client.forget(id, space);
       } catch {
-        return void ids.push(id);
+        ids.push(id);
+        return;
       }
     }
   };

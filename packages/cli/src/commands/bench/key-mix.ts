@@ -11,8 +11,11 @@ export interface KeyRequest {
   readonly oldest: number;
 }
 
-const [readShare, updateShare] = [0.7, 0.25];
-const [textCount, wordsInText, wordCount] = [4_096, 38, 20_000];
+const readShare = 0.7;
+const updateShare = 0.25;
+const textCount = 4_096;
+const wordsInText = 38;
+const wordCount = 20_000;
 let texts: readonly string[] | undefined;
 
 /**
@@ -93,7 +96,8 @@ export class KeyMix {
   }
 
   #write(kind: 'update' | 'insert', key: number): KeyRequest {
-    const write = (this.#writes += 1);
+    this.#writes += 1;
+    const write = this.#writes;
     const open = this.#open.get(key) ?? new Set();
     this.#open.set(key, open.add(write));
     const [first = write] = open;
@@ -107,7 +111,8 @@ export class KeyMix {
 
 /** Invented words, of which a few are frequent and most are rare. */
 function inventTexts(random: Random): readonly string[] {
-  const [consonants, vowels] = ['bdfgklmnprstvz'.split(''), 'aeiou'.split('')];
+  const consonants = 'bdfgklmnprstvz'.split('');
+  const vowels = 'aeiou'.split('');
   const syllable = (): string => random.pick(consonants) + random.pick(vowels);
   const words = Array.from({ length: wordCount }, () => syllable() + syllable() + syllable());
   const word = (): string => words[Math.floor(wordCount ** random.float()) - 1]!;

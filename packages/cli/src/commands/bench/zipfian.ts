@@ -6,7 +6,8 @@
 const ranks = 1e10;
 const theta = 0.99;
 /** The sum of `1 / rank ** theta` over all ranks, and over the first two. */
-const [zeta, zetaOfTwo] = [26.469, 1 + 0.5 ** theta];
+const zeta = 26.469;
+const zetaOfTwo = 1 + 0.5 ** theta;
 const eta = (1 - (2 / ranks) ** (1 - theta)) / (1 - zetaOfTwo / zeta);
 
 /** @param uniform from 0 up to 1 */
