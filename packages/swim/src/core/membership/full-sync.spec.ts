@@ -94,6 +94,22 @@ test.each(['dead', 'left'])('a node that restarts with an earlier clock is told 
   ]);
 });
 
+test.each([
+  { incarnation: 0, told: [{ id: 'c', state: 'dead' }] },
+  { incarnation: 1, told: [] },
+])('a contacted member is told of a rumour of its death until it refutes: $incarnation', ({ incarnation, told }) => {
+  const bench = CoreHarness.joined(['b'], options);
+  bench.datagram(identity('b'), claim('c', 'dead'), claim('d', 'dead'));
+  const [{ stream }] = bench
+    .dispatch({ kind: 'join', request: 2, seeds: [addressOf('c')] })
+    .filter(({ kind }) => kind === 'open-stream');
+  const own = claim('c', 'alive', { incarnation });
+  const entries = [own, claim('d', 'alive')].map((entry) => ({ ...entry, metadataVersion: 0 }));
+  const digest = { kind: 'sync-digest', buckets: [], entries, more: false };
+  const sent = readable(bench.frame(stream, identity('c', incarnation), own, digest));
+  expect(sent.find(({ kind }) => kind === 'send-stream').says).toMatchObject([...told, { kind: 'sync-wants' }]);
+});
+
 test('pings of two members with other views start only one sync at a time', () => {
   const bench = CoreHarness.joined(['b', 'c'], options);
   bench.runWellMs(10_000);

@@ -144,7 +144,9 @@ export class FullSync {
     const isBehindUs = own
       ? compareClaims(own, roster.self.member) === 'older'
       : digest.buckets.includes(bucketOf(self));
-    const offers = isBehindUs ? [self, ...exchange.offers] : exchange.offers;
+    const offers = isBehindUs ? [self, ...exchange.offers] : [...exchange.offers];
+    // No exchange lists a rumour, but the peer must hear the one about itself to refute it.
+    if (roster.get(peer.id)?.isRumour) offers.unshift(peer.id);
     if (wants.length + offers.length === 0) return this.done(stream, conversation, peer.id, now);
     writer.sendFrame(stream, [...this.#entriesFor(offers, now), encodeMessage({ kind: 'sync-wants', ids: wants })]);
   }
