@@ -8,6 +8,8 @@ export interface Stage {
   readonly random: Random;
   readonly violations: string[];
   readonly broadcast: (life: Life, bytes?: number) => void;
+  /** Whether an earlier fault has hit the link between two members. Their connection may still lead through a relay. */
+  readonly wasDisturbed: (a: string, b: string) => boolean;
 }
 
 const leaveMsMax = 1_000;
@@ -97,18 +99,24 @@ async function joinAfterBurst({ sim, random, violations, broadcast }: Stage): Pr
   if (random.chance(0.5)) sim.crash(senders[0]!.name);
 }
 
-/** The handler of one member throws, hangs or blocks. A query names that member, and no other. */
-async function breakHandler({ sim, random, violations, broadcast }: Stage): Promise<void> {
+/**
+ * The handler of one member throws, hangs or blocks. A query names that member, and no other. A blocked member relays
+ * nothing either, and a request is sent only once, so the query may then also name the members behind it.
+ */
+async function breakHandler({ sim, random, violations, broadcast, wasDisturbed }: Stage): Promise<void> {
   const [broken, asker] = random.shuffle(sim.running) as [Life, Life];
   const { world } = sim;
-  const misbehave = random.pick([
-    () => Promise.reject(new Error('broken')),
-    () => new Promise<never>(() => undefined),
-    () => new Promise<never>(() => world.at(world.nowMs, () => world.node(broken.name).pause(6_000))),
-  ]);
+  const fail = () => Promise.reject(new Error('broken'));
+  const hang = () => new Promise<never>(() => undefined);
+  const block = () => new Promise<never>(() => world.at(world.nowMs, () => world.node(broken.name).pause(6_000)));
+  const misbehave = random.pick([fail, hang, block]);
+  const mayBeBehind = (name: string): boolean =>
+    misbehave === block && name !== broken.name && name !== asker.name && wasDisturbed(asker.name, name);
   const removers = sim.running.map((life) => life.node!.handle(life === broken ? misbehave : () => ''));
   let failed: string | undefined;
-  void asker.node!.query('', { timeoutMs: 500 }).then((result) => (failed = [...result.failed.keys()].join()));
+  void asker.node!.query('', { timeoutMs: 500 }).then((result) => {
+    failed = [...result.failed.keys()].filter((name) => !mayBeBehind(name)).join();
+  });
   await sim.run(600);
   if (failed !== broken.name) violations.push(`a query names ${failed} instead of ${broken.name}`);
   for (const life of sim.running) if (life !== broken) broadcast(life);

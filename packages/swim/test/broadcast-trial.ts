@@ -56,6 +56,8 @@ class Trial {
   readonly #violations: string[] = [];
   readonly #metadata = new MetadataWatch(this.#violations);
   readonly #pausedUntilMs = new Map<string, number>();
+  /** The links that the lasting fault has hit, by their two ends. */
+  #disturbedLinks: readonly (readonly string[])[] = [];
 
   constructor(seed: number) {
     this.#seed = seed;
@@ -114,6 +116,7 @@ class Trial {
     const [victim, other] = this.#random.shuffle(sim.running).map(({ name }) => name) as [string, string];
     const { link, protocol, isMutual } = this.#random.pick(lastingFaults);
     const far = protocol ? '*' : other;
+    this.#disturbedLinks = (protocol ? sim.names : [other]).map((name) => [name, victim]);
     // A closed port spares open connections, so these must first become idle.
     if (protocol === 'TCP') await sim.run(35_000);
     network.disturb(far, victim, link);
@@ -144,7 +147,9 @@ class Trial {
     }
     const first = this.#sent.length;
     const broadcast = (life: Life, bytes?: number): void => void this.#broadcast(life, bytes);
-    await story({ sim, random: this.#random, violations: this.#violations, broadcast });
+    const wasDisturbed = (a: string, b: string): boolean =>
+      this.#disturbedLinks.some((ends) => ends.includes(a) && ends.includes(b));
+    await story({ sim, random: this.#random, violations: this.#violations, broadcast, wasDisturbed });
     sim.world.network.heal();
     await sim.run(catchUpMs);
     this.#expectCaughtUp((number) => number >= first);

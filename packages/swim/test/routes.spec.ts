@@ -129,6 +129,14 @@ describe('a relayed request', () => {
     expect(await sim.ask('n0', 'n2')).toBe('n2');
   });
 
+  test('times out while its relay is blocked, and the next one takes the link that is back', async () => {
+    const sim = await relayed();
+    sim.world.network.heal();
+    sim.world.node('n1').pause(6_000);
+    expect(await sim.ask('n0', 'n2', 1_001)).toMatchObject({ code: 'deadline_exceeded' });
+    expect(await sim.ask('n0', 'n2', 100)).toBe('n2');
+  });
+
   test('ends on its relay, while later ones go directly again after the link is back', async () => {
     const sim = await relayed();
     const slow = sim.node('n0').request('n2', '15000', { topic: 'slow', timeoutMs: 20_000 });
