@@ -63,7 +63,7 @@ test('a deletion of unknown outcome is repeated only if it names its generation'
 test('a write to a key is repeated only with an idempotency key, and counts as one call', async () => {
   const sent: unknown[] = [];
   const write = async (_space, _what, { idempotencyKey = sent.length }) =>
-    sent[sent.push(idempotencyKey) - 2] === idempotencyKey ? stored : unknown;
+    sent.push(idempotencyKey) - 1 > sent.indexOf(idempotencyKey) ? stored : unknown;
   const options = optionsWith([], { store: write, forgetKey: write, getKey: async () => unknown });
   const clients = new KeyClients(options, new Drafts(options.random, [], () => 0));
   for (let moves = 0; moves < 30; moves++) await clients.move('notes', 'n1', {});

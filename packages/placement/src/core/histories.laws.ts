@@ -159,6 +159,6 @@ test('a node whose share is below one replica gets none from a settled table, un
   const roster = [...before, ...inRacks('c1')];
   const table = initialTable(before, 16, three);
   expect(previewMoves(table, planPlacement({ roster, policies: three, table }).table).replicas).toEqual([]);
-  const spread = planPlacement({ roster, policies: { ...three, strategy: 'rack_aware' }, table });
+  const spread = planPlacement({ roster, policies: three, table }, undefined, { strategy: 'rack_aware' });
   expect(crowdedRows(spread.table, roster)).toEqual([]);
 });
