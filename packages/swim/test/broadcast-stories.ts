@@ -106,6 +106,9 @@ async function joinAfterBurst({ sim, random, violations, broadcast }: Stage): Pr
 async function breakHandler({ sim, random, violations, broadcast, wasDisturbed }: Stage): Promise<void> {
   const [broken, asker] = random.shuffle(sim.running) as [Life, Life];
   const { world } = sim;
+  // A query asks the reachable members. The last fault has ended 5 s ago, and a lost route has 20 s to return.
+  const isListed = (): boolean => asker.node!.members.reachable.some(({ name }) => name === broken.name);
+  for (let seconds = 5; seconds < 20 && !isListed(); seconds++) await sim.run(1_000);
   const fail = () => Promise.reject(new Error('broken'));
   const hang = () => new Promise<never>(() => undefined);
   const block = () => new Promise<never>(() => world.at(world.nowMs, () => world.node(broken.name).pause(6_000)));
