@@ -21,7 +21,7 @@ options 'mode target-ops duration read-pct write-pct nodes min-nodes max-nodes s
 numbers duration ${target_ops:+target-ops} ${read_pct:+read-pct} ${write_pct:+write-pct} ${nodes:+nodes} ${keys:+keys}
 case $workload in
   recalls) [ -z "$keys" ] || wrong '--keys needs --workload keys' ;;
-  keys) [ -z "$read_pct$write_pct" ] && [ "$mode" != scaling ] || wrong '--workload keys takes no --read-pct, --write-pct or --mode scaling' ;;
+  keys) [[ -z $read_pct$write_pct && $mode != scaling ]] || wrong '--workload keys takes no --read-pct, --write-pct or --mode scaling' ;;
   *) wrong "the workload is recalls or keys, not $workload" ;;
 esac
 case $mode in

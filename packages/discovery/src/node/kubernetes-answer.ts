@@ -1,5 +1,6 @@
-/** The kind of Kubernetes object to list and watch. */
 import { objectOf } from '@engram/kernel/internal/values';
+
+/** The kind of Kubernetes object to list and watch. */
 export type KubernetesResource = 'pods' | 'endpointslices';
 
 /** The SWIM port of a pod or a slice: its number, or its name in the manifest. */
