@@ -11,7 +11,7 @@ import {
   type NodeState,
   type RosterNode,
 } from '@engram/placement/core';
-import { holdersIn, isVacating } from './leaving/leave-marks.js';
+import { asUnconfirmed, holdersIn, isVacating } from './leaving/leave-marks.js';
 import { hasOnlyGrown, newcomersIn } from './leaving/newcomers.js';
 
 /** Admin commands that change the map. Any node accepts them. Repeating a command changes nothing more. */
@@ -226,7 +226,8 @@ function decommission(map: ClusterMap, node: NodeId, force: boolean): CommandPla
       `Add ${wanted - left} more, or lower the factor to ${left - 1}${left < 3 ? ' (which tolerates no failure)' : ''}, or send force=true to accept ${left} ${left === 1 ? 'replica' : 'replicas'}.`,
     );
   }
-  return { kind: 'change', content: withState(map, node, 'decommissioning') };
+  const roster = map.roster.map((each) => (each.id === node ? asUnconfirmed(each) : each));
+  return { kind: 'change', content: withState({ ...map, roster }, node, 'decommissioning') };
 }
 
 function setPolicies(map: ClusterMap, policies: Partial<ClusterPolicies>): CommandPlan {

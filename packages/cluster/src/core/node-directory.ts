@@ -3,7 +3,7 @@ import type { ClusterMap, RosterNode } from '@engram/placement/core';
 import type { NodeInfo, SeenNode } from './cluster-messages.js';
 import { storagesOf } from './assignments.js';
 import { isKeptOutside } from './coordinator.js';
-import { hasDeparted, isVacating, mayShrinkCluster } from './leaving/leave-marks.js';
+import { hasDeparted, isUnconfirmed, isVacating, mayShrinkCluster } from './leaving/leave-marks.js';
 import { newcomersIn, provenIn } from './leaving/newcomers.js';
 
 /** How long after the start of this node a node of the map may be unknown to membership before it counts as failed. */
@@ -18,6 +18,7 @@ export class NodeDirectory {
   readonly #self: { readonly id: NodeId; readonly storageId: string };
   #seen: ReadonlyMap<NodeId, SeenNode> = new Map();
   #roster: ReadonlyMap<NodeId, RosterNode> = new Map();
+  #mapVersion = 0;
   #storages: ReadonlyMap<NodeId, string> = new Map();
   #newcomers: ReadonlySet<NodeId> = new Set();
   #isOnlyProven = false;
@@ -27,7 +28,7 @@ export class NodeDirectory {
   readonly #otherDisks = new Map<NodeId, Instant>();
   /** Failed nodes of the roster, and since when. */
   readonly #gone = new Map<NodeId, Instant>();
-  /** Nodes that have given no sign of life since this node saw them decommissioned, with the first tick after that. */
+  /** Nodes that have given no sign of life since they were decommissioned, with the first tick after this node learned of that. */
   readonly #silentLeavers = new Map<NodeId, Instant | undefined>();
   #since: Instant;
   /** When membership last changed. Undefined while `skipStabilization` is in effect. */
@@ -130,10 +131,24 @@ export class NodeDirectory {
     this.#newcomers = newcomersIn(map);
     this.#isOnlyProven = provenIn(map).every(({ id }) => id === this.#self.id);
     this.#voters = isKeptOutside(map) ? [] : map.voters.map(({ id }) => id);
-    const staying = map.roster.filter(({ id }) => this.#roster.has(id) && !this.isLeavingForGood(id));
+    for (const node of map.roster) if (node.state === 'decommissioning') this.#noteLeaver(node, map.version);
     this.#roster = new Map(map.roster.map((node) => [node.id, node]));
-    for (const { id } of staying) this.#silentLeavers.set(id, undefined);
+    this.#mapVersion = map.version;
     for (const id of this.#silentLeavers.keys()) if (!this.isLeavingForGood(id)) this.#silentLeavers.delete(id);
+  }
+
+  /**
+   * Compares a decommissioned node with its entry in the previous map. A node that has restarted or missed maps knows only from
+   * the mark whether the leaver has lived since. Releases up to 0.7.0 set no mark, so their commands must be witnessed.
+   */
+  #noteLeaver(node: RosterNode, version: number): void {
+    const before = this.#roster.get(node.id);
+    if (before?.state === 'decommissioning') {
+      if (isUnconfirmed(before) && !isUnconfirmed(node)) this.heardFrom(node.id);
+      return;
+    }
+    const isWitnessed = before !== undefined && version <= this.#mapVersion + 1;
+    if (isUnconfirmed(node) || isWitnessed) this.#silentLeavers.set(node.id, undefined);
   }
 
   heardFrom(id: NodeId): void {

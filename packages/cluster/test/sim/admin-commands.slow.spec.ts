@@ -118,6 +118,18 @@ describe('decommissioning a node', () => {
     },
   );
 
+  test('that is dead ends promptly, although all other nodes restart after the command', async () => {
+    const cluster = await formed({ seed: 21, nodes: 4, partitions: 4 });
+    await fill(cluster, 'before');
+    cluster.node('n4').kill('power');
+    await ask(cluster, { kind: 'decommission', node: id('n4'), force: false });
+    expect(stateOf(cluster, 'n4')).toBe('decommissioning');
+    for (const name of ['n1', 'n2', 'n3']) cluster.node(name).kill('power');
+    for (const name of ['n1', 'n2', 'n3']) cluster.node(name).restart();
+    expect(await cluster.until(() => cluster.driver('n1')?.map()?.roster.length === 3, 30_000)).toBe(true);
+    await expectEverywhere(cluster, 'before');
+  });
+
   test('continues under writes, and refuses none of them for longer than a handover takes', async () => {
     const cluster = await formed({ seed: 3, nodes: 4, partitions: 8 });
     await ask(cluster, { kind: 'decommission', node: id('n4'), force: false });

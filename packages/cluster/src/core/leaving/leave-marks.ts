@@ -5,7 +5,14 @@
  * release removes it when it returns, because it registers its addresses at each start.
  */
 import type { NodeId } from '@engram/kernel';
-import { contentOf, replicasOf, type ClusterMap, type MapContent, type RosterNode } from '@engram/placement/core';
+import {
+  addressesMax,
+  contentOf,
+  replicasOf,
+  type ClusterMap,
+  type MapContent,
+  type RosterNode,
+} from '@engram/placement/core';
 
 /**
  * | mark | the node counts for majorities | its vote and replicas move |
@@ -52,6 +59,16 @@ export function returns({ addresses }: RosterNode): boolean {
 export function withReturnOf(map: MapContent, id: NodeId): MapContent {
   const noted = (node: RosterNode): RosterNode => ({ ...node, addresses: { ...node.addresses, returns: 'yes' } });
   return { ...map, roster: map.roster.map((node) => (node.id === id ? noted(node) : node)) };
+}
+
+/** Whether the node has not registered since it was decommissioned, which a live one does as soon as it learns of that. */
+export function isUnconfirmed(node: RosterNode | undefined): boolean {
+  return node?.addresses['decommission'] === 'unconfirmed';
+}
+
+export function asUnconfirmed(node: RosterNode): RosterNode {
+  if (Object.keys(node.addresses).length >= addressesMax) return node;
+  return { ...node, addresses: { ...node.addresses, decommission: 'unconfirmed' } };
 }
 
 /** The map that voters and moves are planned for. It is never stored, because a decommissioned node could not return. */

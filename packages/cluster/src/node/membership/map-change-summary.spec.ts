@@ -48,6 +48,14 @@ test.each([
   [{ kind: 'node-removed', node: { id: a } }, 'a left the roster'],
   [{ kind: 'node-changed', before: { state: 'active' }, node: { id: a, state: 'active' } }, 'a has other addresses'],
   [
+    {
+      kind: 'node-changed',
+      before: { state: 'decommissioning', addresses: { decommission: 'unconfirmed' } },
+      node: { id: a, state: 'decommissioning', addresses: {} },
+    },
+    'a confirms its decommission',
+  ],
+  [
     { kind: 'policies-changed', policies: { followersWanted: 2, ack: 'all', partitionPolicy: 'majority' } },
     'policies are factor 2, ack all, partition majority',
   ],

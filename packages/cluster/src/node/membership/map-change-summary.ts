@@ -1,4 +1,5 @@
-import type { MapChange } from '@engram/placement';
+import type { MapChange, RosterNode } from '@engram/placement';
+import { isUnconfirmed } from '../../core/leaving/leave-marks.js';
 
 /**
  * Summarizes the changes of a map in one line for people: `n2 took over 171 partitions from n3`. Changes of the
@@ -17,11 +18,9 @@ export function summarizeMapChanges(changes: readonly MapChange[]): string {
         lines.push(`${change.node.id} left the roster`);
         break;
       case 'node-changed':
-        lines.push(
-          change.before.state === change.node.state
-            ? `${change.node.id} has other addresses`
-            : `${change.node.id} is ${change.node.state}`,
-        );
+        if (change.before.state !== change.node.state) lines.push(`${change.node.id} is ${change.node.state}`);
+        else if (isConfirmation(change.before, change.node)) lines.push(`${change.node.id} confirms its decommission`);
+        else lines.push(`${change.node.id} has other addresses`);
         break;
       case 'voters-changed':
         lines.push(`voters are ${change.voters.map(({ id }) => id).join(', ')}`);
@@ -59,4 +58,8 @@ export function summarizeMapChanges(changes: readonly MapChange[]): string {
     ...lines,
     ...[...counts].map(([what, times]) => what.replace('#', `${times} ${times === 1 ? 'partition' : 'partitions'}`)),
   ].join('; ');
+}
+
+function isConfirmation(before: RosterNode, after: RosterNode): boolean {
+  return after.state === 'decommissioning' && isUnconfirmed(before) && !isUnconfirmed(after);
 }
