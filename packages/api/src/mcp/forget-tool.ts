@@ -1,7 +1,7 @@
 /** The tool `forget`. It deletes the ids that it is given and what Engram has derived from them, and names what resembles them. */
+import { distinct } from '@engram/kernel/internal/values';
 import { z } from 'zod';
 import { previousVersionOf, withDerivedMemories } from '../derived-memories.js';
-import { groupBy } from '../group-by.js';
 import { inBatches } from '../in-batches.js';
 import { laterValueOf, type Project } from '../origins.js';
 import { hasOnlyTags, textKey, type Copy } from '../repeats/copies.js';
@@ -177,8 +177,11 @@ async function adviceAbout(
   const versions = await inBatches(groups.flat(), callsAtOnce, (memory) =>
     returnedVersion(get, remaining, memory).catch(unlessBug),
   );
-  const returned = distinct(versions.filter((version) => version !== undefined));
-  const texts = groupBy(targets, ({ content }) => textKey(content)).map(([first]) => first!);
+  const returned = distinct(
+    versions.filter((version) => version !== undefined),
+    ({ id }) => id,
+  );
+  const texts = distinct(targets, ({ content }) => textKey(content));
   const found = await inBatches(texts, callsAtOnce, async (target) => {
     const lookalikes = await lookalikesOf(search, target, going, (text) => core.analyse(text).terms).catch(unlessBug);
     const inReach = (others: readonly Copy[]): Copy[] => others.filter((other) => isInReach(other, target, project));
@@ -192,12 +195,20 @@ async function adviceAbout(
   const sameText = found.flatMap((each) => each.sameText);
   const offered = found.flatMap((each) => each.offered).filter((copy) => !returned.some(({ id }) => id === copy.id));
   const isNamed = ({ id }: Copy): boolean => [...sameText, ...returned].some((other) => other.id === id);
-  const similar = distinct(found.flatMap((each) => each.similar)).filter((other) => !isNamed(other));
+  const similar = distinct(
+    found.flatMap((each) => each.similar),
+    ({ id }) => id,
+  ).filter((other) => !isNamed(other));
   const warning = sentences(
     ...returned.map(warningOfReturned),
     warningOfCopies('the same text', sameText, offered, where),
     warningOfLookalikes('a similar text', similar),
-    warningOfMentions(distinct(found.flatMap((each) => each.chats))),
+    warningOfMentions(
+      distinct(
+        found.flatMap((each) => each.chats),
+        ({ id }) => id,
+      ),
+    ),
     found.some(({ isComplete }) => !isComplete) &&
       'Not all memories could be searched for its text. Recall it to check.',
   );
@@ -216,8 +227,4 @@ async function returnedVersion(
 ): Promise<Copy | undefined> {
   const older = await previousVersionOf(get, forgotten);
   return older !== undefined && (await latestVersionOf(search, older)) === older ? older : undefined;
-}
-
-function distinct(memories: readonly Copy[]): Copy[] {
-  return groupBy(memories, ({ id }) => id).map(([first]) => first!);
 }
