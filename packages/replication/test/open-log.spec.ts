@@ -8,7 +8,7 @@ import { openWriteAheadLog, type DurableLog } from '../src/index.js';
 import { Connection } from '../src/node/log/connection.js';
 import { LogHandle } from '../src/node/log/log-handle.js';
 import { settingsOf } from '../src/node/log/settings.js';
-import { SimulatedFileSystem } from '../src/testing/index.js';
+import { SimulatedFileSystem, systemError } from '../src/testing/index.js';
 import { addresses, keyOf, open, take } from './open-logs.js';
 import { temporaryDirectory } from './temporary-directory.js';
 
@@ -107,6 +107,21 @@ test('a failed disk stops appends and readers', async () => {
   expect(log.status().problem).toContain('EIO');
 });
 
+test.each([
+  ['saveCursor', (log) => log.saveCursor('mailer', 1)],
+  ['deleteCursor', (log) => log.deleteCursor('mailer')],
+  ['trim', (log) => log.trim(1)],
+])('%s reports an earlier failure of the disk, although that works again', async (_, call) => {
+  const files = new SimulatedFileSystem();
+  const log = await openInMemory(files);
+  await log.append('one');
+  files.fails = true;
+  await log.append('two').catch(() => undefined);
+  files.fails = false;
+
+  await expect(call(log)).rejects.toMatchObject({ code: 'log_failed' });
+});
+
 test('a directory that is in use, damaged or of another kind is refused', async () => {
   const [directory, plain] = [await temporaryDirectory(), await temporaryDirectory()];
   await (await openWriteAheadLog({ directory: plain })).close();
@@ -179,6 +194,20 @@ test('a trim outlasts a power cut, and no cursor can be saved before it', async 
   expect(again.status()).toMatchObject({ first: 21, last: 30 });
   await expect(again.saveCursor('late', 19)).rejects.toThrow('from 20 to 30');
 });
+
+test.each(['rename', 'remove'])(
+  'a trim that fails at a %s leaves a log that opens, and can be repeated',
+  async (step) => {
+    const { files, log, afterPowerCut } = await withManySegments();
+    files[step] = () => Promise.reject(systemError('EACCES'));
+    await expect(log.trim(20)).rejects.toThrow('EACCES');
+    delete files[step];
+
+    expect(await take(await openInMemory(afterPowerCut()), 10, 21)).toHaveLength(10);
+    expect(await log.trim(20)).toBe(21);
+    expect((await openInMemory(afterPowerCut())).status()).toMatchObject({ first: 21, last: 30 });
+  },
+);
 
 test('a log that has lost its oldest segment, or an end that was durable, is refused', async () => {
   const { log, afterPowerCut } = await withManySegments();

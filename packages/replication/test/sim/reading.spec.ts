@@ -248,6 +248,10 @@ describe('fetchSnapshot', () => {
     const { position, bytes } = await log.fetchSnapshot();
     return `${position} ${await buffer(bytes)}`;
   };
+  async function* stalled() {
+    yield 'half';
+    await new Promise(() => {});
+  }
 
   test('it gets the bytes of the primary, and their position', async () => {
     const { c } = await threeReplicas({ snapshot: () => ({ position: 1, bytes: ['ro', Buffer.from('ws')] }) });
@@ -286,6 +290,28 @@ describe('fetchSnapshot', () => {
     }
     const { c } = await threeReplicas({ snapshot: () => ({ position: 1, bytes: broken() }) });
     expect((await c.call(fetch)).message).toContain('the store is unreadable');
+  });
+
+  test.for([
+    ['waits for the position', () => new Promise(() => {})],
+    ['waits for bytes', () => ({ position: 1, bytes: stalled() })],
+  ])('an abort ends a call that %s, and tells the supplier', async ([, supply]) => {
+    const [stop, supplied] = [new AbortController(), []];
+    const { c, wait } = await threeReplicas({ snapshot: ({ signal }) => (supplied.push(signal), supply()) });
+    const outcome = c.begin(async (log) => buffer((await log.fetchSnapshot({ signal: stop.signal })).bytes));
+    await wait(200);
+    await c.call(async () => stop.abort(new Error('stopped')));
+    expect(await outcome()).toBe(stop.signal.reason);
+    await wait(100);
+    expect(supplied.map(({ aborted }) => aborted)).toEqual([true]);
+  });
+
+  test('a supplier that has died while nobody was reading fails the next read', async () => {
+    const { a, c, wait } = await threeReplicas({ snapshot: () => ({ position: 1, bytes: stalled() }) });
+    const { bytes } = await c.call((log) => log.fetchSnapshot());
+    a.kill();
+    await wait(1_000);
+    expect(await c.call(() => buffer(bytes))).toMatchObject({ code: 'unavailable' });
   });
 
   test('the entries after it are kept until the receiver follows', async () => {

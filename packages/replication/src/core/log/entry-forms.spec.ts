@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { decodeEntry, encodeEntry, encodeList, withoutEnvelope } from './entry-forms.js';
+import { decodeEntry, encodeEntry, encodeList, envelopeOf, withoutEnvelope, writeEnvelope } from './entry-forms.js';
 import { decodeForwardMessage, encodeForwardMessage } from './forward-messages.js';
 
 const [x, empty] = [Uint8Array.of(120), new Uint8Array()];
@@ -16,6 +16,12 @@ test('the entries of a list end at the place of its record', () => {
       { seq: 9, bytes: x },
     ],
   });
+});
+
+test.each([255, 256, 2 ** 31, 2 ** 32 - 1, 2 ** 32, 2 ** 48 - 1])('an envelope keeps the number %i', (number) => {
+  const [operation, envelope] = [encodeEntry(x), { isWeak: false, writer: number, serial: number }];
+  writeEnvelope(operation, envelope);
+  expect(envelopeOf(operation)).toMatchObject(envelope);
 });
 
 test('an unknown form is refused', () => {

@@ -23,6 +23,25 @@ test('an append whose signal has aborted already appends nothing', async () => {
   expect(await log.append('first')).toBe(1);
 });
 
+test('an append that is aborted in the turn of its call appends nothing, unlike its neighbour', async () => {
+  const log = await open();
+  const stop = new AbortController();
+  const aborted = log.append('never', { signal: stop.signal }).catch(() => undefined);
+  const neighbour = log.append('first');
+  stop.abort();
+  expect(await Promise.all([aborted, neighbour])).toEqual([undefined, 1]);
+});
+
+test.each(['follow', 'read'])('an abort ends %s between two entries that it has already read', async (method) => {
+  const log = await open();
+  await log.append(['one', 'two']);
+  const stop = new AbortController();
+  const entries = log[method](1, { signal: stop.signal });
+  await entries.next();
+  stop.abort(new Error('stopped'));
+  await expect(entries.next()).rejects.toThrow('stopped');
+});
+
 test('an abort during the opening frees the port', async () => {
   const options = { name: 'a', peers: await addresses('a', 'b') };
   const stop = new AbortController();
