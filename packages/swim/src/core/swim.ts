@@ -12,23 +12,23 @@ import {
 import { earliest } from '@engram/kernel/internal/timing';
 import { ageMs, isReachable } from './membership/claims.js';
 import { ClusterIdentity } from './membership/cluster-identity.js';
-import { clusterTagOf, decodePacket, encodeMessage, type DecodeLimits } from './transport/codec.js';
 import { withEpoch, withGeneration, withOldName, type ByEpoch } from './deprecated.js';
 import { ReconnectTargets } from './membership/reconnect-targets.js';
 import { FullSync } from './membership/full-sync.js';
 import { IdConflictCheck } from './membership/id-conflict-check.js';
+import { Inbound } from './inbound.js';
 import { later } from './instants.js';
 import { Joining } from './membership/joining.js';
-import { ClaimReducer, type ClaimSource } from './membership/claim-reducer.js';
+import { ClaimReducer } from './membership/claim-reducer.js';
 import { Leaving } from './membership/leaving.js';
 import { stallWeight } from './membership/local-health.js';
 import { noMetadata, type Address, type Identity, type Member, type MembershipView } from './membership/member.js';
-import type { Rejection, RequestId, StreamId, SwimEffect, SwimEvent } from './messages.js';
+import type { RequestId, StreamId, SwimEffect, SwimEvent } from './messages.js';
 import { checkMetadata, metadataHash, ownMetadata } from './membership/metadata.js';
 import { MetadataPulls } from './membership/metadata-pulls.js';
 import { Newcomers } from './membership/newcomers.js';
 import { GossipQueue } from './membership/gossip-queue.js';
-import { OpenStreams, type StreamPurpose, type ConflictCheckPurpose } from './transport/open-streams.js';
+import { OpenStreams } from './transport/open-streams.js';
 import { resolveSwimOptions, type ResolvedSwimOptions, type SwimOptions } from './options.js';
 import { LocalMember } from './membership/local-member.js';
 import { PacketWriter } from './transport/packet-writer.js';
@@ -38,16 +38,11 @@ import { Relays } from './membership/relays.js';
 import { SeedContacts, seedsPerJoin } from './membership/seed-contacts.js';
 import { VersionedMembers } from './membership/versioned-members.js';
 import type { SwimStats } from './stats.js';
-import { decodeShortProbe, offersShortProbes, shortName, type ShortProbe } from './membership/short-probe.js';
 import { StallGuard } from './membership/stall-guard.js';
 import { Suspicions } from './membership/suspicions.js';
 import { SwimContext, type Phase } from './swim-context.js';
 import { checkSelf, type SwimSelf } from './swim-self.js';
 import { UserMessages } from './broadcasts/user-messages.js';
-import type { Channel, Claim, Packet, WireMessage } from './transport/wire.js';
-
-/** Limit of received datagrams. Other nodes may be configured to send larger datagrams than this one. */
-const datagramAcceptedBytesMax = 8_192;
 
 /**
  * SWIM (Das, Gupta, Motivala, 2002) with Lifeguard (Dadgar, Phillips, Currey, 2017) as a state machine: cluster
@@ -63,7 +58,7 @@ const datagramAcceptedBytesMax = 8_192;
  * - A suspicion is timed from the unanswered probe. A few random members probe the suspect at once, so a real death
  *   is confirmed within the minimum suspicion timeout.
  *
- * This class dispatches events to its parts:
+ * This class dispatches commands and timers to its parts, and `inbound.ts` does so for what other members send:
  *
  *     prober             probes one member per period          relays         probe for other members
  *     claim-reducer      merges claims into the view           suspicions     time out suspects
@@ -75,7 +70,6 @@ const datagramAcceptedBytesMax = 8_192;
  */
 export class SwimCore implements Core<SwimEvent, SwimEffect> {
   readonly #context: SwimContext;
-  readonly #limits: DecodeLimits;
   readonly #cluster: ClusterIdentity;
   readonly #id: NodeId;
   readonly #roster: VersionedMembers;
@@ -97,6 +91,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
   readonly #sync: FullSync;
   readonly #userMessages: UserMessages;
   readonly #stalls: StallGuard;
+  readonly #inbound: Inbound;
 
   #leaving: Leaving | undefined;
   #isolated = false;
@@ -113,11 +108,6 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     const context = new SwimContext(resolved, random);
     const identity: Identity = { id: self.id, generation: self.generation, incarnation: 0 };
     this.#context = context;
-    this.#limits = {
-      datagramBytesMax: datagramAcceptedBytesMax,
-      streamBytesMax: resolved.streamBytesMax,
-      metadataBytesMax: resolved.metadataBytesMax,
-    };
     this.#id = self.id;
     this.#roster = rosterOf(context, self, identity);
     this.#contacts = new ReconnectTargets(self.address, resolved.addressesMax);
@@ -162,6 +152,28 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
       own: this.#own,
     });
     this.#userMessages = new UserMessages(context, self.id, this.#roster, this.#news, this.#writer, this.#streams);
+    this.#inbound = new Inbound({
+      context,
+      cluster: this.#cluster,
+      roster: this.#roster,
+      news: this.#news,
+      writer: this.#writer,
+      streams: this.#streams,
+      prober: this.#prober,
+      refusals: this.#refusals,
+      relays: this.#relays,
+      newcomers: this.#newcomers,
+      pulls: this.#pulls,
+      judgement: this.#judgement,
+      own: this.#own,
+      inquiry: this.#inquiry,
+      joining: this.#joining,
+      sync: this.#sync,
+      userMessages: this.#userMessages,
+      leaving: () => this.#leaving,
+      onLeft: (leaving) => this.#left(leaving),
+      onSuperseded: (generation, address) => this.#superseded(generation, address),
+    });
   }
 
   /** All members as of the last change event. Returns the same object until the next change. */
@@ -255,12 +267,12 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
         return this.#onWake(now);
       case 'datagram-received':
         this.#own.received(now);
-        return this.#onDatagram(event.from, event.bytes, now);
+        return this.#inbound.datagram(event.from, event.bytes, now);
       case 'stream-received':
         this.#own.received(now);
-        return this.#onFrame(event.stream, event.from, event.bytes, now);
+        return this.#inbound.frame(event.stream, event.from, event.bytes, now);
       case 'stream-closed':
-        return this.#streamOver(event.stream, event.reason, now);
+        return this.#inbound.streamOver(event.stream, event.reason, now);
       case 'join':
         return this.#join(event, now);
       case 'leave':
@@ -308,7 +320,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     if (refusing) this.#judgement.suspectUnanswered(refusing.id, refusing.since, now);
     for (const id of this.#suspicions.due(now)) this.#judgement.declareDead(id, now);
     this.#relays.due(now);
-    for (const stream of this.#streams.due(now)) this.#streamLate(stream, now);
+    for (const stream of this.#streams.due(now)) this.#inbound.streamLate(stream, now);
     this.#pulls.due(now);
     this.#own.refuteWhenDue(now);
     if (this.#leaving && this.#leaving.tryAt <= now) this.#sayGoodbye(this.#leaving, now);
@@ -384,7 +396,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
   }
 
   #inquireOn(now: Instant): void {
-    for (const stream of this.#streams.due(now)) this.#streamLate(stream, now);
+    for (const stream of this.#streams.due(now)) this.#inbound.streamLate(stream, now);
     this.#inquiry.endWhenDue(now);
   }
 
@@ -429,6 +441,11 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     this.#silence('left', 'the node has left');
   }
 
+  #superseded(generation: number, address: Address): void {
+    this.#context.emit(withEpoch({ kind: 'superseded' as const, generation, address }));
+    this.#silence('superseded', `a newer process runs as ${this.#id}`);
+  }
+
   /** Ends everything in progress. The view stays as it was last seen. */
   #silence(phase: 'left' | 'superseded', reason: string): void {
     this.#context.phase = phase;
@@ -446,341 +463,6 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
       if (conversation.purpose === 'message') this.#context.refuse(conversation.request, 'shutting_down', reason);
     this.#suspicions.rest();
     this.#joining.abandon('shutting_down', reason);
-  }
-
-  // ── Received data ────────────────────────────────────────────────────────────────────────────────────────────────
-
-  #onDatagram(from: Address, bytes: Uint8Array, now: Instant): void {
-    const short = this.#context.isActive ? decodeShortProbe(bytes) : undefined;
-    if (short?.kind === 'short-ping') return this.#answerShortPing(short, from, now);
-    if (short) return this.#prober.ackedShortly(short.seq, short.wantsPing, now);
-    const packet = this.#decode(from, bytes, 'datagram', false, now);
-    if (typeof packet === 'string') return;
-    const sender = packet.from;
-    // The sender belongs to a cluster, and this node knows no cluster id. It accepts an id only on a stream of its
-    // own.
-    if (this.#cluster.id === undefined && clusterTagOf(bytes) !== 0) this.#sync.beginWithStranger(from, now);
-    // Process claims first, so that an answer already contains their result, such as a refutation.
-    for (const message of packet.messages) if (message.kind === 'claim') this.#hear(message, 'gossip', now);
-    for (const message of packet.messages) {
-      switch (message.kind) {
-        case 'claim':
-        case 'cluster-id':
-          break;
-        case 'ping':
-          this.#answerPing(message, sender, from, bytes.length, now);
-          break;
-        case 'ping-req':
-          this.#relays.begin(message, sender, from, bytes.length, now);
-          break;
-        case 'ack':
-          if (offersShortProbes(bytes) && this.#prober.isAbout(message.seq, sender.id))
-            this.#prober.offeredShortProbes(sender);
-          this.#onAck(message, sender, from, now);
-          break;
-        case 'nack':
-          this.#prober.nacked(message.seq, sender.id);
-          break;
-        case 'broadcast':
-          this.#userMessages.hearBroadcast(message, now);
-          break;
-        case 'message':
-          this.#userMessages.hearDatagram(sender, message, from);
-          break;
-        default:
-          this.#context.reject('misplaced', from);
-      }
-    }
-  }
-
-  /** All received claims pass through here. There is no other way for a packet to change known members. */
-  #hear(claim: Claim, via: ClaimSource, now: Instant): void {
-    if (claim.id === this.#id) this.#own.hear(claim, now);
-    else this.#judgement.receive(claim, via, now);
-  }
-
-  /** Returns a packet that is meant for this node, or the reason for its rejection, which is reported already. */
-  #decode(from: Address, bytes: Uint8Array, channel: Channel, isAnswer: boolean, now: Instant): Packet | Rejection {
-    const outcome = this.#context.isActive
-      ? decodePacket(bytes, this.#cluster.header, channel, this.#limits)
-      : { kind: 'rejected' as const, reason: 'not-joined' as const };
-    const packet =
-      outcome.kind === 'packet'
-        ? this.#cluster.admit(outcome.packet, clusterTagOf(bytes), isAnswer, now)
-        : outcome.reason;
-    if (typeof packet === 'string') this.#context.reject(packet, from);
-    return packet;
-  }
-
-  #answerPing(
-    ping: Extract<WireMessage, { kind: 'ping' }>,
-    sender: Identity,
-    from: Address,
-    askedBytes: number,
-    now: Instant,
-  ): void {
-    if (ping.target !== this.#id) return this.#context.reject('misdirected', from);
-    const ack = encodeMessage({ kind: 'ack', seq: ping.seq, unknownSender: this.#isStranger(sender) });
-    this.#writer.answer(
-      from,
-      ack,
-      this.#judgement.claimAgainst(sender.id, now),
-      this.#writer.budget(sender.id, from, askedBytes),
-    );
-    if (ping.view === 0) return;
-    if (ping.view === this.#roster.table.fingerprint) this.#sync.agreed(now);
-    else this.#sync.beginEarly(sender.id, this.#news.claimsQueued > 0, now);
-  }
-
-  #answerShortPing(
-    { seq, target, view }: Extract<ShortProbe, { kind: 'short-ping' }>,
-    from: Address,
-    now: Instant,
-  ): void {
-    const { header } = this.#cluster;
-    // The sender may not know the id of the cluster yet.
-    const knowsCluster = target === shortName(this.#id, header);
-    if (!knowsCluster && target !== shortName(this.#id, header, 0)) return this.#context.reject('misdirected', from);
-    const isAgreed =
-      knowsCluster &&
-      view === this.#roster.table.fingerprint &&
-      this.#writer.hasNoNews &&
-      !this.#judgement.hasAccusations;
-    this.#writer.sendShort(from, { kind: 'short-ack', seq, wantsPing: !isAgreed });
-    if (isAgreed) this.#sync.agreed(now);
-  }
-
-  /**
-   * True if the sender should start a full sync: this node lacks its current identity, or knows a later start with
-   * its id.
-   */
-  #isStranger(sender: Identity): boolean {
-    const record = this.#roster.get(sender.id);
-    if (!record || !isReachable(record.member) || record.member.generation !== sender.generation) return true;
-    // Only a member itself raises its incarnation, so a sender with a lower one is not the member that this node
-    // knows.
-    return record.member.incarnation > sender.incarnation;
-  }
-
-  #onAck(
-    { seq, unknownSender: stranger }: Extract<WireMessage, { kind: 'ack' }>,
-    sender: Identity,
-    from: Address,
-    now: Instant,
-  ): void {
-    if (this.#relays.acked(seq, sender)) return;
-    if (this.#leaving) return this.#goodbyeHeard(this.#leaving, seq, sender.id, now);
-    this.#refusals.acked(seq);
-    const newcomer = this.#newcomers.answered(seq, sender.id, now);
-    if (newcomer) this.#judgement.welcome(newcomer, now);
-    const isAnswer = newcomer !== undefined || this.#prober.isAbout(seq, sender.id);
-    this.#prober.acked(seq, sender.id, 'acked', now);
-    if (!isAnswer) return;
-    this.#judgement.clearSuspicion(sender.id);
-    if (stranger || this.#isStranger(sender)) this.#sync.beginWithStranger(from, now);
-  }
-
-  #goodbyeHeard(leaving: Leaving, seq: number, by: NodeId, now: Instant): void {
-    leaving.acked(seq, by);
-    if (leaving.isOver(now)) this.#left(leaving);
-  }
-
-  // ── Streams ──────────────────────────────────────────────────────────────────────────────────────────────────────
-
-  #onFrame(stream: StreamId, from: Address, bytes: Uint8Array, now: Instant): void {
-    const conversation = this.#streams.get(stream);
-    if (stream > 0 && !conversation) return;
-    if (
-      conversation?.purpose === 'inquiry' ||
-      conversation?.purpose === 'namesake' ||
-      conversation?.purpose === 'namesake-metadata'
-    )
-      return this.#answered(stream, conversation, from, bytes, now);
-    if (!conversation && this.#context.phase === 'idle') return this.#declineFrame(stream, from, bytes, now);
-    const packet = this.#decode(from, bytes, 'stream', conversation !== undefined, now);
-    if (typeof packet === 'string') return this.#refuseFrame(stream, packet, now);
-    this.#news.isPaused = conversation?.purpose === 'sync' && conversation.joining;
-    this.#judgement.beginFrame();
-    // Claims beyond one step of a full sync were not requested.
-    let askedFor = conversation?.purpose === 'sync' ? 2 * this.#context.options.syncEntriesMax : 0;
-    for (const message of packet.messages)
-      if (message.kind === 'claim')
-        this.#hear(message, message.id === packet.from.id || askedFor-- > 0 ? 'first-hand' : 'sync', now);
-    if (conversation) this.#goOn(stream, conversation, packet, now);
-    else this.#serve(stream, packet, from, now);
-    this.#news.isPaused = false;
-    this.#judgement.endFrame();
-  }
-
-  /**
-   * Handles an answer to the id conflict check. A node that has not joined takes neither members nor a cluster id
-   * from it.
-   */
-  #answered(
-    stream: StreamId,
-    conversation: ConflictCheckPurpose,
-    from: Address,
-    bytes: Uint8Array,
-    now: Instant,
-  ): void {
-    const outcome = decodePacket(bytes, this.#cluster.header, 'stream', this.#limits);
-    if (outcome.kind === 'packet') {
-      this.#streams.end(stream);
-      return this.#inquiry.heard(conversation, outcome.packet, now);
-    }
-    this.#context.reject(outcome.reason, from);
-    this.#closeStream(stream);
-    this.#streamOver(stream, outcome.reason, now);
-  }
-
-  /** A node that has not joined serves no stream. It lets a joining peer tell that from a wrong cluster name. */
-  #declineFrame(stream: StreamId, from: Address, bytes: Uint8Array, now: Instant): void {
-    const outcome = decodePacket(bytes, this.#cluster.header, 'stream', this.#limits);
-    const reason = outcome.kind === 'packet' ? 'not-joined' : outcome.reason;
-    this.#context.reject(reason, from);
-    if (outcome.kind === 'packet' && outcome.packet.messages.some(({ kind }) => kind === 'sync-buckets'))
-      this.#writer.sendEmptyFrame(stream);
-    this.#refuseFrame(stream, reason, now);
-  }
-
-  #refuseFrame(stream: StreamId, reason: Rejection, now: Instant): void {
-    // The header alone shows a node of another cluster or version what it has reached, so that its join fails with a
-    // clear reason.
-    const isStranger = reason === 'other-cluster' || reason === 'other-cluster-id' || reason === 'other-version';
-    if (isStranger && !this.#streams.get(stream))
-      this.#context.emit({ kind: 'send-stream', stream, bytes: this.#cluster.header });
-    this.#closeStream(stream);
-    this.#streamOver(stream, reason, now);
-  }
-
-  /** Answers a frame on a stream that another node opened. Keeps no state between frames. */
-  #serve(stream: StreamId, packet: Packet, from: Address, now: Instant): void {
-    for (const message of packet.messages) {
-      switch (message.kind) {
-        case 'claim':
-        case 'cluster-id':
-          break;
-        case 'ping':
-          return this.#servePing(stream, message, packet.from, from, now);
-        case 'message':
-          return this.#userMessages.hearFrame(stream, packet.from, message, from);
-        case 'sync-buckets':
-          return this.#sync.serveBuckets(stream, packet, message.fingerprints, now);
-        case 'sync-wants':
-          return this.#sync.serveWants(stream, packet.from.id, message.ids, now);
-        case 'metadata-pull':
-          return this.#pulls.serve(stream, message);
-        default:
-          this.#context.reject('misplaced', from);
-          return this.#closeStream(stream);
-      }
-    }
-    // The frame contains no request that this node answers.
-    this.#closeStream(stream);
-  }
-
-  #servePing(
-    stream: StreamId,
-    ping: Extract<WireMessage, { kind: 'ping' }>,
-    sender: Identity,
-    from: Address,
-    now: Instant,
-  ): void {
-    if (ping.target === this.#id)
-      return this.#writer.sendFrame(stream, [
-        encodeMessage({ kind: 'ack', seq: ping.seq, unknownSender: this.#isStranger(sender) }),
-        ...this.#judgement.claimAgainst(sender.id, now),
-      ]);
-    this.#context.reject('misdirected', from);
-    this.#closeStream(stream);
-  }
-
-  /** Handles a frame on a stream that this node opened. */
-  #goOn(stream: StreamId, conversation: StreamPurpose, { from, messages }: Packet, now: Instant): void {
-    const message = messages.find(({ kind }) => kind !== 'claim' && kind !== 'cluster-id');
-    switch (conversation.purpose) {
-      case 'sync':
-        if (message?.kind === 'sync-digest') return this.#sync.compare(stream, conversation, from, message, now);
-        if (message?.kind === 'sync-done') return this.#sync.done(stream, conversation, from.id, now);
-        this.#closeStream(stream);
-        return this.#streamOver(stream, messages.length === 0 ? 'not-joined' : 'an unexpected answer', now);
-      case 'probe':
-        this.#streams.end(stream);
-        if (this.#leaving && message?.kind === 'ack')
-          return this.#goodbyeHeard(this.#leaving, message.seq, from.id, now);
-        if (message?.kind === 'ack' && message.seq === conversation.seq && this.#prober.isAbout(message.seq, from.id)) {
-          this.#prober.acked(conversation.seq, from.id, 'acked-by-stream', now);
-          this.#judgement.clearSuspicion(from.id);
-        }
-        return;
-      case 'verify':
-        this.#streams.end(stream);
-        if (
-          message?.kind === 'ack' &&
-          message.seq === conversation.seq &&
-          this.#own.isSupersededBy(conversation.claim, from)
-        )
-          return this.#superseded(from.generation, conversation.to);
-        return this.#own.raiseIncarnationAbove(conversation.claim, now);
-      case 'metadata':
-        this.#streams.end(stream);
-        if (message?.kind === 'metadata' && from.id === conversation.id) this.#pulls.pulled(from.id, message);
-        return;
-      case 'inquiry':
-      case 'namesake':
-      case 'namesake-metadata':
-        // Handled by `#answered`, before any claim is processed.
-        return;
-      case 'message':
-        this.#streams.end(stream);
-        return message?.kind === 'received'
-          ? this.#context.complete(conversation.request)
-          : this.#context.refuse(conversation.request, 'unavailable', 'the peer sent an unexpected response');
-      default:
-        return unreachable(conversation);
-    }
-  }
-
-  #superseded(generation: number, address: Address): void {
-    this.#context.emit(withEpoch({ kind: 'superseded' as const, generation, address }));
-    this.#silence('superseded', `a newer process runs as ${this.#id}`);
-  }
-
-  #closeStream(stream: StreamId): void {
-    this.#context.emit({ kind: 'close-stream', stream });
-  }
-
-  #streamLate(stream: StreamId, now: Instant): void {
-    this.#closeStream(stream);
-    this.#streamOver(stream, `no response within ${this.#context.options.streamTimeoutMs} ms`, now);
-  }
-
-  /** Handles a stream of this node that ended before it served its purpose. */
-  #streamOver(stream: StreamId, reason: string, now: Instant): void {
-    const conversation = this.#streams.over(stream);
-    switch (conversation?.purpose) {
-      case undefined:
-        return;
-      case 'sync':
-        return this.#joining.contacted(conversation.to, reason);
-      case 'verify':
-        return this.#own.raiseIncarnationAbove(conversation.claim, now);
-      case 'message':
-        return this.#context.refuse(conversation.request, 'unavailable', `the message was not acknowledged: ${reason}`);
-      case 'inquiry':
-      case 'namesake':
-      case 'namesake-metadata':
-        return this.#inquiry.over(conversation, reason);
-      case 'probe':
-        this.#leaving?.streamFailed(conversation.seq, reason);
-        this.#refusals.streamFailed(conversation.seq, reason, now);
-        return this.#prober.streamFailed(conversation.seq);
-      // Metadata is pulled again later.
-      case 'metadata':
-        return;
-      default:
-        return unreachable(conversation);
-    }
   }
 
   // ── Recovery from isolation ──────────────────────────────────────────────────────────────────────────────────────
