@@ -99,6 +99,11 @@ export class BroadcastWorld {
     return name;
   }
 
+  /** Starts a second process under this name, on another machine. */
+  addNamesake(name: string): void {
+    this.world.addNode(`${name}-twin`, (env) => this.#boot(name, 'node', 0, env), { address: '10.1.0.1:7946' });
+  }
+
   life(name: string): Life {
     return this.lives.findLast((life) => life.name === name)!;
   }

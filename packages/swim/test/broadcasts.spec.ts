@@ -423,6 +423,24 @@ describe('a flood', () => {
     expect(late.length).toBeLessThan(100);
   });
 
+  test.each([
+    ['leaves', 'unavailable'],
+    ['is superseded', 'shutting_down'],
+  ])('stops waiting when its node %s, and so does a request', async (end, ofRequest) => {
+    const protocol = { suspicionMult: 100, leaveTimeoutMs: 1_000 };
+    const sim = await BroadcastWorld.start(2, { protocol, limits });
+    const node = sim.node('n0');
+    sim.cutOff('n1');
+    const codes: Record<string, string> = {};
+    for (const _ of range(aheadMax + 1)) node.broadcast('t', '').catch(({ code }) => (codes.broadcast = code));
+    node.handle(() => new Promise(() => undefined));
+    node.request('n0', '', { timeoutMs: 60_000 }).catch(({ code }) => (codes.request = code));
+    if (end === 'leaves') void node.leave();
+    else sim.addNamesake('n0');
+    await sim.run(4_000);
+    expect(codes).toEqual({ broadcast: 'shutting_down', request: ofRequest });
+  });
+
   test('waits while no member keeps up, within limits of number and time, until its signal or the end of the node @slow', async () => {
     const sim = await BroadcastWorld.start(2, { protocol: { suspicionMult: 100 }, limits });
     const node = sim.node('n0');

@@ -1,5 +1,6 @@
 import { deepStrictEqual } from 'node:assert';
-import { describe, expect, test } from 'vitest';
+import { Random } from '@engram/kernel';
+import { describe, expect, test, vi } from 'vitest';
 import {
   addressOf,
   CoreHarness,
@@ -47,6 +48,14 @@ describe('a broadcast', () => {
     bench.dispatch({ kind: 'broadcast', request: 3, topic: 'news', bytes });
     const [sent] = sentMessages(bench.runMs(250), 'broadcast');
     expect(bench.datagram(identity('b'), sent?.message as never)).toEqual([]);
+  });
+
+  test('that is a copy has a valid number, also when the count of copies wraps around', () => {
+    const bench = CoreHarness.joined(['b']);
+    const draw = vi.spyOn(Random.prototype, 'uint32').mockReturnValue(2 ** 32 - 1);
+    bench.dispatch({ kind: 'broadcast', request: 2, topic: 't', bytes: Uint8Array.of(1), isCopy: true });
+    draw.mockRestore();
+    expect(sentMessages(bench.runMs(500), 'broadcast')[0]!.message.low).toBe(0);
   });
 
   test('is dropped after its last transmission', () => {

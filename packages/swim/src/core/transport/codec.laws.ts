@@ -11,11 +11,17 @@ const plain = (packet: Packet): unknown =>
     JSON.stringify(packet, (_, value: unknown) => (value instanceof Uint8Array ? { bytes: [...value] } : value)),
   );
 
+/** With the three items of the sender, the count of these takes another form at 16, and another byte at 256. */
+const manyMessages = fc
+  .constantFrom(12, 13, 252, 253)
+  .map((length) => Array.from({ length }, () => ({ kind: 'nack' as const, seq: 0 })));
+
 describe('every encoded packet decodes to the same value', () => {
   test.each([
-    ['datagram', datagramMessages],
-    ['stream', frameMessages],
-  ] as const)('%s', (channel, messages) => {
+    ['a datagram', 'datagram', datagramMessages],
+    ['a datagram with many messages', 'datagram', manyMessages],
+    ['a frame', 'stream', frameMessages],
+  ] as const)('%s', (_, channel, messages) => {
     fc.assert(
       fc.property(identities, messages, (from, list) => {
         const outcome = decodePacket(encodePacket(header, { from, messages: list }), header, channel, limits);

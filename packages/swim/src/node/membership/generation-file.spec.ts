@@ -1,4 +1,4 @@
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -20,6 +20,18 @@ test('a generation that was raised at run time counts at the next start', async 
   await Promise.all([file.raise(12), file.raise(11)]);
   expect(await readFile(join(directory, 'swim-epoch'), 'utf8')).toBe('12\n');
   expect(await new GenerationFile(directory).next(1)).toBe(13);
+});
+
+test('a write that fails keeps the old generation, and can be repeated', async () => {
+  const file = new GenerationFile(directory);
+  const path = join(directory, 'swim-epoch');
+  await file.next(10);
+  await mkdir(`${path}.new`);
+  await expect(file.raise(12)).rejects.toThrow();
+  expect(await readFile(path, 'utf8')).toBe('10\n');
+  await rm(`${path}.new`, { recursive: true });
+  await file.raise(12);
+  expect(await readFile(path, 'utf8')).toBe('12\n');
 });
 
 test('a generation that nobody would believe after a restart is replaced by a plausible one', async () => {

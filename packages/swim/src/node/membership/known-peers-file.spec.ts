@@ -1,4 +1,4 @@
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -69,6 +69,16 @@ test('a directory that cannot be written is logged and does not stop the node', 
   file.save(['a:1']);
   await file.flush();
   expect(warned).toEqual([expect.stringContaining('cannot be written')]);
+});
+
+test('addresses whose write has failed are written at the next flush', async () => {
+  const file = fileHere();
+  await mkdir(`${path()}.new`);
+  file.save(['a:1']);
+  await file.flush();
+  await rm(`${path()}.new`, { recursive: true });
+  await file.flush();
+  expect([await fileHere().read(), warned.length]).toEqual([['a:1'], 1]);
 });
 
 test('unchanged addresses are not written again', async () => {

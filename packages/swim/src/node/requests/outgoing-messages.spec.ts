@@ -13,3 +13,14 @@ test('a message whose stream breaks makes room for the next one', async () => {
   await turn();
   expect(breaks).toHaveLength(2);
 });
+
+test('a signal ends the wait for a message that is on its way, and for one that waits for a stream', async () => {
+  const request = () => new Promise(() => {});
+  const messages = new OutgoingMessages({ core: { options: { streamsMax: 1 } }, clock: new ManualClock(), request });
+  const stop = new AbortController();
+  const ended = [];
+  for (const to of 'ab') messages.sendAlone(to, Uint8Array.of(1), stop.signal).catch(() => ended.push(to));
+  stop.abort();
+  await turn();
+  expect(ended.sort()).toEqual(['a', 'b']);
+});
