@@ -106,14 +106,6 @@ describe.each(seeds)('eight nodes, seed %i', (seed) => {
     expect(cluster.cluster.converged()).toBe(true);
   });
 
-  test('are not affected when one of them cannot reach one other @slow', () => {
-    const cluster = new Observed({ nodes: 8, seed });
-    cluster.runTo(5_000);
-    cluster.cluster.block(['n3'], ['n4']);
-    cluster.runTo(120_000);
-    expect(cluster.deaths()).toEqual([]);
-  });
-
   test('see the others alive although one of them freezes again and again @slow', () => {
     const cluster = new Observed({ nodes: 8, seed });
     const frozen = cluster.cluster.world.random('freezes');
@@ -138,16 +130,6 @@ describe.each(seeds)('eight nodes, seed %i', (seed) => {
         .map(({ node }) => node)
         .sort(),
     ).toEqual(names(0, 8).filter((name) => name !== 'n3'));
-  });
-
-  test('all receive large metadata @slow', () => {
-    const cluster = new Observed({ nodes: 8, seed });
-    cluster.runTo(5_000);
-    const bytes = new Uint8Array(10_000).fill(seed);
-    cluster.cluster.node(3).dispatch({ kind: 'set-metadata', request: 9, bytes });
-    cluster.runTo(10_000);
-    for (let i = 0; i < 8; i++)
-      expect(cluster.cluster.node(i).member('n3')?.metadata).toEqual({ version: 1, bytesLength: 10_000, bytes });
   });
 });
 

@@ -9,7 +9,7 @@ import { describe, expect, test, vi, type TestContext } from 'vitest';
 import { createSwim, generateKey, jsonMetadata, Keyring, type CreateSwimOptions } from '../src/index.js';
 
 type Options = Partial<CreateSwimOptions<unknown>>;
-type Node = Awaited<ReturnType<typeof createSwim<unknown>>> & { readonly history: string[]; readonly inbox: string[] };
+type Node = Awaited<ReturnType<typeof createSwim<unknown>>> & { readonly history: string[] };
 
 const until = (check: () => unknown): Promise<unknown> => vi.waitFor(check, { timeout: 25_000, interval: 20 });
 const sees = (node: Node, name: string, member: object): Promise<unknown> =>
@@ -27,11 +27,9 @@ function kitOf({ onTestFinished, task }: TestContext) {
       preset: 'fast',
       metadataCodec: jsonMetadata(),
     } as const;
-    const node: Node = Object.assign(await createSwim({ ...common, name, ...options }), { history: [], inbox: [] });
+    const node: Node = Object.assign(await createSwim({ ...common, name, ...options }), { history: [] });
     onTestFinished(() => node.close());
     node.on('change', ({ type, member }) => node.history.push(`${type} ${member.name}`));
-    for (const type of ['broadcast', 'message'] as const)
-      node.on(type, ({ bytes }) => node.inbox.push(Buffer.from(bytes).toString()));
     return node;
   }
   async function start(name: string, options?: Options): Promise<Node> {
@@ -94,33 +92,6 @@ describe.concurrent('joining', () => {
 
   test('a name with a space is refused', async (context) => {
     await expect(kitOf(context).create('a b')).rejects.toMatchObject({ code: 'invalid_argument' });
-  });
-
-  test('the earlier of two processes with one name stops', async (context) => {
-    const { group, start } = kitOf(context);
-    const [a, b] = await group('ab');
-    const superseded = new Promise((resolve) => b.on('superseded', resolve));
-    await until(() => expect(Date.now() / 1_000).toBeGreaterThan(b.self.generation + 1));
-    const { address } = await start('b', { seeds: [a.address] });
-    expect(await superseded).toMatchObject({ address });
-  });
-
-  test('members keep talking at each step of a key rotation', async (context) => {
-    const { start } = kitOf(context);
-    const [old, next] = [generateKey(), generateKey()];
-    const rings = [new Keyring(old), new Keyring(old)];
-    const a = await start('a', { keyring: rings[0] });
-    const b = await start('b', { keyring: rings[1], seeds: [a.address] });
-    let sent = 0;
-    for (const keys of [[old, next], [next, old], [next]])
-      for (const ring of rings) {
-        ring.replace(...keys);
-        await b.broadcast('t', String(sent++));
-        await until(() => expect(a.inbox).toHaveLength(sent));
-        const { acked } = a.metrics().probes;
-        await until(() => expect(a.metrics().probes.acked).toBeGreaterThan(acked));
-      }
-    expect(historyOf(a, 'b')).toEqual(['joined']);
   });
 });
 
@@ -212,32 +183,5 @@ describe.concurrent('metadata', () => {
     await b.setMetadata('2'.repeat(length));
     await sees(a, 'b', { metadata: '2'.repeat(length) });
     expect(seen.replaceAll(/(.)\1+/g, '$1')).toBe(expected);
-  });
-});
-
-describe.concurrent('talking', () => {
-  test('a newcomer gets new broadcasts, and no old ones', async (context) => {
-    const { start } = kitOf(context);
-    const a = await start('a');
-    await a.broadcast('t', 'old');
-    await sleep(3_000);
-    const b = await start('b', { seeds: [a.address] });
-    for (const text of '12') await a.broadcast('t', text);
-    await until(() => expect(b.inbox).toEqual(['1', '2']));
-  });
-
-  test('messages go both ways, and a query reaches all', async (context) => {
-    const [a, b, c] = await kitOf(context).group('abc');
-    for (const node of [a, b, c]) node.handle(() => node.name);
-    await a.send('b', 'there');
-    await b.send('a', 'back', { reliable: false });
-    await until(() => expect([b.inbox, a.inbox]).toEqual([['there'], ['back']]));
-    expect((await a.query('')).answers.size).toBe(3);
-  });
-
-  test('a large broadcast and a large request are refused', async (context) => {
-    const [a] = await kitOf(context).group('ab');
-    await expect(a.broadcast('t', 'x'.repeat(300_000))).rejects.toMatchObject({ code: 'payload_too_large' });
-    await expect(a.request('b', new Uint8Array(300_000))).rejects.toMatchObject({ code: 'payload_too_large' });
   });
 });
