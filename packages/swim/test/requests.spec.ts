@@ -114,7 +114,7 @@ test('a connection outlasts a slow handler, and closes when it is idle @slow', a
 test('a member without kept connections gets every message, rejects nothing, and cannot be asked', async () => {
   const { world, a, run, settled, failure } = await simulate(['a']);
   const heard: string[] = [];
-  // The membership core alone is what earlier releases run.
+  // The membership core alone takes no requests.
   const earlier = world.addNode(
     'b',
     (env) =>

@@ -95,7 +95,7 @@ export interface SwimOptions {
    */
   readonly metadataBytesMax?: number;
   /**
-   * The largest broadcast that is gossiped, for a core alone and for release 0.5.0 or earlier. It must fit into a datagram
+   * The largest broadcast that is gossiped, for members that run the core alone. It must fit into a datagram
    * together with the topic. Other broadcasts are limited by `messageBytesMax`.
    * @default 512
    */

@@ -173,6 +173,11 @@ export interface SwimHandle<M = Uint8Array>
     Required<DeprecatedNodeMethods> {
   /** The machine that this node runs on. A shared map over the node uses it too. */
   readonly host: ServiceHost;
+  /**
+   * Asks whether a member runs a release from 0.2.0 to 0.5.0. Rejects if it does not respond.
+   * @internal
+   */
+  isOlderMember(name: string): Promise<boolean>;
   /** Joins through these seeds as well as those of the options. They stay seeds until another call gives a list. */
   join(seeds: readonly string[], options?: Waiting): Promise<Joined>;
   /** See {@link SwimNode.join}. */

@@ -19,6 +19,7 @@ import { withEpoch } from '../core/deprecated.js';
 import {
   SwimCore,
   type Address,
+  type Member,
   type MemberChange as CoreMemberChange,
   type IdConflict,
   type Namesake,
@@ -40,6 +41,7 @@ import { Histogram } from './histogram.js';
 import type { KnownPeersFile } from './membership/known-peers-file.js';
 import { MemberViews, type MetadataCodec, type SwimMember, type SwimMembers } from './membership/member-view.js';
 import { MetadataCalls } from './membership/metadata-calls.js';
+import { OlderMembers } from './membership/older-members.js';
 import { OutgoingMessages } from './requests/outgoing-messages.js';
 import { blockedEvent } from './requests/port-warning.js';
 import { RejectionLog, type RejectionReason } from './transport/rejection-log.js';
@@ -107,6 +109,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
   readonly #driver: Driver<SwimEvent, SwimEffect>;
   readonly #calls: CallDriver;
   readonly #metadataCalls: MetadataCalls | undefined;
+  readonly #older: OlderMembers;
   readonly #outgoing: OutgoingMessages;
   readonly #broadcasts: BroadcastDriver;
   readonly #stallWarnings = new StallWarnings();
@@ -163,6 +166,12 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
       onStalled: (ms) => this.#dispatch({ kind: 'loop-stalled', ms }),
       onDrained: () => this.#dispatch({ kind: 'inbound-drained' }),
     });
+    this.#older = new OlderMembers({
+      cluster,
+      core: this.#core,
+      call: (to, bytes, callOptions) => this.#calls.call(to, bytes, callOptions),
+      onFound: (member, refusal) => this.#refuseOlder(member, refusal),
+    });
     this.#calls = new CallDriver({
       cluster,
       membership: this.#core,
@@ -175,6 +184,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
       onRouteChanged: (id, hasRoute) => this.#report(this.#members.routeChanged(id, hasRoute)),
       onPortBlocked: (member, protocols) => this.#blocked(blockedEvent(name, member, protocols)),
       sendAlone: (to, bytes, signal) => this.#outgoing.sendAlone(to, bytes, signal),
+      refusalOf: (to) => this.#older.refusalOf(to),
       onMessage: (from, bytes) => this.#listeners.put('message', { from, bytes, reliable: true }),
       onRejected: (reason, from) => this.reject(reason, from),
       onHandlerError: parts.onHandlerError,
@@ -208,6 +218,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
     this.#broadcasts = new BroadcastDriver({
       membership: this.#core,
       calls: this.#calls,
+      older: this.#older,
       clock: catching(parts.clock, (error) => this.#fail(error)),
       // Two nodes that one simulated process creates in turn have the same `random`.
       random: random.fork(`broadcasts ${generation}`),
@@ -268,7 +279,13 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
     const [seeds, { signal }] = Array.isArray(first) ? [first, second] : [undefined, first as Waiting];
     this.#checkOpen(signal);
     if (seeds) checkSeeds(seeds);
-    return unlessAborted(this.#seeds.join(seeds), signal);
+    return unlessAborted(this.#join(seeds), signal);
+  }
+
+  async #join(seeds: readonly string[] | undefined): Promise<Joined> {
+    const joined = await this.#seeds.join(seeds);
+    await this.#older.check();
+    return joined;
   }
 
   async leave({ signal }: Waiting = {}): Promise<{ readonly confirmed: number }> {
@@ -339,6 +356,8 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
     this.#checkOpen(signal);
     const id = parseNodeId(to);
     const bytes = bytesOf(payload);
+    const refusal = this.#older.refusalOf(id);
+    if (refusal) throw refusal;
     if (reliable) return this.#outgoing.send(id, bytes, signal);
     return this.#request((request) => ({ kind: 'send-message', request, to: id, bytes, reliable }), signal);
   }
@@ -369,6 +388,11 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
   rttMs(member: string | { readonly name: string }): number | undefined {
     const name = nameOf(member);
     return name === this.name ? 0 : this.#roundTrips.get(name);
+  }
+
+  async isOlderMember(name: string): Promise<boolean> {
+    this.#checkOpen(undefined);
+    return this.#older.isOlder(parseNodeId(name));
   }
 
   doubt(name: string): void {
@@ -414,6 +438,8 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
     this.#metadataCalls?.answered(stream);
     this.#stalls.beforeInput();
     this.#dispatch({ kind: 'stream-received', stream, from, bytes });
+    // A cluster node judges the releases of its peers itself.
+    if (!this.#parts.isClusterNode && !this.#closing) this.#older.seeFrame(bytes);
   }
 
   /** Called by the transport when a stream has ended and the core did not close it. */
@@ -518,9 +544,18 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
     this.#listeners.put('blocked', event);
   }
 
-  /** The troubles of a simulated machine, which brings its own measurement of stalls, are not those of this process. */
+  #refuseOlder(member: Member, { message, hint }: EngramError): void {
+    this.#broadcasts.forget(member);
+    if (!this.#isSimulated) process.emitWarning(`${message}. ${hint}`, { code: 'ENGRAM_OLDER_MEMBER' });
+  }
+
   #warnsOf(type: SwimEventType): boolean {
-    return !this.#listeners.has(type) && !this.#parts.stalls.loopDelay;
+    return !this.#listeners.has(type) && !this.#isSimulated;
+  }
+
+  /** The troubles of a simulated machine, which brings its own measurement of stalls, are not those of this process. */
+  get #isSimulated(): boolean {
+    return this.#parts.stalls.loopDelay !== undefined;
   }
 
   #stopCalls(reason: string): void {
@@ -533,6 +568,7 @@ export class SwimDriver<M> implements SwimNode<M>, SwimRequests<M> {
     const { kind, member } = change;
     if (kind === 'member-joined' || kind === 'member-restarted') this.#parts.hosts.started(member.address);
     this.#roundTrips.memberChanged(change);
+    this.#older.memberChanged(change);
     // The calls of a node that is leaving end once it has left.
     if (member.id !== this.name) this.#calls.memberChanged(member);
     this.#broadcasts.memberChanged(change);

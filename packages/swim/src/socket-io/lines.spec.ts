@@ -22,7 +22,6 @@ test.each([[['a b]']], [['']], [['a', 'b']], [['a"]']], [['\\']], [['é']], [['\
 
 test.each([
   ['a question', { message: { ...headOf('a'), ...broadcast }, id: 11 }],
-  ['a message of 0.5.0', { message: { ...broadcast, ...headOf('a') } }],
   ['a message with a long head', { message: { ...headOf('a'.repeat(2_000)), ...broadcast } }],
 ])('%s must be decoded whole', (_, line) => {
   expect(read(line)).toBeUndefined();

@@ -37,7 +37,7 @@ function decodeText(text: string): unknown {
   return text.includes('\\u0000') ? JSON.parse(text, revive) : JSON.parse(text);
 }
 
-/** The namespace and the rooms of a message that needs no reply. Release 0.5.0 has another order, and gets undefined. */
+/** The namespace and the rooms of a message that needs no reply. Undefined if it must be decoded whole. */
 export function decodeHead(line: Buffer): unknown {
   // A question ends with its id, and not with two braces.
   if (line[line.length - 2] !== line[line.length - 1]) return undefined;

@@ -1,4 +1,4 @@
-/** Members of the built releases among those of today. 0.5.0 only gossips, and 0.6.0 passes no broadcast on. */
+/** Members of the built releases among those of today. 0.6.0 passes no broadcast on, and older ones are refused. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
@@ -10,7 +10,6 @@ import { expect, onTestFinished, test } from 'vitest';
 import { buildRelease } from '../../releases/build-release.js';
 
 const releases = [
-  ['0.5.0', '426f7972'],
   ['0.6.0', 'c714e0d3'],
   ['0.7.0', '78e55136'],
 ] as const;
@@ -64,6 +63,37 @@ test.each(releases)('members of %s and of today hear each other once, also after
   expect(rejected).toEqual([]);
 });
 
+test.each([
+  ['0.2.0', '915489ee'],
+  ['0.5.0', '426f7972'],
+])('a join through a member of %s is refused by name, until that member is upgraded', async (_, commit) => {
+  const warnings: string[] = [];
+  const note = ({ code, message }: NodeJS.ErrnoException) => code === 'ENGRAM_OLDER_MEMBER' && warnings.push(message);
+  process.on('warning', note);
+  onTestFinished(() => void process.off('warning', note));
+  const key = today.generateKey();
+  async function open({ createSwim, Keyring }: typeof today, name: string, seeds: string[]) {
+    const node = await createSwim({ cluster: 'mixed', name, bind: '127.0.0.1:0', seeds, keyring: new Keyring(key) });
+    onTestFinished(() => node.close());
+    node.handle(() => name);
+    return node;
+  }
+  const old = await open(await load(commit, 'index.js'), 'old', []);
+  await old.join();
+  const node = await open(today, 'new', [old.address]);
+
+  const message = `old at ${old.address} runs @engram/swim 0.5.0 or earlier, and this release works only beside 0.6.0 and later`;
+  const refusal = { code: 'precondition_failed', message, hint: expect.stringContaining('Upgrade in steps') };
+  await expect(node.join()).rejects.toMatchObject(refusal);
+  await expect(node.request('old', '')).rejects.toMatchObject(refusal);
+  await expect(node.send('old', '', { reliable: false })).rejects.toMatchObject(refusal);
+  await expect.poll(() => warnings).toEqual([expect.stringContaining(`${message}. Upgrade in steps`)]);
+
+  await old[Symbol.asyncDispose]();
+  await (await open(today, 'old', [node.address])).join();
+  await expect.poll(() => node.request('old', '').then(String), { timeout: 30_000 }).toBe('old');
+});
+
 /** Members n0, n1, … of the given releases, on simulated machines. */
 async function simulate(codes: readonly (typeof current)[]) {
   const world = new SimWorld({ seed: 1 });
@@ -89,23 +119,46 @@ async function simulate(codes: readonly (typeof current)[]) {
   return { world, run, members };
 }
 
-test('in a cluster that needs a tree, members of four releases hear each other once, and without gossip in order', async () => {
-  const codes = [current, await simulated('78e55136'), await simulated('426f7972'), await simulated('c714e0d3')];
-  const { run, members } = await simulate(Array.from({ length: 80 }, (_, index) => codes[index % 4]));
-  const senders = members.slice(0, 4).map(({ node }) => node);
+test('in a cluster that needs a tree, members of three releases hear each other once and in order', async () => {
+  const codes = [current, await simulated('78e55136'), await simulated('c714e0d3')];
+  const { run, members } = await simulate(Array.from({ length: 80 }, (_, index) => codes[index % 3]));
+  const senders = members.slice(0, 3).map(({ node }) => node);
   const rounds = ['1', '2', '3', '4', '5'];
   for (const round of rounds) {
     for (const node of senders) await node.broadcast('t', round);
     await run(1_000);
   }
   await run(5_000);
-  for (const [index, { node, heard }] of members.entries()) {
+  for (const { node, heard } of members) {
     for (const { name } of senders.filter((sender) => sender !== node)) {
       const texts = heard.filter((text) => text.startsWith(`${name} `));
-      const isGossip = name === 'n2' || index % 4 === 2;
-      expect(isGossip ? texts.sort() : texts, node.name).toEqual(rounds.map((round) => `${name} ${round}`));
+      expect(texts, node.name).toEqual(rounds.map((round) => `${name} ${round}`));
     }
   }
+});
+
+test('a member of 0.5.0 that joins stays in the view, gets no broadcasts, and holds up neither them nor a leave', async () => {
+  const { run, members } = await simulate([current, current, await simulated('426f7972')]);
+  const { node } = members[1]!;
+  await node.broadcast('t', 'first');
+  await run(1_000);
+  await node.broadcast('t', 'x'.repeat(1_000));
+  await run(100);
+  expect(members.map(({ heard }) => heard.length)).toEqual([2, 0, 0]);
+  expect([node.members.get('n2')?.state, node.metrics().queued.broadcasts]).toEqual(['alive', 0]);
+  await expect(node.send('n2', '')).rejects.toMatchObject({ code: 'precondition_failed' });
+  void node.leave();
+  await run(200);
+  expect(members[0]!.node.members.get('n1')?.state).toBe('left');
+});
+
+test('a node tells a member of 0.5.0 from those of later releases', async () => {
+  const released = await Promise.all(['426f7972', 'c714e0d3', '78e55136'].map(simulated));
+  const { run, members } = await simulate([current, current, ...released]);
+  const node = members[0]!.node as today.SwimHandle;
+  const verdicts = Promise.all(['n1', 'n2', 'n3', 'n4'].map((name) => node.isOlderMember(name)));
+  await run(1_000);
+  expect(await verdicts).toEqual([false, true, false, false]);
 });
 
 test('a member of 0.6.0 gets a broadcast as large as a request', async () => {

@@ -12,9 +12,9 @@ async function load(commit: string) {
 }
 
 describe.each([
-  ['0.5.0', '426f7972'],
   ['0.6.0', 'c714e0d3'],
-])('with members of %s', (_, commit) => {
+  ['0.7.0', '78e55136'],
+])('with members of %s', (version, commit) => {
   /** n0 and n1 run today's code, and n2 to n5 the release. */
   async function mixed() {
     const release = await load(commit);
@@ -26,7 +26,7 @@ describe.each([
     return { sim, rejected };
   }
 
-  test('one of them gets requests and messages through the only member that relays, and nothing is rejected', async () => {
+  test('one of them gets requests and messages through a relay, and nothing is rejected', async () => {
     const { sim, rejected } = await mixed();
     sim.cutLink('n0', 'n2');
     expect(await sim.ask('n0', 'n2')).toBe('n2');
@@ -42,12 +42,12 @@ describe.each([
     expect(rejected).toEqual([]);
   });
 
-  test('one of them whose TCP port is closed cannot dial back, and is left out', async () => {
+  test('one of them whose TCP port is closed is left out, unless its release dials back', async () => {
     const { sim, rejected } = await mixed();
     sim.world.network.disturb('*', 'n2', { streamRefuse: 1 });
     await sim.ask('n0', 'n2');
     await sim.run(15_000);
-    expect(sim.reachable('n0')).toEqual(['n0', 'n1', 'n3', 'n4', 'n5']);
+    expect(sim.reachable('n0')).toEqual(['n0', 'n1', ...(version === '0.6.0' ? [] : ['n2']), 'n3', 'n4', 'n5']);
     expect(rejected).toEqual([]);
   });
 

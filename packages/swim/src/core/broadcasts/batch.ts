@@ -35,7 +35,7 @@ export interface Batch {
   readonly broadcasts: readonly Broadcast[];
 }
 
-/** What became of a batch. `gossip-only`: the member runs an earlier release, or the membership core alone. */
+/** What became of a batch. `gossip-only`: the member runs the membership core alone. */
 export type Receipt = { readonly joinedAgoMs: number } | 'gossip-only' | 'failed';
 
 const packr = new Packr({ useRecords: false });

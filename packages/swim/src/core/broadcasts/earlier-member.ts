@@ -4,8 +4,9 @@ import type { BroadcastLog } from './broadcast-log.js';
 import type { EarlierForm } from './update.js';
 
 /**
- * A process of an earlier release. It is a leaf of the tree, and does not say where its copy of a log ends. So this
- * node keeps track of that, from the time of the join on. The process drops what it gets twice.
+ * A process of release 0.6.0, or the membership core alone. It is a leaf of the tree, and does not say where its copy of
+ * a log ends. So this node keeps track of that, from the time of the join on.
+ * The process drops what it gets twice.
  */
 export class EarlierMember {
   readonly takes: EarlierForm;

@@ -67,7 +67,7 @@ export interface UpdateResponse {
 /** The first item of an update and of its response. */
 export type UpdateFormat = 2 | 3;
 
-/** `batches`: the member runs release 0.6.0. `gossip`: it runs an earlier one, or the membership core alone. */
+/** `batches`: the member runs release 0.6.0. `gossip`: it runs the membership core alone. */
 export type EarlierForm = 'batches' | 'gossip';
 
 /** What became of an update: the end of each of its logs at the receiver, or why there is none. */

@@ -116,19 +116,25 @@ export function packetOverhead(sender: Uint8Array): number {
 /**
  * Assembles a packet from the results of `encodeMessage` and `encodeSender`.
  *
- * @param offersShortProbes whether the packet says that its sender reads short probes
+ * @param hasLongCount writes even a small count of items in three bytes. Every release reads that form. In an ack it
+ * offers short probes, and in a frame it shows release 0.8.0 or later.
  */
 export function assemblePacket(
   header: Uint8Array,
   sender: Uint8Array,
   messages: readonly Uint8Array[],
-  offersShortProbes = false,
+  hasLongCount = false,
 ): Uint8Array {
   const items = 3 + messages.length;
   // Up to 15 items need only one byte for the count, and most packets are one ping or one ack.
   const count =
-    items < 16 && !offersShortProbes ? Uint8Array.of(0x90 | items) : Uint8Array.of(0xdc, items >>> 8, items & 0xff);
+    items < 16 && !hasLongCount ? Uint8Array.of(0x90 | items) : Uint8Array.of(0xdc, items >>> 8, items & 0xff);
   return concat([header, count, sender, ...messages]);
+}
+
+/** Whether a frame has the short count of items, which only releases before 0.8.0 write there. */
+export function isFrameOfEarlierRelease(frame: Uint8Array): boolean {
+  return (frame[headerBytes] ?? 0) >>> 4 === 0x9;
 }
 
 /** Encodes a whole packet. Never throws for packets of the core. The caller must check the size. */

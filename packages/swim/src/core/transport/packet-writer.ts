@@ -102,16 +102,16 @@ export class PacketWriter {
 
   /** The answer of a node that has not joined. It has no messages, so the peer learns neither members nor a cluster id. */
   sendEmptyFrame(stream: StreamId): void {
-    this.#context.emit({ kind: 'send-stream', stream, bytes: this.#packet([]) });
+    this.#context.emit({ kind: 'send-stream', stream, bytes: this.#frame([]) });
   }
 
   /** Every frame contains the full cluster id, if it is known. */
   frame(messages: readonly Uint8Array[]): Uint8Array {
-    return this.#packet([...this.#cluster.clusterIdMessage, ...messages]);
+    return this.#frame([...this.#cluster.clusterIdMessage, ...messages]);
   }
 
   #send(to: Address, messages: readonly Uint8Array[]): void {
-    this.#sendDatagram(to, this.#packet(messages));
+    this.#sendDatagram(to, assemblePacket(this.#cluster.header, this.#sender, messages));
   }
 
   #sendDatagram(to: Address, bytes: Uint8Array): void {
@@ -119,8 +119,8 @@ export class PacketWriter {
     this.#context.emit({ kind: 'send-datagram', to, bytes });
   }
 
-  #packet(messages: readonly Uint8Array[]): Uint8Array {
-    return assemblePacket(this.#cluster.header, this.#sender, messages);
+  #frame(messages: readonly Uint8Array[]): Uint8Array {
+    return assemblePacket(this.#cluster.header, this.#sender, messages, true);
   }
 }
 

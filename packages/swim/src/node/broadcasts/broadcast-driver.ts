@@ -17,10 +17,11 @@ import {
 import { callLimits } from '../../core/requests/call-context.js';
 import { notReady } from '../../core/requests/call-errors.js';
 import { isTopic, topicBytesMax } from '../../core/transport/codec.js';
-import type { MemberChange, RequestId, SwimCore, SwimEvent } from '../../core/index.js';
+import type { Member, MemberChange, RequestId, SwimCore, SwimEvent } from '../../core/index.js';
 import { tooLarge } from '../../core/membership/metadata.js';
 import { BroadcastReceiver, type Accepted } from './broadcast-receiver.js';
 import type { CallDriver } from '../requests/call-driver.js';
+import type { OlderMembers } from '../membership/older-members.js';
 import type { Dialect } from '../dialect.js';
 import type { BroadcastEvent } from '../swim-events.js';
 import { TurnBudget } from './turn-budget.js';
@@ -32,7 +33,8 @@ const storableBytesMax = broadcastLimits.keptBytesMax / 4;
 /** What broadcasts use of their node. */
 export interface BroadcastParts {
   readonly membership: SwimCore;
-  readonly calls: Pick<CallDriver, 'call' | 'handlers' | 'isRefusal'>;
+  readonly calls: Pick<CallDriver, 'handlers' | 'isRefusal'>;
+  readonly older: Pick<OlderMembers, 'call' | 'has'>;
   readonly clock: Clock;
   readonly random: Random;
   readonly limits: BroadcastLimits | undefined;
@@ -101,7 +103,13 @@ export class BroadcastDriver {
   }
 
   memberChanged({ kind, member }: MemberChange): void {
-    this.#dispatch({ kind: 'member-changed', member, isForgotten: kind === 'member-forgotten' });
+    if (kind === 'member-forgotten' || this.#parts.older.has(member.id)) this.forget(member);
+    else this.#dispatch({ kind: 'member-changed', member, isForgotten: false });
+  }
+
+  /** The member gets no more broadcasts, and nothing waits for it. */
+  forget(member: Member): void {
+    this.#dispatch({ kind: 'member-changed', member, isForgotten: true });
   }
 
   /** Must be called after each datagram, because gossip makes room too. */
@@ -192,7 +200,7 @@ export class BroadcastDriver {
   }
 
   async #sendUpdate(to: NodeId, segments: readonly Segment[], format: UpdateFormat): Promise<UpdateResponse> {
-    const response = await this.#call(to, encodeUpdate(segments, format)).then(
+    const response = await this.#parts.older.call(to, encodeUpdate(segments, format)).then(
       decodeResponse,
       (error: EngramError): UpdateResponse => ({
         result: onlyGossips(error) ? 'gossip' : 'failed',
@@ -204,19 +212,13 @@ export class BroadcastDriver {
   }
 
   #sendBatch(batch: Batch): Promise<{ receipt: Receipt; isRefused?: boolean }> {
-    return this.#call(batch.to, encodeBatch(batch)).then(
+    return this.#parts.older.call(batch.to, encodeBatch(batch)).then(
       (bytes) => ({ receipt: decodeReceipt(bytes) }),
       (error: EngramError) => ({
         receipt: onlyGossips(error) ? 'gossip-only' : 'failed',
         isRefused: this.#parts.calls.isRefusal(error),
       }),
     );
-  }
-
-  #call(to: NodeId, bytes: Uint8Array): Promise<Uint8Array> {
-    const { calls, membership } = this.#parts;
-    const timeoutMs = membership.options.streamTimeoutMs;
-    return calls.call(to, bytes, { topic: batchTopic, timeoutMs, signal: undefined });
   }
 
   #dispatch(event: BroadcastCoreEvent): void {
@@ -234,6 +236,7 @@ function notJoined(phase: SwimCore['phase']): EngramError {
   return new EngramError(code, message, { ...(hint !== undefined && { hint }) });
 }
 
+/** A program that drives the membership core itself takes no requests. */
 function onlyGossips({ code }: EngramError): boolean {
-  return code === 'route_not_found' || code === 'precondition_failed';
+  return code === 'precondition_failed';
 }

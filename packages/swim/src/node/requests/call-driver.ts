@@ -21,6 +21,8 @@ export interface CallParts extends CallSettings {
   readonly dialect: Dialect;
   /** Sends a message on a stream of its own. */
   readonly sendAlone: (to: NodeId, bytes: Uint8Array, signal: AbortSignal | undefined) => Promise<void>;
+  /** The error of every call to this member, if there is one. */
+  readonly refusalOf: (to: NodeId) => EngramError | undefined;
   readonly onMessage: (from: NodeId, bytes: Uint8Array) => void;
   readonly onProbeWanted: (name: NodeId) => void;
   readonly onRouteChanged: (name: NodeId, hasRoute: boolean) => void;
@@ -84,6 +86,8 @@ export class CallDriver {
   }
 
   call(to: NodeId, bytes: Uint8Array, { topic, timeoutMs, signal, isRare }: CallOptions): Promise<Uint8Array> {
+    const refusal = this.#parts.refusalOf(to);
+    if (refusal) return Promise.reject(refusal);
     return new Promise((resolve, reject) => {
       const call = this.#nextCall++;
       const unwatch =
