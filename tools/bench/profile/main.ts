@@ -1,29 +1,33 @@
 /** Shows where warm nodes under load spend their processor time: `npm run profile -- --help`. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { KeyMix } from '@engram/cli/bench';
 import { freePorts } from '../../e2e/harness/free-ports.js';
 import { BenchContext, quickSizes } from '../bench-context.js';
 import { complaintAboutBuild } from '../build-check.js';
 import { createCorpus } from '../corpus.js';
 import { runHttpLoad } from '../http-load.js';
+import { callEngram, loadKeys, loadOf, type Next } from '../key-mix/loads.js';
 import { usedSeconds } from '../node-cost.js';
 import { CONNECTIONS } from '../peers/write-loads.js';
 import { engramSystem } from '../peers/engram-system.js';
 import { PeerCluster } from '../peers/peer-cluster.js';
+import { Series } from '../rounds.js';
 import { WriteSeries } from '../write-series.js';
 import { callsIn, profileOf, type Call } from './cpu-profile.js';
 
-const loads = ['stores', 'recalls', 'rest'] as const;
+const loads = ['stores', 'recalls', 'reads', 'key-mix', 'rest'] as const;
+const KEYS = 20_000;
 
 const help = `npm run profile -- [options]
 
-Starts nodes of the build, warms them up with stores, and samples what their main threads do. Prints for each node: the
+Starts nodes of the build, warms them up, and samples what their main threads do. Prints for each node: the
 parts of the program, the functions with most time of their own, and the tree of calls. Sampling makes everything slower, so
 only the shares count.
 
 --nodes 3        how many
 --load stores    ${loads.join(', ')}
---warm-up 30     seconds of stores before
+--warm-up 30     seconds of load before: the mix of keys for reads and key-mix, otherwise stores
 --seconds 8      how long to sample
 --least 2        percent; leaves out of the tree what takes less
 --stale          allows a build that is older than the sources`;
@@ -68,7 +72,17 @@ async function profile(load: (typeof loads)[number]): Promise<void> {
       connections: CONNECTIONS,
       mayRefuse: true,
     });
-    await stores.round(Number(values['warm-up']) * 1_000);
+    const mix = new KeyMix(KEYS);
+    const byKey = (next: Next): Series =>
+      new Series(
+        loadOf('', servers, (count) => callEngram(servers, mix, next, count)),
+        CONNECTIONS,
+      );
+    const reads = byKey(() => mix.read());
+    const mixed = byKey(() => mix.next());
+    const hasKeys = load === 'reads' || load === 'key-mix';
+    if (hasKeys) await loadKeys(callEngram, servers, mix, CONNECTIONS);
+    await (hasKeys ? mixed : stores).round(Number(values['warm-up']) * 1_000);
 
     /** Returns the number of requests. */
     const work = {
@@ -86,6 +100,8 @@ async function profile(load: (typeof loads)[number]): Promise<void> {
         const results = await Promise.all(servers.map(({ url }) => runHttpLoad({ url, ...recalls, connections })));
         return results.reduce((sum, { answers }) => sum + answers, 0);
       },
+      reads: async () => ((await reads.round(forMs)) * forMs) / 1_000,
+      'key-mix': async () => ((await mixed.round(forMs)) * forMs) / 1_000,
       rest: () => pause(forMs, 0),
     }[load];
     const before = servers.map(usedSeconds);
@@ -94,7 +110,7 @@ async function profile(load: (typeof loads)[number]): Promise<void> {
     const requests = await working;
     for (const [at, profile] of profiles.entries()) {
       const seconds = usedSeconds(servers[at]!) - before[at]!;
-      const of = requests === 0 ? '' : ` for ${Math.round(requests)} ${load} of the whole cluster`;
+      const of = requests === 0 ? '' : ` for ${Math.round(requests)} requests of the whole cluster`;
       console.log(`\n── node ${at + 1}: ${seconds.toFixed(2)} s of processor time${of}`);
       print(callsIn(profile), requests === 0 ? undefined : (seconds * 1_000_000) / requests);
     }
