@@ -8,6 +8,7 @@
 import { IncomingMessage, OutgoingMessage, STATUS_CODES, type Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { handOver, type Begun, type ShortResponse, type ShortRoute } from './begun.js';
+import { writeInGroup } from './write-groups.js';
 
 type OnIncoming = (request: IncomingMessage, isKeepAlive: boolean) => number;
 
@@ -97,7 +98,7 @@ class ShortConnection {
       else {
         this.#begun = begun;
         begun.result.then(
-          (result) => this.#begun === begun && this.#respond(begun.responseTo(result)),
+          (result) => this.#finish(begun, result),
           (error: unknown) =>
             this.#begun === begun && this.#respond(this.#socket.writable ? begun.refusalFor(error) : undefined),
         );
@@ -105,6 +106,15 @@ class ShortConnection {
     }
     return true;
   };
+
+  #finish(begun: Begun, result: unknown): void {
+    const respond = (): void => {
+      if (this.#begun === begun) this.#respond(begun.responseTo(result));
+    };
+    // Stores finish together already, and a recall takes much longer than waking its client.
+    if (this.#request?.method === 'GET') writeInGroup(respond);
+    else respond();
+  }
 
   #respond(response: ShortResponse | undefined): void {
     const socket = this.#socket;
