@@ -69,17 +69,3 @@ jobs:
       - run: npm run sweep -w @engram/cluster -- --pods --seeds "$SEEDS"
       - run: npm run sweep -w @engram/cluster -- --store --seeds "$SEEDS"
         if: ${{ !cancelled() }}
-
-  oldest-release:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v7
-        with:
-          fetch-depth: 0
-          persist-credentials: false
-      - uses: actions/setup-node@v7
-        with:
-          node-version: 24
-      - run: npm ci
-      - run: npm run durability:upgrade -- --release 915489ee --release 38f1757c

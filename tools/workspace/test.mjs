@@ -55,7 +55,6 @@ const tiers = {
     cookbook: 'cookbook',
     fuzz: 'fuzz',
     'kill-slow': 'kill-slow',
-    'older-upgrade': 'older-upgrade',
     service: 'service',
     publication: 'publication',
     'git-install': 'git-install',

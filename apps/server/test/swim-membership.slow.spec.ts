@@ -7,8 +7,7 @@ import { startupGraceMs } from '@engram/cluster';
 import { machineHost, PeerTls } from '@engram/cluster/node';
 import { EngramError, parseClusterId, parseNodeId } from '@engram/kernel';
 import { encodePacket, packetHeader, parseAddress } from '@engram/swim/core';
-import { Server, ServerCredentials, status } from '@grpc/grpc-js';
-import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { FakePlacement, mapOf } from '@engram/api/test/fake-placement';
 import { createCertificates } from '@engram/cli/certs';
 import { resolveConfig } from '@engram/cli/config';
@@ -533,44 +532,26 @@ describe('a start that fails', () => {
   });
 });
 
-/** Stands for the gRPC port of a release, as its real process responds. Only af5a3e8 has the service, and refuses with `code`. */
-async function grpcPort(code?: status): Promise<string> {
-  const server = new Server();
-  onTestFinished(() => server.forceShutdown());
-  const same = (bytes: Buffer) => bytes;
-  if (code !== undefined)
-    server.register(
-      '/engram.v1.Register/Exchange',
-      (call: NodeJS.EventEmitter) => void call.emit('error', { code }),
-      same,
-      same,
-      'bidi',
-    );
-  return new Promise((resolve) =>
-    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_, port) => resolve(`127.0.0.1:${port}`)),
-  );
-}
-
-test('nodes of af5a3e8 are named in the log and in health until they leave, and one of 38f1757c is not', async () => {
+test('nodes before 0.6.0 are named in the log and in health until they leave', async () => {
   const today = await member('today');
   await today.join(services);
-  const released = async (id: string, code?: status) => {
+  const released = async (id: string, version: string) => {
     const node = await member(id, { seed: today });
-    await node.join({ grpc: await grpcPort(code), version: '0.1.0' });
+    await node.join({ ...services, version });
     return node;
   };
-  await released('compatible');
-  const old = [await released('formed', status.INVALID_ARGUMENT), await released('forming', status.UNAVAILABLE)];
+  await released('compatible', '0.6.0');
+  const old = [await released('first', '0.1.0'), await released('last', '0.5.0')];
   const placement = new FakePlacement();
-  const named = (texts: readonly string[]) => texts.filter((text) => text.includes('af5a3e8'));
+  const named = (texts: readonly string[]) => texts.filter((text) => text.includes('before 0.6.0'));
   const reasons = () => named(nodeHealthOf({ status: 'healthy', reasons: [] }, today, placement).reasons);
 
-  await expect.poll(reasons).toEqual([expect.stringMatching(/^formed, forming run .*stop all nodes/)]);
+  await expect.poll(reasons).toEqual([expect.stringMatching(/^first runs 0.1.0, last runs 0.5.0, .*stop all nodes/)]);
   expect(
     named(today.warned)
       .map((line) => line.split(' ')[0])
       .sort(),
-  ).toEqual(['formed', 'forming']);
+  ).toEqual(['first', 'last']);
   expect(clusterSummaryOf(today, placement).status).not.toBe('healthy');
 
   for (const node of old) await node.leave(5_000);

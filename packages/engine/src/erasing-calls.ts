@@ -39,7 +39,7 @@ export interface ErasesMemories {
   /** Deletes a space permanently, and resolves to the number of its memories. Its name and ids can be used again. */
   deleteSpace(space: string, options?: DeleteSpaceOptions): Promise<{ readonly memories: number }>;
   /**
-   * Lets a cluster that began with an earlier release delete spaces and refuse plain text. No node can go back afterwards. Resolves to
+   * Lets a cluster that began with an earlier release delete spaces. No node can go back afterwards. Resolves to
    * whether anything changed, and rejects with `precondition_failed` while a node is not upgraded.
    */
   finalizeUpgrade(): Promise<boolean>;

@@ -4,7 +4,7 @@
  * another content or an erased memory, if writes were refused for too long, or if a format is written before it is finalized.
  *
  *     npm run durability:upgrade                                # from each release, which it builds from git once
- *     npm run durability:upgrade -- --release 38f1757c          # from one of them; the flag may be repeated
+ *     npm run durability:upgrade -- --release c714e0d3          # from one of them; the flag may be repeated
  *     npm run durability:upgrade -- --from ../engram-before     # the root of a checkout that was built
  */
 import { spawnSync } from 'node:child_process';
@@ -23,7 +23,7 @@ import { buildRelease } from '../releases/build-release.js';
 import { root } from '../releases/releases.js';
 
 /** Those whose nodes work together with this build. */
-const releases = ['78e55136', 'c714e0d3', '426f7972', '48a8a5d9', 'a24d4638', '915489ee', '38f1757c'];
+const releases = ['78e55136', 'c714e0d3'];
 
 const { values } = parseArgs({ options: { from: { type: 'string' }, release: { type: 'string', multiple: true } } });
 const chosen = values.release ?? releases;
@@ -45,10 +45,6 @@ const writePauseMs = 100;
 /** How long a replica may take to catch up. */
 const lagMsMax = 60_000;
 const preconditionFailed = 409;
-/** The first format in which a space can be deleted. */
-const deletionFormat = 2;
-/** The first in which a filter can have `match`. */
-const matchFormat = 4;
 const names = ['n1', 'n2', 'n3'] as const;
 
 const directory = mkdtempSync(join(tmpdir(), 'engram-upgrade-'));
@@ -243,16 +239,14 @@ async function succeed(node: ClusterNodeProcess, line: string, body?: object): P
 }
 
 /** Changes policies and erases in nine spaces through every node, so that requests and entries go both ways between the releases. */
-async function erase(nodes: readonly ClusterNodeProcess[], round: string, mayDelete: boolean): Promise<void> {
+async function erase(nodes: readonly ClusterNodeProcess[], round: string): Promise<void> {
   for (let at = 0; at < 9; at++) {
     const space = `${round}-${at}`;
     const [one, other] = [nodes[at % 3]!, nodes[(at + 1) % 3]!];
     const store = (id: string, content: string) => succeed(one, 'POST memory', { id, content, memory_space: space });
-    if (mayDelete) {
-      for (const id of ['deleted', 'kept']) await store(id, 'Before the deletion');
-      await succeed(other, `DELETE spaces/${space}`);
-      acknowledged.push({ space, id: 'deleted', content: undefined });
-    }
+    for (const id of ['deleted', 'kept']) await store(id, 'Before the deletion');
+    await succeed(other, `DELETE spaces/${space}`);
+    acknowledged.push({ space, id: 'deleted', content: undefined });
     for (const id of ['forgotten', 'kept']) await store(id, id);
     await succeed(one, `PUT spaces/${space}`, { ack: 'all' });
     await succeed(other, `PUT spaces/${space}`, { ack: 'replica' });
@@ -278,7 +272,7 @@ async function formatsOf(node: ClusterNodeProcess): Promise<Formats> {
 }
 
 /** Forgetting by filter and a purge write the older format, which the rollback that follows must read. */
-async function checkBeforeFinalizing([first, second]: readonly ClusterNodeProcess[], formats: Formats): Promise<void> {
+async function checkBeforeFinalizing([first, second]: readonly ClusterNodeProcess[]): Promise<void> {
   for (const id of ['kept', 'tagged'])
     await expectAnswer(`storing ${id}`, 201, first!, 'POST memory', {
       id,
@@ -290,8 +284,6 @@ async function checkBeforeFinalizing([first, second]: readonly ClusterNodeProces
     tag: 'tagged',
     confirm: true,
   });
-  if (formats.finalized < deletionFormat)
-    await expectAnswer('deleting a space before finalizing', preconditionFailed, second!, 'DELETE spaces/doomed');
   const response = await fetch(`${first!.url}/api/v1/cluster/purge`, {
     method: 'POST',
     body: JSON.stringify({ wait_ms: 20_000 }),
@@ -312,16 +304,6 @@ async function checkFinalizing(nodes: ClusterNodeProcess[], { finalized, possibl
     nodes[0]!,
     'POST cluster/finalize-upgrade',
   );
-  if (finalized < matchFormat)
-    for (const node of nodes) {
-      const response = await fetch(`${node.url}/api/v1/spaces/doomed/forget`, {
-        method: 'POST',
-        body: JSON.stringify({ tag: 'kept', match: { score: { gte: 3 } }, confirm: true }),
-        headers: { 'content-type': 'application/json' },
-      });
-      console.log(`forgetting by match in the mixed cluster: ${response.ok ? 'NOT REFUSED' : response.status}`);
-      if (response.ok) process.exitCode = 1;
-    }
   await expectAnswer('reading what the filter has forgotten', 404, nodes[1]!, 'GET memory/tagged?space=doomed');
   isWriting = true;
   lastMs = performance.now();
@@ -365,12 +347,12 @@ try {
   await pause(5_000);
   for (const at of names.keys()) {
     await change(nodes, at, 'build', 'upgraded');
-    await erase(nodes, `with-${at + 1}-upgraded`, (await formatsOf(nodes[0]!)).finalized >= deletionFormat);
+    await erase(nodes, `with-${at + 1}-upgraded`);
   }
   await checkReplicas(nodes, 'after the upgrade');
   const formats = await formatsOf(nodes[0]!);
   console.log(`format ${formats.finalized} is written, and ${formats.possible} is possible`);
-  await checkBeforeFinalizing(nodes, formats);
+  await checkBeforeFinalizing(nodes);
   for (const at of names.keys()) await change(nodes, at, before, 'rolled back');
   await checkReplicas(nodes, 'after the rollback');
   await checkPolicies(nodes, 'after the rollback');

@@ -194,8 +194,12 @@ function reasonsOnProbation(placement: PlacementView): readonly string[] {
 }
 
 function reasonsIncompatible(membership: Membership): readonly string[] {
-  const ids = membership.nodes().flatMap(({ id, isIncompatible }) => (isIncompatible ? [id] : []));
-  return ids.length === 0 ? [] : [incompatibleReason(ids)];
+  const nodes = membership
+    .nodes()
+    .flatMap(({ id, isIncompatible, services }) =>
+      isIncompatible && services ? [{ id, release: services.version }] : [],
+    );
+  return nodes.length === 0 ? [] : [incompatibleReason(nodes)];
 }
 
 /** A coordinator that only answers reads lets the primaries go on, and nothing else. */

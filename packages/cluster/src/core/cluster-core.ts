@@ -203,7 +203,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     });
     this.#batches = new TableBatches({
       id: this.#id,
-      collector: (map) => (this.#neighbours.lacksLeaveMarks ? undefined : this.#duties.controllerOf(map)),
+      collector: (map) => this.#duties.controllerOf(map),
       isAlive: (node) => this.#neighbours.isAlive(node),
       send: (to, value) => this.#outbox.send(to, { kind: 'table-steps', state: { ...this.#state!, value } }),
     });

@@ -24,9 +24,6 @@ export const awaitedEntriesFormat = 5;
 /** From this format on, a node tells a recovery that its disk has gone back in time. */
 export const staleSurveyFormat = 5;
 
-/** From this format on, nodes that have keys refuse a peer that does not encrypt. */
-export const encryptedFormat = 4;
-
 /** From this format on, the log and the snapshots of a library node also hold its store. */
 export const storeFormat = 4;
 

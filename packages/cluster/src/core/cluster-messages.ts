@@ -36,12 +36,14 @@ export interface SeenNode {
   readonly card?: NodeInfo;
   /** The newest format of a cluster that it reads. Absent until membership has received it. */
   readonly newestFormat?: number;
-  /** Whether it takes turns, and cannot read a queue in which one has a lease of its own. @default false */
+  /** @deprecated It has no effect: the releases that it describes are refused. */
   readonly lacksTurnLeases?: boolean;
-  /** Whether its release ignores the marks of leaving nodes. @default false @internal */
+  /** @deprecated It has no effect. @internal */
   readonly lacksLeaveMarks?: boolean;
-  /** Whether its release relays connections between other nodes. @default false @internal */
+  /** @deprecated It has no effect. @internal */
   readonly canRelay?: boolean;
+  /** Why this node has no connection with it. It does not count as alive then. @internal */
+  readonly refusal?: string;
   /** About how long a sync of its log takes, in milliseconds. Absent while that is short. @internal */
   readonly syncMs?: number;
   /** Whether it says that its disk is far slower than those of the other nodes. @internal */

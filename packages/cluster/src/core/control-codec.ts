@@ -27,7 +27,7 @@ export type ControlMessage =
   | { readonly kind: 'map-request'; readonly epoch: number }
   /** A chosen map. */
   | { readonly kind: 'map'; readonly state: RegisterState<MapContent> }
-  /** To the controller: the version that a primary knows, with the table that it wants next. Never sent beside a release before 0.4. */
+  /** To the controller: the version that a primary knows, with the table that it wants next. */
   | { readonly kind: 'table-steps'; readonly state: RegisterState<MapContent> }
   /** To a primary: hand over to this replica, or to the most advanced one. */
   | { readonly kind: 'hand-over'; readonly partition: number; readonly to: NodeId | undefined }

@@ -100,13 +100,3 @@ test('that request ends the probation of the nodes that run', () => {
       .roster.filter(({ probation }) => probation === 'newcomer'),
   ).toMatchObject([{ id: 'e' }]);
 });
-
-test.each([
-  ['b', 'c', ['abd']],
-  ['b', 'd', [{ table: [{ moving: { from: 'd', to: 'c' } }] }]],
-  ['c', 'd', []],
-])('if the controller ignores marks, only the next node acts for it (%s sees %s replaced)', (id, gone, expected) => {
-  const map = mapOf([...'abcd'], [placed('a', ['b', 'd'])]);
-  const { doneBy } = dutiesOf(id, { ...map, ...withMark(map, [gone], 'replaced') }, { a: { lacksLeaveMarks: true } });
-  expect(doneBy(0)).toMatchObject(expected);
-});

@@ -77,15 +77,13 @@ export class ControllerDuties {
   }
 
   controllerOf(map: ClusterMap): NodeId | undefined {
-    const isHandOver = hasHandOver(map) && !this.#ports.neighbours.lacksLeaveMarks;
-    return (isHandOver ? handOverControllerOf : controllerOf)(map, (id) => this.#isThere(id));
+    return (hasHandOver(map) ? handOverControllerOf : controllerOf)(map, (id) => this.#isThere(id));
   }
 
-  /** Whether this node moves what vacating nodes have. It is the controller, unless that ignores their marks. */
+  /** Whether this node moves what vacating nodes have. It is the controller, or without one the first live node. */
   isInCharge(map: ClusterMap): boolean {
-    const { id: self, neighbours } = this.#ports;
     const candidates = [this.controllerOf(map) ?? [], map.roster.map(({ id }) => id)].flat();
-    return candidates.find((id) => this.#isThere(id) && !neighbours.ignoresLeaveMarks(id)) === self;
+    return candidates.find((id) => this.#isThere(id)) === this.#ports.id;
   }
 
   /** The only duty that needs no lease. */
@@ -229,8 +227,7 @@ export class ControllerDuties {
     const { seating } = this.#options;
     const needsFive =
       seating && map.policies.followersWanted >= 4 && areThreeSafer(stayingIn(map).filter(({ id }) => !isLost?.(id)));
-    // A library node of an earlier release is not ready while five nodes have only three voters.
-    const seen = neighbours.lacksTurnLeases || needsFive ? withoutLocations(map) : map;
+    const seen = needsFive ? withoutLocations(map) : map;
     const voters = nextVoters(
       seen,
       (id) =>

@@ -62,18 +62,6 @@ export class NodeDirectory {
   newestFormatOf(id: NodeId): number | undefined {
     return this.#seen.get(id)?.newestFormat;
   }
-  /** Whether a live node cannot read a queue in which a turn has a lease of its own. @internal */
-  get lacksTurnLeases(): boolean {
-    return [...this.#seen.values()].some(({ alive, lacksTurnLeases }) => alive && lacksTurnLeases === true);
-  }
-  /** Whether a live node runs a release that ignores the marks of leaving nodes. @internal */
-  get lacksLeaveMarks(): boolean {
-    return this.others.some((id) => this.ignoresLeaveMarks(id));
-  }
-  /** @internal */
-  ignoresLeaveMarks(id: NodeId): boolean {
-    return this.#seen.get(id)?.lacksLeaveMarks === true;
-  }
   /** The sync time that another node announces. @internal */
   syncMsOf(id: NodeId): number | undefined {
     return this.#seen.get(id)?.syncMs;
@@ -81,10 +69,6 @@ export class NodeDirectory {
   /** Whether another node says that its disk is far slower than the rest. @internal */
   hasSlowDisk(id: NodeId): boolean {
     return this.#seen.get(id)?.hasSlowDisk === true;
-  }
-  /** Whether every live node knows what that means. It came with the same release as relays. @internal */
-  get allKnowSlowDisks(): boolean {
-    return [...this.#seen.values()].every(({ alive, canRelay }) => !alive || canRelay === true);
   }
   /** The generation of another node, while it is alive. */
   generationOf(id: NodeId): number | undefined {

@@ -280,13 +280,10 @@ test('a primary follows one replica towards an implausible epoch for 64 steps, a
 
 describe('the succession on node a', () => {
   /** Each list names the nodes for which something holds. */
-  function succeeding(
-    { full = '', slow = '', declining = '', behind = '', unheard = '', earlier = '', ...more },
-    known = map,
-  ) {
+  function succeeding({ full = '', slow = '', declining = '', behind = '', unheard = '', ...more }, known = map) {
     const [neighbours, done] = [new NodeDirectory(cardOf('a'), () => false, 0), []];
     neighbours.updateMembers(
-      [...'bc'].map((id) => ({ id, alive: true, hasSlowDisk: slow.includes(id), canRelay: !earlier.includes(id) })),
+      [...'bc'].map((id) => ({ id, alive: true, hasSlowDisk: slow.includes(id) })),
       0,
     );
     neighbours.updateMap(known);
@@ -344,7 +341,6 @@ describe('the succession on node a', () => {
   test.each([
     [{}, []],
     [{ slow: 'a' }, [0]],
-    [{ slow: 'a', earlier: 'c' }, []],
     [{ slow: 'a', lacksLease: true }, []],
     [{ slow: 'a', isMapStuck: true }, []],
     [{ slow: 'a', full: 'a' }, [1]],

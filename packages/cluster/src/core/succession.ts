@@ -116,12 +116,11 @@ export class Succession {
 
   /** The partitions that this primary gives up because of its disk, while it keeps its lease. */
   toAbdicate(map: ClusterMap, now: Instant): ReadonlySet<number> {
-    const { id, replicas, neighbours, room, lease } = this.#ports;
+    const { id, replicas, room, lease } = this.#ports;
     const slow = replicas.disk.toHandOver;
     if (slow.length === 0 || room.cannotWrite(id))
       return new Set([...room.toHandOver(map)].filter((partition) => !replicas.isRefilling(partition)));
-    // A controller of an earlier release would hand them back.
-    const mayGiveUp = neighbours.allKnowSlowDisks && room.mayChange(map) && lease.isHeld(now);
+    const mayGiveUp = room.mayChange(map) && lease.isHeld(now);
     return new Set(mayGiveUp ? slow : []);
   }
 

@@ -190,7 +190,7 @@ export interface ClusterNodeHandle extends ClusterNode, RunningNodeHandle {
    */
   recover(options?: RecoverOptions): Promise<RecoveryReport>;
   /**
-   * Ends an upgrade: no node can go back to an earlier release, and nodes with keys refuse plain text. Call it on any one
+   * Ends an upgrade: no node can go back to an earlier release. Call it on any one
    * node. Resolves to whether anything changed.
    *
    * @throws EngramError `precondition_failed` while a node is not upgraded

@@ -1,9 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { expect, test } from 'vitest';
 import { Account, decodeBalance, encodeBalance } from '../../test/account.js';
-import { NodeDirectory } from '../core/node-directory.js';
 import { simulateCluster } from '../testing/index.js';
-import type { Machine } from '../testing/simulate-cluster.js';
 
 async function start(seed: number) {
   const node = { policies: { partitions: 1 } };
@@ -41,21 +39,6 @@ test('a lock outlasts a stall within its lease, and a crash delays the next hold
   const waitedMs = await cluster.settle(second.lock('one', () => cluster.nowMs - killedAtMs));
   expect(waitedMs).toBeGreaterThan(5_000);
   expect(waitedMs).toBeLessThan(8_000);
-});
-
-test('a turn gives up its lease when a node of an earlier release appears, so that it can read the queue', async (context) => {
-  const { cluster, nodes } = await start(3);
-  const held = nodes[0].lock('one', () => cluster.sleep(3_000), { leaseMs: 5_000 });
-  const rowOf = (): unknown[] =>
-    JSON.parse((nodes[1] as Machine<Account>).node!.driver.map()!.values!['\u0000one']!)[0][0];
-  await cluster.run(500);
-  expect(rowOf()).toHaveLength(5);
-  const right = Object.getOwnPropertyDescriptor(NodeDirectory.prototype, 'lacksTurnLeases')!;
-  context.onTestFinished(() => void Object.defineProperty(NodeDirectory.prototype, 'lacksTurnLeases', right));
-  Object.defineProperty(NodeDirectory.prototype, 'lacksTurnLeases', { get: () => true });
-  await cluster.run(1_500);
-  expect(rowOf()).toHaveLength(4);
-  await cluster.settle(held);
 });
 
 test('tryLock runs only while a name is free, and leaderOf names the holder, also for a name of 256 bytes', async () => {

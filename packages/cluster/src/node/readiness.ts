@@ -31,7 +31,8 @@ export class Readiness {
   waitsFor(): string | undefined {
     const missing = this.#isReady ? undefined : this.#missing();
     this.#isReady = missing === undefined;
-    return missing;
+    const { refusal } = this.#membership;
+    return missing && refusal ? `${missing}; ${refusal}` : missing;
   }
 
   /** Whether too few nodes run for this one to get ready. */

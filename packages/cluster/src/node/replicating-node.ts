@@ -38,8 +38,7 @@ import { LostNodes } from './recovery/lost-nodes.js';
 import type { ReplicatedState } from './replicas/replicated-state.js';
 import { ReplicatedValues, type ValueHandle, type ValueOptions } from './turns/replicated-value.js';
 import type { ReplicatedParts } from './replicas/replication-performer.js';
-import { recordedFormat } from './storage/data-directory.js';
-import { encryptAsOf, peerKeysOf } from './tls/key-tls.js';
+import { peerKeysOf } from './tls/key-tls.js';
 import type { Leader } from './turns/turn.js';
 import { keyOfTurn, TurnCalls } from './turns/turn-calls.js';
 import { NodeWatch } from './watch/node-watch.js';
@@ -146,7 +145,6 @@ export class ReplicatingNode {
     const { membership, random, log } = settings;
     const host = membership.tls?.over(machine) ?? machine;
     const peerKeys = peerKeysOf(membership, host, log);
-    if (peerKeys?.encryption) encryptAsOf(await recordedFormat(dataDirectory, host.files), peerKeys);
     const events = new NodeEvents((name, error) => log.error({ err: error }, `a listener of ${name} has thrown`));
     let peers: NodeMembership | undefined;
     let node: ReplicatingNode | undefined;
@@ -159,7 +157,6 @@ export class ReplicatingNode {
       keys: peerKeys,
       ports: host,
       onMapChanged: (map, changes) => {
-        encryptAsOf(map.format?.number, peerKeys);
         observer.onMapChanged?.(map, changes);
         for (const change of changes) if (change.kind === 'primary-changed') events.emit('primary-changed', change);
         events.onMapChanged?.();

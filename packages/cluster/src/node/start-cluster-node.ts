@@ -35,7 +35,7 @@ import { Advice } from './advice/advice.js';
 import { NodeHandle } from './node-handle.js';
 import type { NodeTuning } from './node-tuning.js';
 import { checkTimeout } from './calls/open-calls.js';
-import { checkAllTakeEscaped, isEscaped, payloadOf } from './calls/payloads.js';
+import { payloadOf } from './calls/payloads.js';
 import { callPeer } from './calls/peer-calls.js';
 import { Shards, type PartitionShard } from './calls/shards.js';
 import type { ValueOptions } from './turns/replicated-value.js';
@@ -373,15 +373,14 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle, ListsSha
   ): Promise<Durability> {
     const primary = this.node.driver.map()?.table[partition]?.primary;
     if (primary === undefined || primary === this.id) return this.#write(partition, payload, ack);
-    this.#checkReleases(payload);
-    const method = isEscaped(payload) ? escapedAppendMethod : appendMethod;
     const request = encodeAppend(partition, ack, payload);
-    const response = await callPeer(this.#streams, primary, { method, request, timeoutMs, isWrite: true });
+    const response = await callPeer(this.#streams, primary, {
+      method: appendMethod,
+      request,
+      timeoutMs,
+      isWrite: true,
+    });
     return JSON.parse(Buffer.from(response).toString()) as Durability;
-  }
-
-  #checkReleases(payload: Uint8Array): void {
-    if (isEscaped(payload)) checkAllTakeEscaped(this.node.membership.reachable);
   }
 
   async #write(partition: number, given: Uint8Array, ack: AckLevel | undefined): Promise<Durability> {
@@ -392,7 +391,6 @@ class StateMachineNode extends NodeHandle implements ClusterNodeHandle, ListsSha
         'precondition_failed',
         'A payload that begins like an entry of the store needs finalizeUpgrade().',
       );
-    this.#checkReleases(payload);
     if (ack !== undefined) this.node.driver.checkLevel(ack, partition);
     try {
       // The log checks it too, but then fails every write of that sync, which followers may have by then.

@@ -41,7 +41,7 @@ export async function playTroubledLeaves(world: RecoveryWorld, note: (fact: stri
     if (trouble === 'crash') victim.kill();
     if (trouble === 'outage') for (const node of others) node.kill();
     if (trouble === 'restart' || trouble === 'outage') await world.restartAs(victim, undefined);
-    if (trouble === 'earlier release') await world.restartAs(victim, '2').then(() => world.expectWorking());
+    if (trouble === 'earlier release') await world.restartAs(victim, '2').then(() => world.run(3_000));
     if (inquiries.chance(0.3)) {
       for (const node of world.running) void world.inquire(node);
       if (trouble === 'cut' || trouble === 'outage') await world.run(11_000);

@@ -7,7 +7,7 @@ const leasesMs = [0, 300, 1_500];
 
 /**
  * Every node wants to lead under several names, with and without leases of their own. Holders pause, the map runs out of room for
- * locks, a node of an earlier release joins, and all nodes but one are lost. Tokens must rise, and the survivor must get each turn.
+ * locks, a node of an earlier release is refused, and all nodes but one are lost. Tokens must rise, and the survivor must get each turn.
  */
 export async function playTroubledTurns(world: RecoveryWorld, note: (fact: string) => void): Promise<void> {
   const random = world.world.random('turns');
@@ -33,7 +33,12 @@ export async function playTroubledTurns(world: RecoveryWorld, note: (fact: strin
     const names = Array.from({ length: valuesMax / 2 + 8 }, (_, at) => `${at}`);
     const locks = survivor.within((node) => Promise.all(names.map((name) => node.lock(name, () => name))));
     assert.deepEqual(await world.settle(locks), names);
-  } else await world.restartAs(random.pick(lost), '1');
+  } else {
+    const refused = random.pick(lost);
+    await world.restartAs(refused, '1');
+    await world.run(3_000);
+    await world.restartAs(refused, undefined);
+  }
   await world.expectWorking();
 
   for (const node of lost) node.kill('power');

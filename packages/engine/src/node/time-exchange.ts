@@ -69,12 +69,10 @@ export class TimeExchange {
     return told.length === 0 && answers.includes('silent') ? undefined : told;
   }
 
-  async #ask(peer: NodeId): Promise<ToldTime | 'silent' | 'cannot-tell'> {
+  async #ask(peer: NodeId): Promise<ToldTime | 'silent'> {
     const askedAtMs = nowMs(this.#clock);
     const request = Buffer.alloc(0);
     const outcome = await this.#streams.to(peer)?.call({ method, request, metadata: new Map(), timeoutMs });
-    // A node of release 38f1757c does not know the call.
-    if (outcome?.kind === 'refused' && outcome.error.code === 'invalid_argument') return 'cannot-tell';
     // A process that was paused reads its answer late.
     const isLate = nowMs(this.#clock) - askedAtMs > 2 * timeoutMs;
     if (outcome?.kind !== 'answered' || outcome.response.length < responseBytes || isLate) return 'silent';

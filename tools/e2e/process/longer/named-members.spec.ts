@@ -97,8 +97,8 @@ test('a new disk takes its seat after a script, and the cluster grows to five an
   await expectFullMembers(nodes[0], 3);
 });
 
-test('a cluster of 0.5.0 is upgraded under load, one machine with a new disk, and goes back', async () => {
-  const release = buildRelease('426f7972');
+test('a cluster of 0.6.0 is upgraded under load, one machine with a new disk, and goes back', async () => {
+  const release = buildRelease('c714e0d3');
   const { diskOf, start } = await machines();
   const nodes = [0, 1, 2].map((at) => start(at, { checkout: release }));
   await ready(...nodes);

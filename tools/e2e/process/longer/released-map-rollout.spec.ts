@@ -1,14 +1,9 @@
-/** Rollouts of a shared map without a directory, between release 0.6.0 and today's code. */
+/** Rollouts of a shared map without a directory, between the last two releases and today's code. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import * as today from '@engram/gossip';
-import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { buildRelease } from '../../releases/build-release.js';
-
-let released: typeof today;
-beforeAll(async () => {
-  released = await import(pathToFileURL(join(buildRelease('c714e0d3'), 'packages/gossip/dist/index.js')).href);
-}, 600_000);
 
 async function open({ openSharedMap }: typeof today, options: today.SharedMapOptions = {}) {
   const map = await openSharedMap<number | string>((a, b) => (a > b ? a : b), options);
@@ -37,40 +32,50 @@ function keepWriting(map: Map): () => void {
   return () => clearInterval(timer);
 }
 
-test('a map opens with all the content of a released one that keeps changing', async () => {
-  const old = await open(released);
-  fill(old);
-  onTestFinished(keepWriting(old));
-  const next = await open(today, { peers: [old.address] });
-  expect(lastingOf(next)).toEqual(lastingOf(old));
-  expect(next.status().loadedFrom).toBe(old.address);
-});
+describe.each([
+  ['0.6.0', 'c714e0d3'],
+  ['0.7.0', '78e55136'],
+])('beside %s', (_, commit) => {
+  let released: typeof today;
+  beforeAll(async () => {
+    released = await import(pathToFileURL(join(buildRelease(commit), 'packages/gossip/dist/index.js')).href);
+  }, 600_000);
 
-test('a released map opens with all the content of one of today, and both get later changes', async () => {
-  const present = await open(today);
-  fill(present);
-  const old = await open(released, { peers: [present.address] });
-  await expect.poll(() => old.size).toBe(present.size);
-  old.set('from the release', 1);
-  present.set('from today', 1);
-  await expect.poll(() => present.has('from the release')).toBe(true);
-  await expect.poll(() => old.has('from today')).toBe(true);
-  expect(lastingOf(old)).toEqual(lastingOf(present));
-});
+  test('a map opens with all the content of a released one that keeps changing', async () => {
+    const old = await open(released);
+    fill(old);
+    onTestFinished(keepWriting(old));
+    const next = await open(today, { peers: [old.address] });
+    expect(lastingOf(next)).toEqual(lastingOf(old));
+    expect(next.status().loadedFrom).toBe(old.address);
+  });
 
-test('a map that closes hands over to a released one that keeps changing', async () => {
-  const old = await open(released);
-  const leaving = await open(today);
-  fill(leaving);
-  onTestFinished(keepWriting(old));
-  leaving.setPeers([old.address]);
-  await leaving.close();
-  expect(lastingOf(old)).toEqual(lastingOf(leaving));
-  expect(leaving.status().handedOver).toBe(true);
-});
+  test('a released map opens with all the content of one of today, and both get later changes', async () => {
+    const present = await open(today);
+    fill(present);
+    const old = await open(released, { peers: [present.address] });
+    await expect.poll(() => old.size).toBe(present.size);
+    old.set('from the release', 1);
+    present.set('from today', 1);
+    await expect.poll(() => present.has('from the release')).toBe(true);
+    await expect.poll(() => old.has('from today')).toBe(true);
+    expect(lastingOf(old)).toEqual(lastingOf(present));
+  });
 
-test('a map opens with values of a released one that together exceed the limit of a response', async () => {
-  const old = await open(released);
-  for (let key = 0; key < 200; key++) old.set(`${key}`, key % 10 === 0 ? 'x'.repeat(1_500_000) : key);
-  expect((await open(today, { peers: [old.address] })).size).toBe(200);
+  test('a map that closes hands over to a released one that keeps changing', async () => {
+    const old = await open(released);
+    const leaving = await open(today);
+    fill(leaving);
+    onTestFinished(keepWriting(old));
+    leaving.setPeers([old.address]);
+    await leaving.close();
+    expect(lastingOf(old)).toEqual(lastingOf(leaving));
+    expect(leaving.status().handedOver).toBe(true);
+  });
+
+  test('a map opens with values of a released one that together exceed the limit of a response', async () => {
+    const old = await open(released);
+    for (let key = 0; key < 200; key++) old.set(`${key}`, key % 10 === 0 ? 'x'.repeat(1_500_000) : key);
+    expect((await open(today, { peers: [old.address] })).size).toBe(200);
+  });
 });

@@ -1,47 +1,85 @@
-/** Library nodes of the built releases, with payloads that today's log escapes. */
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+/** Servers of the built release 0.5.0, which today's build refuses. */
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import * as today from '@engram/cluster';
 import { expect, onTestFinished, test } from 'vitest';
+import { ClusterProcesses, viewOf, whenSettled } from '../../harness/cluster-processes.js';
+import { freePorts } from '../../harness/free-ports.js';
 import { buildRelease } from '../../releases/build-release.js';
-import { startLibraryNode } from '../../releases/stored-library-data.js';
 
-const escaped = ['c1', 'c10100', `c10101${'00'.repeat(20)}`];
+const patiently = { timeout: 60_000, interval: 250 };
+const wayOut = 'stop all nodes and start the new release on each, or upgrade in steps';
 
-test.each(['a24d4638', '915489ee', '38f1757c'])(
-  '%s reads payloads that begin with 0xc1, and none is written while it runs',
-  async (release) => {
-    const entry = join(buildRelease(release), 'packages/cluster/dist/index.js');
-    const released = (await import(pathToFileURL(entry).href)) as typeof today;
-    const directory = mkdtempSync(join(tmpdir(), 'engram-released-nodes-'));
-    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-    async function start({ startClusterNode }: typeof today, name: string, more = {}) {
-      const started = await startLibraryNode(
-        (options, state) => startClusterNode({ ...options, policies: { partitions: 4 }, ...more }, state),
-        join(directory, name),
-      );
-      onTestFinished(() => started.node.close());
-      return started;
+test('a node of 0.5.0 is refused by name, no second cluster is founded, and a full stop upgrades with every memory', async () => {
+  const released = { checkout: buildRelease('426f7972') };
+  const directory = mkdtempSync(join(tmpdir(), 'engram-released-nodes-'));
+  const cluster = new ClusterProcesses(directory);
+  onTestFinished(async () => {
+    await cluster.close();
+    rmSync(directory, { recursive: true, force: true });
+  });
+  const ports = await freePorts(4);
+  const start = (at, from, founders = 3) =>
+    cluster.start({
+      name: `n${at + 1}`,
+      swimPort: ports[at],
+      from,
+      environment: {
+        ENGRAM_CLUSTER_BOOTSTRAP_EXPECT: `${founders}`,
+        ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '8',
+        ENGRAM_CLUSTER_DISCOVERY_STATIC_SEEDS: ports
+          .slice(0, 3)
+          .map((port) => `127.0.0.1:${port}`)
+          .join(','),
+      },
+    });
+  const ask = (node, path) => fetch(node.url + path).then((response) => response.text());
+  const written = [];
+  async function post(node, id) {
+    const body = JSON.stringify({ id, content: `memory ${id}`, memory_space: id });
+    const headers = { 'content-type': 'application/json' };
+    const response = await fetch(`${node.url}/api/v1/memory`, { method: 'POST', body, headers });
+    return response.ok ? 'stored' : response.text();
+  }
+  async function write(node) {
+    for (let count = 0; count < 12; count++) {
+      const id = `note-${written.length}`;
+      await expect.poll(() => post(node, id), patiently).toBe('stored');
+      written.push(id);
     }
-    await (await start(released, 'a')).node.close();
-    const { node } = await start(today, 'a');
-    for (const hex of escaped) await node.append(hex, Buffer.from(hex, 'hex'));
+  }
 
-    cpSync(join(directory, 'a'), join(directory, 'crashed'), { recursive: true });
-    const rolledBack = await start(released, 'crashed');
-    expect(rolledBack.payloads()).toEqual(escaped);
-    await rolledBack.node.close();
+  const nodes = await Promise.all([0, 1, 2].map((at) => start(at, released)));
+  await whenSettled(nodes);
+  const { cluster_id: clusterId } = await viewOf(nodes[0]);
+  await write(nodes[0]);
 
-    const old = await start(released, 'b', { id: 'old', join: [node.address] });
-    await expect.poll(old.payloads, { timeout: 60_000 }).toEqual(escaped);
-    for (let key = 0; key < 16; key++) {
-      await expect(node.append(`${key}`, Uint8Array.of(0xc1))).rejects.toThrow(
-        'Node old runs release 0.3.0 or earlier',
-      );
-      await node.append(`${key}`, Uint8Array.of(1));
-    }
-    expect([node.failure, old.node.failure]).toEqual([undefined, undefined]);
-  },
-);
+  // A rolling upgrade stops at its first node. The other one has an empty disk, and may found a cluster alone.
+  await nodes[0].kill('SIGTERM');
+  const [upgraded, empty] = await Promise.all([start(0, 'build'), start(3, 'build', 1)]);
+  for (const node of [upgraded, empty]) {
+    for (const name of ['n2', 'n3'])
+      await expect.poll(() => ask(node, '/readyz'), patiently).toContain(`${name} runs 0.5.0`);
+    expect(await ask(node, '/health')).toContain(wayOut);
+    expect(node.output()).toMatch(new RegExp(`n2 runs 0.5.0.*${wayOut}`));
+  }
+  await write(nodes[1]);
+  expect([undefined, clusterId]).toContain((await viewOf(empty)).cluster_id);
+
+  await Promise.all([upgraded, empty, nodes[1], nodes[2]].map((node) => node.kill('SIGTERM')));
+  const restarted = await Promise.all([0, 1, 2].map((at) => start(at, 'build')));
+  await whenSettled(restarted);
+
+  // An old node that joins now gets no replica.
+  rmSync(empty.dataDirectory, { recursive: true });
+  const late = await start(3, released);
+  await expect.poll(() => ask(restarted[0], '/health'), patiently).toContain('n4 runs 0.5.0');
+  await expect.poll(late.output, patiently).toContain(wayOut);
+  await write(restarted[0]);
+  for (const node of restarted) {
+    expect((await viewOf(node)).cluster_id).toBe(clusterId);
+    for (const id of written)
+      await expect.poll(() => ask(node, `/api/v1/memory/${id}?space=${id}`), patiently).toContain(`memory ${id}`);
+  }
+  expect(await ask(restarted[0], '/api/v1/cluster/partitions')).not.toContain('"n4"');
+}, 180_000);

@@ -1,4 +1,4 @@
-/** Library nodes with a store go from the built release 48a8a5d9 to today's code and back, one at a time and under writes. */
+/** Library nodes with a store go from the built release 0.4.0, whose format is older, to today's code. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,33 +13,44 @@ import { freePorts } from '../../harness/free-ports.js';
 import { buildRelease } from '../../releases/build-release.js';
 
 const today = { startClusterNode, sessionStore, schedule };
-const log = { info() {}, warn() {}, error: console.error };
+const errors = [];
+const log = { info() {}, warn() {}, error: (_, message) => errors.push(message) };
 const patient = { timeoutMs: 60_000 };
 
-test('keys, counts, sessions and ticks last through an upgrade, a rollback and finalizing', {
-  timeout: 300_000,
-}, async () => {
-  const released = {};
+async function load(commit) {
+  const release = {};
   for (const file of ['index', 'adapters/express-session', 'adapters/schedule'])
     Object.assign(
-      released,
-      await import(pathToFileURL(join(buildRelease('48a8a5d9'), `packages/cluster/dist/${file}.js`)).href),
+      release,
+      await import(pathToFileURL(join(buildRelease(commit), `packages/cluster/dist/${file}.js`)).href),
     );
+  return release;
+}
+
+test('keys, counts, sessions and ticks last through a refusal, a full stop, mixed releases and finalizing', {
+  timeout: 300_000,
+}, async () => {
+  const released = await load('48a8a5d9');
   const directory = mkdtempSync(join(tmpdir(), 'engram-released-store-'));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
   const [written, ticks] = [[], []];
   let writes = 0;
 
-  async function start(release, at) {
+  async function open(release, at) {
     const options = { id: `n${at}`, dataDirectory: join(directory, `${at}`), listen: addresses[at], join: addresses };
     const node = await release.startClusterNode({ ...options, policies: { partitions: 6 }, log });
     onTestFinished(() => node.close());
+    return node;
+  }
+
+  async function start(release, at) {
+    const node = await open(release, at);
     await node.ready();
     release.schedule(node, 'report', '* * * * * *', ({ tick }) => ticks.push(tick.getTime()));
     const sessions = release.sessionStore(node, patient);
-    const [save, load] = [sessions.set, sessions.get].map((method) => promisify(method.bind(sessions)));
-    return { node, save, load };
+    const [save, read] = [sessions.set, sessions.get].map((method) => promisify(method.bind(sessions)));
+    return { node, save, read };
   }
   const services = await Promise.all([0, 1, 2].map((at) => start(released, at)));
 
@@ -53,10 +64,10 @@ test('keys, counts, sessions and ticks last through an upgrade, a rollback and f
     written.push(id);
   }
 
-  async function expectWhole({ node, load }) {
+  async function expectWhole({ node, read }) {
     expect(await node.store().get('count', patient)).toBe(written.length);
     expect(await Promise.all(written.map((id) => node.store().get(id, patient)))).toEqual(written);
-    expect(await Promise.all(written.map(async (id) => (await load(id))?.id))).toEqual(written);
+    expect(await Promise.all(written.map(async (id) => (await read(id))?.id))).toEqual(written);
     expect(services.map((each) => each.node.failure)).toEqual([undefined, undefined, undefined]);
   }
 
@@ -73,18 +84,20 @@ test('keys, counts, sessions and ticks last through an upgrade, a rollback and f
     for (const service of services) await expectWhole(service);
   }
 
-  async function rollOut(release) {
-    for (const at of services.keys()) await replace(release, at);
-    const before = ticks.length;
-    await expect.poll(() => ticks.length, { timeout: 60_000 }).toBeGreaterThan(before);
-  }
+  await write(services[0]);
+  await services[0].node.leave({ permanent: false });
+  const refusing = await open(today, 0);
+  await expect.poll(() => errors.join(), { timeout: 60_000 }).toMatch(/n1 runs 0.4.0.*stop all nodes/);
+  await write(services[1]);
 
-  for (const release of [today, released]) await rollOut(release);
-  await replace(today, 0);
-  await expect(services[0].node.finalizeUpgrade()).rejects.toThrow('the upgrade is not complete');
+  await Promise.all([refusing, services[1].node, services[2].node].map((node) => node.close()));
+  const mixed = [today, await load('c714e0d3'), await load('78e55136')];
+  await Promise.all(mixed.map(async (release, at) => (services[at] = await start(release, at))));
   for (const at of [1, 2]) await replace(today, at);
   await expect.poll(() => services[0].node.finalizeUpgrade(), { timeout: 60_000 }).toBe(true);
-  await rollOut(today);
+  await replace(today, 0);
+  const before = ticks.length;
+  await expect.poll(() => ticks.length, { timeout: 60_000 }).toBeGreaterThan(before);
   expect(ticks).toEqual([...new Set(ticks)]);
   await services[0].node.close();
   await expect(start(released, 0)).rejects.toMatchObject({ hint: 'Install Engram 0.5.0 or newer.' });

@@ -89,7 +89,7 @@ export const ClusterNode = Type.Object(
     ),
     incompatible: Type.Optional(
       Type.Boolean({
-        description: 'True if it runs the release af5a3e8, which cannot replicate with this one; otherwise absent.',
+        description: 'True if it runs a release that is too old for a cluster with this one; otherwise absent.',
       }),
     ),
     keys: Type.Optional(

@@ -7,6 +7,7 @@ import { exitCodes, jsonText, print, type Cli } from '../cli.js';
 import { recoverCommand } from '../repair/recover.js';
 import { withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
 import { splitCommands } from './split.js';
+import { incompatibleNodes } from './upgrade.js';
 import { healthWord, oneLine, renderTable } from '../output/tables.js';
 
 /** How long `init` waits until the new cluster accepts writes. Usually that takes a few round trips and syncs. */
@@ -115,7 +116,7 @@ function renderHealth(
     last_refresh ?? '-',
     oneLine(last_error ?? '-', 60),
   ]);
-  const incompatible = nodes.flatMap((node) => (node.incompatible === true ? [node.id] : []));
+  const incompatible = incompatibleNodes(nodes);
   return [
     counts,
     ...(incompatible.length > 0 ? [incompatibleReason(incompatible)] : []),

@@ -22,9 +22,25 @@ test('a healthy cluster can go to the next release, to a patch of its own, and b
   for (const to of ['0.2.0', '0.1.7', '0.0.9', '1.0.0-rc.1']) expect(problems({}, to)).toEqual([]);
 });
 
-test('a cluster of 0.1.0 can go straight to 0.8.0, and back', () => {
-  expect(problems({}, '0.8.0')).toEqual([]);
-  expect(problems({ nodes: [node('n1', { version: '0.8.0' })] }, '0.1.0')).toEqual([]);
+const running = (version: string) => ({ nodes: [node('n1', { version }), node('n2', { version })] });
+
+test.each([
+  ['0.1.0', '0.7.0'],
+  ['0.6.0', '0.8.0'],
+  ['0.7.0', '0.8.0'],
+])('a cluster of %s can go straight to %s, and back', (from, to) => {
+  expect([problems(running(from), to), problems(running(to), from)]).toEqual([[], []]);
+});
+
+test.each([
+  ['0.1.0', '0.8.0'],
+  ['0.5.0', '0.8.0'],
+  ['0.8.0', '0.5.0'],
+])('a cluster of %s gets to %s only in steps or by a full stop, and a single node at once', (from, to) => {
+  expect(problems(running(from), to)).toEqual([
+    `one release at a time: n1 runs ${from}, n2 runs ${from}: upgrade in steps, to 0.7.0 first, or stop all nodes and start ${to} on each`,
+  ]);
+  expect(problems({ nodes: [node('n1', { version: from })] }, to)).toEqual([]);
 });
 
 test('an upgrade that is not finalized does not keep the cluster from going back', () => {
@@ -50,14 +66,17 @@ test.each([
   expect(found[0]).toMatch(says);
 });
 
-test.each([
-  [
-    'the node that is asked has met one',
-    { quorum: false, nodes: [node('n1', { self: true, version: '0.2.0' }), node('n2', { incompatible: true })] },
-  ],
-  ['it is the node that is asked', { quorum: undefined, nodes: [node('n1'), node('n2', { self: true })] }],
-])('a node of af5a3e8 is named with the steps, and no other advice, when %s', (_, more) => {
-  expect(problems(more)).toEqual([expect.stringMatching(/: n2 runs the release af5a3e8.*stop all nodes/)]);
+test('a refused node is named with the ways out, and no other advice', () => {
+  const nodes = [node('n1', { self: true, version: '0.8.0' }), node('n2', { version: '0.5.0', incompatible: true })];
+  expect(problems({ quorum: false, nodes }, '0.8.0')).toEqual([
+    expect.stringMatching(/: n2 runs 0.5.0.*stop all nodes.*in steps/),
+  ]);
+});
+
+test('a node of af5a3e8 that is asked is named with the steps, and no other advice', () => {
+  expect(problems({ quorum: undefined, nodes: [node('n1'), node('n2', { self: true })] })).toEqual([
+    expect.stringMatching(/: n2 runs the release af5a3e8.*stop all nodes/),
+  ]);
 });
 
 test('a node of af5a3e8 that runs alone can be upgraded', () => {

@@ -1,6 +1,6 @@
 import { EngramError } from '@engram/kernel';
 import { Option, type Command } from 'commander';
-import { incompatibleReason } from '@engram/cluster/internal/incompatible-release';
+import { incompatibleReason, type IncompatibleNode } from '@engram/cluster/internal/incompatible-release';
 import type { Wire } from '@engram/api/http/types';
 import type { ApiClient, ClusterHealth } from '../connection/api-client.js';
 import { UsageError } from '../output/failures.js';
@@ -23,7 +23,7 @@ export function upgradeCommand(program: Command, cli: Cli, exit: (code: number) 
   const upgrade = program.command('upgrade').description('prepare an upgrade of a cluster, and finish it');
   withRemoteOptions(upgrade.command('check'))
     .description('check whether the cluster is ready for a rolling upgrade; exits 3 if not')
-    .addOption(new Option('--to <version>', 'the version to upgrade to, such as 0.2.0').makeOptionMandatory())
+    .addOption(new Option('--to <version>', 'the version to upgrade to, such as 0.8.0').makeOptionMandatory())
     .action((options: CheckOptions) =>
       withClient(cli, options, async (client) => {
         const checks = upgradeChecks(await client.clusterHealth(), options.to);
@@ -63,21 +63,16 @@ export async function finalizeUpgrade(cli: Cli, client: ApiClient, { json }: Rem
 /** @throws UsageError for a text that is no version */
 export function upgradeChecks(health: ClusterHealth, to: string): readonly UpgradeCheck[] {
   const target = parts(to);
-  if (target === undefined) throw new UsageError(`${to} is not a version`, 'Write it like 0.2.0.');
+  if (target === undefined) throw new UsageError(`${to} is not a version`, 'Write it like 0.8.0.');
   const { nodes, quorum, format, under_replicated: lacking, dead_nodes: dead, suspect_nodes: suspect } = health;
   const check = (what: string, problem: string | false): UpgradeCheck => ({ what, ...(problem && { problem }) });
+  const isAlone = health.mode === 'single';
   // Only af5a3e8 responds without `quorum`.
-  const isAskedIncompatible = quorum === undefined;
-  const incompatible = nodes.filter((node) => node.incompatible === true || (node.self && isAskedIncompatible));
-  // The advice of the other checks would mislead: no waiting helps. A node that runs alone only needs a restart.
-  if (incompatible.length > 0)
-    return [
-      check(
-        'one protocol between the nodes',
-        health.mode !== 'single' && incompatibleReason(incompatible.map(({ id }) => id)),
-      ),
-    ];
-  const tooFar = nodes.filter(({ version }) => !isNext(parts(version ?? ''), target));
+  if (quorum === undefined) return [check('one protocol between the nodes', !isAlone && firstBuildReason(nodes))];
+  const incompatible = incompatibleNodes(nodes);
+  // The advice of the other checks would mislead: no waiting helps.
+  if (incompatible.length > 0) return [check('one protocol between the nodes', incompatibleReason(incompatible))];
+  const tooFar = nodes.length === 1 ? [] : nodes.filter(({ version }) => !isNext(parts(version ?? ''), target));
   const versions = new Set(nodes.map(({ version }) => version));
   const resting = nodes.filter(
     ({ roster, minority_mode: isInMinorityMode }) => roster === 'draining' || isInMinorityMode === true,
@@ -86,7 +81,7 @@ export function upgradeChecks(health: ClusterHealth, to: string): readonly Upgra
     check(
       'one release at a time',
       tooFar.length > 0 &&
-        `${tooFar.map(({ id, version }) => `${id} runs ${version ?? 'an unknown version'}`).join(', ')}: upgrade to the intermediate release first`,
+        `${tooFar.map(({ id, version }) => `${id} runs ${version ?? 'an unknown version'}`).join(', ')}: upgrade in steps, to ${firstStep(tooFar, target)} first, or stop all nodes and start ${to} on each`,
     ),
     check(
       'one version everywhere',
@@ -118,7 +113,32 @@ export function upgradeChecks(health: ClusterHealth, to: string): readonly Upgra
   ];
 }
 
+/** The nodes that the node which was asked refuses because of their release. */
+export function incompatibleNodes(nodes: ClusterHealth['nodes']): IncompatibleNode[] {
+  return nodes
+    .filter(({ incompatible }) => incompatible === true)
+    .map(({ id, version }) => ({ id, release: version ?? 'an unknown version' }));
+}
+
+function firstBuildReason(nodes: ClusterHealth['nodes']): string {
+  const asked = nodes.find(({ self }) => self)?.id ?? 'this node';
+  return `${asked} runs the release af5a3e8, which cannot replicate with later releases, so a rolling upgrade is not possible: stop all nodes, install the new release on each, then start them with their data directories`;
+}
+
+function firstStep(nodes: ClusterHealth['nodes'], target: Version): string {
+  const isBridged = nodes.every(({ version }) => isNext(parts(version ?? ''), bridge)) && isNext(bridge, target);
+  return isBridged ? `${bridge.join('.')}.0` : 'an intermediate release';
+}
+
 type Version = readonly [major: number, minor: number];
+
+/** The spans of releases 0.x whose nodes all work together. */
+const compatibleMinors = [
+  { first: 1, last: 7 },
+  { first: 6, last: 8 },
+];
+/** The last release that is in both. */
+const bridge: Version = [0, 7];
 
 function parts(version: string): Version | undefined {
   const found = /^v?(\d+)\.(\d+)\.\d+(?:[-+].*)?$/.exec(version);
@@ -129,9 +149,10 @@ function isLater(version: Version, than: Version | undefined): boolean {
   return than !== undefined && (version[0] > than[0] || (version[0] === than[0] && version[1] > than[1]));
 }
 
-/** Nodes work together with those of the release before and after their own, and so do all from 0.1 to 0.8. */
+/** Nodes work together with those of the release before and after their own, and with those of their span. */
 function isNext(from: Version | undefined, to: Version): boolean {
   if (from === undefined) return false;
-  if ([from, to].every(([major, minor]) => major === 0 && minor >= 1 && minor <= 8)) return true;
+  for (const { first, last } of compatibleMinors)
+    if ([from, to].every(([major, minor]) => major === 0 && minor >= first && minor <= last)) return true;
   return from[0] === to[0] ? Math.abs(to[1] - from[1]) <= 1 : to[0] === from[0] + 1 && to[1] === 0;
 }

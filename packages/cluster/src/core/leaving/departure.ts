@@ -263,14 +263,12 @@ export class Departure {
         this.mayShrink && !this.#hasHeir(map) && (map.roster.some(isSilent) || this.#unregistered.length > 0);
       return mayStrand ? { kind: 'unaided', reason: 'no node that stays is reachable' } : { kind: 'free' };
     }
-    return { kind: 'unaided', reason: neighbours.lacksLeaveMarks ? 'a node runs an earlier release' : 'no node stays' };
+    return { kind: 'unaided', reason: 'no node stays' };
   }
 
   #dueMark(map: ClusterMap, now: Instant): LeaveMark {
-    const { id: self, neighbours } = this.#ports;
+    const { id: self } = this.#ports;
     const canBeSpared = this.#canBeSpared(map, this.#attendance.rollCall.silentFor(heardMs, now));
-    // A controller of an earlier release would give a live node its vote and replicas back.
-    if (neighbours.lacksLeaveMarks) return canBeSpared ? 'away' : 'waiting';
     if (this.#plan.permanent) return 'retiring';
     if (this.#plan.returns) return this.#markForReturn(map, canBeSpared, now);
     if (this.#proposed === 'handing-over') return 'handing-over';
@@ -323,10 +321,10 @@ export class Departure {
    */
   #isEverybodyLeaving(map: ClusterMap, now: Instant): boolean {
     const { id: self, neighbours } = this.#ports;
-    const holders = neighbours.lacksLeaveMarks ? undefined : holdersIn(map);
+    const holders = holdersIn(map);
     const isPatient = !this.#hasWatchedFor(patienceMs, this.#since, now);
     const isAwaited = (node: RosterNode): boolean =>
-      holders?.has(node.id) === true &&
+      holders.has(node.id) &&
       (this.#plan.permanent
         ? isPatient || !this.#turnover.isGoneSinceStart(node.id) || neighbours.isAlive(node.id)
         : isPatient && markOf(node) === 'replaced' && !neighbours.hasLeft(node.id));
@@ -389,8 +387,6 @@ export class Departure {
     const groups = attendance.ownGroups(map);
     if (groups.length > 0 && !groups.some((group) => attendance.hasMajority(group)))
       return `most replicas of ${groups.length} partitions are unreachable`;
-    if (this.#ports.neighbours.lacksLeaveMarks && !attendance.areEnoughStaying(map))
-      return 'too few nodes stay, and a cluster with nodes of an earlier release cannot shrink';
     return map.movesPaused && 'moves are paused';
   }
 

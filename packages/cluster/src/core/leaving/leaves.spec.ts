@@ -108,11 +108,6 @@ describe('a plain leave', () => {
       '0 a stays',
     ],
     ['ends soon without a majority', { down: 'bc' }, '0 a waiting, 1 a handing-over, 3 unaided'],
-    [
-      'shrinks nothing beside an earlier release',
-      { ...bIsAway, seen: { lacksLeaveMarks: true } },
-      '0 a waiting, 3 unaided',
-    ],
     ['needs no map', { lacksMap: true, hasNewDisk: false }, '0 free'],
   ])('%s', (_title, given, expected) => expect(story({ plan: { permanent: false }, ...given })).toBe(expected));
 });
@@ -236,7 +231,6 @@ test.each([
 const [plain, permanent, returning] = [{ permanent: false }, { permanent: true }, { returns: true }];
 const [yes, no] = [() => true, () => false];
 const leading = { nodes: 'bca' };
-const earlier = { seen: { lacksLeaveMarks: true } };
 const onlyVoter = { nodes: 'ab', map: { voters: [cardOf('a')] } };
 const emptied = () => ({ table: [placed('b', ['c', 'd'])], voters: [...'bcd'].map((id) => cardOf(id)) });
 const paused = { map: { movesPaused: true } };
@@ -315,8 +309,6 @@ describe('when and why a leave ends', () => {
       { hasEveryTick: true, crashes: { 5000: 'bc' } },
       '24.9 gave-up: most voters',
     ],
-    ['an earlier release takes nothing over', permanent, earlier, '0.1 unaided: a node runs an earlier release'],
-    ['it may if enough stay', plain, { ...earlier, nodes: 'abcde', silent: 'b' }, 'open'],
     ['a stalled node is awaited', plain, { down: 'bc', ports: { hasTimedOut: yes } }, '20 gave-up: most voters'],
     ['voters that have left are not', permanent, { nodes: 'abcd', down: 'bc', left: 'bc' }, '3 unaided: most voters'],
     [
@@ -502,7 +494,6 @@ test.each([
     { marks: { b: 'away' }, events: { 6000: marks('b') } },
     '0 a waiting, 5 a handing-over, 5 b replaced',
   ],
-  ['waits beside an earlier release', plain, { ...earlier, ...bIsAway, nodes: 'abcde' }, '0 a waiting, 1 b replaced'],
   ['retires beside a crashed node', permanent, { down: 'b' }, '0 a retiring, 0 b replaced'],
   ['does so without a lease', permanent, { down: 'b', ports: { holdsLease: no } }, '0 a retiring, 20 gave-up'],
   [

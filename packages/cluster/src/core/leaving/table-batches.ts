@@ -13,7 +13,7 @@ const pauseMsMax = 300;
 
 export interface TableBatchPorts {
   readonly id: NodeId;
-  /** The controller, if all live nodes run a release with batches. */
+  /** The controller. */
   collector(map: ClusterMap): NodeId | undefined;
   isAlive(node: NodeId): boolean;
   send(to: NodeId, content: MapContent): void;

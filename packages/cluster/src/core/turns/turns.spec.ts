@@ -17,7 +17,6 @@ function queuedIn(before: TurnQueue, generations: Record<string, number> = {}, l
     haveExpired: false,
     expiresAt: at(2_000),
     suspects: '',
-    lacksTurnLeases: false,
     lastUntil: () => at(60_000 + renewals++),
     withoutLeaseMs: 0,
     dueAt: undefined,
@@ -47,9 +46,6 @@ function queuedIn(before: TurnQueue, generations: Record<string, number> = {}, l
       isInRoster: true,
       isLost: () => false,
       isSuspect: (id: string) => state.suspects.includes(id),
-      get lacksTurnLeases() {
-        return state.lacksTurnLeases;
-      },
       generationOf: (id: string) => generations[id],
     },
     writer: {
@@ -296,12 +292,9 @@ describe('a turn with a lease of its own', () => {
     expect([hasTurn(0), proposed(0), hasTurn(0)]).toEqual([false, queue, true]);
   });
 
-  test.each([
-    ['its machine has slept', ({ turns }) => turns.slept()],
-    ['a node cannot read it', ({ state }) => (state.lacksTurnLeases = true)],
-  ])('gives that lease up when %s', (_, happen) => {
+  test('gives that lease up when its machine has slept', () => {
     const holder = begun();
-    happen(holder);
+    holder.turns.slept();
     expect([holder.proposed(1).claims, holder.hasTurn(1)]).toEqual([
       [{ ...holder.queue.claims[0], leaseMs: undefined }],
       true,

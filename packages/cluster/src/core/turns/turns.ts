@@ -35,7 +35,7 @@ interface TurnsPorts {
   readonly id: NodeId;
   readonly coordinator: Pick<Coordinator, 'askLease' | 'lastUntil' | 'withoutLeaseForMs'>;
   readonly lease: Pick<NodeLease, 'isHeld' | 'haveExpired' | 'expiresAt'>;
-  readonly neighbours: Pick<NodeDirectory, 'isLost' | 'isSuspect' | 'generationOf' | 'isInRoster' | 'lacksTurnLeases'>;
+  readonly neighbours: Pick<NodeDirectory, 'isLost' | 'isSuspect' | 'generationOf' | 'isInRoster'>;
   readonly writer: Pick<MapWriter, 'isReady' | 'change'>;
   readonly outbox: Outbox;
   readonly ticks: Pick<Ticks, 'dueAt' | 'next'>;
@@ -325,10 +325,6 @@ export class Turns {
       return undefined;
     }
     if (claim.leaseMs === undefined) return claim;
-    if (this.#ports.neighbours.lacksTurnLeases) {
-      this.#leases.delete(name);
-      return { ...claim, leaseMs: undefined, challenged: undefined };
-    }
     return claim.challenged === undefined && (this.#leases.has(name) || !this.#current.has(name))
       ? claim
       : { ...claim, generation: this.#generation, challenged: undefined, leaseMs: this.#leaseKept(name, claim) };
@@ -350,10 +346,9 @@ export class Turns {
     return msBetween(since, now) >= leaseMs * this.#stretch;
   }
 
-  /** The lease of a new claim. A node of an earlier release could not use the name while a claim has one. */
+  /** The lease of a new claim. */
   #leaseFor(name: string): number | undefined {
-    const leaseMs = this.#wanted.get(name);
-    return !leaseMs || this.#ports.neighbours.lacksTurnLeases ? undefined : leaseMs;
+    return this.#wanted.get(name) || undefined;
   }
 
   /** An unused claim with another lease than the next call asks for is replaced. */

@@ -3,7 +3,7 @@ import { EngramError } from '@engram/kernel';
 import { ackLevels, type AckLevel } from '@engram/replication/core';
 
 export const appendMethod = 'Append';
-/** The same for a payload that the log escapes. A primary of 0.3.0 or earlier would stop at it, but refuses this method. */
+/** The same, as nodes of 0.6.0 and 0.7.0 send a payload that the log escapes. */
 export const escapedAppendMethod = 'AppendEscaped';
 const appendHeaderBytes = 5;
 

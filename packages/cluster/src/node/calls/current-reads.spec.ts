@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { readAsPrimary } from './current-reads.js';
 
 const sound = {
-  formats: { heldBackBy: [{ node: 'b', newest: 2 }] },
   progress: () => ({ primaryIn: 3 }),
   checkEpoch: async (partition, epoch) => partition === 1 && epoch === 3,
   readKey: () => Uint8Array.of(1, 2, 3).subarray(1, 2),
@@ -15,7 +14,6 @@ test('a primary whose epoch is confirmed returns the bytes of its state machine'
 
 test.each([
   ['has no method readKey', { readKey: undefined }],
-  ['Node b runs a release that cannot confirm', { formats: { heldBackBy: [{ node: 'b', newest: 1 }] } }],
   ['its primary is changing', { progress() {} }],
   ['still recovering', { progress: () => ({ primaryIn: 3, hasDiverged: true }) }],
   ['still recovering', { progress: () => ({ primaryIn: 3, isProvisional: true }) }],

@@ -12,7 +12,7 @@ export const decodeRead = (request: Buffer): string => request.toString('utf16le
 /** The largest result that fits into a message between nodes. */
 const resultBytesMax = 4 * 1024 * 1024 - 1024;
 
-type ReadDriver = Pick<ClusterDriver, 'formats' | 'progress' | 'checkEpoch'>;
+type ReadDriver = Pick<ClusterDriver, 'progress' | 'checkEpoch'>;
 
 /** @throws EngramError `precondition_failed` unless the state machine has `readKey` */
 export function checkReadable(machine: StateMachine | undefined): asserts machine is Required<StateMachine> {
@@ -55,12 +55,6 @@ export async function readIndexOf(driver: ReadDriver, partition: number): Promis
 }
 
 function epochAsPrimary(driver: ReadDriver, partition: number): number {
-  // The check stores nothing, so it need not wait for a finalized upgrade. The replicas only have to understand it.
-  const old = driver.formats?.heldBackBy.find(({ newest }) => newest === 1);
-  if (old)
-    throw new EngramError('precondition_failed', `Node ${old.node} runs a release that cannot confirm a read.`, {
-      hint: 'Upgrade every node.',
-    });
   const { primaryIn, hasDiverged, isProvisional } = driver.progress(partition) ?? {};
   if (primaryIn === undefined) throw unconfirmed(partition, 'its primary is changing');
   // The state would show entries that no quorum is about to have, or lack some that one has.

@@ -1,7 +1,5 @@
 /** Which payloads `append` takes, and the copies that keep a node's bytes apart from those of its program. */
 import { describeValue, EngramError, OptionsError } from '@engram/kernel';
-import type { SwimMember } from '@engram/swim';
-import { takesAnyPayload, type MemberMetadata } from '../membership/member-metadata.js';
 
 /** The largest entry that fits into a message between nodes. */
 const payloadBytesMax = 4 * 1024 * 1024 - 1024;
@@ -24,22 +22,4 @@ export function payloadOf(given: unknown): Uint8Array {
       },
     );
   return copyOf(given);
-}
-
-/** Whether the log escapes the payload, because it begins like an entry of the protocol. */
-export const isEscaped = (payload: Uint8Array): boolean => payload[0] === 0xc1;
-
-/**
- * Earlier releases read an escaped payload. As primaries they cannot write one, nor take one back that diverged in a failover.
- *
- * @throws EngramError `precondition_failed` while one of them runs
- */
-export function checkAllTakeEscaped(running: readonly SwimMember<MemberMetadata>[]): void {
-  const old = running.find(({ metadata }) => metadata !== undefined && !takesAnyPayload(metadata.version));
-  if (old)
-    throw new EngramError(
-      'precondition_failed',
-      `Node ${old.name} runs release 0.3.0 or earlier, which cannot write a payload that begins with the byte 0xc1.`,
-      { hint: 'Append it again once every node is upgraded.', details: { node: old.name } },
-    );
 }

@@ -19,18 +19,12 @@ import {
 } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/node';
 import type { SwimMember, SwimNode } from '@engram/swim';
-import type { FormationRecord, FormationStatus, JoinedHow } from '../../core/index.js';
+import type { FormationRecord, FormationStatus, JoinedHow, SeenNode } from '../../core/index.js';
 import type { ClusterDriver } from '../cluster-driver.js';
 import { replicationFailureOf } from '../replication-failure.js';
 import { FormationDriver, type Initialized } from './formation-driver.js';
-import {
-  canRelay,
-  lacksLeaveMarks,
-  nodeInfoOf,
-  type MemberMetadata,
-  type NodeCondition,
-  type NodeServices,
-} from './member-metadata.js';
+import { incompatibleReason, type IncompatibleNode } from './incompatible-release.js';
+import { nodeInfoOf, type MemberMetadata, type NodeCondition, type NodeServices } from './member-metadata.js';
 import type { PlacementView } from '../admin/placement-view.js';
 import type { FormationFile } from '../storage/formation-file.js';
 
@@ -65,6 +59,8 @@ export interface ClusterMembershipOptions {
   readonly condition?: () => NodeCondition;
   /** False while the node must not propose a new cluster. @default always true @internal */
   readonly mayForm?: () => boolean;
+  /** The release of a member that this node refuses. @default none is refused @internal */
+  readonly incompatibleRelease?: (member: SwimMember<MemberMetadata>) => string | undefined;
   readonly log: MembershipErrors;
   /** Called when the node belongs to a cluster. */
   readonly onJoined: (clusterId: ClusterId, how: JoinedHow) => void;
@@ -87,6 +83,7 @@ export class ClusterMembership {
   readonly #formation: FormationDriver;
   /** The other members, as replication was last told. */
   #met: ReadonlyMap<NodeId, SwimMember<MemberMetadata>> = new Map();
+  #incompatible: readonly IncompatibleNode[] = [];
   #services: NodeServices | undefined;
   #failure: string | undefined;
   #lackOfRoom: string | undefined;
@@ -145,6 +142,16 @@ export class ClusterMembership {
     return this.#met;
   }
 
+  /** Names the running members that this node refuses because of their release. Undefined without any. @internal */
+  get refusal(): string | undefined {
+    return this.#incompatible.length > 0 ? incompatibleReason(this.#incompatible) : undefined;
+  }
+
+  /** Whether a member is one of those. @internal */
+  refuses(name: string): boolean {
+    return this.#incompatible.some(({ id }) => id === name);
+  }
+
   /** Which cluster the node belongs to, or what it waits for until it belongs to one. */
   formation(): FormationStatus {
     return this.#formation.status();
@@ -175,28 +182,10 @@ export class ClusterMembership {
   meet(): void {
     const others = this.#swim.members.all.filter(({ name }) => name !== this.#swim.name);
     this.#met = new Map(others.map((member) => [member.name, withLastMetadata(member, this.#met.get(member.name))]));
-    // A suspect may still refute the suspicion, so it counts as alive. Failover also waits until its lease has expired.
-    this.#options.driver.members(
-      [...this.#met.values()].map(({ name, state, metadata, generation }) => {
-        const card = metadata && nodeInfoOf(name, metadata);
-        return {
-          id: name,
-          alive: state === 'alive' || state === 'suspect',
-          generation,
-          ...(state === 'suspect' && { suspect: true }),
-          ...(state === 'left' && { hasLeft: true }),
-          ...(card && { card }),
-          ...(metadata && { newestFormat: metadata.newestFormat ?? 1 }),
-          ...(metadata?.version === '1' && { lacksTurnLeases: true }),
-          ...(metadata && canRelay(metadata.version) && { canRelay: true }),
-          ...(metadata && lacksLeaveMarks(metadata.version) && { lacksLeaveMarks: true }),
-          ...(metadata?.syncMs !== undefined && { syncMs: metadata.syncMs }),
-          ...(metadata?.slowDisk && { hasSlowDisk: true }),
-          ...(metadata?.lackOfRoom && { lackOfRoom: metadata.lackOfRoom }),
-        };
-      }),
-    );
+    this.#reportIncompatible();
+    this.#options.driver.members([...this.#met.values()].map((member) => this.#seen(member)));
     this.#options.onMembers?.(others);
+    // Formation sees refused nodes too. This node must not found a second cluster beside theirs.
     const peers = others.filter(({ state }) => state === 'alive');
     if (this.#options.mayForm?.() === false && peers.every(({ metadata }) => metadata?.clusterId === undefined)) return;
     this.#formation.peers(
@@ -237,6 +226,40 @@ export class ClusterMembership {
       ...(driver.newestFormat > 1 && { newestFormat: driver.newestFormat }),
       ...(clusterId !== undefined ? { clusterId } : expect !== undefined && { expect }),
     });
+  }
+
+  #seen(member: SwimMember<MemberMetadata>): SeenNode {
+    const { name: id, state, metadata, generation } = member;
+    const known = {
+      id,
+      generation,
+      ...(state === 'left' && { hasLeft: true }),
+      ...(metadata && { newestFormat: metadata.newestFormat ?? 1 }),
+    };
+    const release = state === 'left' ? undefined : this.#options.incompatibleRelease?.(member);
+    // To replication, a refused node is one that is cut off.
+    if (release !== undefined) return { ...known, alive: false, refusal: incompatibleReason([{ id, release }]) };
+    const card = metadata && nodeInfoOf(id, metadata);
+    return {
+      ...known,
+      alive: isRunning(member),
+      ...(state === 'suspect' && { suspect: true }),
+      ...(card && { card }),
+      ...(metadata?.syncMs !== undefined && { syncMs: metadata.syncMs }),
+      ...(metadata?.slowDisk && { hasSlowDisk: true }),
+      ...(metadata?.lackOfRoom && { lackOfRoom: metadata.lackOfRoom }),
+    };
+  }
+
+  #reportIncompatible(): void {
+    const { incompatibleRelease, log } = this.#options;
+    const reported = new Set(this.#incompatible.map(({ id }) => id));
+    this.#incompatible = [...this.#met.values()].filter(isRunning).flatMap((member) => {
+      const release = incompatibleRelease?.(member);
+      return release === undefined ? [] : [{ id: member.name, release }];
+    });
+    for (const node of this.#incompatible)
+      if (!reported.has(node.id)) log.error({ peer: node.id }, incompatibleReason([node]));
   }
 
   /**
@@ -287,6 +310,11 @@ export class ClusterMembership {
       if (!this.#isClosed) this.meet();
     });
   }
+}
+
+/** A suspect may still refute the suspicion. Failover also waits until its lease has expired. */
+function isRunning({ state }: SwimMember<MemberMetadata>): boolean {
+  return state === 'alive' || state === 'suspect';
 }
 
 /** SWIM has no metadata of a member while it pulls a new version. Until then, what the same process published before holds. */

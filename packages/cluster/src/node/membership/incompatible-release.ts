@@ -1,5 +1,23 @@
-/** What the server and the command line say about nodes of af5a3e8, whose protocol between nodes no later release speaks. */
+/** Which releases are too old for a cluster with this one, and what nodes and the command line say about them. */
 
-export function incompatibleReason(nodes: readonly string[]): string {
-  return `${nodes.join(', ')} ${nodes.length === 1 ? 'runs' : 'run'} the release af5a3e8, which cannot replicate with later releases, so a rolling upgrade is not possible: stop all nodes, install the new release on each, then start them with their data directories`;
+/** A node with the release that it runs. */
+export interface IncompatibleNode {
+  readonly id: string;
+  readonly release: string;
+}
+
+/**
+ * The release of a node that is too old, from what it publishes. Undefined for any other node. A library node publishes a number
+ * in place of its release, and those of 0.4.0 to 0.7.0 share the number 3.
+ */
+export function incompatibleRelease(version: string, newestFormat = 1): string | undefined {
+  if (/^0\.[1-5]\./.test(version)) return version;
+  if (version === '1') return newestFormat === 1 ? '0.1.0' : '0.2.0';
+  if (version === '2') return '0.3.0';
+  return version === '3' && newestFormat === 4 ? '0.4.0' : undefined;
+}
+
+export function incompatibleReason(nodes: readonly IncompatibleNode[]): string {
+  const named = nodes.map(({ id, release }) => `${id} runs ${release}`).join(', ');
+  return `${named}, and this release refuses nodes before 0.6.0: stop all nodes and start the new release on each, or upgrade in steps, to 0.7.0 first`;
 }

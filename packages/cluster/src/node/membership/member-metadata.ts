@@ -11,23 +11,8 @@ export interface NodeServices {
   readonly version: string;
 }
 
-/** The `version` of a node of a library. Those of version 1 cannot read a queue in which a turn has a lease of its own. */
-export const libraryVersion = '3';
-
-/** Whether a node with this `version` ignores the marks of leaving nodes, as libraries and servers do before 0.4. */
-export function lacksLeaveMarks(version: string): boolean {
-  return /^([12]$|0\.[0-3]\.)/.test(version);
-}
-
-/** Whether a library node with this `version` can be the primary for a payload that begins with 0xc1. */
-export function takesAnyPayload(version: string): boolean {
-  return version !== '1' && version !== '2';
-}
-
-/** Whether a node with this `version` relays connections, as libraries and servers do from 0.3 on. */
-export function canRelay(version: string): boolean {
-  return !/^(1$|0\.[0-2]\.)/.test(version);
-}
+/** The `version` of a library node. Raise it with each release, so that a later one can tell which nodes to refuse. */
+export const libraryVersion = '4';
 
 /** What a node knows to be wrong with itself. Each text is a clause about the node, such as `its disk does not respond`. */
 export interface NodeCondition {

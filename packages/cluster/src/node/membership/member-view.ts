@@ -19,7 +19,7 @@ export interface MemberView {
   readonly problems?: readonly string[];
   /** Its faults that change no status, as it says. Absent without any. */
   readonly warnings?: readonly string[];
-  /** Whether it runs af5a3e8, with which this node cannot replicate. @default false */
+  /** Whether it runs a release that this node refuses. @default false */
   readonly isIncompatible?: boolean;
   /** Ids of the keys that it accepts, as it says. It encrypts with the first one. Absent without keys. */
   readonly keyIds?: readonly string[];

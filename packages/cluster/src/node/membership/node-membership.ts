@@ -17,6 +17,7 @@ import type { ClusterDriver } from '../cluster-driver.js';
 import { ClusterMembership, startedAt, type ClusterMembershipOptions } from './cluster-membership.js';
 import type { Host } from '../host.js';
 import { findNamesake } from './id-conflict.js';
+import { incompatibleRelease } from './incompatible-release.js';
 import { memberMetadata, type MemberMetadata, type NodeServices } from './member-metadata.js';
 import type { MembershipSettings } from '../node-settings.js';
 import { readText, writeDurably } from '../storage/durable-file.js';
@@ -175,6 +176,7 @@ export class NodeMembership {
     this.cluster = new ClusterMembership({
       mayForm: () => this.#hasAskedSeeds || settings.mayOutnumberFounders !== true,
       condition: () => this.#conditions.condition,
+      incompatibleRelease: ({ metadata }) => metadata && incompatibleRelease(metadata.version, metadata.newestFormat),
       swim,
       driver,
       file,

@@ -11,7 +11,11 @@ function reported(more = {}) {
   const all = [...'dca'].map((name) => ({ name, state: 'alive', address: `${name}:1`, generation: 2, incarnation: 3 }));
   const members = { all, get: (id) => all.find(({ name }) => name === id) };
   const swim = Object.assign(new EventEmitter(), { name: 'c', cluster: 'shop', self: all[1], members });
-  const cluster = { formation: () => ({ state: 'joined', clusterId: 'ours' }), meet: () => lines.push('meets') };
+  const cluster = {
+    formation: () => ({ state: 'joined', clusterId: 'ours' }),
+    meet: () => lines.push('meets'),
+    refuses: () => false,
+  };
   const driver = { map: () => mapOf([...'abcd'], []) };
   const log = Object.fromEntries(
     ['info', 'warn', 'error'].map((level) => [level, (_, text) => lines.push(`${level}: ${text}`)]),

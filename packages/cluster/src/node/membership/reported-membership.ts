@@ -9,8 +9,6 @@ import type { Initialized } from './formation-driver.js';
 import type { MemberMetadata, NodeServices } from './member-metadata.js';
 import { EventLog } from './event-log.js';
 import { ForeignClusters } from './foreign-clusters.js';
-import { IncompatibleNodes } from './incompatible-nodes.js';
-import { incompatibleReason } from './incompatible-release.js';
 import type { MemberView } from './member-view.js';
 import { noNodes, type ClusterEvent, type ClusterEventType, type MembershipLifecycle } from './membership.js';
 import type { NodeMembership } from './node-membership.js';
@@ -46,9 +44,6 @@ export class ReportedMembership implements MembershipLifecycle {
   readonly #startedAtMs: number;
   /** When each member last changed. Members without an entry have not changed since the start. */
   readonly #changedAtMs = new Map<string, number>();
-  readonly #incompatible = new IncompatibleNodes(({ id, address }) =>
-    this.#log.error({ peer: id, address }, incompatibleReason([id])),
-  );
   /** Seeds that were reported a moment ago. */
   readonly #unresolved = new Set<string>();
   readonly #foreign: ForeignClusters;
@@ -187,7 +182,6 @@ export class ReportedMembership implements MembershipLifecycle {
   }
 
   close(): Promise<void> {
-    this.#incompatible.close();
     return this.#membership.close();
   }
 
@@ -234,7 +228,6 @@ export class ReportedMembership implements MembershipLifecycle {
   #changed({ type, member }: MemberChange<MemberMetadata>): void {
     if (type === 'forgotten') this.#changedAtMs.delete(member.name);
     else this.#changedAtMs.set(member.name, this.#wallClockMs());
-    this.#incompatible.observe(this.#nodeOf(member));
     const node = this.#nodeOf(member);
     if (!node.self && type !== 'updated') {
       const details = { peer: node.id, address: node.address, epoch: node.epoch, incarnation: node.incarnation };
@@ -288,7 +281,7 @@ export class ReportedMembership implements MembershipLifecycle {
             ...(metadata.lackOfRoom && { lackOfRoom: metadata.lackOfRoom }),
             ...(metadata.problems && { problems: metadata.problems }),
             ...(metadata.warnings && { warnings: metadata.warnings }),
-            ...(this.#incompatible.has(name) && { isIncompatible: true }),
+            ...(this.#cluster.refuses(name) && { isIncompatible: true }),
             ...(metadata.keyIds && { keyIds: metadata.keyIds }),
           }),
       epoch,

@@ -5,11 +5,11 @@ import { expect, onTestFinished, test } from 'vitest';
 import { PeerNode, SocketClock } from '../../../test/peer-nodes.js';
 import { machineHost } from '../host.js';
 import { connectTcp, listenTcp } from '../transport/tcp.js';
-import { encryptAsOf, peerKeysOf } from './key-tls.js';
+import { peerKeysOf } from './key-tls.js';
 
 const [key, next] = [generateKey(), generateKey()];
-const keysOf = (keyring = new Keyring(key), warnings: string[] = []): PeerKeys =>
-  peerKeysOf({ keyring, tls: undefined }, machineHost(), { warn: (_, message) => void warnings.push(message) })!;
+const keysOf = (keyring = new Keyring(key)): PeerKeys =>
+  peerKeysOf({ keyring, tls: undefined }, machineHost(), { warn() {} })!;
 /** Without an offer, the handshake is that of 0.3.0. */
 const earlierKeys = (): PeerKeys => new PeerKeys(new Keyring(key).secrets());
 
@@ -68,28 +68,10 @@ test('a node with another key is refused with the reason', async () => {
   expect(a.logged[0]!.reason).toContain('does not prove that it holds a key');
 });
 
-test.each(['a', 'b'])('an earlier release as %s gets one warning, and plain text until its upgrade', async (old) => {
-  const warnings: string[] = [];
-  const keys = keysOf(undefined, warnings);
-  const meet = (other: PeerKeys) => (old === 'a' ? call(other, keys) : call(keys, other));
-  const plain = [await meet(earlierKeys()), await meet(earlierKeys())];
-  for (const { isReadable } of plain) expect(await isReadable()).toBe(true);
-  expect(warnings).toEqual([expect.stringContaining(`traffic with ${old} is not encrypted`)]);
-  expect(await (await meet(keysOf())).isReadable()).toBe(false);
-  for (const { a } of plain) await a.until('closed');
-});
-
-test.each(['a', 'b'])('an earlier release as %s is cut off and refused from format 4 on', async (old) => {
-  const keys = keysOf();
-  const meet = (other: PeerKeys) => (old === 'a' ? call(other, keys) : call(keys, other));
-  encryptAsOf(3, keys);
-  const before = await meet(earlierKeys());
-  expect(await before.isReadable()).toBe(true);
-  encryptAsOf(4, keys);
-  await before.a.until('closed');
-  const { a, b } = await meet(earlierKeys());
+test.each(['a', 'b'])('a node that does not encrypt is refused as %s', async (old) => {
+  const { a, b } = await (old === 'a' ? call(earlierKeys(), keysOf()) : call(keysOf(), earlierKeys()));
   await a.until('failed');
-  expect([a.logged[0]!.reason, b.events]).toEqual([expect.stringContaining('Install Engram 0.4.0'), []]);
+  expect([a.logged[0]!.reason, b.events]).toEqual([expect.stringContaining(`${old} does not encrypt`), []]);
 });
 
 test('a stream ends when either node removes a key of its handshake', async () => {

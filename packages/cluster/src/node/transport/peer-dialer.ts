@@ -54,7 +54,7 @@ export class PeerDialer {
   readonly #options: PeerDialerOptions;
   readonly #clock: Clock;
   readonly #timeouts: HandshakeTimeouts<NodeId>;
-  readonly #connections = new Set<ByteStream>();
+  readonly #connections = new Map<ByteStream, NodeId>();
   #isClosed = false;
 
   constructor(options: PeerDialerOptions) {
@@ -118,7 +118,7 @@ export class PeerDialer {
   /** Opens a plain connection to a node, for another node that this one relays. @internal */
   connectFor(target: NodeId): ByteStream | undefined {
     if (!this.canCall(target)) return undefined;
-    return this.#keep(this.#options.relaying!.connectPlain(this.addressOf(target)!, target));
+    return this.#keep(target, this.#options.relaying!.connectPlain(this.addressOf(target)!, target));
   }
 
   /** A dialer that calls one address directly, as a node of a former cluster. @internal */
@@ -134,10 +134,15 @@ export class PeerDialer {
     });
   }
 
+  /** Closes the connections to one node, even those in use. @internal */
+  disconnect(peer: NodeId): void {
+    for (const [connection, to] of this.#connections) if (to === peer) connection.destroy();
+  }
+
   /** Closes the connections, even those in use. No other one can be opened. */
   close(): void {
     this.#isClosed = true;
-    for (const connection of this.#connections) connection.destroy();
+    for (const connection of this.#connections.keys()) connection.destroy();
   }
 
   #call(
@@ -154,7 +159,7 @@ export class PeerDialer {
     const call = { channel, self: self()!, peer, stream: { frameBytesMax: maxMessageBytes, ...stream, handshakeMs } };
     const sinceMs = nowMs(this.#clock);
     let isOpen = false;
-    return callPeer(this.#keep(connection), call, {
+    return callPeer(this.#keep(peer, connection), call, {
       ...listener,
       opened: () => {
         isOpen = true;
@@ -191,8 +196,8 @@ export class PeerDialer {
     );
   }
 
-  #keep(connection: ByteStream): ByteStream {
-    this.#connections.add(connection);
+  #keep(peer: NodeId, connection: ByteStream): ByteStream {
+    this.#connections.set(connection, peer);
     connection.on('close', () => void this.#connections.delete(connection));
     return connection;
   }

@@ -80,6 +80,8 @@ export interface PeerLinksOptions {
   readonly keys?: PeerKeys | undefined;
   /** Whether a node may call: it belongs to the cluster, or is about to join. @default every node may */
   readonly isExpected?: (node: NodeId) => boolean;
+  /** Why the calls of a node are refused, which that node is told. @default none is @internal */
+  readonly refusalOf?: (node: NodeId) => string | undefined;
   /** Returns `host:port` of the gRPC port of a node. Undefined if it is not known. */
   readonly addressOf: (node: NodeId) => string | undefined;
   /** Called when no node answers at the address, or a different one does. */
@@ -234,6 +236,13 @@ export class PeerLinks {
     this.#admits = admits;
     const open = [...this.#streams.values()].map(({ frames }) => frames);
     for (const frames of [...this.#opening, ...open]) frames.close('the cluster was recovered');
+  }
+
+  /** Ends all connections with a peer, in both directions. @internal */
+  disconnect(peer: NodeId, reason: string): void {
+    const accepted = Object.values(this.#accepted).flatMap((peers) => [...(peers.get(peer) ?? [])]);
+    for (const frames of accepted) frames.close(reason);
+    this.dialer.disconnect(peer);
   }
 
   /** Sets who answers the requests that other nodes forward. Without it, they are refused. */
@@ -490,6 +499,8 @@ export class PeerLinks {
 
   #accept(channel: Channel, peer: NodeId, frames: FrameStream, listenerOf: () => FrameListener): FrameListener {
     if (this.#closed) throw new EngramError('shutting_down', 'The node is stopping.');
+    const refusal = this.#options.refusalOf?.(peer);
+    if (refusal !== undefined) throw new EngramError('invalid_argument', refusal);
     if (this.#options.isExpected?.(peer) === false) {
       throw new EngramError('unavailable', `${peer} is not a node of this cluster, and is unknown to membership.`, {
         hint: 'A node that joins is known a moment later. Check that no other process uses the address of a node.',

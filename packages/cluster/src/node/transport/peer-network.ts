@@ -26,6 +26,7 @@ export class PeerNetwork {
   readonly #addresses = new NodeAddresses();
   readonly #ownCalls = new Map<string, ForwardedCalls['answer']>();
   #seen: readonly SeenNode[] = [];
+  #refusals: ReadonlyMap<NodeId, string> = new Map();
 
   constructor(options: ReplicatedNodeOptions, local: LocalNode) {
     const { nodeId: id, log, ports, random } = options;
@@ -36,6 +37,7 @@ export class PeerNetwork {
       clusterId: () => local.clusterId(),
       keys: options.keys,
       isExpected: (node) => this.#isExpected(node),
+      refusalOf: (node) => this.#refusals.get(node),
       hasLeft: (node) => {
         const seen = this.#seen.find(({ id }) => id === node);
         // Membership does not tell a new node who left before it came.
@@ -57,7 +59,7 @@ export class PeerNetwork {
               ...(ports.encryption ?? { connectPlain: ports.connect }),
               isRunning: (node) => this.#seen.some((seen) => seen.id === node && isRunning(seen)),
               isGone: (node) => !this.#seen.some((seen) => seen.id === node && seen.alive),
-              relays: () => this.#seen.filter((seen) => isRunning(seen) && seen.canRelay).map((seen) => seen.id),
+              relays: () => this.#seen.filter((seen) => isRunning(seen) && seen.card).map((seen) => seen.id),
               changed: (peer) => this.#replicate({ kind: 'peer-back', peer }),
             },
       random: () => linkRandom.float(),
@@ -92,8 +94,11 @@ export class PeerNetwork {
       ({ id, alive, card }) => alive && (!reached.has(id) || reached.get(id) !== card?.addresses.grpc),
     );
     this.#seen = nodes;
+    this.#refusals = new Map(nodes.flatMap(({ id, refusal }) => (refusal === undefined ? [] : [[id, refusal]])));
     this.#addresses.told(new Map(nodes.flatMap(({ id, card }) => (card ? [[id, card.addresses]] : []))));
     this.#local.dispatch({ kind: 'members-changed', nodes });
+    // A node may connect before membership has its version.
+    for (const [id, refusal] of this.#refusals) this.links.disconnect(id, refusal);
     for (const { id } of back) {
       this.links.isBack(id);
       this.#replicate({ kind: 'peer-back', peer: id });
@@ -105,6 +110,7 @@ export class PeerNetwork {
   }
 
   addressOf(node: NodeId, purpose: 'grpc' | 'http'): string | undefined {
+    if (this.#refusals.has(node)) return undefined;
     return (
       this.#addresses.of(node, purpose) ??
       this.#local.map()?.forgotten?.find(({ id }) => id === node)?.addresses[purpose]

@@ -41,14 +41,10 @@ test('what one node has forgotten leaves 100 others within a second', () => {
   expect(JSON.stringify(trial.nodes.map(({ records }) => records.get('notes' as SpaceId)))).not.toContain('secret');
 });
 
-test('nodes without records send nothing, and a peer that does not know the exchange gets nothing for a minute', () => {
+test('nodes without records send nothing', () => {
   const trial = new PatternWorld(1, 2);
   trial.run(30_000);
-  trial.nodes[0]!.dispatch({ kind: 'unsupported', peer: 'n2' });
-  trial.nodes[0]!.consolidate('notes', [pattern('tea', ['a'])]);
-  trial.run(59_000);
   expect(trial.bytes).toBe(0);
-  expect(trial.untilEqual()).toBeLessThan(2 * roundMs);
 });
 
 test('bytes that are no message are reported, and change nothing', () => {

@@ -9,8 +9,6 @@ export type PatternGossipEvent =
   | { readonly kind: 'changed'; readonly space: SpaceId }
   /** Memories were forgotten. That must not wait for chance, so this node compares its records with every peer now. */
   | { readonly kind: 'forgot' }
-  /** A peer is of a release without this exchange. */
-  | { readonly kind: 'unsupported'; readonly peer: string }
   | Extract<GossipEvent, { kind: 'received' }>;
 
 export type PatternGossipEffect = Extract<GossipEffect, { kind: 'send' | 'peer-reported' }>;
@@ -19,8 +17,6 @@ export type PatternGossipEffect = Extract<GossipEffect, { kind: 'send' | 'peer-r
 export const recordFormat = 'patterns-1';
 /** With a single one, the slowest of 100 nodes takes too many rounds. */
 const peersPerRound = 2;
-/** How long a peer is left alone that does not know the exchange. */
-const shunnedMs = 60_000;
 /** Bytes of records that one message makes this node serialize, and one record more. The exchange goes on for the others. */
 const answerBytesMax = 256 * 1024;
 /** An exchange about a record that one side does not take would never end. */
@@ -37,7 +33,6 @@ export class PatternGossip implements Core<PatternGossipEvent, PatternGossipEffe
   readonly #random: Random;
   readonly #roundMs: number;
   readonly #gossip: GossipCore<unknown>;
-  readonly #shunnedUntil = new Map<string, Instant>();
   #peers: readonly string[] = [];
   /** The peers of the exchanges in progress, and when each is given up. */
   readonly #partners = new Map<string, Instant>();
@@ -73,7 +68,7 @@ export class PatternGossip implements Core<PatternGossipEvent, PatternGossipEffe
     const effects = [...this.#handle(event, now)];
     if (this.#hasRounds && now >= this.#roundAt) {
       this.#roundAt = plusMs(now, this.#roundMs * (0.9 + 0.1 * this.#random.float()));
-      effects.push(...this.#begin(this.#random.shuffle(this.#willing(now)).slice(0, peersPerRound), now));
+      effects.push(...this.#begin(this.#random.shuffle(this.#peers).slice(0, peersPerRound), now));
     }
     return effects;
   }
@@ -94,7 +89,7 @@ export class PatternGossip implements Core<PatternGossipEvent, PatternGossipEffe
         const before = new Set(this.#peers);
         this.#peers = event.peers;
         // A node that has joined or is back has most likely missed something.
-        const met = this.#willing(now).filter((peer) => !before.has(peer));
+        const met = this.#peers.filter((peer) => !before.has(peer));
         if (met.length === 0 || !this.#hasRounds) return [];
         return this.#begin(this.#random.shuffle(met).slice(0, peersPerRound), now);
       }
@@ -102,10 +97,7 @@ export class PatternGossip implements Core<PatternGossipEvent, PatternGossipEffe
         this.#indexed = event.space;
         return this.#pass({ kind: 'changed', tree: recordFormat, key: event.space }, now);
       case 'forgot':
-        return this.#begin(this.#willing(now), now);
-      case 'unsupported':
-        this.#shunnedUntil.set(event.peer, plusMs(now, shunnedMs));
-        return this.#keep((peer) => peer !== event.peer, now);
+        return this.#begin(this.#peers, now);
       case 'received':
       case 'wake': {
         const isOver = [...this.#partners.values()].some((endsAt) => endsAt <= now);
@@ -113,11 +105,6 @@ export class PatternGossip implements Core<PatternGossipEvent, PatternGossipEffe
         return [...effects, ...this.#pass(event, now)];
       }
     }
-  }
-
-  #willing(now: Instant): string[] {
-    for (const [peer, until] of this.#shunnedUntil) if (until <= now) this.#shunnedUntil.delete(peer);
-    return this.#peers.filter((peer) => !this.#shunnedUntil.has(peer));
   }
 
   /** `GossipCore` begins an exchange with each peer that is new to it, and repeats it until the roots are equal or it gives up. */

@@ -1,4 +1,4 @@
-import { EngramError, type NodeId } from '@engram/kernel';
+import { EngramError } from '@engram/kernel';
 import type { ListOrder } from '@engram/memory';
 import { ListOrder as WireOrder } from '@engram/rpc';
 
@@ -16,14 +16,5 @@ export function orderOf(message: WireOrder = WireOrder.LIST_ORDER_UNSPECIFIED): 
   throw new EngramError('invalid_argument', `order is ${String(message)}, which is no ListOrder`, {
     hint: 'Use LIST_ORDER_OLDEST or LIST_ORDER_NEWEST, or leave it out for the order by id.',
     details: { field: 'order' },
-  });
-}
-
-/** A node of an earlier release ignores the order of a request, and its response names none. */
-export function checkOrderKept(node: NodeId, asked: WireOrder | undefined, answered: WireOrder | undefined): void {
-  if (asked === undefined || answered === asked) return;
-  throw new EngramError('precondition_failed', `Node ${node} runs an earlier release, which cannot list by time.`, {
-    hint: 'List by id until that node is upgraded.',
-    details: { node },
   });
 }

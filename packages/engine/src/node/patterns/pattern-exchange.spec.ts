@@ -61,15 +61,6 @@ test('a node without records begins nothing, and neither does one that is cut of
   expect([await calledAfter(10_000), a.exchange.isCutOff]).toEqual([[], true]);
 });
 
-test('a peer of an earlier release is left alone for a minute', async () => {
-  const { start, calledAfter } = pair();
-  expect(await calledAfter(0)).toContain('b');
-  const b = start('b');
-  expect(await calledAfter(59_999)).toEqual([]);
-  await calledAfter(5_001);
-  expect(b.label()).toBe('tea');
-});
-
 test('a record that a node cannot take is logged once', async () => {
   const { start, calledAfter } = pair();
   const b = start('b', { spacesMax: 0 });

@@ -112,8 +112,6 @@ export class PatternExchange implements ConsolidatorCluster {
   /** A message may be lost: the core repeats an exchange that gets no answer. */
   async #send(peer: NodeId, bytes: Uint8Array): Promise<void> {
     const request = Buffer.from(bytes);
-    const outcome = await this.#streams.to(peer)?.call({ method, request, metadata: new Map(), timeoutMs });
-    if (outcome?.kind === 'refused' && outcome.error.code === 'invalid_argument')
-      this.#gossip.dispatch({ kind: 'unsupported', peer });
+    await this.#streams.to(peer)?.call({ method, request, metadata: new Map(), timeoutMs });
   }
 }

@@ -1,9 +1,7 @@
 import { RequestStreams, type ClusterDriver } from '@engram/cluster/internal/node';
 import type { Clock, NodeId } from '@engram/kernel';
 
-/** What a node answered. `unsupported`: it is of a release without that call. */
-export type PeerAnswer =
-  { readonly kind: 'answered'; readonly json: unknown } | { readonly kind: 'unsupported' | 'silent' };
+export type PeerAnswer = { readonly kind: 'answered'; readonly json: unknown } | { readonly kind: 'silent' };
 
 const timeoutMs = 2_000;
 
@@ -35,8 +33,7 @@ export class PeerCalls {
       const outcome = await this.#streams.to(peer)?.call({ method, request, metadata: new Map(), timeoutMs });
       if (outcome?.kind === 'answered')
         return { kind: 'answered', json: JSON.parse(Buffer.from(outcome.response).toString()) };
-      const isUnknown = outcome?.kind === 'refused' && outcome.error.code === 'invalid_argument';
-      return { kind: isUnknown ? 'unsupported' : 'silent' };
+      return { kind: 'silent' };
     } catch {
       return { kind: 'silent' };
     }

@@ -89,11 +89,10 @@ export class ProvisionalCluster {
     this.#exchange.changed(partition, space);
   }
 
-  /** Number of provisional writes on a node. Undefined if it does not answer; 0 for a release that cannot tell. */
+  /** Number of provisional writes on a node. Undefined if it does not answer. */
   async waitingOn(node: NodeId): Promise<number | undefined> {
     if (node === this.#parts.driver.card.id) return this.#parts.waiting();
     const answer = await this.#calls.ask(node, countMethod, '{}');
-    if (answer.kind === 'unsupported') return 0;
     return answer.kind === 'answered' && Number.isSafeInteger(answer.json) ? (answer.json as number) : undefined;
   }
 
@@ -104,7 +103,7 @@ export class ProvisionalCluster {
     if (primary === driver.card.id) return new Map(this.#deletionsHere(spaces));
     const answer = await this.#calls.ask(primary, deletionsMethod, JSON.stringify(spaces));
     if (answer.kind === 'silent') throw new EngramError('unavailable', `The primary ${primary} does not respond.`);
-    return new Map(answer.kind === 'answered' ? (answer.json as [SpaceId, DeletionAge][]) : []);
+    return new Map(answer.json as [SpaceId, DeletionAge][]);
   }
 
   #deletionsHere(spaces: readonly SpaceId[]): (readonly [SpaceId, DeletionAge])[] {

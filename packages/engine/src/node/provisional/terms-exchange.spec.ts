@@ -163,17 +163,16 @@ test('a node without a replica hears the terms of a space once, and again after 
   expect(deletions.note.mock.calls).toEqual([[notes, 1]]);
 });
 
-test('a listing is offered to a live node each second until its disk has it, and to an earlier release each minute', async () => {
+test('a listing is offered to a live node each second until its disk has it', async () => {
   const { start, calledAfter, state } = pair();
   await start('a');
   state.isAlive = false;
   expect(await calledAfter(200)).toEqual([]);
   state.isAlive = true;
-  expect([await calledAfter(1_000), await calledAfter(59_999)]).toEqual([['b'], []]);
   const files = Object.assign(new SimulatedFileSystem(), { isFull: true });
   await start('b', files);
   state.isSilent = true;
-  expect(await calledAfter(1)).toEqual(['b']);
+  expect(await calledAfter(1_000)).toEqual(['b']);
   state.isSilent = false;
   expect(await calledAfter(1_000)).toEqual(['b']);
   files.isFull = false;
@@ -194,14 +193,13 @@ test('a node that restarts without a map knows the policy, and of which partitio
   }
 });
 
-test('nodes ask each other for waiting writes and deletions, of which an earlier release has none', async () => {
+test('nodes ask each other for waiting writes and deletions', async () => {
   const { start, state } = pair();
   const b = await start('b');
   const ask = async (node: ProvisionalCluster) => [
     await node.waitingOn(parseNodeId('a')),
     [...(await node.deletionsOf(0, [notes, other]))],
   ];
-  expect(await ask(b)).toEqual([0, []]);
   const a = await start('a');
   const answers = [1, [[notes, { generation: 1, ageMs: 5 }]]];
   expect(await ask(b)).toEqual(answers);

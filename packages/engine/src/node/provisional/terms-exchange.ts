@@ -21,8 +21,6 @@ const method = 'TellSpaceTerms';
 /** Changes within this time share a message. */
 const gatherMs = 200;
 const retryMs = 1_000;
-/** How long a peer is left alone that does not know the call. */
-const shunnedMs = 60_000;
 /** Only bounds one wait for a map. */
 const mapWaitMs = 60_000;
 
@@ -36,7 +34,6 @@ export class TermsExchange {
   readonly #outbox: ListingOutbox;
   /** A single message is in flight to a peer, so listings arrive in order. */
   readonly #busy = new Set<NodeId>();
-  readonly #shunnedUntilMs = new Map<NodeId, number>();
   #next: { readonly atMs: number; readonly cancel: () => void } | undefined;
   #isClosed = false;
 
@@ -73,7 +70,7 @@ export class TermsExchange {
   }
 
   #round(): void {
-    const { driver, heard, clock } = this.#parts;
+    const { driver, heard } = this.#parts;
     this.#next = undefined;
     const map = driver.map();
     if (map === undefined) return;
@@ -81,13 +78,12 @@ export class TermsExchange {
     for (const [partition, placement] of driver.hasKnownDisk ? map.table.entries() : [])
       if (replicasOf(placement).includes(driver.card.id)) heard.delete(partition);
     void heard.save().then((isSaved) => isSaved || this.#planRound(retryMs));
-    for (const [id, untilMs] of this.#shunnedUntilMs) if (untilMs <= nowMs(clock)) this.#shunnedUntilMs.delete(id);
     for (const peer of map.roster) if (peer.id !== driver.card.id) void this.#tell(peer, map);
   }
 
   async #tell(peer: ClusterMap['roster'][number], map: ClusterMap): Promise<void> {
-    const { driver, calls, clock } = this.#parts;
-    if (this.#busy.has(peer.id) || this.#shunnedUntilMs.has(peer.id)) return this.#planRound(retryMs);
+    const { driver, calls } = this.#parts;
+    if (this.#busy.has(peer.id)) return this.#planRound(retryMs);
     const { offers, isAll } = this.#outbox.owedTo(peer, map, (partition) => driver.leads(partition));
     if (offers.length === 0 && isAll) return;
     this.#planRound(retryMs);
@@ -96,7 +92,6 @@ export class TermsExchange {
     const message = offers.map(({ partition, epoch, json }) => `[${partition},${epoch},${json}]`);
     const answer = await calls.ask(peer.id, method, `[${message.join()}]`);
     this.#busy.delete(peer.id);
-    if (answer.kind === 'unsupported') this.#shunnedUntilMs.set(peer.id, nowMs(clock) + shunnedMs);
     if (answer.kind !== 'answered' || !Array.isArray(answer.json)) return;
     const taken = new Set<unknown>(answer.json);
     for (const offer of offers) if (taken.has(offer.partition)) this.#outbox.taken(peer, offer);

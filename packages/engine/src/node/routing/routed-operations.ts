@@ -29,7 +29,7 @@ import { RoutedErasure } from '../erasure/routed-erasure.js';
 import { ackMessage } from '../messages/ack-levels.js';
 import { conflictOf, resolutionMessage } from '../messages/conflicts.js';
 import { durabilityOf, memoryOf, spaceSummaryOf } from '../messages/from-message.js';
-import { checkOrderKept, orderMessage } from '../messages/list-orders.js';
+import { orderMessage } from '../messages/list-orders.js';
 import { filterMessage, policyMessage } from '../messages/to-message.js';
 import type { PatternsOptions } from '../patterns/consolidator.js';
 import { forEachConcurrent } from './for-each-concurrent.js';
@@ -104,12 +104,7 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
           checkFilter(request);
           const { after: whenAfter, before: whenBefore, ...values } = filterMessage(request);
           const order = orderMessage(request.order);
-          const {
-            memories,
-            superseded,
-            next,
-            order: kept,
-          } = await requests.forward(
+          const { memories, superseded, next } = await requests.forward(
             node,
             'list',
             {
@@ -125,7 +120,6 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
             },
             this.reading(deadlineMs, staleReason, consistency),
           );
-          checkOrderKept(node, order, kept);
           return {
             memories: memories.map(memoryOf),
             ...(superseded.length > 0 && { superseded: superseded as MemoryId[] }),
