@@ -15,13 +15,15 @@ const today = { openCluster, socketIoAdapter };
 const patiently = { timeout: 60_000 };
 const ignore = (): void => undefined;
 
-test('servers of Socket.IO on 0.5.0 and on today hear each other once and in order, through nodes of both', async () => {
+test('servers of Socket.IO on 0.5.0 and on today hear each other once and in order, through a refused node and a full stop', async () => {
   const dist = join(buildRelease('426f7972'), 'packages/cluster/dist');
   const load = (file: string): Promise<typeof today> => import(pathToFileURL(join(dist, file)).href);
   const released = { ...(await load('index.js')), ...(await load('adapters/socket-io.js')) };
   const scratch = await mkdtemp(join(tmpdir(), 'engram-messages-'));
   const peers = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
-  const common = { peers, key: generateKey(), partitions: 2, log: { info: ignore, warn: ignore, error: ignore } };
+  const errors: string[] = [];
+  const log = { info: ignore, warn: ignore, error: (_: object, message: string) => errors.push(message) };
+  const common = { peers, key: generateKey(), partitions: 2, log };
   const open = (build: typeof today, more?: OpenClusterOptions): Cluster => build.openCluster({ ...common, ...more });
   const openNode = (build: typeof today, at: number): Cluster => open(build, { directory: join(scratch, `${at}`) });
   const nodes = peers.map((_, at) => openNode(released, at));
@@ -54,7 +56,13 @@ test('servers of Socket.IO on 0.5.0 and on today hear each other once and in ord
     await expect.poll(() => streams.every(isUnbroken), patiently).toBe(true);
   }
   await awaitUnbrokenRun();
+  await nodes[0]!.close();
+  nodes[0] = openNode(today, 0);
+  const refusing = nodes[0].ready().catch((error) => error);
+  await expect.poll(() => errors.join(), patiently).toMatch(/runs 0.5.0.*stop all nodes.*in steps/);
+  await awaitUnbrokenRun();
   await Promise.all(nodes.map((node) => node.close()));
+  expect(await refusing).toMatchObject({ code: 'shutting_down' });
   for (const at of nodes.keys()) nodes[at] = openNode(today, at);
   await Promise.all(nodes.map((node) => node.ready()));
   await awaitUnbrokenRun();

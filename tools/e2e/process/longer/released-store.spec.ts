@@ -98,6 +98,7 @@ test('keys, counts, sessions and ticks last through a refusal, a full stop, mixe
   await replace(today, 0);
   const before = ticks.length;
   await expect.poll(() => ticks.length, { timeout: 60_000 }).toBeGreaterThan(before);
+  expect(errors.join()).not.toContain('runs 0.5.0');
   expect(ticks).toEqual([...new Set(ticks)]);
   await services[0].node.close();
   await expect(start(released, 0)).rejects.toMatchObject({ hint: 'Install Engram 0.5.0 or newer.' });

@@ -25,6 +25,7 @@ import { replicationFailureOf } from '../replication-failure.js';
 import { FormationDriver, type Initialized } from './formation-driver.js';
 import { incompatibleReason, type IncompatibleNode } from './incompatible-release.js';
 import { nodeInfoOf, type MemberMetadata, type NodeCondition, type NodeServices } from './member-metadata.js';
+import { OlderNodes } from './older-nodes.js';
 import type { PlacementView } from '../admin/placement-view.js';
 import type { FormationFile } from '../storage/formation-file.js';
 
@@ -59,8 +60,8 @@ export interface ClusterMembershipOptions {
   readonly condition?: () => NodeCondition;
   /** False while the node must not propose a new cluster. @default always true @internal */
   readonly mayForm?: () => boolean;
-  /** The release of a member that this node refuses. @default none is refused @internal */
-  readonly incompatibleRelease?: (member: SwimMember<MemberMetadata>) => string | undefined;
+  /** Asks SWIM for the release of a member. @default no member is refused for its release @internal */
+  readonly isOlderMember?: (name: string) => Promise<boolean>;
   readonly log: MembershipErrors;
   /** Called when the node belongs to a cluster. */
   readonly onJoined: (clusterId: ClusterId, how: JoinedHow) => void;
@@ -83,6 +84,7 @@ export class ClusterMembership {
   readonly #formation: FormationDriver;
   /** The other members, as replication was last told. */
   #met: ReadonlyMap<NodeId, SwimMember<MemberMetadata>> = new Map();
+  readonly #older: OlderNodes | undefined;
   #incompatible: readonly IncompatibleNode[] = [];
   #services: NodeServices | undefined;
   #failure: string | undefined;
@@ -93,10 +95,12 @@ export class ClusterMembership {
   #isMeeting = false;
 
   constructor(options: ClusterMembershipOptions) {
-    const { swim, driver, file, record, expect, hasData, random, clock } = options;
+    const { swim, driver, file, record, expect, hasData, random, clock, isOlderMember } = options;
     this.#options = options;
     this.#swim = swim;
     this.#clock = clock ?? backgroundClock;
+    this.#older =
+      isOlderMember && new OlderNodes({ isOlderMember, clock: this.#clock, onChanged: () => this.#meetSoon() });
     this.#formation = new FormationDriver(
       {
         file,
@@ -182,6 +186,7 @@ export class ClusterMembership {
   meet(): void {
     const others = this.#swim.members.all.filter(({ name }) => name !== this.#swim.name);
     this.#met = new Map(others.map((member) => [member.name, withLastMetadata(member, this.#met.get(member.name))]));
+    this.#older?.keepOnly(this.#met);
     this.#reportIncompatible();
     this.#options.driver.members([...this.#met.values()].map((member) => this.#seen(member)));
     this.#options.onMembers?.(others);
@@ -236,7 +241,7 @@ export class ClusterMembership {
       ...(state === 'left' && { hasLeft: true }),
       ...(metadata && { newestFormat: metadata.newestFormat ?? 1 }),
     };
-    const release = state === 'left' ? undefined : this.#options.incompatibleRelease?.(member);
+    const release = state === 'left' ? undefined : this.#older?.releaseOf(member);
     // To replication, a refused node is one that is cut off.
     if (release !== undefined) return { ...known, alive: false, refusal: incompatibleReason([{ id, release }]) };
     const card = metadata && nodeInfoOf(id, metadata);
@@ -252,10 +257,10 @@ export class ClusterMembership {
   }
 
   #reportIncompatible(): void {
-    const { incompatibleRelease, log } = this.#options;
+    const { log } = this.#options;
     const reported = new Set(this.#incompatible.map(({ id }) => id));
     this.#incompatible = [...this.#met.values()].filter(isRunning).flatMap((member) => {
-      const release = incompatibleRelease?.(member);
+      const release = this.#older?.releaseOf(member);
       return release === undefined ? [] : [{ id: member.name, release }];
     });
     for (const node of this.#incompatible)

@@ -17,6 +17,11 @@ export function incompatibleRelease(version: string, newestFormat = 1): string |
   return version === '3' && newestFormat === 4 ? '0.4.0' : undefined;
 }
 
+/** Whether library nodes of 0.5.0 publish this version, as do those of 0.6.0 and 0.7.0. */
+export function isSharedVersion(version: string): boolean {
+  return version === '3' || version === '3+clients';
+}
+
 export function incompatibleReason(nodes: readonly IncompatibleNode[]): string {
   const named = nodes.map(({ id, release }) => `${id} runs ${release}`).join(', ');
   return `${named}, and this release refuses nodes before 0.6.0: stop all nodes and start the new release on each, or upgrade in steps, to 0.7.0 first`;

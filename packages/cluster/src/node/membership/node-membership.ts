@@ -9,7 +9,7 @@ import { createDiscovery, type Discovery } from '@engram/discovery';
 import { EngramError, nowMs, type Clock, type ClusterId, type Log, type NodeId, type Random } from '@engram/kernel';
 import { abortAfter, CloseStack, sleep } from '@engram/kernel/node';
 import type { PeerKeys } from '@engram/peers';
-import { createSwim, Keyring, type Joined, type SwimMember, type SwimNode } from '@engram/swim';
+import { createSwim, Keyring, type Joined, type SwimMember, type SwimHandle, type SwimNode } from '@engram/swim';
 import { KnownPeersFile } from '@engram/swim/internal/known-peers-file';
 import { leaveMaxMs } from '../../core/stepping-down.js';
 import type { FormationRecord, JoinedHow } from '../../core/index.js';
@@ -17,7 +17,6 @@ import type { ClusterDriver } from '../cluster-driver.js';
 import { ClusterMembership, startedAt, type ClusterMembershipOptions } from './cluster-membership.js';
 import type { Host } from '../host.js';
 import { findNamesake } from './id-conflict.js';
-import { incompatibleRelease } from './incompatible-release.js';
 import { memberMetadata, type MemberMetadata, type NodeServices } from './member-metadata.js';
 import type { MembershipSettings } from '../node-settings.js';
 import { readText, writeDurably } from '../storage/durable-file.js';
@@ -58,7 +57,7 @@ export interface MembershipObserver {
 
 /** What `open` has read and bound. */
 interface Opened {
-  readonly swim: SwimNode<MemberMetadata>;
+  readonly swim: SwimHandle<MemberMetadata>;
   readonly keys: Keyring | undefined;
   readonly discovery: Discovery | undefined;
   readonly peers: KnownPeersFile | undefined;
@@ -176,7 +175,7 @@ export class NodeMembership {
     this.cluster = new ClusterMembership({
       mayForm: () => this.#hasAskedSeeds || settings.mayOutnumberFounders !== true,
       condition: () => this.#conditions.condition,
-      incompatibleRelease: ({ metadata }) => metadata && incompatibleRelease(metadata.version, metadata.newestFormat),
+      isOlderMember: (name) => swim.isOlderMember(name),
       swim,
       driver,
       file,
