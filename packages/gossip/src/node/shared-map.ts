@@ -28,7 +28,7 @@ export interface SharedMapOptions extends GossipOptions {
   readonly directory?: string;
   /** With a merge: saves a change of a large value as a delta. Releases before 0.3.0 cannot open such a file. @default false */
   readonly saveDeltas?: boolean;
-  /** With a merge: the keys that this process creates leave no marker when they are deleted. Peers before release 0.3.0 do not see them. @default false */
+  /** With a merge: the keys that this process creates leave no marker when they are deleted. @default false */
   readonly collectDeletes?: boolean;
   /** Aborts the opening. It has no effect once the map is open. */
   readonly signal?: AbortSignal | undefined;
