@@ -1,10 +1,11 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join, sep } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { useScratchHome } from './tools/testing/scratch-home.mjs';
-import { LongestFirst } from './tools/workspace/longest-first.js';
 import { quickTitles, SkippedReporter } from './tools/workspace/skipped-reporter.js';
+import { isInSlowTier } from './tools/workspace/slow-files.js';
+import { SlowSequencer } from './tools/workspace/slow-sequencer.js';
 import { StoresFirst } from './tools/workspace/stores-first.js';
 import { packageFolders } from './tools/workspace/checkout.mjs';
 
@@ -16,10 +17,6 @@ const current = allFolders.find((folder) => (process.cwd() + sep).startsWith(joi
 const folders = current === undefined ? allFolders : [current];
 
 const tier = process.env['TEST_TIER'];
-/** The quick files that the slow tier repeats in full. */
-const shortened = process.env['TEST_NIGHTLY']
-  ? /@slow\b|TEST_TIER|quickFetch|\b(cases|someOf|nightly)\(/
-  : /@slow\b|TEST_TIER|quickFetch|\bsomeOf\b.*test-tier/;
 const generated = ['node_modules', 'dist', 'out-tsc'];
 
 /** The test files of the tier, or all without one. */
@@ -34,11 +31,7 @@ function testsOf(folder: string): string[] {
       ),
     )
     .filter((file) => /\.(spec|laws)\.ts$/.test(file) && simulated.test(file) === isSimulations)
-    .filter(
-      (file) =>
-        /(\.slow\.spec|\/any-input\.laws)\.ts$/.test(file) ||
-        shortened.test(readFileSync(join(import.meta.dirname, file), 'utf8')),
-    );
+    .filter((file) => isInSlowTier(join(import.meta.dirname, file).replaceAll('\\', '/')));
 }
 
 /**
@@ -75,7 +68,7 @@ export default defineConfig({
   root: import.meta.dirname,
   test: {
     reporters: ['default', new SkippedReporter()],
-    ...(isSimulations && { sequence: { sequencer: LongestFirst } }),
+    ...(tier === 'slow' && { sequence: { sequencer: SlowSequencer } }),
     ...(tier === 'quick' && { testNamePattern: quickTitles }),
     ...(tier === 'quick' && group !== undefined && { sequence: { sequencer: StoresFirst } }),
     // A package may have no test in one of the tiers.

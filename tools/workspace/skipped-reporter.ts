@@ -5,9 +5,9 @@
  * On Linux the quick tier fails on any skip. The slow tier fails on a reason that says "is not installed".
  */
 import type { Reporter, TestCase, TestModule, TestRunEndReason, Vitest } from 'vitest/node';
+import { runsOnlyTagged, slowTag } from './slow-files.js';
 
-/** The quick tier leaves a test to the slow one if its title, or that of its suite, has this tag. */
-export const quickTitles = /^(?![^]*@slow\b)/;
+export const quickTitles = new RegExp(`^(?![^]*${slowTag.source})`);
 
 export class SkippedReporter implements Reporter {
   #isQuick = false;
@@ -19,11 +19,12 @@ export class SkippedReporter implements Reporter {
   }
 
   onTestRunEnd(modules: readonly TestModule[], _errors: unknown, ending: TestRunEndReason): void {
-    let slow = 0;
+    let ofOtherTier = 0;
     for (const module of modules) {
       const skipped = [...module.children.allTests('skipped')];
-      const reasons = skipped.filter(({ fullName }) => !this.#isQuick || quickTitles.test(fullName)).map(reasonOf);
-      slow += skipped.length - reasons.length;
+      const titles = this.#titlesOfTier(module);
+      const reasons = skipped.filter(({ fullName }) => titles.test(fullName)).map(reasonOf);
+      ofOtherTier += skipped.length - reasons.length;
       for (const reason of new Set(reasons)) {
         // A filter and a failed hook skip tests too.
         if (reason === undefined && (this.#isFiltered || ending !== 'passed')) continue;
@@ -35,7 +36,12 @@ export class SkippedReporter implements Reporter {
         );
       }
     }
-    if (slow > 0) console.log(`${slow} of the skipped tests belong to the slow tier.`);
+    if (ofOtherTier > 0) console.log(`${ofOtherTier} of the skipped tests belong to the other tier.`);
+  }
+
+  #titlesOfTier({ moduleId }: TestModule): RegExp {
+    if (this.#isQuick) return quickTitles;
+    return runsOnlyTagged(moduleId) ? slowTag : /^/;
   }
 }
 

@@ -9,7 +9,7 @@ import { countTests, describeTotals, totalsLine } from './totals.mjs';
 test.each([
   [[' Test Files  2 passed (2)', '      Tests  12 passed (12)'], false, '12 passed, 0 failed'],
   [
-    ['      Tests  9 passed | 3 skipped (12)', '2 of the skipped tests belong to the slow tier.'],
+    ['      Tests  9 passed | 3 skipped (12)', '2 of the skipped tests belong to the other tier.'],
     false,
     '9 passed, 0 failed, 1 skipped',
   ],

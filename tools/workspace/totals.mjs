@@ -11,11 +11,13 @@ export function countTests(lines, hasFailed) {
   const summary = lines.findLast((line) => /^ +Tests {2}\d.* \(\d+\)$/.test(line));
   const of = (state) => Number(new RegExp(`(\\d+) ${state}`).exec(summary)?.[1] ?? 0);
   const marked = (mark) => lines.filter((line) => line.startsWith(mark)).length;
-  const slow = Number.parseInt(lines.findLast((line) => line.endsWith('tests belong to the slow tier.')) ?? '0');
+  const ofOtherTier = Number.parseInt(
+    lines.findLast((line) => line.endsWith('tests belong to the other tier.')) ?? '0',
+  );
   const [passed, failed, skipped] =
     summary === undefined
       ? [marked('ok    '), marked('FAIL  '), marked('skipped: ')]
-      : [of('passed') + of('expected fail'), of('failed'), of('skipped') + of('todo') - slow];
+      : [of('passed') + of('expected fail'), of('failed'), of('skipped') + of('todo') - ofOtherTier];
   return { passed, failed: Math.max(failed, hasFailed ? 1 : 0), skipped };
 }
 
