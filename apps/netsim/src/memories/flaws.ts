@@ -17,7 +17,7 @@ const flaws: readonly (Omit<MemoryFlaw, 'scenario'> & { readonly scenario?: stri
     name: 'early-answers',
     summary: 'The log answers before its sync.',
     caughtBy: 'nothing-lost',
-    seed: 1,
+    seed: 6,
     shows: /its write was acknowledged/,
     habits: ['reads'],
     // Unless a majority loses power at once, another replica has the write.

@@ -28,12 +28,25 @@ test('a seed replays', async () => {
   expect(await runLogTrial(4)).toEqual(await runLogTrial(4));
 });
 
+/** Where the search for a rare bug begins. Any change of timing may outdate a seed, and the search then takes longer. */
+const firstSeeds: Readonly<Record<string, number>> = {
+  'continues-epoch': 19,
+  'denies-sent-entries': 19,
+  'trims-past-cursors': 14,
+  'trims-legacy-replicas': 16,
+  'promotes-eagerly': 4,
+  'rescues-rejected': 6,
+  'follower-commits': 6,
+};
+
 test.for(Object.keys(plantedBugs))('the trial finds the planted bug %s', async (bug) => {
   onTestFinished(plantedBugs[bug]!());
   const schedule = bug === 'promotes-eagerly' ? 'single' : 'overlapping';
+  const firstSeed = firstSeeds[bug] ?? 1;
   let violations: readonly string[] = [];
 
-  for (let seed = 1; seed < 100 && violations.length === 0; seed++) violations = await violationsOf(seed, schedule);
+  for (let seed = firstSeed; seed < 100 && violations.length === 0; seed++)
+    violations = await violationsOf(seed, schedule);
 
   expect(violations).not.toEqual([]);
 });
