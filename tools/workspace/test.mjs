@@ -43,7 +43,6 @@ const tiers = {
     examples: 'examples',
     releases: 'releases',
     'released-examples': 'released-examples',
-    start: 'start',
     checkout: 'checkout',
     upgrade: 'upgrade',
     failover: 'failover',
