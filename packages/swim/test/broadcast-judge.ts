@@ -55,8 +55,8 @@ function* judgeRestarts(life: Life, sent: readonly Sent[]): Generator<string> {
   }
 }
 
-/** The reported gaps, except those of `lostSender`, and those that a later process of their sender had overtaken. */
-export function countGaps({ heard }: Life, sent: readonly Sent[], lostSender?: Life): number {
+/** The reported gaps, except those for broadcasts that a later process of their sender had overtaken. */
+export function countGaps({ heard }: Life, sent: readonly Sent[]): number {
   const numbers = new Set<number>();
   const latest = new Map<string, Life>();
   const isOvertaken = (from: string): boolean =>
@@ -67,7 +67,7 @@ export function countGaps({ heard }: Life, sent: readonly Sent[], lostSender?: L
   let gaps = 0;
   for (const { from, text } of heard) {
     if (text === undefined) {
-      if (from !== lostSender?.name && !isOvertaken(from)) gaps++;
+      if (!isOvertaken(from)) gaps++;
       continue;
     }
     numbers.add(Number(text));

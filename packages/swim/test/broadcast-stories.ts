@@ -10,8 +10,6 @@ export interface Stage {
   readonly broadcast: (life: Life, bytes?: number) => void;
   /** Whether an earlier fault has hit the link between two members. Their connection may still lead through a relay. */
   readonly wasDisturbed: (a: string, b: string) => boolean;
-  /** Says that a sender has crashed, perhaps before its broadcasts could reach any member. */
-  readonly mayLoseBroadcastsOf: (sender: Life) => void;
 }
 
 const leaveMsMax = 1_000;
@@ -84,8 +82,7 @@ async function restartUnseen({ sim, random, broadcast }: Stage): Promise<void> {
 }
 
 /** Members join after a burst, which a member that is cut off has missed. They do not download it. */
-async function joinAfterBurst(stage: Stage): Promise<void> {
-  const { sim, random, violations, broadcast, wasDisturbed, mayLoseBroadcastsOf } = stage;
+async function joinAfterBurst({ sim, random, violations, broadcast }: Stage): Promise<void> {
   const [away, ...senders] = random.shuffle(sim.running) as [Life, ...Life[]];
   sim.cutOff(away.name);
   for (let count = 0; count < 20; count++) broadcast(random.pick(senders), 20_000);
@@ -99,11 +96,7 @@ async function joinAfterBurst(stage: Stage): Promise<void> {
     const { bytesIn } = sim.node(name).metrics().streams;
     if (bytesIn > 200_000) violations.push(`the newcomer ${name} has read ${bytesIn} bytes`);
   }
-  if (!random.chance(0.5)) return;
-  const [crashed, ...others] = senders as [Life, ...Life[]];
-  sim.crash(crashed.name);
-  // An update that the absent member was to relay is repeated only after its timeout.
-  if (others.some(({ name }) => wasDisturbed(crashed.name, name))) mayLoseBroadcastsOf(crashed);
+  if (random.chance(0.5)) sim.crash(senders[0]!.name);
 }
 
 /**

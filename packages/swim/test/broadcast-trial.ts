@@ -1,6 +1,5 @@
 import type { Random } from '@engram/kernel';
 import type { LinkOptions } from '@engram/kernel/sim';
-import { broadcastLimits } from '../src/core/broadcasts/broadcast-core.js';
 import { countGaps, judge, MetadataWatch, numbersHeard, type Sent } from './broadcast-judge.js';
 import { stories } from './broadcast-stories.js';
 import { BroadcastWorld, type Life } from './broadcast-world.js';
@@ -22,7 +21,6 @@ export interface TrialResult {
  *   member got, or is told. It is told only after a cut that outlasts the logs, which every fourth seed has, or if the
  *   sender's next process has overtaken the broadcast.
  * - After the story of `broadcast-stories.ts` that the seed draws, every member has caught up, or was told, within `catchUpMs`.
- *   If a sender has crashed with the only copy of a broadcast, the members have a minute for the rest of its log.
  *
  * Every third seed has a member that only gossips. Three of five seeds make the tree deep with few members.
  */
@@ -60,8 +58,6 @@ class Trial {
   readonly #pausedUntilMs = new Map<string, number>();
   /** The links that the lasting fault has hit, by their two ends. */
   #disturbedLinks: readonly (readonly string[])[] = [];
-  /** The sender that has crashed in the story with the only copy of a broadcast. */
-  #lostSender: Life | undefined;
 
   constructor(seed: number) {
     this.#seed = seed;
@@ -76,7 +72,7 @@ class Trial {
   }
 
   get #gaps(): number {
-    return this.#sim.lives.reduce((sum, life) => sum + countGaps(life, this.#sent, this.#lostSender), 0);
+    return this.#sim.lives.reduce((sum, life) => sum + countGaps(life, this.#sent), 0);
   }
 
   get #warnings(): string[] {
@@ -153,26 +149,10 @@ class Trial {
     const broadcast = (life: Life, bytes?: number): void => void this.#broadcast(life, bytes);
     const wasDisturbed = (a: string, b: string): boolean =>
       this.#disturbedLinks.some((ends) => ends.includes(a) && ends.includes(b));
-    let crashed: Life | undefined;
-    const mayLoseBroadcastsOf = (sender: Life): void => void (crashed = sender);
-    await story({
-      sim,
-      random: this.#random,
-      violations: this.#violations,
-      broadcast,
-      wasDisturbed,
-      mayLoseBroadcastsOf,
-    });
+    await story({ sim, random: this.#random, violations: this.#violations, broadcast, wasDisturbed });
     sim.world.network.heal();
     await sim.run(catchUpMs);
-    const survived = new Set(sim.running.flatMap(numbersHeard));
-    const isLost = this.#sent.some(({ by }, number) => by === crashed && number >= first && !survived.has(number));
-    if (isLost) this.#lostSender = crashed;
-    this.#expectCaughtUp((number) => number >= first, this.#lostSender);
-    if (isLost) {
-      await sim.run(broadcastLimits.keptMs - catchUpMs);
-      this.#expectCaughtUp();
-    }
+    this.#expectCaughtUp((number) => number >= first);
     if (this.#gaps > 0) this.#violations.push(`broadcasts were missed in ${story.name}`);
   }
 
@@ -200,14 +180,12 @@ class Trial {
     if (this.#gaps > 0 && !hasLongCut) this.#violations.push('broadcasts were missed without a long cut');
   }
 
-  /** A broadcast is due if a running member has sent or heard it, or if `mustSurvive`. None of `exempt` is. */
-  #expectCaughtUp(mustSurvive: (number: number) => boolean = () => false, exempt?: Life): void {
+  /** A broadcast is due if a running member has sent or heard it, or if `mustSurvive`. */
+  #expectCaughtUp(mustSurvive: (number: number) => boolean = () => false): void {
     const { running, lives } = this.#sim;
     const survived = new Set(running.flatMap(numbersHeard));
-    const isDue = (number: number): boolean => {
-      const { by } = this.#sent[number]!;
-      return by !== exempt && (mustSurvive(number) || survived.has(number) || running.includes(by));
-    };
+    const isDue = (number: number): boolean =>
+      mustSurvive(number) || survived.has(number) || running.includes(this.#sent[number]!.by);
     for (const life of lives)
       this.#violations.push(...judge(life, this.#sent, (number) => running.includes(life) && isDue(number)));
   }

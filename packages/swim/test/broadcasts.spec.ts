@@ -366,8 +366,8 @@ describe('a leave', () => {
 describe('a newcomer', () => {
   const burst = range(20).map((text) => text.padStart(50_000, '0'));
 
-  test('does not download what was sent before its join', async () => {
-    const sim = await BroadcastWorld.start(2);
+  test.each([1, 2])('does not download what was sent before its join to a cluster of %i', async (size) => {
+    const sim = await BroadcastWorld.start(size);
     await broadcastAll(sim.node('n0'), burst);
     await sim.run(100);
     const newcomer = sim.add();
@@ -376,6 +376,23 @@ describe('a newcomer', () => {
     await sim.run(3_000);
     expect(sim.texts(newcomer)).toEqual(['new']);
     expect(sim.node(newcomer).metrics().streams.bytesIn).toBeLessThan(150_000);
+  });
+
+  test('gets what only its sender has, and repairs an older member after the crash of that sender', async () => {
+    const sim = await BroadcastWorld.start(2);
+    sim.cutOff('n1');
+    await broadcastAll(sim.node('n0'), burst);
+    await sim.run(100);
+    const newcomer = sim.add();
+    sim.cutOff('n1');
+    await sim.run(100);
+    await sim.node('n0').broadcast('t', 'new');
+    await sim.run(100);
+    sim.crash('n0');
+    sim.world.network.heal();
+    await sim.run(5_000);
+    expect(sim.texts(newcomer)).toEqual(['new']);
+    expect(sim.texts('n1').map((text) => text?.slice(-3))).toEqual([...burst, 'new'].map((text) => text.slice(-3)));
   });
 
   test.each([

@@ -121,6 +121,7 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
     const { options } = membership;
     const own = new BroadcastLog(membership.self().id, random.uint32() * 2 ** 20 + random.below(2 ** 20));
     own.arc = ringSize;
+    own.sharedEnd = 0;
     this.#membership = membership;
     this.#limits = limits;
     this.#store = new BroadcastStore(own, {
@@ -334,6 +335,9 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
   }
 
   #startRound(now: Instant): void {
+    const { own } = this.#store;
+    // Without a member that a newcomer could repair, the newcomer needs no copy.
+    if (this.#links.branches.every(({ peer }) => peer.earlier)) own.sharedEnd = own.end;
     const busy = new Set<Link>();
     for (const [log, from] of this.#fresh) {
       for (const link of this.#links.branches) {
@@ -449,6 +453,7 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
   #confirm(link: Link, log: BroadcastLog, response: number, now: Instant): void {
     const end = response < 0 ? askLater(response) : response;
     link.peer.confirmed.set(log, end);
+    log.sharedEnd = Math.max(log.sharedEnd, end);
     if (link.needsSkipped(log, end, clockMs(now))) {
       this.#handover?.exclude(link, log);
       return this.#postpone(link, log, now);

@@ -59,6 +59,8 @@ export class BroadcastLog {
   skippedUntilMs = -Infinity;
   /** A member that left has sent this copy entries from before its join. Perhaps no other member has them. */
   isBackfilled = false;
+  /** In this node's own log: where the entries begin that other members need, and none has confirmed. */
+  sharedEnd = Infinity;
   /** The length of the arc of the ring in which this node passes the log on. */
   arc = 0;
   /** Until when the tree counts as working for this copy, by `clockMs`. */

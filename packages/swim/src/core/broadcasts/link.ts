@@ -37,6 +37,8 @@ export interface Debt {
 
 /** After a connection has broken, the first refusal comes before any detour was tried. */
 const refusalsNeeded = 2;
+/** A newcomer gets up to this much of what only the sender has. A sender waits when its links are this far behind. */
+const unsharedBytesMax = 2 ** 20;
 
 /** What this node owes to one peer. A link has one call at a time, and repeats it until the peer responds. */
 export class Link {
@@ -137,10 +139,15 @@ export class Link {
     return segments;
   }
 
-  /** The first entry that a peer gets if its copy ends at `next`. */
+  /**
+   * The first entry that a peer gets if its copy ends at `next`. A newcomer skips only what a second member has.
+   * Otherwise the sender's crash would leave it with later entries, which no older member could deliver.
+   */
   #startOf(log: BroadcastLog, next: number, pastBytesMax: number): number {
     if (next >= log.end || !this.#joinedAfter(log, next)) return log.first;
-    return log.firstWithin(log.firstSince(this.peer.joinedMs!), pastBytesMax);
+    const pastEnd = log.firstSince(this.peer.joinedMs!);
+    const unsharedBytes = Math.min(log.bytesFrom(log.sharedEnd) - log.bytesFrom(pastEnd), unsharedBytesMax);
+    return log.firstWithin(pastEnd, Math.max(pastBytesMax, unsharedBytes));
   }
 
   #joinedAfter(log: BroadcastLog, sequence: number): boolean {
