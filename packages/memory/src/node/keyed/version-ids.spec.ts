@@ -12,3 +12,11 @@ test.each([
   expect(version).toBe(`${slot}:${fields.replaceAll(' ', '')}`);
   expect(epochOf(version)).toBe(epoch);
 });
+
+test('a key keeps its slot among more keys than are remembered, and a bad key is refused each time', () => {
+  const slots = Array.from({ length: 3_000 }, (_, at) => slotOfKey(`${at}`.padEnd(1_000, '.')));
+
+  expect(new Set(slots).size).toBe(slots.length);
+  expect([slotOfKey('city'), slotOfKey('city')]).toEqual([slot, slot]);
+  for (const bad of ['', '', undefined, undefined]) expect(() => slotOfKey(bad)).toThrow(/^key is/);
+});

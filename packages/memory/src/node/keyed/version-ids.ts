@@ -20,15 +20,25 @@ const numberMax = 16 ** digits - 1;
 const versionLength = slotLength + 1 + 2 * digits + 16;
 const pattern = /^:key:[\w-]{22}(?::[0-9a-f]{40})?$/;
 
-/** A put asks several times. */
-let last: { readonly key: unknown; readonly slot: MemoryId } | undefined;
+/** The slots of recent keys. One that is used again costs no hash, and V8 finds it faster in a map. */
+const recentSlots = new Map<unknown, MemoryId>();
+/** About what `recentSlots` takes. */
+let recentBytes = 0;
+const recentBytesMax = 4 * 2 ** 20;
 
 /** @throws EngramError `invalid_argument` for something that is no key */
 export function slotOfKey(key: unknown): MemoryId {
-  if (last !== undefined && last.key === key) return last.slot;
+  const known = recentSlots.get(key);
+  if (known !== undefined) return known;
   checkKey(key);
-  last = { key, slot: (keyedPrefix + hash('sha256', key, 'base64url').slice(0, hashLength)) as MemoryId };
-  return last.slot;
+  if (recentBytes >= recentBytesMax) {
+    recentSlots.clear();
+    recentBytes = 0;
+  }
+  const slot = (keyedPrefix + hash('sha256', key, 'base64url').slice(0, hashLength)) as MemoryId;
+  recentSlots.set(key, slot);
+  recentBytes += 128 + 2 * key.length;
+  return slot;
 }
 
 export const isSlot = (id: string): boolean => id.length === slotLength && pattern.test(id);
