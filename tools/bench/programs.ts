@@ -9,6 +9,7 @@ export const programs: ReadonlyMap<string, { readonly file: string; readonly mea
       measures: 'the bugs that converges finds, and its time beside the timeout of a test',
     },
     deltas: { file: 'gossip/deltas.ts', measures: 'one change of a large shared value, beside Yjs' },
+    endurance: { file: 'key-mix/endurance.ts', measures: 'an hour of the mix of keys, and a restart afterwards' },
     gossip: { file: 'gossip/main.ts', measures: 'the time until ten shared maps have a change' },
     growth: {
       file: 'growth/main.ts',

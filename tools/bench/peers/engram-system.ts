@@ -17,7 +17,7 @@ export async function engramSystem(
   world: BenchContext,
   servers: number,
   optionsOf: (at: number) => Pick<ServerOptions, 'from' | 'nodeArguments'> = () => ({}),
-): Promise<PeerSystem> {
+): Promise<PeerSystem & { readonly directories: readonly string[] }> {
   const directories = Array.from({ length: servers }, () => world.directory());
   const swimPorts = await freePorts(servers);
   const httpPorts = await freePorts(servers);
@@ -40,6 +40,7 @@ export async function engramSystem(
   return {
     name: 'Engram',
     servers,
+    directories,
     writes: writesOf(SPACES),
     async start(at) {
       const server = await world.startNode(directories[at]!, {

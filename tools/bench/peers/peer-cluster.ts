@@ -56,7 +56,7 @@ export class PeerCluster {
 
   /** Resolves when the servers that were killed have their data again and all of them can accept writes. */
   async restartKilled(): Promise<void> {
-    for (const at of this.#killed) this.#servers[at] = await this.system.start(at);
+    await Promise.all([...this.#killed].map(async (at) => (this.#servers[at] = await this.system.start(at))));
     this.#killed.clear();
     await this.system.settled(this.#servers);
   }
