@@ -13,6 +13,8 @@ export interface Needs {
   /** Writes and recalls per second at the busiest time. */
   readonly writes: number;
   readonly recalls: number;
+  /** Further requests per second, in the mix of `engram bench --workload keys`. */
+  readonly keyRequests: number;
   /** Copies of each memory, the primary included. */
   readonly copies: number;
   /** Spaces that share the memories and requests equally. */
@@ -63,6 +65,8 @@ export const measured = {
   /** Processor milliseconds of a write on a node that runs alone, and with three copies on all nodes together. */
   writeAloneMs: 0.15,
   writeThreeCopiesMs: 0.75,
+  /** The same of a request in the mix of keys (`key-mix`), the share of puts in it, and its largest cluster. */
+  keyMix: { aloneMs: 0.09, threeCopiesMs: 0.28, putShare: 0.3, nodesMax: 3 },
   /** Of a recall by words from a space with so many memories: the mean time of one at a time, as its client sees it. */
   recalls: [
     { memories: 100_000, ms: 0.65 },
@@ -102,7 +106,10 @@ export function planCapacity(needs: Needs): Plan {
   // The segment of a space is a copy of its index.
   const diskBytes = (needs.dimensions > 0 ? inPages(storedBytes) : storedBytes) + ramOfMemory;
   const [writeMs, recallMs] = [writeMsOf(needs), recallMsOf(needs)];
-  const cores = (needs.writes * writeMs + needs.recalls * recallMs) / 1_000;
+  const keyMs = keyRequestMsOf(needs);
+  const cores = (needs.writes * writeMs + needs.recalls * recallMs + needs.keyRequests * keyMs) / 1_000;
+  const byKey = needs.keyRequests > 0 ? ` + ${amount(needs.keyRequests)} requests by key/s × ${figure(keyMs)} ms` : '';
+  const allWrites = needs.writes + measured.keyMix.putShare * needs.keyRequests;
   const free = 1 - headroom;
   const ramLeft = needs.ram * free - ramOfProcess(needs.ram);
   // Copies that move to another node are on both for a while.
@@ -120,7 +127,7 @@ export function planCapacity(needs: Needs): Plan {
     {
       limit: 'processor',
       nodes: Math.max(1, Math.ceil(cores / free)) + failures,
-      because: `${amount(needs.writes)} writes/s × ${figure(writeMs)} ms + ${amount(needs.recalls)} recalls/s × ${figure(recallMs)} ms = ${figure(cores)} cores; a node serves them on one`,
+      because: `${amount(needs.writes)} writes/s × ${figure(writeMs)} ms + ${amount(needs.recalls)} recalls/s × ${figure(recallMs)} ms${byKey} = ${figure(cores)} cores; a node serves them on one`,
     },
     {
       limit: 'ram',
@@ -150,7 +157,7 @@ export function planCapacity(needs: Needs): Plan {
     },
     backup_bytes: Math.ceil(
       needs.backups * memories * storedBytes +
-        needs.archiveSeconds * needs.writes * (needs.bytes * measured.logRatio + vectorBytes),
+        needs.archiveSeconds * allWrites * (needs.bytes * measured.logRatio + vectorBytes),
     ),
     problems: [
       ...problemsOfLoad(needs),
@@ -192,10 +199,12 @@ function ramOfSpaces({ memories, spaces, bytes, dimensions }: Needs): number {
 
 /** All requests of a space go to its primary, so a space that is too busy for one node needs to be split. */
 function problemsOfLoad(needs: Needs): string[] {
+  // The primary serves all reads by key, and has an equal share of what replication adds.
+  const keyAloneMs = keyRequestMsOf({ ...needs, copies: 1 });
+  const keyMs = keyAloneMs + (keyRequestMsOf(needs) - keyAloneMs) / needs.copies;
+  const otherMs = needs.writes * (writeMsOf(needs) / needs.copies) + needs.keyRequests * keyMs;
   const coresOf = (spaces: number): number =>
-    (needs.writes * (writeMsOf(needs) / needs.copies) + needs.recalls * recallMsOf({ ...needs, spaces })) /
-    1_000 /
-    spaces;
+    (otherMs + needs.recalls * recallMsOf({ ...needs, spaces })) / 1_000 / spaces;
   const free = 1 - needs.headroom;
   const cores = coresOf(needs.spaces);
   if (cores <= free) return [];
@@ -221,6 +230,11 @@ function writeMsOf({ copies, slowness }: Pick<Needs, 'copies' | 'slowness'>): nu
   return (measured.writeAloneMs + (copies - 1) * ofCopy) * slowness;
 }
 
+function keyRequestMsOf({ copies, slowness }: Pick<Needs, 'copies' | 'slowness'>): number {
+  const { aloneMs, threeCopiesMs } = measured.keyMix;
+  return (aloneMs + ((copies - 1) * (threeCopiesMs - aloneMs)) / 2) * slowness;
+}
+
 /** A line through the measured points, and for embeddings in proportion to the numbers that are compared. */
 function recallMsOf({ memories, spaces, dimensions, slowness }: Needs): number {
   const [less, more] = measured.recalls;
@@ -232,9 +246,10 @@ function recallMsOf({ memories, spaces, dimensions, slowness }: Needs): number {
   return (words + compared * vectors.ms) * slowness;
 }
 
-/** How much slower a machine is than the measured one, from the processor time of its writes. */
-export function slownessOf(writeMs: number, copies: number): number {
-  return writeMs / writeMsOf({ copies, slowness: 1 });
+/** How much slower a machine is than the measured one, from the processor time of a request of this workload. */
+export function slownessOf(workload: 'stores' | 'keys', ms: number, copies: number): number {
+  const msOf = workload === 'keys' ? keyRequestMsOf : writeMsOf;
+  return ms / msOf({ copies, slowness: 1 });
 }
 
 function amount(value: number): string {

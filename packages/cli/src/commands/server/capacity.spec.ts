@@ -103,16 +103,18 @@ test('backups and the archive of the log take what was stored and written', asyn
   expect(backup_bytes).toBeCloseTo(2 * 1.1e9 + 86_400 * 10 * 1_200, -1);
 });
 
-test.each(['--memories 1M --recalls 500', '--memories 100M --dimensions 384', '--memories 10M --size 20kB'])(
-  'one space is too much for one node with %s, and the number of spaces that it names is enough',
-  async (needs) => {
-    const busy = ['capacity', ...needs.split(' ')];
-    const { code, out } = await run(busy);
-    expect(code).toBe(3);
-    const [, spaces] = /but (\d+) spaces instead of 1 do/.exec(out)!;
-    expect((await run([...busy, '--spaces', spaces!])).code).toBe(0);
-  },
-);
+test.each([
+  '--memories 1M --recalls 500',
+  '--memories 1M --key-requests 20k',
+  '--memories 100M --dimensions 384',
+  '--memories 10M --size 20kB',
+])('one space is too much for one node with %s, and the number of spaces that it names is enough', async (needs) => {
+  const busy = ['capacity', ...needs.split(' ')];
+  const { code, out } = await run(busy);
+  expect(code).toBe(3);
+  const [, spaces] = /but (\d+) spaces instead of 1 do/.exec(out)!;
+  expect((await run([...busy, '--spaces', spaces!])).code).toBe(0);
+});
 
 test('a plan with more nodes than were ever measured says that it is a projection', async () => {
   const said = async (writes: string) =>
@@ -138,6 +140,28 @@ test('a file of `engram bench` replaces the speed of the measured machine', asyn
   const load = ['--memories', '1M', '--spaces', '100', '--writes', '5k'];
   const nodesFor = ({ limits }: Planned): number => limits.find(({ limit }) => limit === 'processor')!.nodes - 1;
   expect(nodesFor(await plan(...load, '--measured', file))).toBeCloseTo(2 * nodesFor(await plan(...load)), -0.5);
+});
+
+test('requests by key take the CPU time of their mix, on the measured machine or on that of a file', async () => {
+  const load = ['capacity', '--memories', '1M', '--spaces', '1k', '--key-requests', '100k'];
+  const { aloneMs, threeCopiesMs } = measured.keyMix;
+  const term = (ms) => `100 000 requests by key/s × ${ms} ms = ${Math.round(100 * ms)} cores`;
+  expect((await run(load)).out).toContain(term(threeCopiesMs));
+  expect((await run([...load, '--copies', '1'])).out).toContain(term(aloneMs));
+  expect((await run(load.slice(0, -2))).out).not.toContain('by key');
+
+  const file = join(directory, 'keys.json');
+  const answered = { answered: 100, refused: {} };
+  const bench = {
+    reads: answered,
+    updates: answered,
+    inserts: answered,
+    processor: { ms_per_request: 0.5, copies: 3 },
+  };
+  writeFileSync(file, JSON.stringify(bench));
+  expect((await run([...load, '--measured', file])).out).toContain(term(0.5));
+  writeFileSync(file, JSON.stringify({ ...bench, updates: { answered: 90, refused: { overloaded: 10 } } }));
+  expect((await run([...load, '--measured', file])).err).toContain('refused 10 updates');
 });
 
 test.each<[what: string, options: readonly string[], message: string]>([

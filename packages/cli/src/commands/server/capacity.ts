@@ -1,15 +1,7 @@
 /** `engram capacity`: how many nodes a cluster needs, and how large. */
-import { readFile } from 'node:fs/promises';
 import { InvalidArgumentError, type Command } from 'commander';
-import {
-  gigabytes,
-  measured,
-  planCapacity,
-  ramOfProcess,
-  slownessOf,
-  type Needs,
-  type Plan,
-} from '../../capacity/plan.js';
+import { gigabytes, measured, planCapacity, ramOfProcess, type Needs, type Plan } from '../../capacity/plan.js';
+import { slownessFrom } from '../../capacity/measured-file.js';
 import { defaultMaxMemories, parseSize } from '../../config/sizes.js';
 import { exitCodes, jsonText, print, type Cli } from '../cli.js';
 import { UsageError } from '../output/failures.js';
@@ -29,6 +21,7 @@ interface CapacityOptions extends RemoteOptions {
   readonly dimensions?: number;
   readonly writes?: number;
   readonly recalls?: number;
+  readonly keyRequests?: number;
   readonly copies?: number;
   readonly spaces?: number;
   readonly failures?: number;
@@ -51,6 +44,7 @@ export function capacityCommand(program: Command, cli: Cli, exit: (code: number)
     .option('--dimensions <count>', 'of the embeddings (default: 0, none)', readAmount)
     .option('--writes <count>', 'per second at the busiest time (default: 0)', readAmount)
     .option('--recalls <count>', 'per second at the busiest time (default: 0)', readAmount)
+    .option('--key-requests <count>', 'reads (70 %) and puts (30 %) by key, per second (default: 0)', readAmount)
     .option('--copies <count>', 'replicas of each memory, including the primary (default: 3)', readAmount)
     .option('--spaces <count>', 'number of spaces, assumed equal in size and load (default: 1)', readAmount)
     .option('--failures <count>', 'node failures to tolerate (default: 1, or 0 with fewer than 3 copies)', readAmount)
@@ -60,7 +54,10 @@ export function capacityCommand(program: Command, cli: Cli, exit: (code: number)
     .option('--backups <count>', 'complete backups to keep', readAmount, 0)
     .option('--archive <duration>', 'how far back the archived log reaches, such as 7d (default: none)', readDuration)
     .addOption(withDefault('--observe <duration>', 'with --url: how long requests are counted', readDuration, '10s'))
-    .option('--measured <file>', 'costs on your machine, from `engram bench --recalls 0 --json`')
+    .option(
+      '--measured <file>',
+      'costs on your machine, from `engram bench --json` with `--workload keys` or `--recalls 0`',
+    )
     .action(async (options: CapacityOptions) => exit(await capacity(cli, options)));
 }
 
@@ -113,6 +110,7 @@ function needsOf(options: CapacityOptions, found: Partial<Needs>, slowness: numb
     dimensions: options.dimensions ?? found.dimensions ?? 0,
     writes: options.writes ?? found.writes ?? 0,
     recalls: options.recalls ?? found.recalls ?? 0,
+    keyRequests: options.keyRequests ?? 0,
     copies,
     spaces,
     failures,
@@ -123,34 +121,6 @@ function needsOf(options: CapacityOptions, found: Partial<Needs>, slowness: numb
     archiveSeconds: archive / 1_000,
     slowness,
   };
-}
-
-/** How much slower the machine is on which `engram bench` ran. */
-async function slownessFrom(file: string): Promise<number> {
-  const hint =
-    'Write it with `engram bench --recalls 0 --duration 60s --json > FILE` on a machine like those of the cluster.';
-  const text = await readFile(file, 'utf8');
-  let found: {
-    readonly stores?: { readonly answered?: unknown; readonly refused?: Readonly<Record<string, number>> };
-    readonly recalls?: { readonly answered?: unknown };
-    readonly processor?: { readonly ms_per_request?: unknown; readonly copies?: unknown };
-  } | null;
-  try {
-    found = JSON.parse(text) as typeof found;
-  } catch {
-    throw new UsageError(`${file} is not JSON`, hint);
-  }
-  const { ms_per_request: ms, copies } = found?.processor ?? {};
-  if (typeof ms !== 'number' || !(ms > 0) || typeof copies !== 'number' || !(copies >= 1))
-    throw new UsageError(`${file} does not say how much CPU time a request took`, hint);
-  if (found?.recalls?.answered !== 0)
-    throw new UsageError(`${file} mixes stores and recalls, so the cost of a store is unknown`, hint);
-  const { answered, refused = {} } = found.stores ?? {};
-  const failed = Object.values(refused).reduce((sum, count) => sum + count, 0);
-  // Their processor time would count for the others.
-  if (typeof answered !== 'number' || failed > answered / 100)
-    throw new UsageError(`${file} is from a node that refused ${failed} stores`, `Lower the --rate. ${hint}`);
-  return slownessOf(ms, copies);
 }
 
 function render(plan: Plan, needs: Needs, file: string | undefined): string {
@@ -184,7 +154,7 @@ function render(plan: Plan, needs: Needs, file: string | undefined): string {
     ...problems.map((problem) => `problem: ${problem}`),
     from,
     ...(needs.memories / needs.spaces > 1e6 ||
-    nodes > measured.nodesMax ||
+    nodes > (needs.keyRequests > 0 ? measured.keyMix.nodesMax : measured.nodesMax) ||
     needs.dimensions > 0 ||
     ![1, 3].includes(needs.copies)
       ? ['Projected: nothing as large was measured. Run a load test before you buy.']
