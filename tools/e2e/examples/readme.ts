@@ -1,7 +1,8 @@
 /** What the READMEs of this clone show. A folder is named from the root: `packages/swim`. */
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { pagesIn } from '../../workspace/checkout.mjs';
+import { published } from '../../workspace/pack.mjs';
 import { root } from '../releases/releases.js';
 import { blocksOf } from '../runbooks/page.js';
 
@@ -46,4 +47,18 @@ export function examplesOf(folder: string): Example[] {
     return { code, output: /\/\* It prints:\n([^]*)\*\/\n$/.exec(code)?.[1] };
   });
   return [...examplesIn(page), ...linked];
+}
+
+export const libraries: readonly string[] = published
+  .filter(({ application }) => !application)
+  .map(({ folder }) => basename(folder));
+
+/** The examples of the main README and of the libraries that say what they print. */
+export function examplesWithOutput(): (Example & { readonly name: string; readonly nth: number })[] {
+  const folders = [['Engram', '.'] as const, ...libraries.map((name) => [name, `packages/${name}`] as const)];
+  return folders.flatMap(([name, folder]) =>
+    examplesOf(folder)
+      .filter(({ output }) => output !== undefined)
+      .map((example, at) => ({ name, nth: at + 1, ...example })),
+  );
 }

@@ -4,19 +4,17 @@
  */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { forbidRegistry, run } from '../../workspace/check.mjs';
 import { installTool } from '../../workspace/node-versions.mjs';
-import { published } from '../../workspace/pack.mjs';
 import { installArguments, readTarballs } from '../../workspace/tarballs.mjs';
 import { freePorts } from '../harness/free-ports.js';
 import { Terminal } from '../harness/terminal.js';
 import { root } from '../releases/releases.js';
-import { commandsIn, examplesIn, examplesOf, readmeOf } from './readme.js';
+import { commandsIn, examplesIn, examplesOf, examplesWithOutput, libraries, readmeOf } from './readme.js';
 import { runExample } from './run-example.js';
 
-const libraries: string[] = published.filter(({ application }) => !application).map(({ folder }) => basename(folder));
 const scratch = mkdtempSync(join(tmpdir(), 'engram-examples-'));
 const firstExampleOf = (name: string): string => examplesOf(`packages/${name}`)[0]!.code;
 
@@ -52,11 +50,7 @@ test.each(libraries)('the first example of %s is valid JavaScript as printed', a
   expect(await run(process.execPath, ['--check', join(scratch, name, 'example.mjs')])).toMatchObject({ status: 0 });
 });
 
-const withOutput = [['Engram', '.'], ...libraries.map((name) => [name, `packages/${name}`])].flatMap(([name, folder]) =>
-  examplesOf(folder!)
-    .filter(({ output }) => output !== undefined)
-    .map((example, at) => ({ name, nth: at + 1, ...example })),
-);
+const withOutput = examplesWithOutput();
 
 test.concurrent.for(withOutput)('example $nth with output in the pages of $name', async (example, { expect }) => {
   expect(await runExample(example.code, root)).toBe(example.output);

@@ -1,5 +1,7 @@
 /** Every example in a README of a release runs on today's build, and prints what it printed then. */
+import { transformSync } from 'esbuild';
 import { test } from 'vitest';
+import { examplesWithOutput, type Example } from '../examples/readme.js';
 import { runExample } from '../examples/run-example.js';
 import { readExamples } from '../releases/examples.js';
 import { recordOf, releases, root } from '../releases/releases.js';
@@ -7,9 +9,17 @@ import { recordOf, releases, root } from '../releases/releases.js';
 const all = releases.flatMap((release) =>
   readExamples(recordOf(release, 'examples.txt')).map((example) => ({ release, ...example })),
 );
-const distinct = all.filter(
-  ({ code, output }, index) => all.findIndex((each) => each.code === code && each.output === output) === index,
-);
+
+/** Equal for examples that differ only in comments, types and layout. */
+function keyOf({ code, output }: Example): string {
+  const program = transformSync(code, { loader: 'ts', minifyWhitespace: true });
+  return JSON.stringify([program.code, output]);
+}
+
+// The target `examples` runs these in the same way.
+const current = new Set(examplesWithOutput().map(keyOf));
+const byKey = new Map(all.map((example) => [keyOf(example), example]));
+const distinct = [...byKey].filter(([key]) => !current.has(key)).map(([, example]) => example);
 
 test.concurrent.for(distinct)('$release $name', async ({ code, output }, { expect }) => {
   // Rejects unless the example exits with 0.
