@@ -1,1 +1,1 @@
-export const published: readonly { folder: string; manifest: { name: string } }[];
+export const published: readonly { folder: string; application: boolean; manifest: { name: string } }[];
