@@ -1,6 +1,6 @@
 /** The scripts for operators, each against a healthy cluster and then against the same one without a majority. */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
@@ -8,6 +8,7 @@ import { ClusterProcesses, whenSettled, type ClusterNodeProcess } from '../../ha
 import { freePorts } from '../../harness/free-ports.js';
 
 const scripts = resolve(import.meta.dirname, '../../../ops');
+const { version } = JSON.parse(readFileSync(resolve(scripts, '../../apps/server/package.json'), 'utf8'));
 const limitMs = 240_000;
 
 let directory: string;
@@ -110,9 +111,9 @@ const cases: readonly Case[] = [
   },
   {
     script: 'check_version_compatibility.sh',
-    args: ['--to', '0.2.0'],
+    args: ['--to', version],
     healthy: [0, /COMPATIBLE/],
-    broken: [1, /cannot be upgraded to 0\.2\.0/],
+    broken: [1, new RegExp(`cannot be upgraded to ${version}`)],
   },
   {
     script: 'check_version_compatibility.sh',
