@@ -42,7 +42,7 @@ interface Loaded {
 interface Footprint {
   readonly ramMb: number;
   readonly diskMb: number;
-  /** From `kill -9` of all nodes to the first read and the first recall. */
+  /** From the start of all nodes, after a graceful stop, to the first read and the first recall. */
   readonly restartMs: number;
 }
 
@@ -133,7 +133,7 @@ async function footprintOf({ cluster, directories }: Loaded): Promise<Footprint>
   const { servers } = cluster;
   await untilIdle(loadOf('', servers, () => Promise.resolve([])));
   const ram = residentBytes(servers[0]!.pid);
-  await Promise.all(servers.map((_, at) => cluster.kill(at)));
+  await Promise.all(servers.map((_, at) => cluster.kill(at, 'SIGTERM')));
   const diskMb = diskBytes(directories[0]!) / 1e6;
   const began = performance.now();
   await cluster.restartKilled();

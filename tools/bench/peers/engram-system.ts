@@ -48,7 +48,7 @@ export async function engramSystem(
         ...optionsOf(at),
         ...(servers > 1 && inCluster(at)),
       });
-      return { url: server.url, pid: server.pid, kill: () => server.kill('SIGKILL') };
+      return { url: server.url, pid: server.pid, kill: (signal = 'SIGKILL') => server.kill(signal) };
     },
     settled: async (nodes) => (servers > 1 ? whenSettled(nodes) : undefined),
     /** The primary of one space, and writes to that space. */

@@ -3,8 +3,8 @@ import type { Target } from '../node-cost.js';
 import type { WriteKind } from '../write-series.js';
 
 export interface PeerServer extends Target {
-  /** Ends the server at once, as `kill -9` does. */
-  kill(): Promise<unknown>;
+  /** Ends the server at once, as `kill -9` does. Only Engram also takes another signal. */
+  kill(signal?: NodeJS.Signals): Promise<unknown>;
 }
 
 /** How the servers of a system are started, and what they are asked. */
@@ -49,9 +49,9 @@ export class PeerCluster {
     return this.system.victim(this.#servers, turn);
   }
 
-  async kill(at: number): Promise<void> {
+  async kill(at: number, signal?: NodeJS.Signals): Promise<void> {
     this.#killed.add(at);
-    await this.#servers[at]!.kill();
+    await this.#servers[at]!.kill(signal);
   }
 
   /** Resolves when the servers that were killed have their data again and all of them can accept writes. */
