@@ -11,7 +11,8 @@ import {
 } from './digests/record-digests.js';
 import type { VersionTombstoneTable } from './erasure/version-tombstones.js';
 import type { ExpiryTimes } from './expiry-times.js';
-import { KeyVersions, type RecordSummary } from './keyed/key-versions.js';
+import { KeyVersions } from './keyed/key-versions.js';
+import type { RecordSummary } from './keyed/packed-versions.js';
 import { versionOfReceipt } from './keyed/receipts.js';
 import { isVersion } from './keyed/version-ids.js';
 import type { BackgroundIndexing } from './recall/background-indexing.js';

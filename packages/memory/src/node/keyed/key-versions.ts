@@ -1,35 +1,34 @@
 /** A store keeps one record of each key: its latest version. All earlier ones count as forgotten, so versions merge in any order. */
 import type { MemoryId } from '@engram/kernel';
+import { isOutOfMemory } from '@engram/kernel/internal/node';
 import type { Memory } from '../../core/index.js';
 import { supersededBy } from '../../core/metadata.js';
+import { PackedVersions, type RecordSummary, type Versions } from './packed-versions.js';
 import { isLater, isVersion, slotOf } from './version-ids.js';
 
 /** The keys of a space, forgotten ones included. A `Map` holds twice as many. */
 export const keysOfSpaceMax = 8_000_000;
 
-/** What the counts and digests of a store have of a memory. */
-export interface RecordSummary {
-  bytes: number;
-  fingerprint: number;
-}
-
-/** The summary is of the memory that this process has stored last under `summarized`. */
-interface Versions extends RecordSummary {
-  summarized: MemoryId | undefined;
-  latest: MemoryId | undefined;
-  /** The one that readers see. It is an earlier one while the latest is held. */
-  shown: MemoryId | undefined;
-}
-
 /** The versions of the keys of one space. Each method takes a slot, or any version of its key. */
 export class KeyVersions {
+  /** The keys that were used lately. Such an entry goes before the packed one of its key. */
   readonly #slots = new Map<MemoryId, Versions>();
+  readonly #slotsMax: number;
+  /** A new iterator would pass all deleted entries again. */
+  #oldest: Iterator<[MemoryId, Versions]> | undefined;
+  #packed: PackedVersions | undefined;
+  #size = 0;
   /** A write asks several times in a row, and the map would hash each new slice of its id. */
   #lastAsked: MemoryId | undefined;
   #lastFound: Versions | undefined;
 
+  /** @param slotsMax At least 2. A test can pass few. */
+  constructor(slotsMax = 65_536) {
+    this.#slotsMax = slotsMax;
+  }
+
   get size(): number {
-    return this.#slots.size;
+    return this.#size;
   }
 
   latest(keyed: MemoryId): MemoryId | undefined {
@@ -57,7 +56,8 @@ export class KeyVersions {
         bytes: 0,
         fingerprint: 0,
       };
-      this.#slots.set(slotOf(version), versions);
+      this.#add(slotOf(version), versions);
+      this.#size++;
     }
     const earlier = versions[mark];
     if (!isLater(version, earlier)) return undefined;
@@ -81,8 +81,40 @@ export class KeyVersions {
   }
 
   #find(keyed: MemoryId): Versions | undefined {
-    if (keyed !== this.#lastAsked) this.#lastFound = this.#slots.get(slotOf(keyed));
+    if (keyed !== this.#lastAsked) this.#lastFound = this.#ofSlot(slotOf(keyed));
     this.#lastAsked = keyed;
     return this.#lastFound;
+  }
+
+  #ofSlot(slot: MemoryId): Versions | undefined {
+    const known = this.#slots.get(slot);
+    if (known !== undefined) return known;
+    const unpacked = this.#packed?.get(slot);
+    if (unpacked !== undefined) this.#add(slot, unpacked);
+    return unpacked;
+  }
+
+  /** Packs up to two others, because a key may have had to stay. */
+  #add(slot: MemoryId, versions: Versions): void {
+    for (let left = 2; left > 0 && this.#slots.size >= this.#slotsMax; left--) this.#packOldest();
+    this.#slots.set(slot, versions);
+  }
+
+  #packOldest(): void {
+    this.#oldest ??= this.#slots.entries();
+    const [slot, versions] = this.#oldest.next().value as [MemoryId, Versions];
+    const isPacked = versions.shown === versions.latest && this.#pack(slot, versions);
+    this.#slots.delete(slot);
+    if (!isPacked) this.#slots.set(slot, versions);
+  }
+
+  #pack(slot: MemoryId, versions: Versions): boolean {
+    try {
+      (this.#packed ??= new PackedVersions()).set(slot, versions);
+      return true;
+    } catch (error) {
+      if (!isOutOfMemory(error)) throw error;
+      return false;
+    }
   }
 }

@@ -17,7 +17,7 @@ const hashLength = 22;
 const slotLength = keyedPrefix.length + hashLength;
 const digits = 12;
 const numberMax = 16 ** digits - 1;
-const versionLength = slotLength + 1 + 2 * digits + 16;
+export const versionLength = slotLength + 1 + 2 * digits + 16;
 const pattern = /^:key:[\w-]{22}(?::[0-9a-f]{40})?$/;
 
 /** The slots of recent keys. One that is used again costs no hash, and V8 finds it faster in a map. */

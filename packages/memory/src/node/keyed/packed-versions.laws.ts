@@ -1,0 +1,54 @@
+import { deepStrictEqual } from 'node:assert';
+import fc from 'fast-check';
+import { expect, test, vi } from 'vitest';
+import { cases } from '../../../../../tools/testing/test-tier.js';
+import { KeyVersions } from './key-versions.js';
+import { PackedVersions } from './packed-versions.js';
+import { nextVersion, slotOfKey } from './version-ids.js';
+
+const versionOf = (key, stamp) => nextVersion(slotOfKey(`k${key}`), undefined, 1, BigInt(stamp));
+
+function put(keys, id, { isHeld = false, fingerprint = 0 } = {}) {
+  const earlier = keys.advance('latest', id);
+  const { bytes, fingerprint: before } = (earlier && keys.summaryOf(earlier, id)) ?? {};
+  if (!isHeld) keys.advance('shown', id);
+  if (fingerprint !== 0 && keys.latest(id) === id) keys.summarize({ id }, Math.abs(fingerprint) % 1_000, fingerprint);
+  return [earlier, bytes, before];
+}
+
+test('keys that are packed and unpacked all the time answer as those that never are', () => {
+  const step = fc.record({
+    key: fc.nat(7),
+    stamp: fc.nat(20),
+    asked: fc.nat(8),
+    isHeld: fc.boolean(),
+    fingerprint: fc.constantFrom(0, 1, -5, 2 ** 32 - 1),
+  });
+  const property = fc.property(fc.array(step, { minLength: 30, maxLength: 80 }), (steps) => {
+    const both = [new KeyVersions(2), new KeyVersions()];
+    for (const { key, stamp, asked, ...how } of steps) {
+      const slot = slotOfKey(`k${asked}`);
+      const [few, all] = both.map((keys) => [
+        put(keys, versionOf(key, stamp), how),
+        keys.latest(slot),
+        keys.shown(slot),
+        keys.size,
+      ]);
+      deepStrictEqual(few, all);
+    }
+  });
+  fc.assert(property, { numRuns: cases(50) });
+});
+
+test('keys fill several pages, and those that find no RAM there are kept all the same', () => {
+  const keys = new KeyVersions(2);
+  const ids = Array.from({ length: 9_000 }, (_, key) => versionOf(key, key));
+  const set = vi.spyOn(PackedVersions.prototype, 'set').mockImplementationOnce(() => {
+    throw new RangeError('Array buffer allocation failed');
+  });
+  for (const id of ids) put(keys, id);
+  expect(set).toHaveBeenCalledTimes(ids.length - 1);
+  set.mockRestore();
+
+  expect(ids.map((id) => keys.shown(id))).toEqual(ids);
+});
