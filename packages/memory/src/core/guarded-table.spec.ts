@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { memoryWith } from '../../test/memory-fixtures.js';
-import { GuardedTable, waitingLimits } from './guarded-table.js';
+import { GuardedTable, memoriesPerLimit, waitingLimits } from './guarded-table.js';
 import { MemoryTable } from './memory-table.js';
 import { defaultRecallTuning } from './options.js';
 import { recall } from './recall.js';
@@ -10,8 +10,8 @@ const plain = memoryWith('plain', 'tea');
 const [first, second] = ['first', 'second'].map((id) => memoryWith(id, 'tea', { embedding: east }));
 const newer = memoryWith('newer', 'tea', { metadata: { 'engram.supersedes': 'plain' } });
 
-function beingRead(memories) {
-  const [table, reader] = [new GuardedTable(new MemoryTable()), { revoke: vi.fn() }];
+function beingRead(memories, isSlow = false) {
+  const [table, reader] = [new GuardedTable(new MemoryTable()), { revoke: vi.fn(), isSlow }];
   for (const memory of memories) table.add(memory);
   table.enter(reader);
   return { table, reader };
@@ -71,5 +71,49 @@ test.each([
   for (let at = 1; at < count; at++) table.add(memory);
   expect(reader.revoke).not.toHaveBeenCalled();
   table.add(memory);
+  expect(reader.revoke).toHaveBeenCalledOnce();
+});
+
+const numbered = (count) => Array.from({ length: count }, (_, at) => memoryWith(`m${at}`, 'tea', { embedding: east }));
+
+test.each([
+  ['steps', (table) => expect(Array.from({ length: 9 }, () => table.applySome())).toContain(false)],
+  [
+    'further changes',
+    (table) =>
+      numbered(400)
+        .slice(200)
+        .forEach((memory) => table.add(memory)),
+  ],
+  ['a reader that needs them', (table) => table.forReading()],
+])('changes that have waited for a slow reader keep their order, and are applied by %s', (_, finish) => {
+  const { table, reader } = beingRead([first], true);
+  const memories = numbered(200);
+  for (const memory of memories) table.add(memory);
+  expect([table.applySome(), table.asApplied.size]).toEqual([false, 1]);
+
+  table.leave(reader);
+  expect(table.remove('m199', memories[199])).toBe(true);
+  expect(table.asApplied.size).toBeLessThan(50);
+  expect([table.size, table.vectors, table.has('m198'), table.has('m199')]).toEqual([200, 200, true, false]);
+  expect(table.applied).toBe(-1);
+
+  finish(table);
+  expect(table.applied).toBe(table.accepted);
+  expect([table.asApplied.size, table.asApplied.has('m199')]).toEqual([table.size, false]);
+});
+
+test.each([
+  ['a slow reader', 3, []],
+  ['a slow reader beside another', 1, [{ revoke() {} }]],
+])('in a large table, %s is revoked at %i × the limit', (_, times, others) => {
+  const { table, reader } = beingRead([], true);
+  // The size is a mock, because such a table takes seconds to fill.
+  vi.spyOn(table.asApplied, 'size', 'get').mockReturnValue(3 * memoriesPerLimit);
+  for (const other of others) table.enter(other);
+  table.release();
+  for (let at = 1; at < times * waitingLimits.changesMax; at++) table.add(plain);
+  expect(reader.revoke).not.toHaveBeenCalled();
+  table.add(plain);
   expect(reader.revoke).toHaveBeenCalledOnce();
 });

@@ -8,6 +8,8 @@ import { addVector, hasVector } from './vectors/table-vectors.js';
 export interface TableReader {
   /** The table is about to change. Returns once this reader has stopped, and must not call the table. */
   revoke(): void;
+  /** It reads for seconds, so more changes wait for it. It calls `applySome` afterwards, until they are applied. */
+  readonly isSlow?: boolean;
 }
 
 /** Who sends readers to a table. */
@@ -28,6 +30,10 @@ export interface IndexOwner {
 
 /** Beyond these, the readers are revoked. */
 export const waitingLimits = { changesMax: 8_192, bytesMax: 16 * 2 ** 20 } as const;
+/** A slow reader has those limits for each so many memories. Applying that many changes at once costs about as much as revoking it. */
+export const memoriesPerLimit = 400_000;
+/** About a millisecond. */
+const changesPerStep = 32;
 
 interface Row {
   readonly isPresent: boolean;
@@ -36,7 +42,9 @@ interface Row {
 
 /** The changes that wait for readers, and what they will change. */
 class Waiting {
-  readonly changes: ((table: MemoryTable) => void)[] = [];
+  readonly changes: (((table: MemoryTable) => void) | undefined)[] = [];
+  /** Those before it are applied. */
+  first = 0;
   readonly rows = new Map<MemoryId, Row>();
   memories = 0;
   vectors = 0;
@@ -47,7 +55,7 @@ class Waiting {
 /**
  * A table with one writer and many readers. While it has readers, changes wait, and are applied when the last one leaves.
  * The writer never waits for its turn: questions are answered as if the changes were applied, and what needs the table
- * itself revokes the readers.
+ * itself revokes the readers. What has waited for a slow reader is applied in steps, and further changes queue behind it.
  */
 export class GuardedTable {
   watcher: TableWatcher | undefined;
@@ -72,9 +80,11 @@ export class GuardedTable {
     return this.#accepted;
   }
 
-  /** How many of them the table has. */
+  /** How many of them the table has. It is -1 between two steps, where a key may have lost one version and lack the next. */
   get applied(): number {
-    return this.#accepted - (this.#waiting?.changes.length ?? 0);
+    const waiting = this.#waiting;
+    if (waiting === undefined) return this.#accepted;
+    return waiting.first > 0 ? -1 : this.#accepted - waiting.changes.length;
   }
 
   get isReleased(): boolean {
@@ -111,8 +121,12 @@ export class GuardedTable {
     return (this.#waiting?.maySupersede === true ? this.forReading() : this.#table).superseded.hasId(id);
   }
 
+  get #isFree(): boolean {
+    return this.#readers.length === 0 && this.#waiting === undefined;
+  }
+
   add(memory: Memory): void {
-    if (this.#readers.length === 0) return this.forWriting().add(memory);
+    if (this.#isFree) return this.forWriting().add(memory);
     const { id, embedding } = memory;
     if (embedding !== undefined) this.#table.vectors.checkDimension(embedding);
     const kept = copyOf(memory);
@@ -122,7 +136,7 @@ export class GuardedTable {
 
   /** @param memory As for `MemoryTable.remove`. */
   remove(id: MemoryId, memory?: Memory): boolean {
-    if (this.#readers.length === 0) return this.forWriting().remove(id, memory);
+    if (this.#isFree) return this.forWriting().remove(id, memory);
     if (!this.has(id)) return false;
     const kept = memory && copyOf(memory);
     this.#postpone(id, { isPresent: false, hasVector: false }, kept ?? noText, (table) => table.remove(id, kept));
@@ -133,7 +147,7 @@ export class GuardedTable {
 
   /** False if the table does not have the memory, or has a vector for it. */
   addVector(id: MemoryId, vector: Float32Array): boolean {
-    if (this.#readers.length === 0 || vector.length !== this.dimension) return addVector(this.forWriting(), id, vector);
+    if (this.#isFree || vector.length !== this.dimension) return addVector(this.forWriting(), id, vector);
     if (!this.has(id) || this.hasVector(id)) return false;
     const embedding = vector.slice();
     const row = { isPresent: true, hasVector: true };
@@ -149,7 +163,7 @@ export class GuardedTable {
 
   /** The table with all changes and without readers, for one change that is made at once. */
   forWriting(): MemoryTable {
-    if (this.#readers.length > 0) this.#revoke();
+    if (!this.#isFree) this.#revoke();
     this.#accepted++;
     return this.#table;
   }
@@ -171,7 +185,14 @@ export class GuardedTable {
     const at = this.#readers.indexOf(reader);
     if (at < 0) return;
     this.#readers.splice(at, 1);
-    if (this.#readers.length === 0) this.#apply();
+    if (this.#readers.length === 0) this.#apply(reader.isSlow === true ? changesPerStep : Infinity);
+  }
+
+  /** Applies a few of the changes that no reader holds up any more. Returns whether more of those are left. */
+  applySome(): boolean {
+    if (this.#readers.length > 0) return false;
+    this.#apply(changesPerStep);
+    return this.#waiting !== undefined && !this.#isReleased;
   }
 
   /** Must be called before it is dropped. */
@@ -195,27 +216,40 @@ export class GuardedTable {
     waiting.bytes += 2 * memory.content.length + (memory.embedding?.byteLength ?? 0);
     waiting.changes.push(change);
     this.#accepted++;
-    if (waiting.changes.length >= waitingLimits.changesMax || waiting.bytes >= waitingLimits.bytesMax) this.#revoke();
+    // Two for each one that arrives, so that the queue shrinks however fast the writes are.
+    if (this.#readers.length === 0) return this.#apply(2);
+    const filled = Math.max(waiting.changes.length / waitingLimits.changesMax, waiting.bytes / waitingLimits.bytesMax);
+    if (filled < 1) return;
+    if (this.#readers.some(({ isSlow }) => isSlow !== true)) this.#revoke();
+    else if (filled >= this.#table.size / memoriesPerLimit) this.#revoke(changesPerStep);
   }
 
-  #revoke(): void {
+  #revoke(appliedMax = Infinity): void {
     for (const reader of this.#readers) reader.revoke();
     this.#readers = [];
-    this.#apply();
+    this.#apply(appliedMax);
   }
 
-  #apply(): void {
+  #apply(count: number): void {
     const waiting = this.#waiting;
     if (waiting === undefined || this.#isReleased) return;
-    const { size } = this;
+    const { changes } = waiting;
+    const { size, vectors } = this;
+    const end = Math.min(waiting.first + count, changes.length);
     try {
-      for (const change of waiting.changes) change(this.#table);
-      this.#waiting = undefined;
+      for (; waiting.first < end; waiting.first++) {
+        changes[waiting.first]!(this.#table);
+        changes[waiting.first] = undefined;
+      }
     } catch (error) {
       if (this.#owner === undefined) throw error;
       waiting.memories = size - this.#table.size;
       return this.#owner.dropIndex();
     }
+    waiting.memories = size - this.#table.size;
+    waiting.vectors = vectors - this.#table.vectors.size;
+    if (end < changes.length) return;
+    this.#waiting = undefined;
     this.watcher?.applied();
   }
 }

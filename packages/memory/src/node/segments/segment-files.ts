@@ -1,8 +1,8 @@
 import { closeSync, openSync, readdirSync, readSync, readv } from 'node:fs';
-import { mkdir, open } from 'node:fs/promises';
+import { mkdir, open, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { diskSpace, removePath, type DirectoryGuard } from '@engram/kernel/internal/node';
+import { diskSpace, removePath, syncFile, type DirectoryGuard } from '@engram/kernel/internal/node';
 
 /** Fills the target with the next bytes of a file. Throws if the file ends before that. */
 export type ReadInto = (target: Uint8Array) => void;
@@ -34,8 +34,10 @@ export interface SegmentFiles {
 /** A cache must not take the room that the log and the store need next. */
 const reserveBytes = 256 * 2 ** 20;
 const batchBytes = 16 * 2 ** 20;
+/** The syncs of the log wait while the disk writes or discards, so it gets no more than this at once. */
+const stepBytes = 8 * 2 ** 20;
 
-/** The files are not synced: that would delay the syncs of the log, and a checksum finds those that a power failure has cut. */
+/** The end of a file is not synced. A checksum finds those that a power failure has cut. */
 export function segmentFilesIn(directory: string, guard?: DirectoryGuard): SegmentFiles {
   const pathOf = (file: number): string => pathIn(directory, file);
   return {
@@ -55,8 +57,14 @@ export function segmentFilesIn(directory: string, guard?: DirectoryGuard): Segme
       if (freeBytes < 2 * bytes + reserveBytes) throw new Error(`the disk of ${directory} has too little room`);
       const handle = await open(pathOf(file), 'w', 0o600);
       try {
-        for (const chunk of chunks)
+        let unsyncedBytes = 0;
+        for (const chunk of chunks) {
           for (let at = 0; at < chunk.length; ) at += (await handle.write(chunk, at)).bytesWritten;
+          unsyncedBytes += chunk.length;
+          if (unsyncedBytes < stepBytes) continue;
+          await syncFile(handle, 'data');
+          unsyncedBytes = 0;
+        }
       } finally {
         await handle.close();
       }
@@ -71,9 +79,18 @@ export function segmentFilesIn(directory: string, guard?: DirectoryGuard): Segme
     },
     async remove(file) {
       guard?.check();
+      // The removal reports what is wrong with the file.
+      await shrink(pathOf(file)).catch(() => undefined);
       await removePath(pathOf(file), { force: true });
     },
   };
+}
+
+/** Leaves alone a file that a copy of the directory shares by a hard link. */
+async function shrink(path: string): Promise<void> {
+  const { size, nlink } = await stat(path);
+  if (nlink > 1) return;
+  for (let left = size - stepBytes; left > 0; left -= stepBytes) await truncate(path, left);
 }
 
 /** Fills the targets on the thread pool. All reads begin before this returns, and need no turn of the event loop. */

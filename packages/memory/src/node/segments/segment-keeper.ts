@@ -1,6 +1,7 @@
-import { after, nowMs, type Clock, type SpaceId } from '@engram/kernel';
+import { after, nowMs, type MemoryId, type SpaceId } from '@engram/kernel';
 import type { GuardedTable } from '../../core/guarded-table.js';
-import type { Overlay } from '../database/overlay.js';
+import type { Overlay, PendingRecord } from '../database/overlay.js';
+import { isVersion } from '../keyed/version-ids.js';
 import type { SpaceState } from '../spaces/space-state.js';
 import type { SpaceTable } from '../spaces/space-table.js';
 import type { KeptSegment, LoadedSegments } from './load-segments.js';
@@ -10,7 +11,6 @@ import { writeSegment, type SegmentWriterParts } from './write-segment.js';
 
 export interface SegmentKeeperParts extends SegmentWriterParts {
   readonly spaces: SpaceTable;
-  readonly clock: Clock;
   /** The shortest tail that is worth a new segment. */
   readonly tailMin: number;
   /** Undefined while damage makes them uncertain. */
@@ -47,6 +47,7 @@ export class SegmentKeeper {
   readonly #unusedFiles: number[] = [];
   readonly #unusedAfterCommit: number[] = [];
   readonly #removable: Set<number>;
+  #removing = Promise.resolve();
   #writing: Writing | undefined;
   /** Files and parts of tails share one numbering. */
   #nextNumber = 1;
@@ -99,8 +100,9 @@ export class SegmentKeeper {
       if (kept.file) written.set(headKey(space), encodeSegmentRecord({ ...kept.file, ...counts, kind: 'head', space }));
       const records = overlay.memories.get(space);
       if (records === undefined) continue;
-      kept.tail.push([this.#nextNumber, records.size]);
-      kept.tailIds += records.size;
+      const ids = idsToIndex(records);
+      kept.tail.push([this.#nextNumber, ids]);
+      kept.tailIds += ids;
       written.set(tailKey(this.#nextNumber++), encodeSegmentRecord({ kind: 'tail', space, ids: [...records.keys()] }));
       if (!overlay.spacesWithRemains.has(space)) continue;
       kept.hasRemains = true;
@@ -256,12 +258,25 @@ export class SegmentKeeper {
     }
   }
 
-  async #removeFiles(): Promise<void> {
+  /** Each commit calls it, and a large file takes longer than that. */
+  #removeFiles(): Promise<void> {
+    this.#removing = this.#removing.catch(() => undefined).then(() => this.#removeEach());
+    return this.#removing;
+  }
+
+  async #removeEach(): Promise<void> {
     for (const file of this.#removable) {
       await this.#parts.files.remove(file);
       this.#removable.delete(file);
     }
   }
+}
+
+/** A put also removes the version before it, which costs a start next to nothing. */
+function idsToIndex(records: ReadonlyMap<MemoryId, PendingRecord>): number {
+  let count = 0;
+  for (const [id, { kind }] of records) if (kind !== 'removed' || !isVersion(id)) count++;
+  return count;
 }
 
 function showsRemoved({ held }: SpaceState): boolean {

@@ -1,3 +1,4 @@
+import { after, type Clock } from '@engram/kernel';
 import type { GuardedTable, TableReader } from '../../core/guarded-table.js';
 import type { ExpiryTimes } from '../expiry-times.js';
 import type { SpaceState } from '../spaces/space-state.js';
@@ -8,6 +9,7 @@ import type { SegmentFile } from './segment-records.js';
 
 export interface SegmentWriterParts {
   readonly files: SegmentFiles;
+  readonly clock: Clock;
   readonly expiryTimes: ExpiryTimes;
   /** Whether there is RAM for a copy of this size. */
   hasRoomFor(bytes: number): boolean;
@@ -20,7 +22,7 @@ export interface SegmentWriterParts {
  * @param work Once it is cancelled, the file is left incomplete.
  */
 export async function writeSegment(
-  { files, expiryTimes, hasRoomFor }: SegmentWriterParts,
+  { files, clock, expiryTimes, hasRoomFor }: SegmentWriterParts,
   file: number,
   { space, held, embedded }: SpaceState,
   table: GuardedTable,
@@ -36,6 +38,7 @@ export async function writeSegment(
   });
   let isLost = false;
   const reader: TableReader = {
+    isSlow: true,
     revoke() {
       try {
         isLost = !hasRoomFor(encoder.restBytes);
@@ -57,6 +60,11 @@ export async function writeSegment(
     await files.write(file, encoder.bytes, chunks());
   } finally {
     table.leave(reader);
+    applyInSteps(table, clock);
   }
   return { file, fileBytes: encoder.bytes, checksum: encoder.checksum, edition: segmentEdition };
+}
+
+function applyInSteps(table: GuardedTable, clock: Clock): void {
+  if (table.applySome()) after(clock, 1, () => applyInSteps(table, clock));
 }
