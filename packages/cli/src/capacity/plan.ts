@@ -13,7 +13,7 @@ export interface Needs {
   /** Writes and recalls per second at the busiest time. */
   readonly writes: number;
   readonly recalls: number;
-  /** Further requests per second, in the mix of `engram bench --workload keys`. */
+  /** Further requests per second, in the mix of `engram bench --workload keys`. If there are any, each memory has a key. */
   readonly keyRequests: number;
   /** Copies of each memory, the primary included. */
   readonly copies: number;
@@ -81,6 +81,8 @@ export const measured = {
   /** RAM of a process without memories, and of a memory without its embedding, in a store of a million. */
   processBytes: 150e6,
   memoryBytes: 364,
+  /** What a key adds: its version, its term, and the list of its memory's terms (`endurance`). */
+  keyBytes: 1_000,
   /** A small node keeps less garbage, so its process takes only this share of its RAM. */
   smallProcess: { share: 0.25, bytesMin: 75e6 },
   /** What the index of a space takes beyond that, unless the space is small and has no vectors (`npm run bench -- ram-plan`). */
@@ -102,7 +104,8 @@ export function planCapacity(needs: Needs): Plan {
   const { copies, failures, headroom, memories } = needs;
   const vectorBytes = needs.dimensions * numberBytes;
   const storedBytes = needs.bytes * measured.storeRatio + vectorBytes;
-  const ramOfMemory = measured.memoryBytes + ramOfVector(needs) + ramOfSpaces(needs) / Math.max(1, memories);
+  const ramOfKey = needs.keyRequests > 0 ? measured.keyBytes : 0;
+  const ramOfMemory = measured.memoryBytes + ramOfKey + ramOfVector(needs) + ramOfSpaces(needs) / Math.max(1, memories);
   // The segment of a space is a copy of its index.
   const diskBytes = (needs.dimensions > 0 ? inPages(storedBytes) : storedBytes) + ramOfMemory;
   const [writeMs, recallMs] = [writeMsOf(needs), recallMsOf(needs)];

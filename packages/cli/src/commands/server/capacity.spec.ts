@@ -69,6 +69,8 @@ describe('docs/operations/capacity.md', () => {
     for (const figure of [
       `| ${writeAloneMs} ms, ${writeThreeCopiesMs} ms of CPU |`,
       `| ${memoryBytes} bytes |`,
+      `| its key | ${measured.keyBytes.toLocaleString('en').replace(',', ' ')} bytes`,
+      `| ${measured.keyMix.aloneMs} ms, ${measured.keyMix.threeCopiesMs} ms of CPU |`,
       `| ${storeRatio} × its JSON`,
       `| ${logRatio} × the JSON`,
       `| ${recalls[0].ms} ms, ${recalls[1].ms} ms |`,
@@ -149,6 +151,10 @@ test('requests by key take the CPU time of their mix, on the measured machine or
   expect((await run(load)).out).toContain(term(threeCopiesMs));
   expect((await run([...load, '--copies', '1'])).out).toContain(term(aloneMs));
   expect((await run(load.slice(0, -2))).out).not.toContain('by key');
+
+  const alone = ['--memories', '1M', '--copies', '1', '--headroom', '0'];
+  const [keyed, plain] = [await plan(...alone, '--key-requests', '1'), await plan(...alone)];
+  expect(keyed.node.ram_bytes - plain.node.ram_bytes).toBeCloseTo(1e6 * measured.keyBytes, -1);
 
   const file = join(directory, 'keys.json');
   const answered = { answered: 100, refused: {} };
