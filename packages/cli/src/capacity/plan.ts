@@ -95,6 +95,9 @@ export const measured = {
   logBytes: (128 + 64) * 2 ** 20,
 } as const;
 
+/** A node refuses further keys in a space. */
+export const keysOfSpaceMax = 8_000_000;
+
 /** A number in an embedding. */
 const numberBytes = 4;
 /** A page of the store, and what its header leaves of it. */
@@ -166,6 +169,7 @@ export function planCapacity(needs: Needs): Plan {
       ...problemsOfLoad(needs),
       ...problemsOfSize(needs, 'RAM', memories * ramOfMemory, ramLeft),
       ...problemsOfSize(needs, 'disk', memories * diskBytes, diskLeft),
+      ...problemsOfKeys(needs),
     ],
   };
 }
@@ -224,6 +228,13 @@ function problemsOfSize({ spaces }: Needs, what: string, bytesOfAll: number, roo
   if (bytesOfAll / spaces <= room) return [];
   return [
     `One space needs ${gigabytes(bytesOfAll / spaces)} of the ${gigabytes(room)} of ${what} that a node has for memories. More nodes do not help, but ${amount(Math.ceil(bytesOfAll / room))} spaces instead of ${amount(spaces)} do, or larger nodes.`,
+  ];
+}
+
+function problemsOfKeys({ memories, spaces, keyRequests }: Needs): string[] {
+  if (keyRequests === 0 || memories / spaces <= keysOfSpaceMax) return [];
+  return [
+    `One space has ${amount(memories / spaces)} keys, and takes at most ${amount(keysOfSpaceMax)}. More nodes do not help, but ${amount(Math.ceil(memories / keysOfSpaceMax))} spaces instead of ${amount(spaces)} do.`,
   ];
 }
 

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { measured } from '../../capacity/plan.js';
+import { keysOfSpaceMax, measured } from '../../capacity/plan.js';
 import { run } from '../../../test/fake-cli.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'engram-capacity-'));
@@ -108,6 +108,7 @@ test('backups and the archive of the log take what was stored and written', asyn
 test.each([
   '--memories 1M --recalls 500',
   '--memories 1M --key-requests 20k',
+  '--memories 8001k --key-requests 100 --ram 64GiB',
   '--memories 100M --dimensions 384',
   '--memories 10M --size 20kB',
 ])('one space is too much for one node with %s, and the number of spaces that it names is enough', async (needs) => {
@@ -116,6 +117,11 @@ test.each([
   expect(code).toBe(3);
   const [, spaces] = /but (\d+) spaces instead of 1 do/.exec(out)!;
   expect((await run([...busy, '--spaces', spaces!])).code).toBe(0);
+});
+
+test('a plan has the limit of keys that a store has', () => {
+  const page = readFileSync(join(pageFile, '../../memories.md'), 'utf8');
+  expect(page).toContain(`${keysOfSpaceMax.toLocaleString('en').replaceAll(',', ' ')} per space`);
 });
 
 test('a plan with more nodes than were ever measured says that it is a projection', async () => {
