@@ -1,18 +1,20 @@
-import { linkSync, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { linkSync, mkdtempSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { segmentFilesIn } from './segment-files.js';
 
-test('large files are written whole and removed, and a hard link to one keeps its bytes', async () => {
+test('large files are written whole and removed, and one that is shared by a link keeps its bytes', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'engram-segment-files-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const files = segmentFilesIn(directory);
   const chunks = Array(17).fill(new Uint8Array(2 ** 20));
   for (const file of [1, 2]) await files.write(file, 17 * 2 ** 20, chunks);
   linkSync(join(directory, '2.segment'), join(directory, 'copy'));
+  // Windows allows few users a symbolic link to a file.
+  if (process.platform !== 'win32') symlinkSync(join(directory, 'copy'), join(directory, '3.segment'));
 
-  for (const file of [1, 2, 3]) await files.remove(file);
+  for (const file of [1, 2, 3, 4]) await files.remove(file);
 
   expect(files.list()).toEqual([]);
   expect(statSync(join(directory, 'copy')).size).toBe(17 * 2 ** 20);

@@ -1,5 +1,5 @@
 import { closeSync, openSync, readdirSync, readSync, readv } from 'node:fs';
-import { mkdir, open, stat, truncate } from 'node:fs/promises';
+import { lstat, mkdir, open, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { diskSpace, removePath, syncFile, type DirectoryGuard } from '@engram/kernel/internal/node';
@@ -86,9 +86,9 @@ export function segmentFilesIn(directory: string, guard?: DirectoryGuard): Segme
   };
 }
 
-/** Leaves alone a file that a copy of the directory shares by a hard link. */
+/** Leaves alone a file that a copy of the directory shares by a link. */
 async function shrink(path: string): Promise<void> {
-  const { size, nlink } = await stat(path);
+  const { size, nlink } = await lstat(path);
   if (nlink > 1) return;
   for (let left = size - stepBytes; left > 0; left -= stepBytes) await truncate(path, left);
 }
