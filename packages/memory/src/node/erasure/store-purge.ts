@@ -3,6 +3,7 @@ import { backgroundClock } from '@engram/kernel/node';
 import type { Memory } from '../../core/index.js';
 import { clearWordCaches } from '../../core/text/word-caches.js';
 import type { StoreDatabase } from '../database/database.js';
+import { clearRecentSlots } from '../keyed/version-ids.js';
 import type { IndexingPace } from '../recall/indexing-pace.js';
 import type { PooledRecalls } from '../recall/pooled-recalls.js';
 import type { SegmentKeeper } from '../segments/segment-keeper.js';
@@ -102,6 +103,7 @@ async function rebuildIndexes(
   await pace.allCaughtUp(signal);
   signal.throwIfAborted();
   clearWordCaches();
+  clearRecentSlots();
   for (const state of spaces.values()) {
     try {
       if (state.isSparse) for (const length of state.rebuildIndex(pagesOf(state.space))) await spend(length);

@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { simulatedStore } from '../../../test/simulated-store.js';
 import { epochOf, nextVersion, slotOfKey } from './version-ids.js';
 
 const slot = slotOfKey('city');
@@ -19,4 +20,17 @@ test('a key keeps its slot among more keys than are remembered, and a bad key is
   expect(new Set(slots).size).toBe(slots.length);
   expect([slotOfKey('city'), slotOfKey('city')]).toEqual([slot, slot]);
   for (const bad of ['', '', undefined, undefined]) expect(() => slotOfKey(bad)).toThrow(/^key is/);
+});
+
+test('a purge takes the recent keys out of RAM', async () => {
+  const store = await simulatedStore();
+  const set = vi.spyOn(Map.prototype, 'set');
+  slotOfKey('ada@example.com');
+  const [recent] = set.mock.contexts;
+  set.mockRestore();
+  expect(recent.has('ada@example.com')).toBe(true);
+
+  await store.purge.run();
+
+  expect(recent.has('ada@example.com')).toBe(false);
 });

@@ -31,14 +31,16 @@ export function slotOfKey(key: unknown): MemoryId {
   const known = recentSlots.get(key);
   if (known !== undefined) return known;
   checkKey(key);
-  if (recentBytes >= recentBytesMax) {
-    recentSlots.clear();
-    recentBytes = 0;
-  }
+  if (recentBytes >= recentBytesMax) clearRecentSlots();
   const slot = (keyedPrefix + hash('sha256', key, 'base64url').slice(0, hashLength)) as MemoryId;
   recentSlots.set(key, slot);
   recentBytes += 128 + 2 * key.length;
   return slot;
+}
+
+export function clearRecentSlots(): void {
+  recentSlots.clear();
+  recentBytes = 0;
 }
 
 export const isSlot = (id: string): boolean => id.length === slotLength && pattern.test(id);
