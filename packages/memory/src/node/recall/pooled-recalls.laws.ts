@@ -35,11 +35,14 @@ const step = fc.oneof(
   stepOf('recall-at-once', 1, fc.record({ cue })),
   stepOf('ask', 1, fc.record({ id })),
   stepOf('hold', 1, fc.constant({})),
+  stepOf('hold-slowly', 1, fc.constant({})),
 );
 const fate = fc.oneof(
   { weight: 20, arbitrary: fc.integer({ min: 1, max: 3 }) },
   { weight: 1, arbitrary: fc.constantFrom('dies' as const, 'hangs' as const) },
 );
+/** Adding and removing these takes more than one step. No recall may find one. */
+const passing = Array.from({ length: 40 }, (_, n) => memoryWith(`passing${n}`, words.join(' '), { tags: ['work'] }));
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 test('a recall on a thread equals one on the main thread at some moment between its call and its answer @slow', async () => {
@@ -86,8 +89,15 @@ test('a recall on a thread equals one on the main thread at some moment between 
             index.recall(next.cue, options);
           answers.push(Promise.resolve(found).then((result) => open.delete(asked) && [asked.allowed, result]));
         } else if (next.kind === 'wait') {
+          index.table!.applySome();
           clock.advance(next.ms);
           await settled();
+        } else if (next.kind === 'hold-slowly') {
+          const slow: TableReader = { isSlow: true, revoke: () => undefined };
+          index.table!.enter(slow);
+          for (const memory of passing) both((one) => one.add(memory));
+          for (const memory of passing) both((one) => one.remove(memory.id, memory));
+          index.table!.leave(slow);
         } else if (next.kind === 'vector') both((one) => one.addVector(next.id, next.vector));
         else if (next.kind === 'recall-at-once') both((one) => one.recall(next.cue, options));
         else if (next.kind === 'ask') both((one) => [one.isSuperseded(next.id), one.idsWithoutVector(3)]);

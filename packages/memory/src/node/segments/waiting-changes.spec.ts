@@ -1,0 +1,117 @@
+import { setImmediate } from 'node:timers/promises';
+import { ManualClock } from '@engram/kernel';
+import { systemClock } from '@engram/kernel/node';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { recalled } from '../../../test/pooled-recalls-fixtures.js';
+import { apply, forgotten, memoryOf, range, seenIn, space, stored } from '../../../test/segment-fixtures.js';
+import { simulatedStore } from '../../../test/simulated-store.js';
+import { GuardedTable } from '../../core/guarded-table.js';
+import { metadataKeys } from '../../core/reserved-names.js';
+import { simulatedDatabase, SimulatedTables, simulatedThreads } from '../../testing/index.js';
+import { nextVersion, slotOfKey } from '../keyed/version-ids.js';
+import { SpaceState } from '../spaces/space-state.js';
+
+function put(number, stamp, content) {
+  const key = `key${number}`;
+  const id = nextVersion(slotOfKey(key), undefined, stamp, BigInt(stamp));
+  return { kind: 'store', memory: { ...memoryOf(number, content), id, metadata: { [metadataKeys.key]: key } } };
+}
+
+const before = [
+  ...range(0, 200).map((number) => stored(number)),
+  ...range(0, 40).map((number) => put(number, 1, `old lighthouse ${number}`)),
+  stored(900, 'password xkcdzvbn'),
+];
+/** 161 changes of the index. Their tail is too short for a second segment. */
+const meanwhile = [
+  ...range(0, 40).flatMap((number) => [
+    forgotten(number),
+    put(number, 2, `new lighthouse ${number}`),
+    stored(300 + number),
+  ]),
+  forgotten(900),
+];
+const later = [forgotten(339), put(39, 3, 'last lighthouse'), stored(400, 'lighthouse keeper')];
+
+/** A store whose first segment was written while the changes waited. Their steps go on when its clock does. */
+async function afterSegment(passedMs) {
+  const [tables, clock, problems] = [new SimulatedTables(), new ManualClock(), []];
+  const options = { segmentFromMemories: 20, onSegmentProblem: (_, reason) => problems.push(reason) };
+  const database = simulatedDatabase(tables, { clock: systemClock, commitMs: () => 0 });
+  Object.defineProperty(database, 'segments', { value: database.segments });
+  const { files } = database.segments;
+  const { write } = files;
+  const applySome = vi.spyOn(GuardedTable.prototype, 'applySome');
+  onTestFinished(() => void vi.restoreAllMocks());
+  let letWrite;
+  vi.spyOn(files, 'write').mockImplementationOnce(async (...given) => {
+    await new Promise((resolve) => (letWrite = resolve));
+    await write(...given);
+  });
+  const store = await simulatedStore({ ...options, database, clock, recallThreads: simulatedThreads({ clock }) });
+  const model = await simulatedStore({ segmentFromMemories: 1_000_000 });
+  const applyToBoth = async (operations) => {
+    for (const one of [store, model]) apply(one, operations);
+    await store.flush();
+  };
+  await applyToBoth(before);
+  await applyToBoth(meanwhile);
+  letWrite();
+  await vi.waitUntil(() => applySome.mock.calls.length > 0, { interval: 1 });
+  await store.flush();
+  clock.advance(passedMs);
+  const table = applySome.mock.contexts[0];
+  expect(table.applied).toBe(passedMs < 10 ? -1 : table.accepted);
+
+  /** No step is due meanwhile. */
+  const finished = async (work) => {
+    let isSettled = false;
+    const settled = work.finally(() => (isSettled = true));
+    for (; !isSettled; await setImmediate()) clock.advance(0);
+    return settled;
+  };
+  const afterCrash = () =>
+    simulatedStore(options, Object.assign(new SimulatedTables(), structuredClone({ ...tables })));
+  return { store, model, table, tables, problems, applyToBoth, finished, afterCrash };
+}
+
+const moments = [
+  ['between the steps', 1],
+  ['after the steps', 10],
+];
+
+test.each(moments)('a recall %s has all changes that waited for a segment, and the later ones', async (_, ms) => {
+  const { store, model, applyToBoth } = await afterSegment(ms);
+  await applyToBoth(later);
+  expect(seenIn(store)).toEqual(seenIn(model));
+});
+
+test.each(moments)('a pooled recall %s has all changes that waited for a segment', async (_, ms) => {
+  const { store, model, finished } = await afterSegment(ms);
+  const recallIn = (one) => recalled(one, { text: 'new lighthouse' }, { limit: 100 }, () => true, space);
+  const found = await finished(recallIn(store));
+  expect(found).toEqual(await recallIn(model));
+  expect(found.hits.length).toBeGreaterThanOrEqual(40);
+});
+
+test.each(moments)('after a crash %s, a start from the segment has all changes', async (_, ms) => {
+  const { model, problems, applyToBoth, afterCrash } = await afterSegment(ms);
+  await applyToBoth(later);
+  const restore = vi.spyOn(SpaceState.prototype, 'restore');
+  expect(seenIn(await afterCrash())).toEqual(seenIn(model));
+  expect(restore).toHaveReturnedTimes(1);
+  expect(problems).toEqual([]);
+});
+
+test.each(moments)('a purge %s takes a forgotten word out of the segment and the index', async (_, ms) => {
+  const { store, model, table, tables, finished, afterCrash } = await afterSegment(ms);
+  const hasSecret = () =>
+    [...tables.segmentFiles.values()].some((bytes) => Buffer.from(bytes).includes(Buffer.from('xkcdzvbn', 'utf16le')));
+  expect(hasSecret()).toBe(true);
+
+  await finished(store.purge.run());
+
+  expect([hasSecret(), table.asApplied.has(memoryOf(900).id)]).toEqual([false, false]);
+  expect(seenIn(store)).toEqual(seenIn(model));
+  expect(seenIn(await afterCrash())).toEqual(seenIn(model));
+});
