@@ -2,7 +2,7 @@ import { assert, EngramError, isNodeId, type NodeId } from '@engram/kernel';
 import { FrameSocket, type ByteStream, type FrameReceiver, type Signal } from './frame-socket.js';
 import { FrameStream, resolveFrameStreamOptions, type FrameListener, type FrameStreamOptions } from './frame-stream.js';
 import type { Greeting } from './gen/engram/v1/peer.js';
-import { bothOfferTls, tlsOffer, unencrypted, type PeerEncryption } from './peer-encryption.js';
+import { bothOfferTls, tlsOffer, type PeerEncryption } from './peer-encryption.js';
 import { greetingOf, peerOf, type PeerIdentity } from './peer-identity.js';
 import type { PeerStatement } from './peer-keys.js';
 import { afterRunning } from './running-time.js';
@@ -84,8 +84,8 @@ export function callPeer(
         const said = statement(channel, self, self.nodeId, peer, nonce, calledNonce);
         isProven = () => self.keys!.isProven({ by: 'called', ...said }, greeting.proof);
         if (!isProven()) throw unproven(peer);
-        if (encryption) {
-          if (!bothOfferTls(said)) throw unencrypted(peer);
+        encryption?.negotiated(peer, connection, bothOfferTls(said));
+        if (encryption && bothOfferTls(said)) {
           const psk = self.keys.pskOf({ by: 'called', ...said }, greeting.proof);
           socket.upgrade(encryption.start(connection, psk, 'caller'));
         }
@@ -186,7 +186,7 @@ class Doorway implements FrameReceiver {
     this.#prove = (callersProof) => {
       const isProven = (): boolean => keys.isProven({ by: 'caller', ...said }, callersProof);
       if (!isProven()) throw unproven(peer);
-      if (encryption && !bothOfferTls(said)) throw unencrypted(peer);
+      encryption?.negotiated(peer, this.#connection, bothOfferTls(said));
       // The key of this node's own proof is that of TLS.
       keys.watch(begin(), () => isProven() && keys.isProven({ by: 'called', ...said }, proof));
     };

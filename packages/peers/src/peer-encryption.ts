@@ -1,5 +1,5 @@
 /**
- * Two nodes that share a key continue their handshake in TLS. A node that offers it refuses one that does not.
+ * Two nodes that share a key continue their handshake in TLS if both offer it.
  *
  * ```text
  * caller ── greeting, nonce ────────▶ called
@@ -11,7 +11,7 @@
  *
  * The offer is a prefix of the nonce. Every release signs both nonces, so nobody without the key can remove an offer.
  */
-import { EngramError, type NodeId } from '@engram/kernel';
+import type { NodeId } from '@engram/kernel';
 import type { ByteStream } from './frame-socket.js';
 import type { PeerStatement } from './peer-keys.js';
 
@@ -21,6 +21,10 @@ export interface PeerEncryption {
   isNeededFor(connection: ByteStream): boolean;
   /** Continues a connection in TLS. The result can be written to at once. */
   start(connection: ByteStream, psk: Buffer, role: PeerStatement['by']): ByteStream;
+  /** Called when a peer has proved its key, and with it whether it encrypts. Throws to refuse the peer. */
+  negotiated(peer: NodeId, connection: ByteStream, isEncrypted: boolean): void;
+  /** Closes the plain connections, and refuses peers that do not encrypt from now on. */
+  enforce(): void;
 }
 
 /** The nonces of earlier releases are in base64url, which has no colon. */
@@ -28,12 +32,4 @@ export const tlsOffer = 'tls:';
 
 export function bothOfferTls({ callerNonce, calledNonce }: Omit<PeerStatement, 'by'>): boolean {
   return callerNonce.startsWith(tlsOffer) && calledNonce.startsWith(tlsOffer);
-}
-
-/** The refusal of a peer that has proved its key, but offers no TLS. */
-export function unencrypted(peer: NodeId): EngramError {
-  return new EngramError(
-    'invalid_argument',
-    `${peer} does not encrypt its traffic, so it runs 0.3.0 or earlier: stop all nodes and start the new release on each, or upgrade in steps.`,
-  );
 }

@@ -1,5 +1,5 @@
 import { getCiphers, TLSSocket } from 'node:tls';
-import { OptionsError, type Log } from '@engram/kernel';
+import { EngramError, OptionsError, type Log } from '@engram/kernel';
 import { hasPskSuite, pskWarning } from '@engram/kernel/internal/node';
 import { PeerKeys } from '@engram/peers';
 import type { PeerEncryption } from '@engram/peers/internal/node';
@@ -31,4 +31,13 @@ export function peerKeysOf(
 const keyTls: PeerEncryption = {
   isNeededFor: (connection) => !(connection instanceof TLSSocket),
   start: pskSocket,
+  negotiated(peer, _connection, isEncrypted) {
+    if (isEncrypted) return;
+    throw new EngramError(
+      'invalid_argument',
+      `${peer} does not encrypt its traffic, so it runs 0.3.0 or earlier: stop all nodes and start the new release on each, or upgrade in steps.`,
+    );
+  },
+  // No plain connection is ever accepted.
+  enforce: () => undefined,
 };
