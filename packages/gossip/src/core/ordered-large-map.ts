@@ -1,52 +1,63 @@
 import { LargeMap } from './large-map.js';
 
-const pageSizeMax = 65_536;
+interface Link<Value> {
+  readonly key: string;
+  /** Undefined once it is deleted. */
+  value: Value | undefined;
+  /** A deleted link keeps it, so that an iterator finds its way back into the list. */
+  previous: Link<Value> | undefined;
+  next: Link<Value> | undefined;
+}
 
-/** A `LargeMap` that iterates in the order of insertion at any size. A key beyond the first page costs a second entry. */
+/** A `LargeMap` that iterates in the order of insertion at any size. Its iterators are live, as those of a `Map`. */
 export class OrderedLargeMap<Value> {
-  readonly #first = new Map<string, Value>();
-  /** Oldest first. Only the last one takes new keys. */
-  readonly #pages = new Set([this.#first]);
-  #last = this.#first;
-  /** For the keys that are not on the first page. */
-  readonly #pageByKey = new LargeMap<Map<string, Value>>();
+  readonly #links = new LargeMap<Link<Value>>();
+  readonly #head: Link<Value> = { key: '', value: undefined, previous: undefined, next: undefined };
+  #last = this.#head;
+  /** The link that was visited or set last. Its key is usually the next that is asked for, and a lookup misses the CPU's caches. */
+  #recent = this.#head;
 
   get(key: string): Value | undefined {
-    return this.#first.get(key) ?? this.#pageByKey.get(key)?.get(key);
+    const recent = this.#recent;
+    return recent.value !== undefined && recent.key === key ? recent.value : this.#links.get(key)?.value;
   }
 
   has(key: string): boolean {
-    return this.get(key) !== undefined;
+    return this.#links.has(key);
   }
 
-  /** @param value Neither undefined nor null. */
+  /** @param value Not undefined. */
   set(key: string, value: Value): void {
-    const page = this.#pageOf(key) ?? this.#pageForNew(key);
-    page.set(key, value);
+    const known = this.#links.get(key);
+    if (known !== undefined) {
+      known.value = value;
+      return;
+    }
+    const link = { key, value, previous: this.#last, next: undefined };
+    this.#links.set(key, link);
+    this.#last.next = link;
+    this.#last = link;
+    this.#recent = link;
   }
 
   delete(key: string): void {
-    const page = this.#pageOf(key);
-    if (!page) return;
-    page.delete(key);
-    this.#pageByKey.delete(key);
-    if (page.size === 0 && page !== this.#last) this.#pages.delete(page);
+    const link = this.#links.get(key);
+    if (link === undefined) return;
+    this.#links.delete(key);
+    const { previous, next } = link;
+    previous!.next = next;
+    if (next === undefined) this.#last = previous!;
+    else next.previous = previous;
+    link.value = undefined;
+    link.next = undefined;
+    this.#recent = this.#head;
   }
 
   *[Symbol.iterator](): IterableIterator<[key: string, value: Value]> {
-    for (const page of this.#pages) yield* page;
-  }
-
-  #pageOf(key: string): Map<string, Value> | undefined {
-    return this.#first.has(key) ? this.#first : this.#pageByKey.get(key);
-  }
-
-  #pageForNew(key: string): Map<string, Value> {
-    if (this.#last.size === pageSizeMax) {
-      this.#last = new Map();
-      this.#pages.add(this.#last);
+    for (let link = this.#head.next; link !== undefined; link = link.next) {
+      this.#recent = link;
+      yield [link.key, link.value!];
+      while (link.value === undefined && link.previous !== undefined) link = link.previous;
     }
-    if (this.#last !== this.#first) this.#pageByKey.set(key, this.#last);
-    return this.#last;
   }
 }
