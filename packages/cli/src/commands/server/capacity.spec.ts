@@ -47,14 +47,12 @@ describe('docs/operations/capacity.md', () => {
 
   test('calculates with the figures of docs/benchmarks.md', () => {
     const benchmarks = readFileSync(join(pageFile, '../../benchmarks.md'), 'utf8');
-    const microsOf = (row: string) =>
-      benchmarks
-        .split('\n')
-        .find((line) => line.startsWith(`| ${row} |`))!
-        .match(/\d+/)![0];
-    const [three, alone] = ['CPU per write, sent to any node', 'CPU per write, on a single server'].map(microsOf);
+    const [, three, alone] = /assumes (\d+) µs of CPU for a write .* and (\d+) µs/.exec(benchmarks)!;
     expect(measured.writeThreeCopiesMs).toBeCloseTo(Number(three) / 1_000, 2);
     expect(measured.writeAloneMs).toBeCloseTo(Number(alone) / 1_000, 2);
+    const msOf = (row: string) =>
+      Math.round(Number(new RegExp(`\\| ${row} \\|.*? (\\d+) µs`).exec(benchmarks)![1]) / 10) / 100;
+    expect(measured.keyMix).toMatchObject({ aloneMs: msOf('the mix'), threeCopiesMs: msOf('its CPU per request') });
     const { recalls, memoryBytes, vectorRecall } = measured;
     for (const figure of [
       `| by text, mean, 1 client | ${recalls[0].ms} ms | ${recalls[1].ms} ms |`,
