@@ -149,5 +149,6 @@ test('after a worker has crashed, the others leave before PM2 kills them, and lo
   await run(pm2, ['reload', 'app'], { cwd: home, env });
   expect(readdirSync(join(home, 'left'))).toEqual(expect.arrayContaining(others));
   expect(heard).toEqual(expect.arrayContaining(others));
-  expect(observer.members.get(killed!)?.state).toBe('suspect');
+  // It was a member during the whole reload. Its turn to be probed can be two rounds away.
+  await expect.poll(() => observer.members.get(killed!)?.state, { timeout: 60_000 }).toBe('suspect');
 });
