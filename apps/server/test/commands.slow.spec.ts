@@ -120,6 +120,17 @@ describe('capacity', () => {
     expect(needs['memories']).toBeGreaterThan(0);
     expect(needs['bytes']).toBeGreaterThan(20);
   });
+
+  test.each([
+    ['0', 1],
+    ['2', 0.4],
+    ['100', 0],
+  ])('with --key-requests %s, an observed put counts as %d further writes', async (rate, writes) => {
+    const onPause = () => json(['store', 'A value', '--key', 'hot', '--space', 'planned']);
+    const flags = ['--url', `http://${server.httpAddress}`, '--observe', '1s', '--key-requests', rate];
+    const { needs } = await json<{ needs: Record<string, number> }>(['capacity', ...flags], { onPause });
+    expect(needs['writes']).toBeCloseTo(writes);
+  });
 });
 
 describe('store', () => {

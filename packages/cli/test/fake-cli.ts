@@ -33,7 +33,7 @@ export interface FakeCliOptions {
   readonly programFile?: string;
   readonly startServer?: Cli['startServer'];
   /** Called by each pause with the number of previous pauses. */
-  readonly onPause?: (before: number, cli: FakeCli) => void;
+  readonly onPause?: (before: number, cli: FakeCli) => unknown;
   /** Receives the environment before the command runs. */
   readonly onStart?: (cli: FakeCli) => void;
 }
@@ -61,7 +61,7 @@ export function fakeCli({
     now: () => nowMs,
     pauses: [],
     pause: async (ms) => {
-      onPause?.(cli.pauses.length, cli);
+      await onPause?.(cli.pauses.length, cli);
       cli.pauses.push(ms);
     },
     interrupted: interruption.signal,

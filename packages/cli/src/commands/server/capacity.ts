@@ -104,13 +104,16 @@ function needsOf(options: CapacityOptions, found: Partial<Needs>, slowness: numb
       'a node of this size has no room for memories',
       `Raise --ram or --disk, or lower --headroom: a node needs ${gigabytes(ramOfProcess(ram))} of RAM and ${gigabytes(measured.logBytes)} of disk for itself.`,
     );
+  const keyRequests = options.keyRequests ?? 0;
+  // A cluster counts puts among its writes.
+  const otherWrites = Math.max(0, (found.writes ?? 0) - measured.keyMix.putShare * keyRequests);
   return {
     memories,
     bytes: options.size ?? found.bytes ?? 300,
     dimensions: options.dimensions ?? found.dimensions ?? 0,
-    writes: options.writes ?? found.writes ?? 0,
+    writes: options.writes ?? otherWrites,
     recalls: options.recalls ?? found.recalls ?? 0,
-    keyRequests: options.keyRequests ?? 0,
+    keyRequests,
     copies,
     spaces,
     failures,

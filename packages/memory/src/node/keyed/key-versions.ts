@@ -6,7 +6,7 @@ import { supersededBy } from '../../core/metadata.js';
 import { PackedVersions, type RecordSummary, type Versions } from './packed-versions.js';
 import { isLater, isVersion, slotOf } from './version-ids.js';
 
-/** The keys of a space, forgotten ones included. A `Map` holds twice as many. */
+/** The keys of a space, forgotten ones included. */
 export const keysOfSpaceMax = 8_000_000;
 
 /** The versions of the keys of one space. Each method takes a slot, or any version of its key. */
