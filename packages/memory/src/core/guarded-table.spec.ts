@@ -81,7 +81,7 @@ test.each([
   [
     'further changes',
     (table) =>
-      numbered(400)
+      numbered(900)
         .slice(200)
         .forEach((memory) => table.add(memory)),
   ],

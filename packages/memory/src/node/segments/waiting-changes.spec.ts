@@ -72,7 +72,7 @@ async function afterSegment(passedMs) {
   };
   const afterCrash = () =>
     simulatedStore(options, Object.assign(new SimulatedTables(), structuredClone({ ...tables })));
-  return { store, model, table, tables, problems, applyToBoth, finished, afterCrash };
+  return { store, model, clock, applySome, table, tables, problems, applyToBoth, finished, afterCrash };
 }
 
 const moments = [
@@ -83,6 +83,19 @@ const moments = [
 test.each(moments)('a recall %s has all changes that waited for a segment, and the later ones', async (_, ms) => {
   const { store, model, applyToBoth } = await afterSegment(ms);
   await applyToBoth(later);
+  expect(seenIn(store)).toEqual(seenIn(model));
+});
+
+test('the steps leave the CPU to steady writes, and go on when those pause', async () => {
+  const { store, model, clock, applySome, table, applyToBoth } = await afterSegment(1);
+  applySome.mockClear();
+  for (const number of range(500, 520)) {
+    await applyToBoth([stored(number)]);
+    clock.advance(1);
+  }
+  expect([applySome.mock.calls.length, table.applied]).toEqual([0, -1]);
+  clock.advance(10);
+  expect(table.applied).toBe(table.accepted);
   expect(seenIn(store)).toEqual(seenIn(model));
 });
 

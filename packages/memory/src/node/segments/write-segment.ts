@@ -65,6 +65,9 @@ export async function writeSegment(
   return { file, fileBytes: encoder.bytes, checksum: encoder.checksum, edition: segmentEdition };
 }
 
-function applyInSteps(table: GuardedTable, clock: Clock): void {
-  if (table.applySome()) after(clock, 1, () => applyInSteps(table, clock));
+/** Uses the pauses between writes. Those apply a share themselves, and more steps would make requests queue. */
+function applyInSteps(table: GuardedTable, clock: Clock, acceptedBefore = table.accepted): void {
+  const { accepted } = table;
+  const hasMore = accepted === acceptedBefore ? table.applySome() : table.applied !== accepted;
+  if (hasMore) after(clock, 1, () => applyInSteps(table, clock, accepted));
 }
