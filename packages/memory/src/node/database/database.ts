@@ -632,7 +632,7 @@ export class Database {
     for (const [space, records] of overlay.memories) {
       const memories = keys?.writerOfIds(this.#memories, space, [...records.keys()]) ?? this.#memories;
       for (const [id, record] of records) {
-        if (record.kind === 'removed' && overlay.unwritten.has(record)) continue;
+        if (overlay.leavesNoTrace(record)) continue;
         const key: Key = [space, id];
         // Most puts replace a memory, which has no tombstone beside it.
         if (record.kind === 'removed' && isVersion(id) && this.#memories.doesExist(key)) {

@@ -48,11 +48,16 @@ export class Overlay {
   /** The spaces in which a record was forgotten, removed or replaced. Their segments may have its words. @internal */
   readonly spacesWithRemains = new Set<SpaceId>();
 
-  /** The versions of keys that began with this overlay. If it also removes one, the file need not hear of it. @internal */
+  /** The versions of keys that began with this overlay. @internal */
   readonly unwritten = new Set<PendingRecord>();
 
   get(space: SpaceId, id: MemoryId): PendingRecord | undefined {
     return this.memories.get(space)?.get(id);
+  }
+
+  /** Whether it removes a version that began with this overlay, which neither the file nor a segment has. @internal */
+  leavesNoTrace(record: PendingRecord): boolean {
+    return record.kind === 'removed' && this.unwritten.has(record);
   }
 
   put(space: SpaceId, id: MemoryId, record: PendingRecord): void {

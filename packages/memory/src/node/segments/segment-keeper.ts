@@ -100,10 +100,14 @@ export class SegmentKeeper {
       if (kept.file) written.set(headKey(space), encodeSegmentRecord({ ...kept.file, ...counts, kind: 'head', space }));
       const records = overlay.memories.get(space);
       if (records === undefined) continue;
-      const ids = idsToIndex(records);
+      const changed = [...records].filter(([, record]) => !overlay.leavesNoTrace(record));
+      const ids = idsToIndex(changed);
       kept.tail.push([this.#nextNumber, ids]);
       kept.tailIds += ids;
-      written.set(tailKey(this.#nextNumber++), encodeSegmentRecord({ kind: 'tail', space, ids: [...records.keys()] }));
+      written.set(
+        tailKey(this.#nextNumber++),
+        encodeSegmentRecord({ kind: 'tail', space, ids: changed.map(([id]) => id) }),
+      );
       if (!overlay.spacesWithRemains.has(space)) continue;
       kept.hasRemains = true;
       if (this.#writing?.space === space) this.#writing.hasRemains = true;
@@ -273,7 +277,7 @@ export class SegmentKeeper {
 }
 
 /** A put also removes the version before it, which costs a start next to nothing. */
-function idsToIndex(records: ReadonlyMap<MemoryId, PendingRecord>): number {
+function idsToIndex(records: readonly (readonly [MemoryId, PendingRecord])[]): number {
   let count = 0;
   for (const [id, { kind }] of records) if (kind !== 'removed' || !isVersion(id)) count++;
   return count;

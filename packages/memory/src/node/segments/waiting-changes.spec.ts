@@ -10,6 +10,7 @@ import { metadataKeys } from '../../core/reserved-names.js';
 import { simulatedDatabase, SimulatedTables, simulatedThreads } from '../../testing/index.js';
 import { nextVersion, slotOfKey } from '../keyed/version-ids.js';
 import { SpaceState } from '../spaces/space-state.js';
+import { decodeSegmentRecord } from './segment-records.js';
 
 function put(number, stamp, content) {
   const key = `key${number}`;
@@ -127,4 +128,16 @@ test.each(moments)('a purge %s takes a forgotten word out of the segment and the
   expect([hasSecret(), table.asApplied.has(memoryOf(900).id)]).toEqual([false, false]);
   expect(seenIn(store)).toEqual(seenIn(model));
   expect(seenIn(await afterCrash())).toEqual(seenIn(model));
+});
+
+test('a tail lists what a commit has changed, however often it has put a key', async () => {
+  const { model, tables, problems, applyToBoth, afterCrash } = await afterSegment(10);
+  const puts = range(3, 100).map((stamp) => put(7, stamp, `lighthouse ${stamp}`));
+  await applyToBoth(puts);
+  const listed = [...tables.segmentRecords.values()].flatMap((bytes) => decodeSegmentRecord(bytes).ids ?? []);
+  expect(puts.filter(({ memory }) => listed.includes(memory.id))).toEqual([puts.at(-1)]);
+  const restore = vi.spyOn(SpaceState.prototype, 'restore');
+  expect(seenIn(await afterCrash())).toEqual(seenIn(model));
+  expect(restore).toHaveReturnedTimes(1);
+  expect(problems).toEqual([]);
 });
