@@ -72,19 +72,25 @@ export class Erasure implements ErasureOperations {
   }
 
   async forgetMatching(space: SpaceId, request: ForgetMatchingRequest): Promise<ForgottenStep> {
-    const { store, commit, commitLog, levelOf, wallClockMs } = this.#parts;
-    const { confirm, cursor, ...filter } = request;
+    const { confirm, cursor: _, ...filter } = request;
     checkForgetFilter(filter);
     this.#checkWritable(space);
     if (confirm === true) {
       // A store that still waits for a lock or the disk is in no list, and its client may have given up long ago.
       await Promise.allSettled(this.#parts.waitingStores.of(space));
-      await commit(space, [], 'local');
+      await this.#parts.commit(space, [], 'local');
     }
+    return this.#step(space, request, stepMax);
+  }
+
+  async #step(space: SpaceId, request: ForgetMatchingRequest, limit: number): Promise<ForgottenStep> {
+    const { store, commit, commitLog, levelOf, wallClockMs } = this.#parts;
+    const { confirm, cursor, ...filter } = request;
+    this.#checkWritable(space);
     if (this.#parts.hasDoubts(space)) throw inDoubt(space);
     if (store.space(space) === undefined) throw spaceNotFound(space);
     const range = { ...filter, ...(cursor !== undefined && { after: cursor }) };
-    const { ids, next } = nextMatching(store, space, { ...range, limit: stepMax });
+    const { ids, next } = nextMatching(store, space, { ...range, limit });
     const forgotten = new Set(ids.flatMap((id) => [...otherIdsOf(store, space, id), id]));
     const counted = [...forgotten].filter(
       (id) =>
@@ -100,7 +106,8 @@ export class Erasure implements ErasureOperations {
     const locks = writes.flatMap((write) => write.locks);
     const pending = this.#parts.locks.firstHeld(locks);
     // That may be the decision of a conflict, which copies a match to an id that this scan has not seen.
-    if (pending) return pending.then(() => this.forgetMatching(space, request));
+    // The next scan comes before the puts that wait too, and is shorter, because several busy keys may never be free at once.
+    if (pending) return pending.then(() => this.#step(space, request, Math.ceil(limit / 2)));
     // A step that is repeated finds nothing, but must still wait for the replicas to have the first attempt.
     return { ...step, durability: await this.#locked(locks, () => commit(space, writes, level)) };
   }

@@ -1,3 +1,4 @@
+import { setTimeout } from 'node:timers/promises';
 import { isLater, slotOfKey } from '@engram/memory/internal/node';
 import { expect, onTestFinished, test } from 'vitest';
 import { engineWithReplicas, notes } from '../../../test/scripted-replicas.js';
@@ -118,4 +119,23 @@ test('the puts of one key in a batch share one commit', async () => {
   const results = await engine.storeBatch(['Oslo', 'Graz', 'Rome'].map((content) => city(content)));
   expect(new Set(results.map(({ memory }) => memory.id)).size).toBe(3);
   expect([replicas.calls.at(-1), engine.get(notes, slot).content]).toEqual(['store,store,store at quorum', 'Rome']);
+});
+
+test.each([1, 8])('a filter gets its turn while %i matching keys are put without a pause', async (keys) => {
+  const { engine, replicas } = await slowPrimary();
+  let commits = 0;
+  // Commits end at different times, and the puts stop after a thousand.
+  replicas.answers = () => setTimeout(commits++ % 3, true);
+  let isForgetting = true;
+  const putSteadily = async (key: string) => {
+    while (isForgetting && commits < 1_000)
+      await engine.store({ ...city('Oslo', ['busy']), metadata: { 'engram.key': key } });
+  };
+  const puts = Array.from({ length: 3 * keys }, (_, at) => putSteadily(`key${at % keys}`));
+  while (commits < 6 * keys) await setTimeout(1);
+  const { matched } = await engine.erasure.forgetMatching(notes, { tag: 'busy', confirm: true });
+  isForgetting = false;
+  await Promise.all(puts);
+  expect(matched).toBeGreaterThan(0);
+  expect(commits).toBeLessThan(1_000);
 });
