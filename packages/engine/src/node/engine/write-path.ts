@@ -181,7 +181,7 @@ export class WritePath {
       done = this.waitingStores.track(draft.space, done.then(decide));
     }
     await done;
-    return results;
+    return order?.checked(results) ?? results;
   }
 
   #storeBatchAfter(

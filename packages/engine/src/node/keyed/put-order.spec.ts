@@ -1,5 +1,5 @@
 import { slotOfKey } from '@engram/memory/internal/node';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { engineWithReplicas, notes } from '../../../test/scripted-replicas.js';
 
 const put = (key: string, content: string, more = {}) => ({
@@ -37,4 +37,25 @@ test('an invalid put stops no later one of its key', async () => {
   const results = await engine.storeBatch([put('city', 'Oslo'), put('city', ''), put('city', 'Graz')]);
   expect(results.map(({ outcome }) => outcome)).toEqual(['stored', 'refused', 'stored']);
   expect(engine.get(notes, slotOfKey('city')).content).toBe('Graz');
+});
+
+test.each([
+  ['has replaced a later one says so', 1, ['already-stored', 'version_conflict'], 'Oslo'],
+  ['has kept its place reports every item', 2, ['already-stored', 'already-stored'], 'Graz'],
+])('after two failovers, a batch whose repeated put %s', async (_, repeated, outcomes, content) => {
+  const [first, next] = [await engineWithReplicas(), await engineWithReplicas('two')];
+  first.replicas.format = 5;
+  Object.assign(next.replicas, { format: 5, epoch: 2 });
+  const batch = [put('city', 'Oslo'), put('city', 'Graz')];
+  const once = { idempotencyKey: 'once' };
+  await first.engine.storeBatch(batch, once);
+  const write = vi.spyOn(next.replicas, 'write');
+  await next.engine.storeBatch(batch.slice(0, repeated), once);
+  await first.replicas.write(write.mock.calls[0]![0], 'quorum');
+  first.replicas.epoch = 3;
+
+  const results = await first.engine.storeBatch(batch, once);
+
+  expect(results.map(({ outcome, error }) => error?.code ?? outcome)).toEqual(outcomes);
+  expect(first.engine.get(notes, slotOfKey('city')).content).toBe(content);
 });

@@ -2,8 +2,9 @@
  * The puts of one batch take effect in their order for each key. So a put is not made after an earlier one of its key that may
  * still happen, by itself or in a retry: that one would replace it.
  */
-import { EngramError } from '@engram/kernel';
+import { EngramError, type MemoryId } from '@engram/kernel';
 import type { MemoryDraft } from '@engram/memory';
+import { isLater } from '@engram/memory/internal/node';
 import type { BatchResult } from '../engine/engine-types.js';
 import { slotLock } from '../engine/key-locks.js';
 import { hasKey, slotWrittenBy } from './keyed-writes.js';
@@ -56,4 +57,26 @@ export class PutOrder {
     }
     return undefined;
   }
+
+  /**
+   * Refuses the items that an earlier one has replaced. That happens if an attempt of the batch stores only its first puts, at a
+   * primary that lacks the attempt before it.
+   */
+  checked(results: readonly BatchResult[]): readonly BatchResult[] {
+    const latest = new Map<string, MemoryId>();
+    return results.map((result, index) => {
+      const key = this.keys[index];
+      if (key === undefined || result.outcome === 'refused') return result;
+      const before = latest.get(key);
+      if (result.outcome === 'already-stored' && before && isLater(before, result.memory.id)) return overtaken();
+      latest.set(key, result.memory.id);
+      return result;
+    });
+  }
+}
+
+function overtaken(): Refused {
+  const message = 'An earlier put in this batch was repeated, and has replaced this item.';
+  const hint = 'Send the refused items again, in their order and under another idempotency key.';
+  return { outcome: 'refused', error: new EngramError('version_conflict', message, { hint }) };
 }

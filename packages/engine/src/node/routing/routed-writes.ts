@@ -283,7 +283,8 @@ export async function storeBatch(
     together(),
     ...[...theirs.values()].map((indexes) => forEachConcurrent(batchInFlightMax, indexes, alone)),
   ]);
-  return results.map((result, index) => (drafts[index] === given[index] ? result : asNew(result)));
+  const checked = order?.checked(results) ?? results;
+  return checked.map((result, index) => (drafts[index] === given[index] ? result : asNew(result)));
 }
 
 /**
