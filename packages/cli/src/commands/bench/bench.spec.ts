@@ -59,3 +59,15 @@ test('memories that cannot be forgotten are named', async () => {
   expect(await bench(cli, node, options)).toBe(0);
   expect(cli.printed.err).toBe('6 memories stay in the space measured\n');
 });
+
+test('a key that may not list the members gets its figures without the CPU time', async () => {
+  const node = {
+    with: () => node,
+    members: async () => Promise.reject(new EngramError('forbidden', 'this key may not')),
+    store: async () => ({ id: 'm' }),
+    recall: async () => undefined,
+    forget: async () => undefined,
+    close: () => undefined,
+  } as unknown as ApiClient;
+  expect(await bench(fakeCli(), node, options)).toBe(0);
+});

@@ -17,10 +17,11 @@ export async function otherAddresses(cli: Cli, client: ApiClient): Promise<reado
 
 /** Processor time of all nodes since they started. Undefined if a node does not say it, such as to a key without `monitor`. */
 export async function processorSeconds(client: ApiClient): Promise<number | undefined> {
-  const { addresses, hidden } = await otherNodes(client);
-  if (hidden.length > 0) return undefined;
-  const others = addresses.map((address) => client.at(address));
+  let others: readonly ApiClient[] = [];
   try {
+    const { addresses, hidden } = await otherNodes(client);
+    if (hidden.length > 0) return undefined;
+    others = addresses.map((address) => client.at(address));
     const metrics = await Promise.all([client, ...others].map((node) => node.metrics()));
     return metrics.reduce((sum, text) => sum + Number(/^process_cpu_seconds_total (\S+)$/m.exec(text)?.[1]), 0);
   } catch (error) {
