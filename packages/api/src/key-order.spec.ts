@@ -1,4 +1,5 @@
 import { EngramError } from '@engram/kernel';
+import { nextVersion, slotOfKey } from '@engram/memory/internal/node';
 import { expect, test } from 'vitest';
 import { KeyOrder } from './key-order.js';
 
@@ -33,3 +34,16 @@ test.each([
     expect(results.flat().map(({ outcome }) => outcome)).toEqual(after);
   },
 );
+
+test.each([
+  [[2, 1], 'refused'],
+  [[1, 2], 'already-stored'],
+])('if two groups have stored a key before, in the epochs %j, the second is %s', async (epochs, outcome) => {
+  const order = new KeyOrder(true);
+  const storedIn = (epoch) => ({
+    outcome: 'already-stored',
+    memory: { id: nextVersion(slotOfKey('a'), undefined, epoch, 1n) },
+  });
+  const results = await Promise.all(epochs.map((epoch) => order.store(puts('a'), async () => [storedIn(epoch)])));
+  expect(results.flat()).toMatchObject([{ outcome: 'already-stored' }, { outcome }]);
+});

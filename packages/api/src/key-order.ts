@@ -1,4 +1,10 @@
-import { keyWrittenBy, refusalAfter, type BatchResult, type MemoryDraft } from '@engram/engine/internal/node';
+import {
+  keyWrittenBy,
+  PutVersions,
+  refusalAfter,
+  type BatchResult,
+  type MemoryDraft,
+} from '@engram/engine/internal/node';
 
 interface Group {
   readonly keys: ReadonlySet<string | undefined>;
@@ -10,6 +16,7 @@ export class KeyOrder {
   readonly #inProgress = new Set<Group>();
   /** By key, the result of a put that follows a failed one. */
   readonly #refusals: Map<string | undefined, BatchResult> | undefined;
+  readonly #repeated = new PutVersions();
 
   /**
    * @param isRepeatable Whether the client may repeat the whole request under its idempotency key. That stores only the items that
@@ -54,6 +61,8 @@ export class KeyOrder {
       const refusal = key === undefined ? undefined : refusalAfter(results[index]);
       if (refusal) refusals.set(key, refusal);
     }
-    return results;
+    return results.map((result, index) =>
+      result.outcome === 'already-stored' ? this.#repeated.checked(keyByItem[index], result) : result,
+    );
   }
 }

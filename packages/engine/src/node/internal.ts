@@ -3,7 +3,7 @@
 // The memory of one node: checks, log and store.
 export { ackLevels, type MemoryDraft } from '@engram/memory';
 export * from './engine/index.js';
-export { keyWrittenBy, refusalAfter } from './keyed/put-order.js';
+export { keyWrittenBy, PutVersions, refusalAfter } from './keyed/put-order.js';
 export { idOfDraft, namedRequestFormat } from './engine/request-id.js';
 
 // What a node does for backups of its cluster.

@@ -58,20 +58,31 @@ export class PutOrder {
     return undefined;
   }
 
-  /**
-   * Refuses the items that an earlier one has replaced. That happens if an attempt of the batch stores only its first puts, at a
-   * primary that lacks the attempt before it.
-   */
+  /** The results, with a refusal for each item that an earlier one has replaced. */
   checked(results: readonly BatchResult[]): readonly BatchResult[] {
-    const latest = new Map<string, MemoryId>();
-    return results.map((result, index) => {
-      const key = this.keys[index];
-      if (key === undefined || result.outcome === 'refused') return result;
-      const before = latest.get(key);
-      if (result.outcome === 'already-stored' && before && isLater(before, result.memory.id)) return overtaken();
-      latest.set(key, result.memory.id);
-      return result;
-    });
+    const versions = new PutVersions();
+    return results.map((result, index) => versions.checked(this.keys[index], result));
+  }
+}
+
+/** A stream can have any number of keys. */
+const rememberedKeysMax = 65_536;
+
+/**
+ * Finds the puts of a batch that an earlier one has replaced. That happens if an attempt of the batch stores only its first puts, at
+ * a primary that lacks the attempt before it.
+ */
+export class PutVersions {
+  readonly #latest = new Map<string, MemoryId>();
+
+  /** Must be called in the order of the items. Returns the result, or a refusal in its place. */
+  checked(key: string | undefined, result: BatchResult): BatchResult {
+    if (key === undefined || result.outcome === 'refused') return result;
+    const before = this.#latest.get(key);
+    if (result.outcome === 'already-stored' && before && isLater(before, result.memory.id)) return overtaken();
+    if (this.#latest.size === rememberedKeysMax) this.#latest.clear();
+    this.#latest.set(key, result.memory.id);
+    return result;
   }
 }
 
