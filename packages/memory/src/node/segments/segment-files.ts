@@ -29,6 +29,8 @@ export interface SegmentFiles {
   read<Result>(file: number, decode: (readInto: ReadInto) => Result): Result;
   /** Does nothing for a file that does not exist. */
   remove(file: number): Promise<void>;
+  /** No request waits for the disk any more, so writes and removals need not spare it. */
+  hurry?(): void;
 }
 
 /** A cache must not take the room that the log and the store need next. */
@@ -40,7 +42,11 @@ const stepBytes = 8 * 2 ** 20;
 /** The end of a file is not synced. A checksum finds those that a power failure has cut. */
 export function segmentFilesIn(directory: string, guard?: DirectoryGuard): SegmentFiles {
   const pathOf = (file: number): string => pathIn(directory, file);
+  let isInHurry = false;
   return {
+    hurry() {
+      isInHurry = true;
+    },
     list() {
       try {
         return readdirSync(directory).flatMap((name) =>
@@ -61,7 +67,7 @@ export function segmentFilesIn(directory: string, guard?: DirectoryGuard): Segme
         for (const chunk of chunks) {
           for (let at = 0; at < chunk.length; ) at += (await handle.write(chunk, at)).bytesWritten;
           unsyncedBytes += chunk.length;
-          if (unsyncedBytes < stepBytes) continue;
+          if (unsyncedBytes < stepBytes || isInHurry) continue;
           await syncFile(handle, 'data');
           unsyncedBytes = 0;
         }
@@ -80,17 +86,17 @@ export function segmentFilesIn(directory: string, guard?: DirectoryGuard): Segme
     async remove(file) {
       guard?.check();
       // The removal reports what is wrong with the file.
-      await shrink(pathOf(file)).catch(() => undefined);
+      await shrink(pathOf(file), () => isInHurry).catch(() => undefined);
       await removePath(pathOf(file), { force: true });
     },
   };
 }
 
 /** Leaves alone a file that a copy of the directory shares by a link. */
-async function shrink(path: string): Promise<void> {
+async function shrink(path: string, isInHurry: () => boolean): Promise<void> {
   const { size, nlink } = await lstat(path);
   if (nlink > 1) return;
-  for (let left = size - stepBytes; left > 0; left -= stepBytes) await truncate(path, left);
+  for (let left = size - stepBytes; left > 0 && !isInHurry(); left -= stepBytes) await truncate(path, left);
 }
 
 /** Fills the targets on the thread pool. All reads begin before this returns, and need no turn of the event loop. */

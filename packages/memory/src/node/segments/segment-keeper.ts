@@ -151,6 +151,7 @@ export class SegmentKeeper {
   async close(): Promise<void> {
     const { clock } = this.#parts;
     this.#isClosed = true;
+    this.#parts.files.hurry?.();
     this.#cancelTimer?.();
     const endMs = nowMs(clock) + closeWithinMs;
     // The commit that follows reports a failure.
