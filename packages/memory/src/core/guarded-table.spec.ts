@@ -81,7 +81,7 @@ test.each([
   [
     'further changes',
     (table) =>
-      numbered(900)
+      numbered(1_700)
         .slice(200)
         .forEach((memory) => table.add(memory)),
   ],

@@ -216,8 +216,8 @@ export class GuardedTable {
     waiting.bytes += 2 * memory.content.length + (memory.embedding?.byteLength ?? 0);
     waiting.changes.push(change);
     this.#accepted++;
-    // Five for four that arrive: the queue shrinks however fast the writes are, and a busy node has the CPU for that.
-    if (this.#readers.length === 0) return this.#apply(waiting.changes.length % 4 === 0 ? 2 : 1);
+    // Nine for eight that arrive: the queue shrinks however fast the writes are, and a busy node has the CPU for that.
+    if (this.#readers.length === 0) return this.#apply(waiting.changes.length % 8 === 0 ? 2 : 1);
     const filled = Math.max(waiting.changes.length / waitingLimits.changesMax, waiting.bytes / waitingLimits.bytesMax);
     if (filled < 1) return;
     if (this.#readers.some(({ isSlow }) => isSlow !== true)) this.#revoke();

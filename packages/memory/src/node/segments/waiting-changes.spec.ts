@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { ManualClock } from '@engram/kernel';
+import { ManualClock, plusMs } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { recalled } from '../../../test/pooled-recalls-fixtures.js';
@@ -87,15 +87,16 @@ test.each(moments)('a recall %s has all changes that waited for a segment, and t
   expect(seenIn(store)).toEqual(seenIn(model));
 });
 
-test('the steps leave the CPU to steady writes, and go on when those pause', async () => {
-  const { store, model, clock, applySome, table, applyToBoth } = await afterSegment(1);
+test('the steps leave a busy event loop to the requests, and go on when it is idle', async () => {
+  const { store, model, clock, applySome, table } = await afterSegment(1);
+  const schedule = clock.schedule.bind(clock);
+  const late = vi.spyOn(clock, 'schedule').mockImplementation((at, callback) => schedule(plusMs(at, 4), callback));
+  clock.advance(1);
   applySome.mockClear();
-  for (const number of range(500, 520)) {
-    await applyToBoth([stored(number)]);
-    clock.advance(1);
-  }
+  clock.advance(50);
+  late.mockRestore();
   expect([applySome.mock.calls.length, table.applied]).toEqual([0, -1]);
-  clock.advance(10);
+  clock.advance(20);
   expect(table.applied).toBe(table.accepted);
   expect(seenIn(store)).toEqual(seenIn(model));
 });

@@ -1,4 +1,4 @@
-import { after, type Clock } from '@engram/kernel';
+import { after, nowMs, type Clock } from '@engram/kernel';
 import type { GuardedTable, TableReader } from '../../core/guarded-table.js';
 import type { ExpiryTimes } from '../expiry-times.js';
 import type { SpaceState } from '../spaces/space-state.js';
@@ -65,9 +65,13 @@ export async function writeSegment(
   return { file, fileBytes: encoder.bytes, checksum: encoder.checksum, edition: segmentEdition };
 }
 
-/** Uses the pauses between writes. Those apply a share themselves, and more steps would make requests queue. */
-function applyInSteps(table: GuardedTable, clock: Clock, acceptedBefore = table.accepted): void {
-  const { accepted } = table;
-  const hasMore = accepted === acceptedBefore ? table.applySome() : table.applied !== accepted;
-  if (hasMore) after(clock, 1, () => applyInSteps(table, clock, accepted));
+/** A timer that fires later than this has waited for requests. */
+const idleWithinMs = 2;
+
+/** Uses only idle time, or requests would queue. The writes of a busy node apply their share themselves. */
+function applyInSteps(table: GuardedTable, clock: Clock, isIdle = true): void {
+  const hasMore = isIdle ? table.applySome() : table.applied !== table.accepted;
+  if (!hasMore) return;
+  const sinceMs = nowMs(clock);
+  after(clock, 1, () => applyInSteps(table, clock, nowMs(clock) - sinceMs < idleWithinMs));
 }
