@@ -6,11 +6,12 @@ import assert from 'node:assert/strict';
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync, cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { request, type IncomingMessage } from 'node:http';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
+import { text as textOf } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { request } from 'undici';
 import { freePorts } from '../e2e/harness/free-ports.js';
 import { until } from '../e2e/orchestrators/programs.js';
 import { expect, forbidRegistry, run } from './check.mjs';
@@ -189,20 +190,30 @@ async function serve(line: string, cwd = project): Promise<User> {
 async function post(path: string, cookie = ''): Promise<{ text: string; cookie: string }> {
   for (const signal = AbortSignal.timeout(patienceSeconds * 1_000); ; await sleep(250)) {
     try {
-      const url = `http://127.0.0.1:${env.PORT}/api/${path}`;
-      const { statusCode, headers, body } = await request(url, {
-        method: 'POST',
-        headers: { cookie },
-        reset: true,
-        signal,
-      });
-      const text = await body.text();
-      assert.equal(statusCode, 200, text.slice(0, 2_000));
-      return { text, cookie: String(headers['set-cookie']) };
+      const response = await send(path, cookie, signal);
+      const text = await textOf(response);
+      assert.equal(response.statusCode, 200, text.slice(0, 2_000));
+      return { text, cookie: String(response.headers['set-cookie']) };
     } catch (error) {
-      if (server!.exitCode !== null || !/^ECONN|^UND_ERR_SOCKET/.test((error as { code: string }).code)) throw error;
+      if (server!.exitCode !== null || !/^ECONN|^EPIPE/.test((error as { code: string }).code)) throw error;
     }
   }
+}
+
+/**
+ * Node.js never answers a connection that it hands to a worker as PM2 ends that. Such a request is reset, but none that a worker has
+ * read, which `100 Continue` shows.
+ */
+async function send(path: string, cookie: string, signal: AbortSignal): Promise<IncomingMessage> {
+  const mayBeLost = server!.spawnargs.includes('pm2');
+  const headers = { cookie, 'content-length': 0, ...(mayBeLost && { expect: '100-continue' }) };
+  const sent = request(`http://127.0.0.1:${env.PORT}/api/${path}`, { method: 'POST', headers, agent: false, signal });
+  if (mayBeLost) {
+    sent.setTimeout(10_000, () => sent.destroy());
+    sent.once('continue', () => sent.setTimeout(0));
+  }
+  const [response] = await once(sent.end(), 'response');
+  return response;
 }
 
 async function editTwice(user: User): Promise<void> {
