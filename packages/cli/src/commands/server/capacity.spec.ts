@@ -50,9 +50,9 @@ describe('docs/operations/capacity.md', () => {
     const [, three, alone] = /assumes (\d+) µs of CPU for a write .* and (\d+) µs/.exec(benchmarks)!;
     expect(measured.writeThreeCopiesMs).toBeCloseTo(Number(three) / 1_000, 2);
     expect(measured.writeAloneMs).toBeCloseTo(Number(alone) / 1_000, 2);
-    const msOf = (row: string) =>
-      Math.round(Number(new RegExp(`\\| ${row} \\|.*? (\\d+) µs`).exec(benchmarks)![1]) / 10) / 100;
-    expect(measured.keyMix).toMatchObject({ aloneMs: msOf('the mix'), threeCopiesMs: msOf('its CPU per request') });
+    const mix = /request of the mix, it assumes (\d+) µs and (\d+) µs/.exec(benchmarks)!;
+    const [threeCopiesMs, aloneMs] = mix.slice(1).map((micros) => Math.round(Number(micros) / 10) / 100);
+    expect(measured.keyMix).toMatchObject({ aloneMs, threeCopiesMs });
     const { recalls, memoryBytes, vectorRecall } = measured;
     for (const figure of [
       `| by text, mean, 1 client | ${recalls[0].ms} ms | ${recalls[1].ms} ms |`,
