@@ -47,6 +47,11 @@ export class StringTable implements ImagePart {
   #characters = new Uint16Array(0);
   #charactersEnd = 0;
   #charactersInUse = 0;
+  /**
+   * By the length of a string, where the last one that was removed began, or 0. The header of such a gap has the start of the next.
+   * Each put replaces a few strings, and closing the gaps of a large table takes a second.
+   */
+  #gaps: Map<number, number> | undefined;
   /** By number, where the characters begin. 0 for a number that is not in use. */
   #starts = new Uint32Array(0);
   /** The numbers of removed strings that `add` may not use yet. */
@@ -99,13 +104,11 @@ export class StringTable implements ImagePart {
   /** Adds a string that the table does not have, and returns its number. */
   add(kind: number, text: string): number {
     const length = headerLength + text.length;
-    if (this.#charactersEnd + length > this.#characters.length) this.#makeRoom(length);
+    const start = this.#takeGap(text.length) ?? this.#takeEnd(length);
     const characters = this.#characters;
-    const start = this.#charactersEnd + headerLength;
     characters[start - 2] = kind;
     characters[start - 1] = text.length;
     for (let at = 0; at < text.length; at++) characters[start + at] = text.charCodeAt(at);
-    this.#charactersEnd += length;
     this.#charactersInUse += length;
     const number = this.#numbers.take();
     this.#starts = grown(this.#starts, number + 1);
@@ -122,7 +125,8 @@ export class StringTable implements ImagePart {
     let hash = this.#hashOf(this.kind(number)!, '');
     for (let at = start; at < start + length; at++) hash = hashWith(hash, characters[at]!);
     this.#byHash.remove(hash, number);
-    for (let at = start - headerLength; at < start + length; at++) characters[at] = 0;
+    for (let at = start; at < start + length; at++) characters[at] = 0;
+    this.#addGap(start, length);
     this.#charactersInUse -= headerLength + length;
     this.#starts[number] = 0;
     if (retires) this.#retired.push(number);
@@ -178,7 +182,8 @@ export class StringTable implements ImagePart {
   writeTo(image: ImageWriter): void {
     this.#numbers.writeTo(image);
     this.#byHash.writeTo(image);
-    image.addNumbers(this.#seed, this.#charactersEnd, this.#charactersInUse);
+    image.addNumbers(this.#seed, this.#charactersEnd, this.#charactersInUse, this.#gaps?.size ?? 0);
+    for (const [length, start] of this.#gaps ?? []) image.addNumbers(length, start);
     image.addArrays(this.#characters, this.#starts);
   }
 
@@ -187,6 +192,8 @@ export class StringTable implements ImagePart {
     this.#numbers.readFrom(image);
     this.#byHash.readFrom(image);
     [this.#seed, this.#charactersEnd, this.#charactersInUse] = [image.number(), image.number(), image.number()];
+    this.#gaps = undefined;
+    for (let left = image.number(); left > 0; left--) (this.#gaps ??= new Map()).set(image.number(), image.number());
     [this.#characters, this.#starts] = [image.array(this.#characters), image.array(this.#starts)];
   }
 
@@ -204,6 +211,30 @@ export class StringTable implements ImagePart {
     return true;
   }
 
+  #addGap(start: number, textLength: number): void {
+    const gaps = (this.#gaps ??= new Map<number, number>());
+    const next = gaps.get(textLength) ?? 0;
+    this.#characters[start - 2] = next >>> 16;
+    this.#characters[start - 1] = next & 0xffff;
+    gaps.set(textLength, start);
+  }
+
+  #takeGap(textLength: number): number | undefined {
+    const start = this.#gaps?.get(textLength) ?? 0;
+    if (start === 0) return undefined;
+    const next = this.#characters[start - 2]! * 0x1_0000 + this.#characters[start - 1]!;
+    this.#gaps!.set(textLength, next);
+    return start;
+  }
+
+  /** @param length Includes the header. */
+  #takeEnd(length: number): number {
+    if (this.#charactersEnd + length > this.#characters.length) this.#makeRoom(length);
+    const start = this.#charactersEnd + headerLength;
+    this.#charactersEnd += length;
+    return start;
+  }
+
   /** Closes the gaps of removed strings if they take half of the room. */
   #makeRoom(length: number): void {
     const before = this.#characters;
@@ -214,6 +245,7 @@ export class StringTable implements ImagePart {
     // Room for one character per number, so that this walk is rare even if few numbers are in use.
     this.#characters = zeros(Uint16Array, 2 * (this.#charactersInUse + length) + this.end + 1_024, isShared(before));
     this.#charactersEnd = 0;
+    this.#gaps = undefined;
     for (let number = 0; number < this.end; number++) {
       const start = this.#starts[number]!;
       if (start === 0) continue;
