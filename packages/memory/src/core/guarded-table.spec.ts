@@ -117,3 +117,18 @@ test.each([
   table.add(plain);
   expect(reader.revoke).toHaveBeenCalledOnce();
 });
+
+test.each([
+  ['also revokes a slow reader', true, 1],
+  ['ends beside a fast reader', false, 0],
+])('catching up %s that has entered during a pause', (_, isSlow, revocations) => {
+  const { table } = beingRead([], true);
+  for (let at = 0; at < 200; at++) table.add(memoryWith(`m${at}`, 'tea'));
+  const steps = table.catchUp();
+  steps.next();
+  const next = { revoke: vi.fn(), isSlow };
+  table.enter(next);
+  expect([...steps].length).toBeLessThan(10);
+  expect(next.revoke).toHaveBeenCalledTimes(revocations);
+  expect(table.applied === table.accepted).toBe(isSlow);
+});

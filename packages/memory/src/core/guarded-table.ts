@@ -2,6 +2,7 @@ import type { MemoryId } from '@engram/kernel';
 import type { Memory } from './memory.js';
 import type { MemoryTable } from './memory-table.js';
 import { supersededBy } from './metadata.js';
+import type { Steps } from './steps.js';
 import { addVector, hasVector } from './vectors/table-vectors.js';
 
 /** Reads a table over several turns of the event loop, or on another thread. */
@@ -10,6 +11,8 @@ export interface TableReader {
   revoke(): void;
   /** It reads for seconds, so more changes wait for it. It calls `applySome` afterwards, until they are applied. */
   readonly isSlow?: boolean;
+  /** Lets a slow reader prepare in steps: it is revoked when this share, which falls from 1, reaches 0. */
+  keepUp?(roomLeft: number): void;
 }
 
 /** Who sends readers to a table. */
@@ -26,14 +29,20 @@ export interface IndexOwner {
   dropIndex(): void;
   /** As `StoredVectors`. */
   storedVector?(id: MemoryId): Float32Array | undefined;
+  /** Whether other threads may come to read the table. */
+  readonly hasThreads?: boolean;
 }
 
 /** Beyond these, the readers are revoked. */
 export const waitingLimits = { changesMax: 8_192, bytesMax: 16 * 2 ** 20 } as const;
 /** A slow reader has those limits for each so many memories. Applying that many changes at once costs about as much as revoking it. */
 export const memoriesPerLimit = 400_000;
+/** A table that threads may read moves into shared memory at this size. With a million memories, that would take a second. */
+export const sharedFromMemories = 10_000;
 /** About a millisecond. */
 const changesPerStep = 32;
+/** About as long, for a slow reader that copies their share of the table. */
+const memoriesPerStep = 1_000;
 
 interface Row {
   readonly isPresent: boolean;
@@ -66,6 +75,7 @@ export class GuardedTable {
   #waiting: Waiting | undefined;
   #accepted = 0;
   #isReleased = false;
+  #hasTriedSharing = false;
 
   /** @param owner Without one, the failure of a change that had waited is thrown. */
   constructor(table: MemoryTable, owner?: IndexOwner) {
@@ -126,7 +136,10 @@ export class GuardedTable {
   }
 
   add(memory: Memory): void {
-    if (this.#isFree) return this.forWriting().add(memory);
+    if (this.#isFree) {
+      this.forWriting().add(memory);
+      return this.#shareWhileSmall();
+    }
     const { id, embedding } = memory;
     if (embedding !== undefined) this.#table.vectors.checkDimension(embedding);
     const kept = copyOf(memory);
@@ -161,6 +174,37 @@ export class GuardedTable {
     return this.#table;
   }
 
+  /** Whether changes wait, or have waited, for a slow reader. `forReading` may take a second then. */
+  get isFarBehind(): boolean {
+    const waiting = this.#waiting;
+    return waiting !== undefined && (waiting.first > 0 || this.#readers.some(({ isSlow }) => isSlow === true));
+  }
+
+  /**
+   * Does the long part of `forReading`: it revokes the slow readers, and applies what has waited for them.
+   *
+   * @yields after each step. Further changes may arrive then.
+   */
+  *catchUp(): Steps {
+    while (this.isFarBehind) {
+      const slow = this.#readers.find(({ isSlow }) => isSlow === true);
+      if (slow !== undefined) yield* this.#revokeInSteps(slow);
+      else if (this.applySome()) yield;
+      else return;
+    }
+  }
+
+  *#revokeInSteps(reader: TableReader): Steps {
+    const steps = Math.ceil(this.#table.size / memoriesPerStep);
+    for (let left = steps - 1; left > 0; left--) {
+      reader.keepUp?.(left / steps);
+      yield;
+      if (!this.#readers.includes(reader)) return;
+    }
+    reader.revoke();
+    this.leave(reader);
+  }
+
   /** The table with all changes and without readers, for one change that is made at once. */
   forWriting(): MemoryTable {
     if (!this.#isFree) this.#revoke();
@@ -171,6 +215,20 @@ export class GuardedTable {
   /** Moves the table into shared memory, once. Throws if there is no RAM for that. */
   share(): void {
     if (!this.#table.isShared) this.#table = this.#table.shared();
+  }
+
+  #shareWhileSmall(): void {
+    const table = this.#table;
+    if (this.#hasTriedSharing || table.size < sharedFromMemories) return;
+    if (this.#owner?.hasThreads !== true || table.isBehind || this.#isReleased) return;
+    this.#hasTriedSharing = true;
+    table.readTexts();
+    try {
+      this.share();
+    } catch (error) {
+      // The main thread can read the table as it is.
+      if (!(error instanceof RangeError)) throw error;
+    }
   }
 
   /** The table stays as it is until the reader leaves or is revoked. */
@@ -219,9 +277,10 @@ export class GuardedTable {
     // Nine for eight that arrive: the queue shrinks however fast the writes are, and a busy node has the CPU for that.
     if (this.#readers.length === 0) return this.#apply(waiting.changes.length % 8 === 0 ? 2 : 1);
     const filled = Math.max(waiting.changes.length / waitingLimits.changesMax, waiting.bytes / waitingLimits.bytesMax);
-    if (filled < 1) return;
-    if (this.#readers.some(({ isSlow }) => isSlow !== true)) this.#revoke();
-    else if (filled >= this.#table.size / memoriesPerLimit) this.#revoke(changesPerStep);
+    const roomLeft = 1 - filled / Math.max(1, this.#table.size / memoriesPerLimit);
+    if (filled >= 1 && this.#readers.some(({ isSlow }) => isSlow !== true)) this.#revoke();
+    else if (roomLeft <= 0) this.#revoke(changesPerStep);
+    else for (const reader of this.#readers) reader.keepUp?.(roomLeft);
   }
 
   #revoke(appliedMax = Infinity): void {

@@ -1,10 +1,11 @@
 import { EngramError, parseMemoryId, Random } from '@engram/kernel';
 import { peerHeaders, sessionHeader } from '@engram/rpc';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { engineWithReplicas, notes } from '../../../test/scripted-replicas.js';
 import type { ForwardedCall } from '../requests/peer-requests.js';
 import { memoryCalls } from '../requests/memory-calls.js';
 import { retryAgeHeader } from '../requests/retry-age.js';
+import { PartitionSizes, sizesTag } from './partition-sizes.js';
 import { consistencyHeader, noForwardHeader, readMaybeStale } from './request-context.js';
 import { RoutedEngine } from './routed-engine.js';
 import { encodeChunk } from '../engine/snapshot-chunk.js';
@@ -123,6 +124,21 @@ describe('a read', () => {
     }
     expect((await at('two').listSpaces()).missing).toMatchObject([{ partitions: [0] }]);
   });
+
+  test.each(['one', 'two'] as const)(
+    'of the sizes by %s searches no index, unlike that of a client with its tag',
+    async (name) => {
+      const { at, one } = await cluster();
+      await one.engine.store({ ...draft, tags: [sizesTag] });
+      const [search, learn] = [vi.spyOn(one.engine, 'recall'), vi.spyOn(PartitionSizes.prototype, 'learn')];
+      onTestFinished(() => learn.mockRestore());
+      const operations = at(name);
+      await vi.waitUntil(() => learn.mock.calls.some(([, sizes]) => sizes.get(0) === 3), { interval: 1 });
+      expect(search).not.toHaveBeenCalled();
+      const { memories } = await operations.recall({ spaces: '*', cue: { tags: [sizesTag] }, limit: 9 });
+      expect([memories.length, search.mock.calls.length]).toEqual([1, 1]);
+    },
+  );
 
   test('of a list keeps its order and its cursor through another node', async () => {
     const { at, one } = await cluster();

@@ -13,6 +13,7 @@ import { systemClock } from '@engram/kernel/node';
 import { clientHeader, forwardedByHeader, ownRequest } from '../requests/forwarded.js';
 import type { PeerRequests } from '../requests/peer-requests.js';
 import type { Caller, MemoryOperations } from './operations.js';
+import { sizesTag } from './partition-sizes.js';
 import type { RetryOptions } from './retry.js';
 import { RecallSearch } from './recall-search.js';
 import type { LocalEngine, OperationsParts } from './request-context.js';
@@ -126,7 +127,7 @@ export class RoutedEngine {
     const header = (name: string): string | undefined => (name === clientHeader ? ownRequest : undefined);
     const caller = { header, remainingMs: () => Infinity, requestId: 'partition-sizes' };
     new RoutedOperations(this.#parts, caller)
-      .recall({ spaces: '*', cue: { tags: ['no memory has this tag'] }, limit: 1 })
+      .recall({ spaces: '*', cue: { tags: [sizesTag] }, limit: 1 })
       // The next attempt comes early enough.
       .catch(() => undefined);
   }

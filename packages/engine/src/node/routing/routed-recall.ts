@@ -6,13 +6,14 @@ import { namedMissedMax } from '../engine/gather-recall.js';
 import type { SpaceCatalog } from '../engine/space-catalog.js';
 import { recallAnswerOf } from '../messages/from-message.js';
 import { recallRequestMessage } from '../messages/to-message.js';
+import { clientHeader, ownRequest } from '../requests/forwarded.js';
 import { catalogIn } from './every-space.js';
 import { checkLinearizable, notConfirmed, whyBehind } from './confirmed-reads.js';
 import { recallConfirmed, wholeOnly } from './linearizable-recall.js';
 import { checkMatchIsKnown } from './match-format.js';
 import type { ReadOptions, RecallOptions } from './operations.js';
 import { withReducedConfidence, nothingRecalled, missingShare } from './partial-recall.js';
-import type { NamedSpaces } from './partition-sizes.js';
+import { sizesTag, type NamedSpaces } from './partition-sizes.js';
 import type { Consistency } from './route.js';
 import { noReplica, readMaybeStale, type RequestContext } from './request-context.js';
 
@@ -189,8 +190,9 @@ async function recallHere(
     });
   }
   router.count('recall', { kind: 'local' });
+  const asksForSizes = request.cue.tags?.[0] === sizesTag && context.caller.header(clientHeader) === ownRequest;
   const found =
-    (here === '*' ? present : here).length === 0
+    asksForSizes || (here === '*' ? present : here).length === 0
       ? nothingRecalled
       : await recallFromEngine(context, { ...request, spaces: here, partitions: present }, partitions.length);
   const sizes = new Map(partitions.flatMap((each) => (memories.has(each) ? [[each, memories.get(each)!]] : [])));

@@ -1,8 +1,9 @@
 import { ManualClock, parseMemoryId } from '@engram/kernel';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { memoryWith, someSpace } from '../../../test/memory-fixtures.js';
 import { watched } from '../../../test/watched-threads.js';
-import { waitingLimits } from '../../core/guarded-table.js';
+import { sharedFromMemories, waitingLimits } from '../../core/guarded-table.js';
+import { MemoryTable } from '../../core/memory-table.js';
 import { poolLimits, tickMs } from '../../core/pool/recall-pool.js';
 import { simulatedDatabase, SimulatedTables, simulatedThreads } from '../../testing/index.js';
 import { openMemoryStore } from '../memory-store.js';
@@ -46,6 +47,24 @@ describe('in virtual time', () => {
     expect([world.seen.ready, world.seen.jobs]).toEqual([1, 0]);
     return world;
   }
+
+  test.each([
+    [1, 1],
+    [0, 0],
+  ])('with %i threads, a growing space moves into shared memory %i times, before any recall', async (count, times) => {
+    const { store } = await opened({ count });
+    const sizes = [];
+    const { shared } = MemoryTable.prototype;
+    const spy = vi.spyOn(MemoryTable.prototype, 'shared').mockImplementation(function () {
+      sizes.push(this.size);
+      return shared.call(this);
+    });
+    onTestFinished(() => spy.mockRestore());
+    logged(store, many(sharedFromMemories, 40));
+    expect(sizes).toEqual(Array(times).fill(sharedFromMemories));
+    const { hits } = store.recall([someSpace], { text: 'note 10020' }, { limit: 1 });
+    expect(hits[0].id).toBe('m10020');
+  });
 
   test('a small space starts no thread', async () => {
     const { seen, store } = await opened({ memoriesMin: 41 });

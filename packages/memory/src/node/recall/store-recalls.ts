@@ -83,6 +83,9 @@ export class StoreRecalls {
       if (cue.text.length > cueCharactersAtOnce) read = await inTurns(readCue(cue.text), pace);
     }
     while (step.done !== true) {
+      const table = step.value?.index.table;
+      // In one turn, that could cost a primary its lease.
+      if (pace !== undefined && table?.isFarBehind === true) await inTurns(table.catchUp(), pace);
       const searching = step.value && this.#search(step.value, options, inTime, read);
       const found = searching instanceof Promise ? await searching : searching;
       step = searches.next(found);

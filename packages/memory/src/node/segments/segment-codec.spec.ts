@@ -34,3 +34,28 @@ test('pages of codes are used in the memory into which they were read, and can g
   expect(pages.map(({ buffer }) => image.arrays.some((read) => read.buffer === buffer))).toEqual([true, true]);
   deepStrictEqual(pages, imageOf(written).arrays.filter(kernelsOf));
 });
+
+test.each([0, 1, 2, 4, 6])(
+  'a file is the same if the table is copied in steps after %i chunks, and then changes',
+  (count) => {
+    const arrays = [5, 0, 2.5 * 2 ** 20, 70_000, 2 ** 20, 1_500_000].map((length, first) =>
+      new Uint8Array(length).fill(first + 1),
+    );
+    for (const array of arrays) for (let at = 0; at < array.length; at += 997) array[at] = at;
+    const segment = { image: { numbers: [], arrays }, unsettled: [], embedded: undefined, expiryTimes: [] };
+    const whole = Buffer.concat(Array.from(new SegmentEncoder(segment).chunks(Boolean), (chunk) => Buffer.from(chunk)));
+
+    const encoder = new SegmentEncoder(segment);
+    const chunks = encoder.chunks(Boolean);
+    const file = [];
+    for (let at = 0; at < count; at++) {
+      file.push(Buffer.from(chunks.next().value));
+      encoder.copyRest(encoder.bytes - 400_000 * (at + 1));
+    }
+    encoder.copyRest();
+    for (const array of arrays) array.fill(0xff);
+    for (const chunk of chunks) file.push(Buffer.from(chunk));
+
+    expect(Buffer.concat(file).equals(whole)).toBe(true);
+  },
+);

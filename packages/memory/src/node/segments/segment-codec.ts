@@ -52,8 +52,11 @@ export class SegmentEncoder {
   checksum = 0;
   readonly #header: Uint8Array;
   readonly #expiryTimes: Iterable<ExpiryTime>;
-  /** What is not in a chunk yet, the next one last. */
-  #rest: Uint8Array[];
+  /** The parts of the table that are neither in a chunk nor copied, the next one last. */
+  readonly #rest: Uint8Array[];
+  #restBytes: number;
+  /** They follow the rest in the file. The next one is last. */
+  readonly #copies: Uint8Array[] = [];
 
   constructor({ image, unsettled, embedded, expiryTimes }: Segment) {
     const parts = image.arrays.map((array) => withoutLastZeros(bytesOf(array)));
@@ -64,25 +67,38 @@ export class SegmentEncoder {
     this.#header = framed({ numbers: image.numbers, arrays, unsettled, embedded } satisfies Header);
     this.#expiryTimes = expiryTimes;
     this.#rest = parts.reverse();
-    this.bytes = this.restBytes;
+    this.bytes = parts.reduce((sum, part) => sum + part.length, 0);
+    this.#restBytes = this.bytes;
   }
 
-  /** How much of the table is not in a chunk yet. */
+  /** How much of the table is still needed. */
   get restBytes(): number {
-    return this.#rest.reduce((sum, part) => sum + part.length, 0);
+    return this.#restBytes;
   }
 
-  /** Frees the table. Takes about half a millisecond for each MiB of `restBytes`. */
-  copyRest(): void {
-    this.#rest = this.#rest.map((part) => part.slice());
+  /** Copies from the end, until `restBytes` is at most `leftMax`. At 0, that frees the table. Takes half a millisecond for each MiB. */
+  copyRest(leftMax = 0): void {
+    while (this.#restBytes > leftMax) {
+      const part = this.#rest[0]!;
+      const copy = part.slice(-chunkBytes);
+      this.#copies.push(copy);
+      this.#restBytes -= copy.length;
+      if (copy.length === part.length) this.#rest.shift();
+      else this.#rest[0] = part.subarray(0, -chunkBytes);
+    }
   }
 
   /** @yields chunks that are valid until the next is asked for @param onCopied Called when the table may change. */
   *chunks(onCopied: () => void): Generator<Uint8Array, void> {
     yield this.#summed(this.#header);
     const chunk = new Uint8Array(Math.min(chunkBytes, this.bytes));
-    while (this.#rest.length > 0) yield this.#summed(this.#fill(chunk));
+    while (this.#restBytes > 0) {
+      const filled = fill(chunk, this.#rest);
+      this.#restBytes -= filled.length;
+      yield this.#summed(filled);
+    }
     onCopied();
+    while (this.#copies.length > 0) yield this.#summed(fill(chunk, this.#copies));
     let page: ExpiryTime[] = [];
     for (const time of this.#expiryTimes) {
       if (page.push(time) < timesPerPage) continue;
@@ -93,23 +109,24 @@ export class SegmentEncoder {
     yield this.#summed(framed([]));
   }
 
-  #fill(chunk: Uint8Array): Uint8Array {
-    let end = 0;
-    for (let part = this.#rest.pop(); part !== undefined; part = this.#rest.pop()) {
-      const taken = part.subarray(0, chunk.length - end);
-      chunk.set(taken, end);
-      end += taken.length;
-      if (taken.length === part.length) continue;
-      this.#rest.push(part.subarray(taken.length));
-      break;
-    }
-    return chunk.subarray(0, end);
-  }
-
   #summed(chunk: Uint8Array): Uint8Array {
     this.checksum = continued(this.checksum, chunk);
     return chunk;
   }
+}
+
+/** Moves bytes into the chunk, beginning with the last part. */
+function fill(chunk: Uint8Array, parts: Uint8Array[]): Uint8Array {
+  let end = 0;
+  for (let part = parts.pop(); part !== undefined; part = parts.pop()) {
+    const taken = part.subarray(0, chunk.length - end);
+    chunk.set(taken, end);
+    end += taken.length;
+    if (taken.length === part.length) continue;
+    parts.push(part.subarray(taken.length));
+    break;
+  }
+  return chunk.subarray(0, end);
 }
 
 /**

@@ -109,6 +109,16 @@ test.each(moments)('a pooled recall %s has all changes that waited for a segment
   expect(found.hits.length).toBeGreaterThanOrEqual(40);
 });
 
+test('a recall lets other work run while it applies the changes that waited for a segment', async () => {
+  const { store, model, table, finished } = await afterSegment(1);
+  const applied = [];
+  const pace = { isDue: true, step: async () => void applied.push(table.applied) };
+  const asked = [[space], { text: 'new lighthouse' }, { limit: 100 }, () => true];
+  const { hits } = await finished(store.recallConcurrently(...asked, pace));
+  expect(applied.slice(0, 2)).toEqual([-1, -1]);
+  expect([...hits]).toEqual([...(await model.recallConcurrently(...asked)).hits]);
+});
+
 test.each(moments)('after a crash %s, a start from the segment has all changes', async (_, ms) => {
   const { model, problems, applyToBoth, afterCrash } = await afterSegment(ms);
   await applyToBoth(later);

@@ -1,4 +1,5 @@
 import { after, nowMs, type Clock } from '@engram/kernel';
+import { canAllocate } from '../../core/growable.js';
 import type { GuardedTable, TableReader } from '../../core/guarded-table.js';
 import type { ExpiryTimes } from '../expiry-times.js';
 import type { SpaceState } from '../spaces/space-state.js';
@@ -16,8 +17,8 @@ export interface SegmentWriterParts {
 }
 
 /**
- * Writes the index of a space as it is now. Changes of the table wait meanwhile. If they cannot wait any longer, the rest of the
- * table is copied in RAM.
+ * Writes the index of a space as it is now. Changes of the table wait meanwhile. If they come faster than the disk writes, each of
+ * them pays for copying a part of the table in RAM. If they cannot wait any longer, the rest is copied.
  *
  * @param work Once it is cancelled, the file is left incomplete.
  */
@@ -37,15 +38,25 @@ export async function writeSegment(
     expiryTimes: expiryTimes.of(space),
   });
   let isLost = false;
+  let mayCopy = true;
+  const copyRest = (leftMax: number): void => {
+    if (!mayCopy || encoder.restBytes <= leftMax) return;
+    try {
+      mayCopy = hasRoomFor(encoder.restBytes) && canAllocate(encoder.restBytes);
+      if (mayCopy) encoder.copyRest(leftMax);
+    } catch {
+      mayCopy = false;
+    }
+  };
   const reader: TableReader = {
     isSlow: true,
+    // The disk has the first half of the room for itself.
+    keepUp: (roomLeft) => copyRest(2 * roomLeft * encoder.bytes),
     revoke() {
-      try {
-        isLost = !hasRoomFor(encoder.restBytes);
-        if (!isLost) encoder.copyRest();
-      } catch {
-        isLost = true;
-      }
+      // The rest may have become small enough.
+      mayCopy = true;
+      copyRest(0);
+      isLost = encoder.restBytes > 0;
     },
   };
   const chunks = function* (): Iterable<Uint8Array> {

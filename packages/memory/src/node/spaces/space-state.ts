@@ -31,6 +31,8 @@ export type VectorsGone = (space: SpaceId, id?: MemoryId) => void;
 export interface SpaceHost {
   readonly unread: UnreadTexts;
   readonly onGone: VectorsGone;
+  /** Whether threads search large spaces. */
+  hasThreads(): boolean;
   /** Hears by how much a space of this partition has grown. */
   counted(partition: number, memories: number, bytes: number): void;
   /** The spaces whose index was dropped and is not complete yet, in the order in which that happened. */
@@ -97,6 +99,10 @@ export class SpaceState {
 
   get index(): LazyIndex {
     return this.#index;
+  }
+
+  get hasThreads(): boolean {
+    return this.#host.hasThreads();
   }
 
   get memories(): number {

@@ -44,6 +44,8 @@ export class SpaceTable implements SpaceDirectory {
   /** The spaces without a complete index. */
   readonly unindexed = new Set<SpaceState>();
   readonly unread = new UnreadTexts();
+  /** Whether threads search large spaces. */
+  hasThreads = false;
   readonly #states = new Map<SpaceId, SpaceState>();
   readonly #names = new SortedNames<SpaceId>();
   readonly #partitions = new Map<number, Partition>();
@@ -61,6 +63,7 @@ export class SpaceTable implements SpaceDirectory {
     this.#host = {
       unread: this.unread,
       onGone,
+      hasThreads: () => this.hasThreads,
       isStored,
       read,
       unindexed: this.unindexed,
