@@ -29,7 +29,7 @@ export interface IndexOwner {
   dropIndex(): void;
   /** As `StoredVectors`. */
   storedVector?(id: MemoryId): Float32Array | undefined;
-  /** Whether other threads may come to read the table. */
+  /** Whether other threads may come to read the table, and there is RAM for a copy for them. */
   readonly hasThreads?: boolean;
 }
 
@@ -219,7 +219,7 @@ export class GuardedTable {
 
   #shareWhileSmall(): void {
     const table = this.#table;
-    if (this.#hasTriedSharing || table.size < sharedFromMemories) return;
+    if (this.#hasTriedSharing || table.size < sharedFromMemories || table.size >= 4 * sharedFromMemories) return;
     if (this.#owner?.hasThreads !== true || table.isBehind || this.#isReleased) return;
     this.#hasTriedSharing = true;
     table.readTexts();

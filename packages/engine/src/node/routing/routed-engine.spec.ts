@@ -140,6 +140,14 @@ describe('a read', () => {
     },
   );
 
+  test('of the sizes searches no index on a node without a map', async () => {
+    const { at, one, state } = await cluster();
+    state.hasMap = false;
+    const search = vi.spyOn(one.engine, 'recall');
+    await at('one').recall({ ...cue, spaces: '*' });
+    expect(search.mock.calls.map(([request]) => request.cue)).toEqual([cue.cue]);
+  });
+
   test('of a list keeps its order and its cursor through another node', async () => {
     const { at, one } = await cluster();
     for (const whenMs of [2, -1, 3]) await one.engine.store({ space: notes, content: 'tea', tags: ['old'], whenMs });

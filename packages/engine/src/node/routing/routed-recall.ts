@@ -190,9 +190,8 @@ async function recallHere(
     });
   }
   router.count('recall', { kind: 'local' });
-  const asksForSizes = request.cue.tags?.[0] === sizesTag && context.caller.header(clientHeader) === ownRequest;
   const found =
-    asksForSizes || (here === '*' ? present : here).length === 0
+    asksForSizes(context, request) || (here === '*' ? present : here).length === 0
       ? nothingRecalled
       : await recallFromEngine(context, { ...request, spaces: here, partitions: present }, partitions.length);
   const sizes = new Map(partitions.flatMap((each) => (memories.has(each) ? [[each, memories.get(each)!]] : [])));
@@ -259,6 +258,10 @@ function sizesHere(
   return sizes;
 }
 
+function asksForSizes({ caller }: RequestContext, { cue }: RecallRequest): boolean {
+  return cue.tags?.[0] === sizesTag && caller.header(clientHeader) === ownRequest;
+}
+
 /**
  * Recall without a map. On a node that runs alone the answer is complete. On a node that has just restarted it
  * comes from the data at its last stop.
@@ -268,6 +271,7 @@ async function recallWithoutMap(
   request: RecallRequest,
   asked: readonly SpaceId[] | '*',
 ): Promise<RecallAnswer> {
+  if (asksForSizes(context, request) && request.partitions === undefined) return nothingRecalled;
   const { engine, router } = context.parts;
   const route = router.chooseRoute(0, 'read', 'primary');
   const staleReason = 'staleReason' in route ? route.staleReason : undefined;

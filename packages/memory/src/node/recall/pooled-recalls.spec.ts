@@ -22,12 +22,12 @@ function logged(store: MemoryStore, operations: readonly Operation[]): void {
 const idsOf = ({ hits }: StoreRecall): string[] => hits.map(({ id }) => id);
 
 describe('in virtual time', () => {
-  async function opened(choices: Partial<RecallThreads> = {}, fates: (number | 'dies' | 'hangs')[] = []) {
+  async function opened(choices: Partial<RecallThreads> = {}, fates: (number | 'dies' | 'hangs')[] = [], ram?) {
     const clock = new ManualClock();
     const threads = simulatedThreads({ clock, count: 1, nextMs: () => fates.shift() ?? 1 });
     const { seen, recallThreads } = watched({ ...threads, ...choices });
     const database = simulatedDatabase(new SimulatedTables(), { clock });
-    const store = await openMemoryStore({ directory: '/store', clock, database, recallThreads });
+    const store = await openMemoryStore({ directory: '/store', clock, database, recallThreads, ram });
     store.merge(many(40));
     const until = async <Result>(promise: Promise<Result>, stepMs = 1): Promise<Result> => {
       let isDone = false;
@@ -49,10 +49,12 @@ describe('in virtual time', () => {
   }
 
   test.each([
-    [1, 1],
-    [0, 0],
-  ])('with %i threads, a growing space moves into shared memory %i times, before any recall', async (count, times) => {
-    const { store } = await opened({ count });
+    ['a thread', 1, 1, {}],
+    ['no threads', 0, 0, {}],
+    ['too little RAM for a thread', 0, 1, { limitBytes: 2 ** 27 }],
+    ['a shortage of RAM', 0, 1, { shortage: 'RAM is short' }],
+  ])('with %s, a growing space moves into shared memory %i times', async (_, times, count, ram) => {
+    const { store } = await opened({ count }, [], { limitBytes: 2 ** 32, isFull: false, grown() {}, ...ram });
     const sizes = [];
     const { shared } = MemoryTable.prototype;
     const spy = vi.spyOn(MemoryTable.prototype, 'shared').mockImplementation(function () {

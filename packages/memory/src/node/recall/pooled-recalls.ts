@@ -36,6 +36,8 @@ export class PooledRecalls {
   readonly #clock: Clock;
   readonly #position: () => number;
   readonly #pool: RecallPool;
+  /** Whether the RAM allows a thread now. */
+  readonly hasThreads: () => boolean;
   readonly #ending = new Set<Promise<void>>();
   readonly #file: string | undefined;
   readonly #freeScratchAreas = Array.from({ length: scratchAreas - 1 }, (_, at) => at + 1);
@@ -64,8 +66,10 @@ export class PooledRecalls {
     this.#clock = clock;
     this.#position = position;
     this.#file = file;
+    const threadsMax = Math.min(threads.count, Math.floor((ram?.limitBytes ?? Infinity) / ramOfThreadBytes));
+    this.hasThreads = () => threadsMax > 0 && ram?.shortage === undefined;
     this.#pool = new RecallPool({
-      threadsMax: Math.min(threads.count, Math.floor((ram?.limitBytes ?? Infinity) / ramOfThreadBytes)),
+      threadsMax,
       start: (events) => this.#start(events),
       sharesVectors: (table) => this.#sharesVectors(table),
       hasRoom: () => ram?.shortage === undefined,

@@ -45,7 +45,7 @@ export class SpaceTable implements SpaceDirectory {
   readonly unindexed = new Set<SpaceState>();
   readonly unread = new UnreadTexts();
   /** Whether threads search large spaces. */
-  hasThreads = false;
+  hasThreads = (): boolean => false;
   readonly #states = new Map<SpaceId, SpaceState>();
   readonly #names = new SortedNames<SpaceId>();
   readonly #partitions = new Map<number, Partition>();
@@ -63,7 +63,7 @@ export class SpaceTable implements SpaceDirectory {
     this.#host = {
       unread: this.unread,
       onGone,
-      hasThreads: () => this.hasThreads,
+      hasThreads: () => this.hasThreads(),
       isStored,
       read,
       unindexed: this.unindexed,
