@@ -67,12 +67,13 @@ export class PooledRecalls {
     this.#position = position;
     this.#file = file;
     const threadsMax = Math.min(threads.count, Math.floor((ram?.limitBytes ?? Infinity) / ramOfThreadBytes));
-    this.hasThreads = () => threadsMax > 0 && ram?.shortage === undefined;
+    const hasRoom = (): boolean => ram?.shortage === undefined;
+    this.hasThreads = () => threadsMax > 0 && hasRoom();
     this.#pool = new RecallPool({
       threadsMax,
       start: (events) => this.#start(events),
       sharesVectors: (table) => this.#sharesVectors(table),
-      hasRoom: () => ram?.shortage === undefined,
+      hasRoom,
       hasTime: () => this.#hasTime,
       wake: () => this.#wake(),
       onFailure: (error) => threads.onFailure?.(error),
