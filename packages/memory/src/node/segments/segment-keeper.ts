@@ -173,7 +173,8 @@ export class SegmentKeeper {
     const { tailMin } = this.#parts;
     const kept = this.#kept.get(space);
     const tail = kept?.file === undefined ? memories : kept.tailIds;
-    return this.#isClosed ? isDueAtStop(tail, memories, tailMin) : isDue(tail, memories, tailMin, isAtRest);
+    if (this.#isClosed) return isDueAtStop(tail, memories, tailMin);
+    return isDue(tail, memories, tailMin, isAtRest, kept?.file?.file ?? 0);
   }
 
   #noteChange(state: SpaceState | undefined): void {
