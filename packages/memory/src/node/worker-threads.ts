@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import { OptionsError } from '@engram/kernel';
+import { sharedFromMemories } from '../core/guarded-table.js';
 import type { JobAnswer, RecallThread, RecallThreadEvents, VectorAccess } from '../core/pool/messages.js';
 import { avoidsWebAssembly } from '../core/web-assembly.js';
 import { JobSignals } from './recall/job-signals.js';
@@ -16,7 +17,7 @@ export interface WorkerData {
 /** The main thread parses every request and writes every response, so it cannot keep more threads busy. */
 const countByDefaultMax = 8;
 /** In a smaller space, a recall takes less time than the messages to and from a thread. */
-const memoriesMin = 10_000;
+const memoriesMin = sharedFromMemories;
 /** How long the main thread blocks for a recall that is running. A thread that takes longer is replaced. */
 const interruptMs = 50;
 
