@@ -35,8 +35,8 @@ const meanwhile = [
 const later = [forgotten(339), put(39, 3, 'last lighthouse'), stored(400, 'lighthouse keeper')];
 
 /** A store whose first segment was written while the changes waited. Their steps go on when its clock does. */
-async function afterSegment(passedMs) {
-  const [tables, clock, problems] = [new SimulatedTables(), new ManualClock(), []];
+async function afterSegment(passedMs, clock = new ManualClock()) {
+  const [tables, problems] = [new SimulatedTables(), []];
   const options = { segmentFromMemories: 20, onSegmentProblem: (_, reason) => problems.push(reason) };
   const database = simulatedDatabase(tables, { clock: systemClock, commitMs: () => 0 });
   Object.defineProperty(database, 'segments', { value: database.segments });
@@ -88,15 +88,24 @@ test.each(moments)('a recall %s has all changes that waited for a segment, and t
 });
 
 test('the steps leave a busy event loop to the requests, and go on when it is idle', async () => {
-  const { store, model, clock, applySome, table } = await afterSegment(1);
-  const schedule = clock.schedule.bind(clock);
-  const late = vi.spyOn(clock, 'schedule').mockImplementation((at, callback) => schedule(plusMs(at, 4), callback));
-  clock.advance(1);
-  applySome.mockClear();
-  clock.advance(50);
-  late.mockRestore();
-  expect([applySome.mock.calls.length, table.applied]).toEqual([0, -1]);
-  clock.advance(20);
+  // Timers fire on time, as they do between the short turns of a saturated node. A step takes 1 ms.
+  let [idleMs, workedMs] = [0, 0];
+  const clock = Object.assign(new ManualClock(), { idleMs: () => idleMs });
+  const { store, model, applySome, table } = await afterSegment(0, clock);
+  const now = clock.now.bind(clock);
+  clock.now = () => plusMs(now(), workedMs);
+  applySome.mockRestore();
+  const step = table.applySome.bind(table);
+  const steps = vi.spyOn(table, 'applySome').mockImplementation(() => (workedMs++, step()));
+  const stepsAfterIdling = (ms) => {
+    idleMs += ms;
+    clock.advance(50);
+    return steps.mock.calls.length;
+  };
+
+  expect([0, 0, 1, 1, 0].map(stepsAfterIdling)).toEqual([1, 1, 1, 2, 2]);
+  expect(table.applied).toBe(-1);
+  for (const ms of [2, 2, 2]) stepsAfterIdling(ms);
   expect(table.applied).toBe(table.accepted);
   expect(seenIn(store)).toEqual(seenIn(model));
 });

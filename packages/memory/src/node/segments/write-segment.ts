@@ -76,13 +76,23 @@ export async function writeSegment(
   return { file, fileBytes: encoder.bytes, checksum: encoder.checksum, edition: segmentEdition };
 }
 
-/** A timer that fires later than this has waited for requests. */
-const idleWithinMs = 2;
+/** Before the next step, the thread is idle for this many times as long as the last one took. A saturated one still idles a little. */
+const idlePerStep = 2;
 
-/** Uses only idle time, or requests would queue. The writes of a busy node apply their share themselves. */
-function applyInSteps(table: GuardedTable, clock: Clock, isIdle = true): void {
-  const hasMore = isIdle ? table.applySome() : table.applied !== table.accepted;
-  if (!hasMore) return;
-  const sinceMs = nowMs(clock);
-  after(clock, 1, () => applyInSteps(table, clock, nowMs(clock) - sinceMs < idleWithinMs));
+/**
+ * Uses only idle time, or requests would queue. The writes of a busy node apply their share themselves.
+ *
+ * @param dueAtIdleMs The `idleMs` of the clock from which the next step may run.
+ */
+function applyInSteps(table: GuardedTable, clock: Clock, dueAtIdleMs = 0): void {
+  const idleMs = clock.idleMs?.() ?? Infinity;
+  if (idleMs < dueAtIdleMs) {
+    const hasMore = table.applied !== table.accepted && !table.isReleased;
+    if (hasMore) after(clock, 1, () => applyInSteps(table, clock, dueAtIdleMs));
+    return;
+  }
+  const beganMs = nowMs(clock);
+  if (!table.applySome()) return;
+  const stepMs = nowMs(clock) - beganMs;
+  after(clock, 1, () => applyInSteps(table, clock, idleMs + idlePerStep * stepMs));
 }
