@@ -35,8 +35,11 @@ export interface IndexOwner {
 
 /** Beyond these, the readers are revoked. */
 export const waitingLimits = { changesMax: 8_192, bytesMax: 16 * 2 ** 20 } as const;
-/** A slow reader has those limits for each so many memories. Applying that many changes at once costs about as much as revoking it. */
-export const memoriesPerLimit = 400_000;
+/**
+ * A slow reader has those limits for each so many memories. That lets a disk write a segment at 150 MB a second beside 3 000 puts
+ * a second, without a copy in RAM. More would lengthen the pause of whoever needs all changes at once.
+ */
+export const memoriesPerLimit = 200_000;
 /** A table that threads may read moves into shared memory at this size. With a million memories, that would take a second. */
 export const sharedFromMemories = 10_000;
 /** About a millisecond. */

@@ -110,6 +110,19 @@ test('the steps leave a busy event loop to the requests, and go on when it is id
   expect(seenIn(store)).toEqual(seenIn(model));
 });
 
+test('the next segment waits until the changes that waited for the last one are applied', async () => {
+  const { store, model, clock, table, tables, applyToBoth } = await afterSegment(1);
+  const newest = () => Math.max(...tables.segmentFiles.keys());
+  const first = newest();
+
+  await applyToBoth(range(500, 700).map((number) => stored(number)));
+  expect([table.applied, newest()]).toEqual([-1, first]);
+
+  clock.advance(1_000);
+  await vi.waitUntil(() => newest() > first, { interval: 1 });
+  expect(seenIn(store)).toEqual(seenIn(model));
+});
+
 test.each(moments)('a pooled recall %s has all changes that waited for a segment', async (_, ms) => {
   const { store, model, finished } = await afterSegment(ms);
   const recallIn = (one) => recalled(one, { text: 'new lighthouse' }, { limit: 100 }, () => true, space);
