@@ -59,6 +59,7 @@ export function storePurgeOf(parts: StorePurgeParts): StorePurge {
     await finishDeletions(parts, signal);
     // First, because the rewrite ends the debt.
     await parts.segments?.purge();
+    await applyWaitingChanges(parts, signal);
     const rewrite = async (): Promise<void> => database.rewrite?.(signal, !mustShrink);
     await (parts.pool?.withFileClosed(rewrite) ?? rewrite());
     await rebuildIndexes(parts, signal);
@@ -85,6 +86,19 @@ async function finishDeletions({ database, flush }: StorePurgeParts, signal: Abo
     await flush();
   } while (database.hasDeletedRecords === true);
   await flush();
+}
+
+/** A removal may have waited for a segment, behind more changes than one turn can take. */
+async function applyWaitingChanges(
+  { spaces, clock = backgroundClock }: StorePurgeParts,
+  signal: AbortSignal,
+): Promise<void> {
+  for (const state of spaces.values()) {
+    while (state.index.table?.applySome() === true) {
+      await new Promise<void>((resolve) => clock.soon(resolve));
+      signal.throwIfAborted();
+    }
+  }
 }
 
 async function rebuildIndexes(

@@ -211,8 +211,8 @@ export class SegmentKeeper {
       const { table } = state.index;
       // Its image would read all texts in one turn.
       if (table?.asApplied.isBehind === true) continue;
-      // Or apply all changes that have waited for the last segment. After a purge, that takes forgotten words out of the index.
-      if (table?.isFarBehind === true && this.has(space) && !this.#isClosed) continue;
+      // Or apply all changes that have waited for the last segment.
+      if (table?.isFarBehind === true && !this.#isClosed) continue;
       this.#candidates.delete(space);
       if (table === undefined || !state.fitsSegment || countsOf(state) === undefined) continue;
       const writing: Writing = (this.#writing = { space, isCancelled: false, hasRemains: false });

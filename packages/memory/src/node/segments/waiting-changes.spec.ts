@@ -163,6 +163,20 @@ test.each(moments)('a purge %s takes a forgotten word out of the segment and the
   expect(seenIn(await afterCrash())).toEqual(seenIn(model));
 });
 
+test('a purge applies the changes that waited for a segment in steps', async () => {
+  const { store, table, applySome, finished } = await afterSegment(1);
+  const wasFarBehind = [];
+  const forReading = table.forReading.bind(table);
+  vi.spyOn(table, 'forReading').mockImplementation(() => (wasFarBehind.push(table.isFarBehind), forReading()));
+  applySome.mockClear();
+
+  await finished(store.purge.run());
+
+  expect(table.applied).toBe(table.accepted);
+  expect(applySome.mock.calls.length).toBeGreaterThan(1);
+  expect(wasFarBehind).not.toContain(true);
+});
+
 test('a tail lists what a commit has changed, however often it has put a key', async () => {
   const { model, tables, problems, applyToBoth, afterCrash } = await afterSegment(10);
   const puts = range(3, 100).map((stamp) => put(7, stamp, `lighthouse ${stamp}`));
