@@ -4,6 +4,7 @@ import { atFixedRate } from '@engram/kernel/node';
 import { LatencyHistogram } from '../histogram.js';
 import { usedSeconds, type Target } from '../node-cost.js';
 import { diskBytes, residentBytes } from '../process-facts.js';
+import { Backlog } from './backlog.js';
 import { place } from './loads.js';
 
 export interface SampledNode extends Target {
@@ -37,7 +38,7 @@ const waitingMax = 100_000;
 
 export async function holdRate({ nodes, mix, perSecond, minutes, connections, onMinute }: SteadyLoad): Promise<void> {
   const free = Array.from({ length: connections }, (_, at) => new KeyConnection(nodes[at % nodes.length]!, mix, place));
-  const waiting: ((connection: KeyConnection) => void)[] = [];
+  const waiting = new Backlog<(connection: KeyConnection) => void>();
   const send = async (): Promise<string | undefined> => {
     if (waiting.length === waitingMax) return 'not sent';
     const connection = free.shift() ?? (await new Promise<KeyConnection>((resolve) => waiting.push(resolve)));
