@@ -62,6 +62,25 @@ export class BlockLists {
     return directory[at] !== 0 && joins(at + blockWords) ? this.#divide(list, at, 2, blockMax) : list;
   }
 
+  /** @param isGone 1 for each ordinal to remove. At least one posting must remain. */
+  removeAll(list: number, isGone: Uint8Array): number {
+    const kept: Block[] = [];
+    for (const [low, address, used] of this.#takeDirectory(list)) {
+      const fill = this.#compact(address, used, isGone);
+      const [, aboveAddress = 0, aboveFill = 0] = kept.at(-1) ?? [];
+      const joins = kept.length > 0 && (fill === 0 || aboveFill === 0 || fill + aboveFill <= blockMax / 2);
+      if (!joins) {
+        kept.push([low, address, fill]);
+        continue;
+      }
+      const postings = this.#slices.pageOf(address).subarray(offsetOf(address), offsetOf(address) + fill);
+      this.#slices.pageOf(aboveAddress).set(postings, offsetOf(aboveAddress) + aboveFill);
+      this.#slices.free(address, blockClass);
+      kept[kept.length - 1] = [low, aboveAddress, aboveFill + fill];
+    }
+    return this.#directoryOf(kept);
+  }
+
   eachRun(list: number, visit: RunVisitor): void {
     const directory = this.#slices.pageOf(list);
     for (let at = offsetOf(list) + 1, left = directory[at - 1]! >>> 1; left > 0; left--, at += blockWords) {
@@ -72,6 +91,20 @@ export class BlockLists {
 
   free(list: number): void {
     for (const [, address] of this.#takeDirectory(list)) this.#slices.free(address, blockClass);
+  }
+
+  /** Returns how many postings the block has left. */
+  #compact(address: number, fill: number, isGone: Uint8Array): number {
+    const words = this.#slices.pageOf(address);
+    const first = offsetOf(address);
+    let end = first;
+    for (let at = first; at < first + fill; at++) {
+      const posting = words[at]!;
+      words[end] = posting;
+      end += 1 - isGone[posting >>> 8]!;
+    }
+    words.fill(0, end, first + fill);
+    return end - first;
   }
 
   /** Replaces `count` blocks, from the one at this place of the directory's page, by blocks of `fill` postings. */

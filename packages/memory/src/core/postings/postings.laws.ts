@@ -172,6 +172,51 @@ test('a long list keeps its postings while its blocks are made, split, joined an
   }
 });
 
+test('a long list loses many memories at once, and then takes them again', () => {
+  const size = 12_000;
+  const range = fc.record({ from: fc.nat(size), length: fc.nat(size / 2), spares: fc.constantFrom(1, 2, 5, size) });
+  fc.assert(
+    fc.property(fc.array(range, { minLength: 1, maxLength: 3 }), (ranges) => {
+      const postings = listsOnly();
+      const all = new Uint32Array(size).map((_, ordinal) => packPosting(ordinal, 1 + (ordinal % 3)));
+      for (const posting of all) postings.append(0, posting, 10);
+      const isGone = new Uint8Array(size);
+      for (const { from, length, spares } of ranges)
+        for (let at = from; at < from + length; at++) if (at % spares !== 0) isGone[at % size] = 1;
+      const gone = [...isGone.keys()].filter((ordinal) => isGone[ordinal] === 1);
+
+      postings.removeAll(0, gone, isGone);
+
+      deepStrictEqual(
+        postings.of(0).toSorted(),
+        all.filter((_, ordinal) => isGone[ordinal] === 0),
+      );
+      for (const ordinal of gone) postings.append(0, all[ordinal]!, 10);
+      deepStrictEqual(postings.of(0).toSorted(), all);
+      strictEqual(
+        all.every((_, ordinal) => ordinal % 7 !== 0 || postings.remove(0, ordinal)),
+        true,
+      );
+    }),
+    { numRuns: cases(20) },
+  );
+});
+
+test.each([
+  { from: 0, to: 0, fills: [1_920, 1_920, 1_920, 1_920] },
+  { from: 0, to: 1_920, fills: [1_920, 1_920, 1_920] },
+  { from: 5_760, to: 7_680, fills: [1_920, 1_920, 1_920] },
+  { from: 2_432, to: 5_248, fills: [1_920, 1_024, 1_920] },
+  { from: 2_433, to: 5_248, fills: [1_920, 513, 512, 1_920] },
+])('the removal of the ordinals from $from to $to leaves no empty block, and no two that fill only half', (range) => {
+  const lists = new BlockLists(new Slices());
+  const full = lists.create(new Uint32Array(7_680).map((_, ordinal) => packPosting(ordinal, 1)));
+  const list = lists.removeAll(full, new Uint8Array(7_680).fill(1, range.from, range.to));
+  const fills: number[] = [];
+  lists.eachRun(list, (_, start, end) => fills.unshift(end - start));
+  expect(fills).toEqual(range.fills);
+});
+
 test('a full block is split, two that fill half a block are joined, and a freed list leaves its room to the next', () => {
   const slices = new Slices();
   const lists = new BlockLists(slices);

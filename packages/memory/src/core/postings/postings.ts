@@ -167,9 +167,16 @@ export class Postings implements ImagePart {
       gone += found;
     });
     if (gone === 0) return;
+    const head = 2 * term;
+    const left = this.count(term) - gone;
+    if (this.#hasBlocks(left, this.#heads[head + 1]!)) {
+      this.#heads[head + 1] = this.#blocks.removeAll(this.#heads[head + 1]!, isGone);
+      this.#heads[head] = left;
+      return;
+    }
     const postings = this.of(term).slice();
     this.#freeList(term);
-    this.#heads[2 * term] = 0;
+    this.#heads[head] = 0;
     for (const posting of postings)
       if (isGone[ordinalIn(posting)] === 0) this.append(term, posting, this.#wordCount(ordinalIn(posting)));
   }
