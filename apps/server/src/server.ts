@@ -12,7 +12,7 @@ import { machineHost, refuseToLeave } from '@engram/cluster/internal/node';
 import { namedRequestFormat } from '@engram/engine/internal/node';
 import { closeInTime, leaveCluster, machineRam, openNode, type OpenedNode } from '@engram/engine/internal/open-node';
 import { SpacePartitions } from '@engram/engine/node';
-import { formatAddress, type SpaceId } from '@engram/kernel';
+import { formatAddress, nowMs, type SpaceId } from '@engram/kernel';
 import { diskSpace } from '@engram/kernel/internal/node';
 import { CloseStack, sleep, systemClock } from '@engram/kernel/node';
 import type { Logger } from 'pino';
@@ -66,8 +66,9 @@ export function startServer(
       host,
       nodeOptions(config, { host, metrics, log, keyring, tls: certificates.nodes, tracing }),
     );
+    let stopBeganMs: number | undefined;
     stack.defer(async () => {
-      if (await closeInTime(node, graceMs)) return;
+      if (await closeInTime(node, graceMs, stopBeganMs ?? nowMs(systemClock), systemClock)) return;
       log.warn(
         { graceMs },
         'the store was not flushed in time; the next start applies the missing entries from the log',
@@ -143,6 +144,7 @@ export function startServer(
     stack.defer(async () => {
       isStopping = true;
       if (config.server.shutdown_delay_ms > 0) await sleep(systemClock, config.server.shutdown_delay_ms);
+      stopBeganMs = nowMs(systemClock);
     });
     const { closed, close } = stopOnce(stack, log);
     stopRequest.signal.addEventListener('abort', () => void close('asked over HTTP'));

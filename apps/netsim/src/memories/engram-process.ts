@@ -97,8 +97,10 @@ export class EngramProcess {
       closeHttp: async (ms: number) => void (await within(ms, Promise.allSettled(this.#requests), clock)),
       closeGrpc: (ms: number) => this.#serving!.closeGrpc(ms),
     };
+    const beganMs = nowMs(clock);
     // A process that is still starting exits at once.
-    const stopped = node && leaveCluster(node, servers, stopMs, clock).then(() => closeInTime(node, stopMs, clock));
+    const stopped =
+      node && leaveCluster(node, servers, stopMs, clock).then(() => closeInTime(node, stopMs, beganMs, clock));
     this.node = undefined;
     void Promise.resolve(stopped ?? true).then((flushed) =>
       clock.soon(() => this.#env.exit(flushed ? 'has stopped' : 'has stopped, with a store that was not flushed')),

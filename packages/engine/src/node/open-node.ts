@@ -19,7 +19,7 @@ import {
   type DataDirectory,
   type Host,
 } from '@engram/cluster/internal/node';
-import type { Clock, Log } from '@engram/kernel';
+import { nowMs, type Clock, type Log } from '@engram/kernel';
 import { guardedFiles, guardOfLock } from '@engram/kernel/internal/node';
 import { CloseStack, within } from '@engram/kernel/node';
 import type { StoreDatabase } from '@engram/memory';
@@ -246,11 +246,14 @@ export function leaveCluster(
 }
 
 /**
- * Closes the node within the second half of the time for a stop.
+ * Closes the node within the rest of the time for a stop, and at least half of it: a large segment takes seconds to write. The
+ * last tenth is left for the process to exit.
  *
+ * @param beganMs When the stop began, by the clock.
  * @returns Whether the store was flushed in time. The log has every entry either way.
  */
-export async function closeInTime(node: OpenedNode, graceMs: number, clock?: Clock): Promise<boolean> {
+export async function closeInTime(node: OpenedNode, graceMs: number, beganMs: number, clock: Clock): Promise<boolean> {
   await node.requests?.close();
-  return within(graceMs / 2, node.close(), clock);
+  const leftMs = 0.9 * graceMs - (nowMs(clock) - beganMs);
+  return within(Math.max(graceMs / 2, leftMs), node.close(), clock);
 }
