@@ -69,10 +69,7 @@ export function startServer(
     let stopBeganMs: number | undefined;
     stack.defer(async () => {
       if (await closeInTime(node, graceMs, stopBeganMs ?? nowMs(systemClock), systemClock)) return;
-      log.warn(
-        { graceMs },
-        'the store was not flushed in time; the next start applies the missing entries from the log',
-      );
+      log.warn({ graceMs }, 'the store was not flushed in time; the next start recovers from the log');
     });
     const { engine, membership, replicated } = node;
     const { nodeId, dataDirectory } = engine;
