@@ -98,7 +98,7 @@ async function runMix({ cluster, directories, mix }: Loaded, perSecond: number):
   const run: Minute[] = [];
   const row = (...cells: readonly (string | number)[]): void =>
     console.log(cells.map((cell) => `${typeof cell === 'number' ? Math.round(cell) : cell}`.padStart(10)).join(''));
-  row('minute', 'keys', 'p99 ms', 'CPU µs', 'RAM MB', 'disk MB', 'failures');
+  row('minute', 'keys', 'p99 ms', 'CPU µs', 'client µs', 'RAM MB', 'disk MB', 'failures');
   await holdRate({
     nodes: cluster.servers.map(({ url, pid }, at) => ({ url, pid, directory: directories[at]! })),
     mix,
@@ -108,7 +108,8 @@ async function runMix({ cluster, directories, mix }: Loaded, perSecond: number):
     onMinute(minute) {
       const failures = [...minute.failures].map(([code, count]) => ` ${count} ${code}`).join(',');
       const sizes = [minute.ramBytes / 1e6, minute.diskBytes / 1e6];
-      row(run.push(minute), minute.keys, p99Of([minute]), microsOf([minute]), ...sizes, failures);
+      const micros = [microsOf([minute]), clientMicrosOf([minute])];
+      row(run.push(minute), minute.keys, p99Of([minute]), ...micros, ...sizes, failures);
     },
   });
   return run;
@@ -125,6 +126,7 @@ function findingsOf(run: readonly Minute[]): Finding[] {
     { label: 'p99 of the whole run', value: p99Of(run), unit: 'ms' },
     ratioOf('p99, late ÷ early', [p99Of(late)], [p99Of(early)], 'ms', { atMost: 1.25 }),
     ratioOf('CPU per request, late ÷ early', [microsOf(late)], [microsOf(early)], 'µs', { atMost: 1.25 }),
+    ratioOf('the same for the client', [clientMicrosOf(late)], [clientMicrosOf(early)], 'µs'),
   ];
 }
 
@@ -157,6 +159,10 @@ async function readAndRecall(url: string): Promise<void> {
 
 function microsOf(run: readonly Minute[]): number {
   return (1e6 * sumOf(run, ({ cpuSeconds }) => cpuSeconds)) / requestsOf(run);
+}
+
+function clientMicrosOf(run: readonly Minute[]): number {
+  return (1e6 * sumOf(run, ({ clientCpuSeconds }) => clientCpuSeconds)) / requestsOf(run);
 }
 
 function requestsOf(run: readonly Minute[]): number {

@@ -18,6 +18,8 @@ export interface Minute {
   readonly failures: ReadonlyMap<string, number>;
   /** Of all nodes. */
   readonly cpuSeconds: number;
+  /** Its work is the same in every minute, so it shows when the machine changes speed. */
+  readonly clientCpuSeconds: number;
   readonly keys: number;
   /** Of the largest node, without mapped files. */
   readonly ramBytes: number;
@@ -52,20 +54,24 @@ export async function holdRate({ nodes, mix, perSecond, minutes, connections, on
   const perMinute = 60 * perSecond;
   const cpuSeconds = (): number => nodes.reduce((sum, node) => sum + usedSeconds(node), 0);
   let cpuBefore = cpuSeconds();
+  let clientBefore = process.cpuUsage();
   let latenciesMs = new Float32Array(perMinute);
   let failures = new Map<string, number>();
   let ended = 0;
   const endMinute = (): void => {
     const cpuNow = cpuSeconds();
+    const client = process.cpuUsage(clientBefore);
     onMinute({
       latenciesMs,
       failures,
       cpuSeconds: cpuNow - cpuBefore,
+      clientCpuSeconds: (client.user + client.system) / 1e6,
       keys: mix.written,
       ramBytes: Math.max(...nodes.map(({ pid }) => residentBytes(pid)).map((ram) => ram.anonymous ?? ram.total)),
       diskBytes: Math.max(...nodes.map(({ directory }) => diskBytesOfRunning(directory))),
     });
     cpuBefore = cpuNow;
+    clientBefore = process.cpuUsage();
     latenciesMs = new Float32Array(perMinute);
     failures = new Map();
     ended = 0;
