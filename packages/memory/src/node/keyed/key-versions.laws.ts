@@ -108,3 +108,28 @@ test('keys outlast a restart from a segment, and a full store still replaces the
   expect(['k0', 'k1', 'k2'].map((key) => memories.getByKey(key).content)).toEqual(['again', 'changed', 'value 602']);
   expect(memories.list({ limit: 1_000 }).memories).toHaveLength(600);
 });
+
+test('more keys than stay unpacked outlast a restart, forgotten ones included @slow', async () => {
+  const tables = new SimulatedTables();
+  const database = () => simulatedDatabase(tables, { clock: systemClock, commitMs: () => 0 });
+  const open = () => openMemoryStore({ directory: 'unused', database: database() });
+  const slots = Array.from({ length: 70_000 }, (_, key) => slotOfKey(`k${key}`));
+  const ids = slots.map((each) => nextVersion(each, undefined, 1, 1n));
+  const isForgotten = (at) => at % 100 === 0;
+  const stored = (id) => ({
+    kind: 'store',
+    memory: { space, id, content: 'tea', tags: [], confidence: 1, whenMs: 1, storedAtMs: 1 },
+  });
+  let store = await open();
+  onTestFinished(() => store.close());
+  store.merge(ids.map((id, at) => (isForgotten(at) ? { kind: 'forget', space, id, atMs: 1 } : stored(id))));
+
+  store = await store.close().then(open);
+
+  deepStrictEqual(
+    slots.map((each) => store.held.lookup(space, each).memory?.id),
+    ids.map((id, at) => (isForgotten(at) ? undefined : id)),
+  );
+  store.merge(slots.map((each, at) => stored(nextVersion(each, ids[at], 1, 2n))));
+  expect(store.space(space)).toMatchObject({ memories: ids.length, forgotten: 0 });
+});

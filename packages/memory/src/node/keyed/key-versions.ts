@@ -65,6 +65,21 @@ export class KeyVersions {
     return earlier;
   }
 
+  /**
+   * For a start, which reads every key: packs a new one at once, with this version as the latest and the shown one. Returns false,
+   * without a change, if `advance` has to take the version.
+   */
+  addUnused(version: MemoryId): boolean {
+    if (this.#packed === undefined || !isVersion(version)) return false;
+    const slot = slotOf(version);
+    if (this.#slots.has(slot) || this.#packed.has(slot)) return false;
+    const versions = { latest: version, shown: version, summarized: undefined, bytes: 0, fingerprint: 0 };
+    if (!this.#pack(slot, versions)) return false;
+    this.#lastAsked = undefined;
+    this.#size++;
+    return true;
+  }
+
   /** Spares the next put from reading this record. Must be called for each memory that is stored. */
   summarize(memory: Memory, bytes: number, fingerprint: number): void {
     const versions = isVersion(memory.id) ? this.#find(memory.id) : undefined;

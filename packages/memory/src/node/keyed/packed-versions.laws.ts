@@ -40,6 +40,24 @@ test('keys that are packed and unpacked all the time answer as those that never 
   fc.assert(property, { numRuns: cases(50) });
 });
 
+test('a start that packs new keys at once knows what one knows that advances each', () => {
+  const step = fc.record({ key: fc.nat(7), stamp: fc.nat(20), asked: fc.nat(8) });
+  let packed = 0;
+  const property = fc.property(fc.array(step, { minLength: 20, maxLength: 40 }), (steps) => {
+    const [few, all] = [new KeyVersions(2), new KeyVersions()];
+    for (const { key, stamp, asked } of steps) {
+      const [id, slot] = [versionOf(key, stamp), slotOfKey(`k${asked}`)];
+      const earlier = put(all, id);
+      expect(few.addUnused(slot)).toBe(false);
+      if (few.addUnused(id)) packed++;
+      else deepStrictEqual(put(few, id), earlier);
+      deepStrictEqual([few.latest(slot), few.shown(slot), few.size], [all.latest(slot), all.shown(slot), all.size]);
+    }
+  });
+  fc.assert(property, { numRuns: cases(50) });
+  expect(packed).toBeGreaterThan(0);
+});
+
 test('keys fill several pages, and those that find no RAM there are kept all the same', () => {
   const keys = new KeyVersions(2);
   const ids = Array.from({ length: 9_000 }, (_, key) => versionOf(key, key));

@@ -29,6 +29,10 @@ export class PackedVersions {
   readonly #pages: Buffer[] = [];
   #rowsEnd = 0;
 
+  has(slot: MemoryId): boolean {
+    return this.#rows.find(slot) !== undefined;
+  }
+
   get(slot: MemoryId): Versions | undefined {
     const row = this.#rows.find(slot);
     if (row === undefined) return undefined;
