@@ -66,8 +66,8 @@ export class KeyVersions {
   }
 
   /**
-   * For a start, which reads every key: packs a new one at once, with this version as the latest and the shown one. Returns false,
-   * without a change, if `advance` has to take the version.
+   * For a start, which reads every key and holds no version: packs a new key at once, with this version as the latest and the shown
+   * one. Returns false, without a change, if `advance` has to take the version.
    */
   addUnused(version: MemoryId): boolean {
     if (this.#packed === undefined || !isVersion(version)) return false;
