@@ -19,7 +19,7 @@ if (isAbsolute(process.env.npm_package_resolved ?? '') || process.argv[2] === '-
   npm('run build');
 
   const { tsImport } = await import('tsx/esm/api');
-  const copier = pathToFileURL(join(root, 'packages/cli/src/setup/copy-program.ts'));
+  const copier = pathToFileURL(join(root, 'packages/agents/src/setup/copy-program.ts'));
   const { copyPackages, programPackages } = await tsImport(copier.href, import.meta.url);
   rmSync(join(root, 'dist'), { recursive: true, force: true });
   await copyPackages(programPackages(join(root, 'apps/server')), join(root, 'dist'));

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import type { ServerMetrics } from '@engram/api/metrics';
 import type { Tracing } from '@engram/api/tracing';
-import { version } from '@engram/api/version';
+import { version } from '@engram/common/version';
 import type { Config } from '@engram/cli/config';
 import type { ClusterKeyring } from '@engram/cluster';
 import type { MembershipSettings, NodeSettings } from '@engram/cluster/internal/membership';

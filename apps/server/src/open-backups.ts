@@ -1,4 +1,4 @@
-import { version } from '@engram/api/version';
+import { version } from '@engram/common/version';
 import {
   agreedRecord,
   Backups,

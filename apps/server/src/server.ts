@@ -5,7 +5,7 @@ import { ServerMetrics } from '@engram/api/metrics';
 import { openModels } from '@engram/api/models';
 import { NodeCertificates } from '@engram/api/tls';
 import { openTracing } from '@engram/api/tracing';
-import { version } from '@engram/api/version';
+import { version } from '@engram/common/version';
 import type { RunningServer } from '@engram/cli/commands';
 import { callable, exposedKeys, fromHere, onHostOf, type Config, type LoadedConfig } from '@engram/cli/config';
 import { machineHost, refuseToLeave } from '@engram/cluster/internal/node';

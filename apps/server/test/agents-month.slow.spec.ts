@@ -1,8 +1,8 @@
-import { memoriesOf } from '@engram/api/mcp/memories-of';
+import { memoriesOf } from '@engram/agents/mcp/memories-of';
 import { Random } from '@engram/kernel';
 import { onTestFinished, test } from 'vitest';
 import { nightly, seeds } from '../../../tools/testing/test-tier.js';
-import { clientMemories } from '@engram/api/mcp';
+import { clientMemories } from '@engram/agents/mcp';
 import { playMonth } from './agents-month.js';
 import { startNotesLab } from './notes-lab.js';
 

@@ -5,11 +5,11 @@
  * - the present value of each fact is recalled and opens sessions, and no earlier value does;
  * - nothing has changed that the step did not name or derive.
  */
-import { memoryTools } from '@engram/api/mcp';
+import { memoryTools } from '@engram/agents/mcp';
 import { Random } from '@engram/kernel';
 import { Client, InMemoryTransport } from '@modelcontextprotocol/client';
 import { expect, onTestFinished } from 'vitest';
-import { notesAbout } from '@engram/cli/commands/agents/project-notes';
+import { notesAbout } from '@engram/agents/hooks/project-notes';
 
 type Memories = Parameters<typeof memoryTools>[0];
 

@@ -1,5 +1,5 @@
 /** `engram forget` by id and by key, and the dry runs of the route and the client. */
-import { movedIdOf } from '@engram/api/derived-memories';
+import { movedIdOf } from '@engram/agents/derived-memories';
 import { quickFetch } from '@engram/api/test/quick-tier';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startNotesLab, type NotesLab } from './notes-lab.js';

@@ -6,13 +6,13 @@ import { pathToFileURL } from 'node:url';
 import { Client, InMemoryTransport } from '@modelcontextprotocol/client';
 import { pino } from 'pino';
 import { EngramClient } from '@engram/client';
-import { clientMemories, memoryTools } from '@engram/api/mcp';
+import { clientMemories, memoryTools } from '@engram/agents/mcp';
 import { projectOfAgent } from '@engram/cli/agents';
 import { resolveConfig } from '@engram/cli/config';
 import { run, type FakeCliOptions } from '@engram/cli/test/fake-cli';
 import { startServer } from '../src/server.js';
 import { quickFetch } from '@engram/api/test/quick-tier';
-import { localZone } from '@engram/api/zones';
+import { localZone } from '@engram/common/zones';
 
 export type NotesLab = Awaited<ReturnType<typeof startNotesLab>>;
 

@@ -1,7 +1,7 @@
 /** What crosses between checkouts that are copied, cloned, moved, merged and split. */
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { projectMetadata } from '@engram/api/origins';
+import { projectMetadata } from '@engram/agents/origins';
 import { projectOfAgent } from '@engram/cli/agents';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { someOf } from '../../../tools/testing/test-tier.js';

@@ -1,6 +1,6 @@
 /** Delete a space, or forget those of its memories that have a tag. Both count first, and ask. */
 import { useState } from 'preact/hooks';
-import { optOutsIn } from '../src/opt-outs.js';
+import { optOutsIn } from '@engram/agents/opt-outs';
 import { Button, counted, focused, LinkButton, Problem } from './common.js';
 import { memory as node } from './node.js';
 import { errorOf } from './state.js';

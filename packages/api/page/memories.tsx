@@ -2,7 +2,7 @@
 import type { Space, StoredMemory } from '@engram/client';
 import { pinnedTag } from '@engram/memory/internal/choices';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { originKeys, projectMetadata } from '../src/origins.js';
+import { originKeys, projectMetadata } from '@engram/agents/origins';
 import { Button, counted, focused, LinkButton, Problem } from './common.js';
 import { Erase } from './erase.js';
 import { Hit } from './hit.js';

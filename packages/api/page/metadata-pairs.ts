@@ -1,4 +1,4 @@
-import { ownMetadataOf, type Copy } from '../src/repeats/copies.js';
+import { ownMetadataOf, type Copy } from '@engram/agents/repeats/copies';
 
 export interface Pair {
   readonly key: string;

@@ -1,8 +1,8 @@
 /** The node that served this page, and the key with which it is asked. */
 import { EngramClient, EngramError, type EngramClientOptions } from '@engram/client';
 import type { Wire } from '../src/http/types.js';
-import { rememberOnce, type RememberOnce } from '../src/remember-once.js';
-import type { MemoryReads } from '../src/repeats/search.js';
+import { rememberOnce, type RememberOnce } from '@engram/agents/remember-once';
+import type { MemoryReads } from '@engram/agents/repeats/search';
 
 const keyName = 'engram-key';
 

@@ -2,14 +2,14 @@
 import { EngramError, type Memory } from '@engram/client';
 import { metadataKeys, pinnedTag } from '@engram/memory/internal/choices';
 import { expiryOf } from '@engram/memory/internal/core';
-import { earlierVersionsOf, inheritedMetadata, isPinOf } from '../src/corrections.js';
+import { earlierVersionsOf, inheritedMetadata, isPinOf } from '@engram/agents/corrections';
 import type { Wire } from '../src/http/types.js';
-import { optOutPrefix } from '../src/opt-outs.js';
-import { factsOf, laterValueOf, nextGenerationOf, originKeys, unpinnedIdOf } from '../src/origins.js';
-import type { Target } from '../src/present-version.js';
-import type { Copy } from '../src/repeats/copies.js';
-import { withRepeats } from '../src/repeats/repeated-versions.js';
-import { exchangesStating } from '../src/stating-exchanges.js';
+import { optOutPrefix } from '@engram/agents/opt-outs';
+import { factsOf, laterValueOf, nextGenerationOf, originKeys, unpinnedIdOf } from '@engram/agents/origins';
+import type { Target } from '@engram/agents/present-version';
+import type { Copy } from '@engram/agents/repeats/copies';
+import { withRepeats } from '@engram/agents/repeats/repeated-versions';
+import { exchangesStating } from '@engram/agents/stating-exchanges';
 import { ask, memory as node, readsOf, remember } from './node.js';
 import { storeVersion } from './versions.js';
 

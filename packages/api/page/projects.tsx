@@ -1,6 +1,6 @@
 /** The projects that memories belong to, and the choice of one. */
 import { EngramError, type Cue, type Memory } from '@engram/client';
-import { originKeys, personal } from '../src/origins.js';
+import { originKeys, personal } from '@engram/agents/origins';
 import { memory as node } from './node.js';
 
 export interface Project {

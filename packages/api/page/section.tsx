@@ -1,9 +1,9 @@
 /** An imported note among its neighbours, in the order of their file. */
 import type { Memory } from '@engram/client';
 import { useState } from 'preact/hooks';
-import { earlierVersionsOf } from '../src/corrections.js';
-import { listAround } from '../src/mcp/ordered-list.js';
-import { filePrefixIn } from '../src/origins.js';
+import { earlierVersionsOf } from '@engram/agents/corrections';
+import { listAround } from '@engram/agents/mcp/ordered-list';
+import { filePrefixIn } from '@engram/agents/origins';
 import { LinkButton, Problem } from './common.js';
 import { headingsOf } from './content.js';
 import { memory as node } from './node.js';

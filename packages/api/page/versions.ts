@@ -1,8 +1,8 @@
 /** Stores the next version of a memory that the page shows. The page may be older than the memory's present version. */
 import { EngramError, type Memory } from '@engram/client';
 import { metadataKeys } from '@engram/memory/internal/choices';
-import { inheritedMetadata } from '../src/corrections.js';
-import { correctPresentVersion, type Correction, type Target } from '../src/present-version.js';
+import { inheritedMetadata } from '@engram/agents/corrections';
+import { correctPresentVersion, type Correction, type Target } from '@engram/agents/present-version';
 import { readsOf, remember } from './node.js';
 
 export function correctText(shown: Memory, content: string): Promise<void> {

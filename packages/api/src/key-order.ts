@@ -10,7 +10,7 @@ import { hasKey, refusal, slotWrittenBy, type BatchResult, type MemoryDraft } fr
 import { EngramError } from '@engram/kernel';
 import { LongWork } from '@engram/kernel/internal/node';
 import { completeDraft, isLater, supersededBy, versionBefore, versionZero } from '@engram/memory/internal/node';
-import { groupBy } from './group-by.js';
+import { groupBy } from '@engram/common/group-by';
 
 /** An item that can be passed to the engine, or the reason why it cannot. */
 export type Checked = { readonly draft: MemoryDraft } | { readonly error: EngramError };

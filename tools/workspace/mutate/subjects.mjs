@@ -44,7 +44,8 @@ export const subjects = {
   commands: [
     'cli/src/commands/memories/{erase,filters,forget,purge}.ts',
     'cli/src/commands/repair/{recover,recover-files,wal-salvage}.ts',
-    'cli/src/commands/{backups/backup,backups/restore,import/notes-plan,import/store-notes}.ts',
+    'cli/src/commands/backups/{backup,restore}.ts',
+    'import/src/{notes-plan,store-notes}.ts',
   ],
   backup: [
     'backup/src/{backups,backup-shelf,log-archive,restore-fence,restore-plan,restores,s3-place,take-snapshot}.ts',

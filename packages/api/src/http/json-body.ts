@@ -2,7 +2,7 @@ import { isAscii, isUtf8, transcode } from 'node:buffer';
 import { EngramError } from '@engram/kernel';
 import { describeValue } from '@engram/kernel/internal/core';
 import { LongWork } from '@engram/kernel/internal/node';
-import { quoteRoundedIntegers, refuseRoundedIntegers } from '../exact-json.js';
+import { quoteRoundedIntegers, refuseRoundedIntegers } from '@engram/common/exact-json';
 import { JsonScan, jsonLevelsMax } from './json-scan.js';
 
 /** The byte order mark. RFC 8259 allows a parser to ignore it, and Windows tools often write it. */

@@ -52,7 +52,7 @@ import { allSchemas, resources } from './resources.js';
 import { begunOf } from './short-path/begun.js';
 import { addShortPath, type FailedRequest } from './short-path/routes.js';
 import { isVerbose } from '../verbose.js';
-import { jsonOf } from '../well-formed-json.js';
+import { jsonOf } from '@engram/common/well-formed-json';
 import type { Backups, Restores } from '@engram/backup/node';
 import type { ClientTls } from '../tls/client-tls.js';
 import type { Tracing } from '../tracing/tracing.js';

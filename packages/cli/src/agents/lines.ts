@@ -4,10 +4,10 @@ import { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseJSONRPCMessage, type RequestId } from '@modelcontextprotocol/server';
 import { StdioServerTransport } from '@modelcontextprotocol/server/stdio';
-import { parseKeepingIntegers } from '@engram/api/exact-json';
-import { splitLines } from '../split-lines.js';
-import { wellFormedJson } from '@engram/api/well-formed-json';
-import { noBatches, rpcErrorCodes, withObjectArguments } from '@engram/api/mcp';
+import { parseKeepingIntegers } from '@engram/common/exact-json';
+import { splitLines } from '@engram/common/split-lines';
+import { wellFormedJson } from '@engram/common/well-formed-json';
+import { noBatches, rpcErrorCodes, withObjectArguments } from '@engram/agents/mcp';
 
 /** What a node accepts by default. */
 const messageBytesMax = 4 * 1_048_576;

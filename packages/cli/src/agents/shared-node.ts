@@ -6,7 +6,7 @@ import { unlessAborted } from '@engram/kernel/internal/node';
 import { identityOf, isOwn, isSameDirectory, readLocalAccess, type LocalAccess } from '@engram/api/access/local-access';
 import { modelRoles, noModel } from '@engram/api/models/model-names';
 import type { Wire } from '@engram/api/http/types';
-import { isOlder, version } from '@engram/api/version';
+import { isOlder, version } from '@engram/common/version';
 import { writeNote, type Settings } from './noted-models.js';
 import { runNode, thisProgram, type NodeProcessOptions } from './node-process.js';
 import { ownCertificateFile } from './own-certificate.js';

@@ -1,6 +1,6 @@
 /** Reads the result of `engram bench --json`. */
 import { readFile } from 'node:fs/promises';
-import { UsageError } from '../commands/output/failures.js';
+import { UsageError } from '@engram/common/usage-error';
 import { slownessOf } from './plan.js';
 
 interface Requests {

@@ -1,4 +1,5 @@
-export { ApiClient } from './connection/api-client.js';
-export { exitCodes, Interrupted, type Cli } from './cli.js';
+export { ApiClient } from '@engram/api/client/api-client';
+export { exitCodes, Interrupted } from '@engram/common/terminal';
+export type { Cli } from './cli.js';
 export { runCli } from './program.js';
 export type { RunningServer } from './server/started-server.js';

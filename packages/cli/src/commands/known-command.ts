@@ -1,6 +1,6 @@
 import { nearest } from '@engram/kernel/internal/core';
 import type { Command } from 'commander';
-import { UsageError } from './output/failures.js';
+import { UsageError } from '@engram/common/usage-error';
 
 /** Command names of other databases, with the equivalent here. */
 const known: Readonly<Record<string, string>> = {

@@ -1,6 +1,6 @@
 /** Commands read and print times in the zone of this machine. What they print can be given back to them. */
 import { parseRfc3339 } from '@engram/kernel/internal/core';
-import { dateAsTimestamp, formatIn, localZone, timestampOf, type Zone } from '@engram/api/zones';
+import { dateAsTimestamp, formatIn, localZone, timestampOf, type Zone } from '@engram/common/zones';
 import { InvalidArgumentError } from 'commander';
 
 const clockTime = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d(?:\.\d+)?)?(Z|[+-]\d\d:\d\d)?$/i;

@@ -1,8 +1,9 @@
 import { Command } from 'commander';
-import { version } from '@engram/api/version';
-import { exitCodes, type Cli } from './cli.js';
+import { version } from '@engram/common/version';
+import { exitCodes } from '@engram/common/terminal';
+import type { Cli } from './cli.js';
 import { reportFailure } from './output/failures.js';
-import { expandPaths, withHomeExpanded } from './home-paths.js';
+import { expandPaths, withHomeExpanded } from '@engram/common/home-paths';
 import { requireKnownCommand } from './known-command.js';
 
 /** Runs one of the commands that `build` declares, and returns the exit code. Never throws. */

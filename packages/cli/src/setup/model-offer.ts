@@ -1,7 +1,8 @@
 import type { ModelNames } from '@engram/api/models/model-names';
 import { thisProgram } from '../agents/node-process.js';
-import { print, type Cli } from '../commands/cli.js';
-import type { Questions } from './questions.js';
+import { print } from '@engram/common/terminal';
+import type { Cli } from '../commands/cli.js';
+import type { Questions } from '@engram/agents/setup/questions';
 
 /** The models that measure best. The figures are those of docs/recall-quality.md. */
 const offer = `Engram finds memories by their words. A small local model, e5, also finds

@@ -1,7 +1,7 @@
 import type { BatchResult } from '@engram/engine/internal/node';
 import { errorFields } from '../errors.js';
 import { durabilityFields } from '../memories/fields.js';
-import { formatTimestamp } from '../rfc3339.js';
+import { formatTimestamp } from '@engram/common/rfc3339';
 import type { Wire } from '../types.js';
 
 /** The result of one batch item, without its content, which the client already has. */

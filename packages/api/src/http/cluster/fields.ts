@@ -11,7 +11,7 @@ import { clusterProblems, clusterWarnings } from '../../health/conditions.js';
 import { clusterSummaryOf } from '../../health/node-health.js';
 import { nodesWithoutRoom } from '../../health/room.js';
 import { filterInTurns } from '../long-lists.js';
-import { formatTimestamp } from '../rfc3339.js';
+import { formatTimestamp } from '@engram/common/rfc3339';
 import type { ClusterSummary } from './schemas.js';
 import type * as schemas from './schemas.js';
 

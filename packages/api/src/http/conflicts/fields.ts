@@ -1,7 +1,7 @@
 import type { Conflict } from '@engram/memory';
 import type { Static } from 'typebox';
 import { memoryFields } from '../memories/fields.js';
-import { formatTimestamp } from '../rfc3339.js';
+import { formatTimestamp } from '@engram/common/rfc3339';
 import type * as schemas from './schemas.js';
 
 export function conflictFields({ memory, others, decision }: Conflict): Static<typeof schemas.Conflict> {

@@ -3,7 +3,7 @@ import { operationsAlone } from '@engram/engine/internal/node';
 import { parseSpaceId, type SpaceId } from '@engram/kernel';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { httpNode, type HttpNode } from '../../../test/http-node.js';
-import { originKeys } from '../../origins.js';
+import { originKeys } from '@engram/agents/origins';
 
 const [content, expires] = ['Deploys go through the blue pipeline', '2999-01-01T00:00:00Z'];
 let node: HttpNode;

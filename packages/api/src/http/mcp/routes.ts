@@ -3,9 +3,9 @@ import { turnForShortWork } from '@engram/kernel/internal/node';
 import type { createMcpHandler } from '@modelcontextprotocol/server';
 import type { FastifyRequest } from 'fastify';
 import { Type, type Static } from 'typebox';
-import type { Caller } from '../../mcp/memory-tools.js';
-import { noBatches, rpcErrorCodes, withObjectArguments } from '../../mcp/messages.js';
-import { wellFormedJson } from '../../well-formed-json.js';
+import type { Caller } from '@engram/agents/mcp/memory-tools';
+import { noBatches, rpcErrorCodes, withObjectArguments } from '@engram/agents/mcp/messages';
+import { wellFormedJson } from '@engram/common/well-formed-json';
 import { callerOf } from '../caller.js';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { spaceOfRequest } from '../fields.js';
@@ -167,8 +167,8 @@ function mcpRoute(server: HttpServer, context: RouteContext): void {
 async function handlers(context: RouteContext): Promise<HandlerFor> {
   const [{ createMcpHandler }, { memoryTools }, { memoriesOf }] = await Promise.all([
     import('@modelcontextprotocol/server'),
-    import('../../mcp/memory-tools.js'),
-    import('../../mcp/memories-of.js'),
+    import('@engram/agents/mcp/memory-tools'),
+    import('@engram/agents/mcp/memories-of'),
   ]);
   // The tools announce no changes, so the SDK ends a subscription at once, and each response can be read whole.
   return (request, { space, ...options }, signal) =>

@@ -3,7 +3,7 @@ import { parseMemoryId, type SpaceId } from '@engram/kernel';
 import type { Memory, MemoryFilter } from '@engram/memory';
 import { metadataWithKey } from '@engram/memory/internal/node';
 import { parseMatch, parseMetadataFilter } from '../../metadata-filter.js';
-import { formatTimestamp, parseTimestamp } from '../rfc3339.js';
+import { formatTimestamp, parseTimestamp } from '@engram/common/rfc3339';
 import type { Wire } from '../types.js';
 
 type FilterQuery = Pick<Wire<'ListQuery'>, 'after' | 'before' | 'metadata' | 'match'>;

@@ -2,7 +2,7 @@
 import { EngramClient, type Memory } from '@engram/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { RoutedNodes } from '../../../test/routed-nodes.js';
-import { inheritedMetadata } from '../../corrections.js';
+import { inheritedMetadata } from '@engram/agents/corrections';
 import { quickFetch } from '../../../test/quick-tier.js';
 
 let nodes: RoutedNodes;

@@ -1,7 +1,7 @@
 import { parseMemoryId } from '@engram/kernel';
 import { listRange, withCondition } from '@engram/memory/internal/node';
 import { Type } from 'typebox';
-import { historyOf, versionsMax } from '../../history.js';
+import { historyOf, versionsMax } from '@engram/agents/history';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { spaceOf, writeOptionsOf } from '../fields.js';
 import { measured, tellDoubt, tellPrimaries, tellSession, writeErrors } from '../route-helpers.js';

@@ -7,7 +7,7 @@ import { notAdmitted, type OperationName, type RequestQueues } from '@engram/eng
 import type { Log } from '@engram/kernel';
 import { requestIdHeader } from '@engram/rpc/internal/headers';
 import type { FastifyReply, RouteOptions } from 'fastify';
-import { jsonOf } from '../../well-formed-json.js';
+import { jsonOf } from '@engram/common/well-formed-json';
 import { largeAnswerBytes, type Admission } from '../admission.js';
 import { hasBody, kindOf } from '../bodies.js';
 import { checkedRoute, passesAll, type RequestCheck } from '../checks.js';

@@ -2,7 +2,7 @@ import { placementOf, type PlacementView } from '@engram/cluster/internal/node';
 import type { AgedPattern, SpaceList } from '@engram/engine';
 import { parseDuration } from '@engram/kernel';
 import type { SpacePolicy, SpaceSummary } from '@engram/memory';
-import { formatTimestamp } from '../rfc3339.js';
+import { formatTimestamp } from '@engram/common/rfc3339';
 import type { Wire } from '../types.js';
 
 export function policyOf({ ack, partition_policy, ttl }: Wire<'SpacePolicy'>): SpacePolicy {

@@ -1,7 +1,7 @@
 import { parseSpaceId } from '@engram/kernel';
 import type { SpaceSummary } from '@engram/memory';
 import { Type } from 'typebox';
-import { samplesOf } from '../../pattern-samples.js';
+import { samplesOf } from '@engram/agents/pattern-samples';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
 import { spaceOf } from '../fields.js';

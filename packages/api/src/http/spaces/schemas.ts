@@ -1,6 +1,6 @@
 import { ackLevels, partitionPolicies } from '@engram/memory';
 import { Type } from 'typebox';
-import { samplesMax } from '../../pattern-samples.js';
+import { samplesMax } from '@engram/agents/pattern-samples';
 import { Durability } from '../memories/schemas.js';
 import { closed, limitOf, oneOf, partialField, ref, Space, SpaceQuery, Time, Unit } from '../schemas.js';
 

@@ -3,7 +3,7 @@ import type { PlacementView } from '@engram/cluster/internal/node';
 import type { EngineStatus } from '@engram/engine/internal/node';
 import { durabilityOf, nodeHealthOf } from '../../health/node-health.js';
 import { clusterSummaryFields } from '../cluster/fields.js';
-import { formatTimestamp } from '../rfc3339.js';
+import { formatTimestamp } from '@engram/common/rfc3339';
 import type { Wire } from '../types.js';
 
 export function healthFields(

@@ -3,11 +3,12 @@ import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expandHome } from '@engram/kernel/internal/node';
 import type { Command } from 'commander';
-import { exitCodes, print, type Cli } from '../cli.js';
-import type { RemoteOptions } from '../connection/remote.js';
-import { cacheDirectory, homeOf, userDirectory } from '../home-paths.js';
-import { UsageError } from '../output/failures.js';
-import { readHookInput } from './hook-input.js';
+import { exitCodes, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
+import { cacheDirectory, homeOf, userDirectory } from '@engram/common/home-paths';
+import { UsageError } from '@engram/common/usage-error';
+import { readHookInput } from '@engram/agents/hooks/hook-input';
 
 interface CaptureOptions extends Pick<RemoteOptions, 'url' | 'apiKeyFile' | 'ca' | 'dataDir'> {
   readonly space?: string;

@@ -1,8 +1,9 @@
 import type { Wire } from '@engram/api/http/types';
-import { exitCodes, print, type Cli } from '../cli.js';
-import type { ApiClient } from '../connection/api-client.js';
+import { exitCodes, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import type { ApiClient } from '@engram/api/client/api-client';
 import { everyMemory, spacesToRead } from '../memories/every-memory.js';
-import { describeMissing } from '../output/missing.js';
+import { describeMissing } from '@engram/common/missing';
 
 /** Visits the memories of one space, or of all. Reports what could not be read, and returns the exit code. */
 export async function eachMemory(

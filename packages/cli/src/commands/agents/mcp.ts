@@ -4,10 +4,10 @@ import { parseSpaceId } from '@engram/kernel';
 import { anywhere, type ModelNames } from '@engram/api/models/model-names';
 import { settingNames, type Settings } from '../../agents/noted-models.js';
 import type { Cli } from '../cli.js';
-import { UsageError } from '../output/failures.js';
+import { UsageError } from '@engram/common/usage-error';
 import { withModelOptions } from '../server/fetch-models.js';
-import { userDirectory } from '../home-paths.js';
-import { projectOfAgent } from './project.js';
+import { userDirectory } from '@engram/common/home-paths';
+import { projectOfAgent } from '@engram/agents/projects/project';
 
 interface McpOptions extends ModelNames {
   readonly url?: string;

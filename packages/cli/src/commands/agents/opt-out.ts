@@ -13,19 +13,20 @@ import {
   optOutsIn,
   ownMarksOf,
   spaceOfOptOuts,
-} from '@engram/api/opt-outs';
-import { originKeys, personal, projectMetadata, type Project } from '@engram/api/origins';
-import { folded } from '@engram/api/repeats';
-import { exitCodes, harmless, jsonText, print, type Cli } from '../cli.js';
-import type { ApiClient } from '../connection/api-client.js';
-import type { RemoteOptions } from '../connection/remote.js';
-import { homeOf } from '../home-paths.js';
+} from '@engram/agents/opt-outs';
+import { originKeys, personal, projectMetadata, type Project } from '@engram/agents/origins';
+import { folded } from '@engram/agents/repeats';
+import { exitCodes, harmless, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import type { ApiClient } from '@engram/api/client/api-client';
+import type { RemoteOptions } from '@engram/common/remote-options';
+import { homeOf } from '@engram/common/home-paths';
 import { withNode } from '../import/node.js';
-import { isAbsent } from '../import/tombstones.js';
-import { UsageError } from '../output/failures.js';
+import { isAbsent } from '@engram/import/tombstones';
+import { UsageError } from '@engram/common/usage-error';
 import { eachMemory } from './each-memory.js';
-import { pagesOf } from './node-search.js';
-import { directoryOfClient, projectOf, type Repository } from './project.js';
+import { pagesOf } from '@engram/api/client/node-search';
+import { directoryOfClient, projectOf, type Repository } from '@engram/agents/projects/project';
 
 type Options = RemoteOptions & { readonly space?: string };
 

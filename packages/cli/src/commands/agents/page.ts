@@ -1,8 +1,9 @@
 import { once } from 'node:events';
 import { stat } from 'node:fs/promises';
 import type { Command } from 'commander';
-import { print, type Cli } from '../cli.js';
-import { userDirectory } from '../home-paths.js';
+import { print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import { userDirectory } from '@engram/common/home-paths';
 
 const startMs = 30_000;
 

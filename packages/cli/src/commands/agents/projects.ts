@@ -1,16 +1,18 @@
 import type { Command } from 'commander';
 import { metadataKeys } from '@engram/memory/internal/choices';
 import type { Wire } from '@engram/api/http/types';
-import { isStoredBy, originKeys, personal } from '@engram/api/origins';
-import { jsonText, print, type Cli } from '../cli.js';
-import type { ApiClient } from '../connection/api-client.js';
-import { withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
+import { isStoredBy, originKeys, personal } from '@engram/agents/origins';
+import { jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import type { ApiClient } from '@engram/api/client/api-client';
+import { withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
 import { defaultCommand } from '../default-command.js';
-import { homeOf } from '../home-paths.js';
-import { UsageError } from '../output/failures.js';
-import { oneLine, renderTable } from '../output/tables.js';
-import { isProjectId, recordedIds, recordedMax, setMerged } from './checkout-record.js';
-import { directoryOfClient, projectOf, type Repository } from './project.js';
+import { homeOf } from '@engram/common/home-paths';
+import { UsageError } from '@engram/common/usage-error';
+import { oneLine, renderTable } from '@engram/common/tables';
+import { isProjectId, recordedIds, recordedMax, setMerged } from '@engram/agents/projects/checkout-record';
+import { directoryOfClient, projectOf, type Repository } from '@engram/agents/projects/project';
 import { localDay } from '../local-times.js';
 
 interface ProjectsOptions extends RemoteOptions {
@@ -144,7 +146,7 @@ async function split(
   const [{ eachMemory }, { takeFacts }, { maskedPart }] = await Promise.all([
     import('./each-memory.js'),
     import('./take-facts.js'),
-    import('@engram/api/secrets'),
+    import('@engram/agents/secrets'),
   ]);
   const [taken, doubtful]: [Wire<'Memory'>[], Wire<'Memory'>[]] = [[], []];
   const code = await eachMemory(cli, client, space, (memory) => {

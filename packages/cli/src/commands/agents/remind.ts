@@ -3,18 +3,20 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { EngramError } from '@engram/kernel';
 import { Option, type Command } from 'commander';
 import { readLocalAccess } from '@engram/api/access/local-access';
-import type { Project } from '@engram/api/origins';
-import { remembering, type Search } from '@engram/api/repeats';
+import type { Project } from '@engram/agents/origins';
+import { remembering, type Search } from '@engram/agents/repeats';
 import { isOfAgents } from '../../agents/own-certificate.js';
-import { clientNames, type ClientName } from '../../setup/client-names.js';
-import { jsonText, print, type Cli } from '../cli.js';
-import { homeOf, userDirectory } from '../home-paths.js';
-import { readHookInput, type HookInput } from './hook-input.js';
-import { searchFor } from './node-search.js';
-import { factLeftBehind, notesAbout } from './project-notes.js';
-import { directoryOfClient, projectOf } from './project.js';
-import { withClient, type RemoteOptions } from '../connection/remote.js';
-import { ShownNotes } from './shown-notes.js';
+import { clientNames, type ClientName } from '@engram/agents/setup/client-names';
+import { jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import { homeOf, userDirectory } from '@engram/common/home-paths';
+import { readHookInput, type HookInput } from '@engram/agents/hooks/hook-input';
+import { searchFor } from '@engram/api/client/node-search';
+import { factLeftBehind, notesAbout } from '@engram/agents/hooks/project-notes';
+import { directoryOfClient, projectOf } from '@engram/agents/projects/project';
+import { withClient } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
+import { ShownNotes } from '@engram/agents/hooks/shown-notes';
 
 interface RemindOptions extends Pick<RemoteOptions, 'url' | 'apiKeyFile' | 'ca' | 'dataDir'> {
   readonly space?: string;
@@ -75,21 +77,21 @@ async function forSession(cli: Cli, name: string | undefined, options: RemindOpt
       Promise.all([notesAbout(search, project), isClaudeCode ? factLeftBehind(search, project) : undefined]),
     )) ?? [];
   if (notes === undefined) return { notes: '' };
-  const { leftBehindText, sessionText } = await import('./hook-text.js');
+  const { leftBehindText, sessionText } = await import('@engram/agents/hooks/hook-text');
   const said = sessionText(project, notes, isClaudeCode ? ({ length }) => length : undefined);
   await shown.add(said.shown);
   return { notes: said.text, notice: leftBehind && leftBehindText(leftBehind) };
 }
 
 async function forPrompt(cli: Cli, name: string | undefined, options: RemindOptions): Promise<Reminder> {
-  const { notesFor } = await import('./prompt-notes.js');
+  const { notesFor } = await import('@engram/agents/hooks/prompt-notes');
   const { prompt = '', cwd, conversation } = await readHookInput(cli);
   const project = await projectNamed(cli, name, cwd);
   const shown = new ShownNotes(cli.env, conversation, project);
   const isShown = await shown.read();
   const notes = (await memoriesOf(cli, options, project, (search) => notesFor(search, prompt, project, isShown))) ?? [];
   await shown.add(notes);
-  return { notes: notes.length === 0 ? '' : (await import('./hook-text.js')).promptText(notes) };
+  return { notes: notes.length === 0 ? '' : (await import('@engram/agents/hooks/hook-text')).promptText(notes) };
 }
 
 /** A person or a script may run the hook for sessions, and leave its input open. */

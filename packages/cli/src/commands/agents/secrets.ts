@@ -1,10 +1,12 @@
 import { textStart } from '@engram/kernel/internal/core';
 import type { Command } from 'commander';
 import { metadataKeys } from '@engram/memory/internal/choices';
-import { jsonText, print, printLine, type Cli } from '../cli.js';
-import type { ApiClient } from '../connection/api-client.js';
-import { withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
-import { oneLine } from '../output/tables.js';
+import { jsonText, print, printLine } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import type { ApiClient } from '@engram/api/client/api-client';
+import { withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
+import { oneLine } from '@engram/common/tables';
 
 interface SecretsOptions extends RemoteOptions {
   readonly space?: string;
@@ -23,7 +25,7 @@ export function secretsCommand(program: Command, cli: Cli, exit: (code: number) 
 
 async function listSecrets(cli: Cli, client: ApiClient, { space, json }: SecretsOptions): Promise<number> {
   const [{ findSecrets, maskedPart, maskSecrets }, { eachMemory }] = await Promise.all([
-    import('@engram/api/secrets'),
+    import('@engram/agents/secrets'),
     import('./each-memory.js'),
   ]);
   let [read, found] = [0, 0];

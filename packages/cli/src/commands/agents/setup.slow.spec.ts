@@ -18,15 +18,15 @@ import { parse as parseJsonWithComments } from 'jsonc-parser';
 import { parse as parseToml } from 'smol-toml';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { readNote, writeNote } from '../../agents/noted-models.js';
-import { clientNames } from '../../setup/client-names.js';
-import { clients } from '../../setup/clients.js';
-import { serverEntry } from '../../setup/entries.js';
-import { json } from '../../setup/json-text.js';
-import { edited } from '../../setup/part.js';
-import type { Path } from '../../setup/syntax.js';
-import { nodeCommand } from '../../setup/start-command.js';
+import { clientNames } from '@engram/agents/setup/client-names';
+import { clients } from '@engram/agents/setup/clients';
+import { serverEntry } from '@engram/agents/setup/entries';
+import { json } from '@engram/agents/setup/json-text';
+import { edited } from '@engram/agents/setup/part';
+import type { Path } from '@engram/agents/setup/syntax';
+import { nodeCommand } from '@engram/agents/setup/start-command';
 import { run, type FakeCli, type FakeCliOptions } from '../../../test/fake-cli.js';
-import { userDirectory } from '../home-paths.js';
+import { userDirectory } from '@engram/common/home-paths';
 
 /** A stand-in for the built program, so that these tests need no build. `check-installed.mjs` has the real one. */
 const standIn = mkdtempSync(join(tmpdir(), 'engram-program-'));

@@ -6,13 +6,14 @@ import { Argument, type Command } from 'commander';
 import { anywhere, isKnownName, modelRoles, noModel, type ModelNames } from '@engram/api/models/model-names';
 import { merged, readNote, writeNote } from '../../agents/noted-models.js';
 import { isOfAgents } from '../../agents/own-certificate.js';
-import { clientNames, type ClientName } from '../../setup/client-names.js';
-import type { Questions } from '../../setup/questions.js';
-import type { StartCommand } from '../../setup/start-command.js';
-import { print, type Cli } from '../cli.js';
-import { UsageError } from '../output/failures.js';
+import { clientNames, type ClientName } from '@engram/agents/setup/client-names';
+import type { Questions } from '@engram/agents/setup/questions';
+import type { StartCommand } from '@engram/agents/setup/start-command';
+import { print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import { UsageError } from '@engram/common/usage-error';
 import { choicesFor, withModelOptions } from '../server/fetch-models.js';
-import { userDirectory } from '../home-paths.js';
+import { userDirectory } from '@engram/common/home-paths';
 import { checkSpace, nodeUrl } from './mcp.js';
 import { defaultUrl } from '../connection/remote.js';
 
@@ -66,22 +67,22 @@ export function setupCommand(program: Command, cli: Cli): void {
       '\nShows every change before it is made, and keeps the rest of each file as it is. A copy of a changed file is beside it.\nIn a terminal, offers a model, the hook for prompts and the capture, unless they are named or in use.\nModels are fetched and tried first; the model `none` ends the use of one.',
     )
     .action(async (client: ClientName, options: SetupOptions) => {
-      const questions = new (await import('../../setup/questions.js')).Questions(cli);
+      const questions = new (await import('@engram/agents/setup/questions')).Questions(cli);
       await setup(cli, questions, client, options).finally(() => questions.close());
     });
 }
 
 async function setup(cli: Cli, questions: Questions, name: ClientName, options: SetupOptions): Promise<void> {
   const [{ clients }, { makeChange, planChange }, { ownCopy }, commands] = await Promise.all([
-    import('../../setup/clients.js'),
-    import('../../setup/configuration-file.js'),
-    import('../../setup/own-copy.js'),
-    import('../../setup/start-command.js'),
+    import('@engram/agents/setup/clients'),
+    import('@engram/agents/setup/configuration-file'),
+    import('@engram/agents/setup/own-copy'),
+    import('@engram/agents/setup/start-command'),
   ]);
   const { programFile } = cli;
   const [{ describeChange }, { hasHook, optionsIn }] = await Promise.all([
-    import('../../setup/describe-change.js'),
-    import('../../setup/part.js'),
+    import('@engram/agents/setup/describe-change'),
+    import('@engram/agents/setup/part'),
   ]);
   const { remove = false, install = options.npx ?? commands.runsUnderNpx(programFile) } = options;
   if (!remove && !existsSync(resolve(programFile, '../../dist/main.js')))
@@ -138,7 +139,7 @@ async function setup(cli: Cli, questions: Questions, name: ClientName, options: 
     const isInUse = plans.some(({ part, change }) => hasHook(part, change.before, on));
     const mayAsk = options.hook && options.yes !== true && options.print !== true;
     wanted[on] =
-      isInUse || (mayAsk && (await (await import('../../setup/hook-offers.js')).offerHook(cli, questions, on)));
+      isInUse || (mayAsk && (await (await import('@engram/agents/setup/hook-offers')).offerHook(cli, questions, on)));
     if (wanted[on]) plans = await plan();
   }
   const open = plans.filter(({ change: { before, after } }) => before !== after);

@@ -5,13 +5,14 @@ import type { RunningServer } from '../server/started-server.js';
 import { EngramError } from '@engram/kernel';
 import { removePath } from '@engram/kernel/internal/node';
 import type { BackupFiles, RestorePlan } from '@engram/backup/copies';
-import { ApiClient } from '../connection/api-client.js';
-import { jsonText, print, type Cli } from '../cli.js';
+import { ApiClient } from '@engram/api/client/api-client';
+import { jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
 import { everyMemory } from '../memories/every-memory.js';
-import { counted } from '../output/missing.js';
-import type { RemoteOptions } from '../connection/remote.js';
+import { counted } from '@engram/common/missing';
+import type { RemoteOptions } from '@engram/common/remote-options';
 import { checkPlan, planOf, writePlan } from './restore.js';
-import { readableDuration } from '../output/tables.js';
+import { readableDuration } from '@engram/common/tables';
 
 export interface DrillOptions extends RemoteOptions {
   readonly from?: string;

@@ -1,11 +1,11 @@
 import type { BackupFiles } from '@engram/backup/copies';
 import type { Cli } from '../cli.js';
-import { readableBytes } from '../output/tables.js';
+import { readableBytes } from '@engram/common/tables';
 
 /** Checks a backup and shows how far that is. @throws EngramError `store_damaged` */
 export async function verifyWithProgress(cli: Cli, files: BackupFiles) {
   const [{ Progress }, { verifyBackup }, { bytesOf }] = await Promise.all([
-    import('../output/progress.js'),
+    import('@engram/common/progress'),
     import('@engram/backup/contents'),
     import('@engram/backup/copies'),
   ]);

@@ -2,13 +2,15 @@ import { EngramError } from '@engram/kernel';
 import { Option, type Command } from 'commander';
 import type { BackupFiles } from '@engram/backup/copies';
 import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '../connection/api-client.js';
+import type { ApiClient } from '@engram/api/client/api-client';
 import type { DrillOptions } from './backup-drill.js';
-import { exitCodes, jsonText, print, type Cli } from '../cli.js';
-import { UsageError } from '../output/failures.js';
-import { counted } from '../output/missing.js';
-import { readCount, readDuration, withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
-import { oneLine, readableBytes, renderTable } from '../output/tables.js';
+import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import { UsageError } from '@engram/common/usage-error';
+import { counted } from '@engram/common/missing';
+import { readCount, readDuration, withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
+import { oneLine, readableBytes, renderTable } from '@engram/common/tables';
 import { verifyWithProgress } from './backup-verify.js';
 
 /** How often the progress of a backup is asked for. */
@@ -127,7 +129,7 @@ export function backupCommand(program: Command, cli: Cli, exit: (code: number) =
 async function create(cli: Cli, client: ApiClient, { description, wait, json }: CreateOptions): Promise<void> {
   let backup = await client.postCluster<Wire<'Backup'>>('backup/snapshot', { ...(description && { description }) });
   if (wait) {
-    const { Progress } = await import('../output/progress.js');
+    const { Progress } = await import('@engram/common/progress');
     const progress = new Progress(cli, { label: 'backing up', total: backup.partitions, format: String });
     while (backup.status === 'running') {
       await cli.pause(pollMs, cli.interrupted);
@@ -209,7 +211,7 @@ async function exportFiles(cli: Cli, files: BackupFiles, options: ExportOptions)
   const { destination, keyFile, verify, json } = options;
   const [{ bytesOf, exportBackup, locationOf, openCopy }, { Progress }] = await Promise.all([
     import('@engram/backup/copies'),
-    import('../output/progress.js'),
+    import('@engram/common/progress'),
   ]);
   let progress: InstanceType<typeof Progress> | undefined;
   const { manifest, partsKnown } = await exportBackup(

@@ -2,15 +2,17 @@ import { EngramError, parseDuration } from '@engram/kernel';
 import { Option, type Command } from 'commander';
 import type { RestorePlan } from '@engram/backup/copies';
 import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '../connection/api-client.js';
-import { UsageError } from '../output/failures.js';
+import type { ApiClient } from '@engram/api/client/api-client';
+import { UsageError } from '@engram/common/usage-error';
 import { idOf } from './backup.js';
 import { verifyWithProgress } from './backup-verify.js';
-import { ask, jsonText, print, type Cli } from '../cli.js';
-import { withRetries } from '../import/retry.js';
-import { withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
+import { ask, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import { withRetries } from '@engram/import/retry';
+import { withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
 import type { EmptiedSpace } from './restored-ttls.js';
-import { readableBytes, readableDuration } from '../output/tables.js';
+import { readableBytes, readableDuration } from '@engram/common/tables';
 
 interface RestoreOptions extends RemoteOptions {
   readonly from: string;
@@ -108,7 +110,7 @@ export async function checkPlan(cli: Cli, client: ApiClient, plan: RestorePlan):
 export async function writePlan(cli: Cli, client: ApiClient, plan: RestorePlan): Promise<void> {
   const { readPart } = await import('@engram/backup/copies');
   const { neededFrames } = await import('@engram/backup/contents');
-  const { Progress } = await import('../output/progress.js');
+  const { Progress } = await import('@engram/common/progress');
   const parts = partsOf(plan);
   const { parts_done: done } = await note(cli, client, plan, {});
   if (done > 0) print(cli.stderr, `continues after part ${done} of ${parts.length}`);

@@ -2,9 +2,10 @@
 import { randomBytes } from 'node:crypto';
 import { EngramError, parseSpaceId } from '@engram/kernel';
 import { atFixedRate } from '@engram/kernel/internal/node';
-import { exitCodes, jsonText, print, type Cli } from '../cli.js';
-import type { ApiClient } from '../connection/api-client.js';
-import { Progress } from '../output/progress.js';
+import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import type { ApiClient } from '@engram/api/client/api-client';
+import { Progress } from '@engram/common/progress';
 import { KeyConnection, type KeyPlace } from './key-connection.js';
 import { KeyMix, type KeyRequest } from './key-mix.js';
 import { costOf, otherAddresses, processorSeconds } from './nodes.js';

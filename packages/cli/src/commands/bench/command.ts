@@ -9,7 +9,7 @@ import {
   withDefault,
   withRemoteOptions,
 } from '../connection/remote.js';
-import { UsageError } from '../output/failures.js';
+import { UsageError } from '@engram/common/usage-error';
 import { bench } from './bench.js';
 import { benchKeys } from './bench-keys.js';
 import type { BenchOptions } from './options.js';

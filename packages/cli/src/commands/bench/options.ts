@@ -1,4 +1,4 @@
-import type { RemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
 
 export interface BenchOptions extends RemoteOptions {
   readonly workload?: 'recalls' | 'keys';

@@ -1,13 +1,15 @@
 import type { Command } from 'commander';
 import { incompatibleReason } from '@engram/cluster/internal/incompatible-release';
 import type { Wire } from '@engram/api/http/types';
-import type { ApiClient, ClusterHealth, SystemStatus } from '../connection/api-client.js';
+import type { ApiClient, ClusterHealth, SystemStatus } from '@engram/api/client/api-client';
 import { clusterOperations, until } from './cluster-operations.js';
-import { exitCodes, jsonText, print, type Cli } from '../cli.js';
+import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
 import { recoverCommand } from '../repair/recover.js';
-import { withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
+import { withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
 import { splitCommands } from './split.js';
-import { healthWord, oneLine, renderTable } from '../output/tables.js';
+import { healthWord, oneLine, renderTable } from '@engram/common/tables';
 
 /** How long `init` waits until the new cluster accepts writes. Usually that takes a few round trips and syncs. */
 const formingMs = 30_000;

@@ -1,10 +1,12 @@
 import { EngramError } from '@engram/kernel';
 import type { Command } from 'commander';
 import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '../connection/api-client.js';
-import { coloured, jsonText, print, styled, type Cli } from '../cli.js';
-import { withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
-import { renderTable } from '../output/tables.js';
+import type { ApiClient } from '@engram/api/client/api-client';
+import { coloured, jsonText, print, styled } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import { withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
+import { renderTable } from '@engram/common/tables';
 
 interface MembersOptions extends RemoteOptions {
   readonly watch?: boolean;

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '../connection/api-client.js';
+import type { ApiClient } from '@engram/api/client/api-client';
 import { fakeCli } from '../../../test/fake-cli.js';
 import { setMinorityMode, showPartition } from './split.js';
 

@@ -1,6 +1,6 @@
 import { EngramError } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
-import type { ApiClient, SystemStatus } from '../connection/api-client.js';
+import type { ApiClient, SystemStatus } from '@engram/api/client/api-client';
 import { fakeCli, run } from '../../../test/fake-cli.js';
 import { status } from './status.js';
 

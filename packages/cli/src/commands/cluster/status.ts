@@ -1,11 +1,13 @@
 import { EngramError } from '@engram/kernel';
 import type { Command } from 'commander';
-import { isOlder, version as ownVersion } from '@engram/api/version';
-import type { ApiClient, SystemStatus } from '../connection/api-client.js';
-import { exitCodes, jsonText, print, type Cli } from '../cli.js';
+import { isOlder, version as ownVersion } from '@engram/common/version';
+import type { ApiClient, SystemStatus } from '@engram/api/client/api-client';
+import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
 import { forPeople } from '../output/hints.js';
-import { withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
-import { healthWord, readableBytes, readableDuration, renderTable } from '../output/tables.js';
+import { withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
+import { healthWord, readableBytes, readableDuration, renderTable } from '@engram/common/tables';
 
 interface StatusOptions extends RemoteOptions {
   readonly watch?: boolean;

@@ -1,11 +1,13 @@
 import { Option, type Command } from 'commander';
 import { incompatibleRelease } from '@engram/cluster/internal/incompatible-release';
 import type { Wire } from '@engram/api/http/types';
-import type { ApiClient, ClusterHealth } from '../connection/api-client.js';
-import { UsageError } from '../output/failures.js';
-import { exitCodes, jsonText, print, type Cli } from '../cli.js';
-import { withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
-import { renderTable } from '../output/tables.js';
+import type { ApiClient, ClusterHealth } from '@engram/api/client/api-client';
+import { UsageError } from '@engram/common/usage-error';
+import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import { withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
+import { renderTable } from '@engram/common/tables';
 
 interface CheckOptions extends RemoteOptions {
   readonly to: string;

@@ -13,24 +13,11 @@ import {
   type LocalAccess,
 } from '@engram/api/access/local-access';
 import { isOfAgents } from '../../agents/own-certificate.js';
-import type { ApiClient, ApiClientOptions } from './api-client.js';
-import { print, type Cli } from '../cli.js';
-import { userDirectory } from '../home-paths.js';
-
-export interface RemoteOptions {
-  readonly url?: string;
-  readonly apiKeyFile?: string;
-  readonly dataDir?: string;
-  /** Whether a data directory that no node has used becomes one of agents. */
-  readonly mayBegin?: boolean;
-  /** Whether the node of agents is started if it does not run. @default true */
-  readonly mayStart?: boolean;
-  /** Whether the command can read the responses of a node before 0.8.0. @default false */
-  readonly acceptsOlderNodes?: boolean;
-  readonly ca?: string;
-  readonly timeout: number;
-  readonly json?: boolean;
-}
+import type { ApiClient, ApiClientOptions } from '@engram/api/client/api-client';
+import { print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import { userDirectory } from '@engram/common/home-paths';
+import type { RemoteOptions } from '@engram/common/remote-options';
 
 export const defaultUrl = 'http://127.0.0.1:7432';
 
@@ -65,7 +52,7 @@ export async function withClient<T>(
   options: RemoteOptions,
   action: (client: ApiClient) => Promise<T>,
 ): Promise<T> {
-  const { ApiClient } = await import('./api-client.js');
+  const { ApiClient } = await import('@engram/api/client/api-client');
   const caFile = options.ca ?? (cli.env['ENGRAM_CA'] || undefined);
   const client = new ApiClient({
     ...(await accessOf(cli, options)),
@@ -147,7 +134,7 @@ async function isNodeOf(
   if (local.directory_id !== undefined) return local.directory_id === (await identityOf(directory));
   const access = await withCertificate(local).catch(() => undefined);
   if (access === undefined) return false;
-  const { ApiClient } = await import('./api-client.js');
+  const { ApiClient } = await import('@engram/api/client/api-client');
   const client = new ApiClient({ ...access, timeoutMs, signal });
   try {
     return await isSameDirectory((await client.status()).data_directory, directory);

@@ -5,9 +5,9 @@ import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, test } from 'vitest';
 import { fakeCli } from '../../../test/fake-cli.js';
-import type { ImportForm, ReadOptions } from './import.js';
-import type { Draft } from './entries.js';
-import { openInput } from './input.js';
+import type { ImportForm, ReadOptions } from '@engram/import/options';
+import type { Draft } from '@engram/import/entries';
+import { openInput } from '@engram/import/input';
 import { someOf } from '../../../../../tools/testing/test-tier.js';
 
 const directory = realpathSync(mkdtempSync(join(tmpdir(), 'engram-forms-')));

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { EngramError } from '@engram/kernel';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { fakeCli, run, type FakeCliOptions, type Ran } from '../../../test/fake-cli.js';
-import { withRetries } from './retry.js';
+import { withRetries } from '@engram/import/retry';
 
 type Answer = (lines: readonly { content: string; id: string }[], response: ServerResponse) => void;
 

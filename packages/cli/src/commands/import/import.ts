@@ -1,36 +1,9 @@
 import { Option, type Command } from 'commander';
-import type { ApiClient } from '../connection/api-client.js';
+import type { ApiClient } from '@engram/api/client/api-client';
 import type { Cli } from '../cli.js';
-import { UsageError } from '../output/failures.js';
-import { withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
-
-const importForms = ['engram', 'server-memory', 'mem0', 'markdown', 'csv', 'transcript'] as const;
-
-export type ImportForm = (typeof importForms)[number];
-
-export interface ReadOptions {
-  readonly from?: ImportForm;
-  readonly encoding?: string;
-  /** Separated by commas. */
-  readonly textColumns?: string;
-  /** Whether a directory is read without what Git ignores. @default true */
-  readonly ignore?: boolean;
-  readonly sync?: boolean;
-  readonly force?: boolean;
-  readonly keepSecrets?: boolean;
-}
-
-export interface ImportOptions extends RemoteOptions, ReadOptions {
-  readonly space?: string;
-  readonly dryRun?: boolean;
-  readonly restore?: boolean;
-  readonly overwrite?: boolean;
-}
-
-/** Lines that are not in a file. */
-export interface GivenLines {
-  readonly lines: AsyncIterable<string>;
-}
+import { UsageError } from '@engram/common/usage-error';
+import { withRemoteOptions } from '../connection/remote.js';
+import { importForms, type GivenLines, type ImportOptions } from '@engram/import/options';
 
 export function importCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
   withRemoteOptions(program.command('import'))
@@ -58,9 +31,9 @@ export function importCommand(program: Command, cli: Cli, exit: (code: number) =
     )
     .action(async (file: string, options: ImportOptions) => {
       const [{ openInput }, { withNode }, { storeInput }] = await Promise.all([
-        import('./input.js'),
+        import('@engram/import/input'),
         import('./node.js'),
-        import('./store-input.js'),
+        import('@engram/import/store-input'),
       ]);
       if (options.force === true && options.sync !== true)
         throw new UsageError('--force has no effect without --sync', 'Add --sync, or leave --force out.');
@@ -79,6 +52,9 @@ export function importCommand(program: Command, cli: Cli, exit: (code: number) =
 
 /** Stores JSON Lines in Engram's own format. Returns the exit code. */
 export async function importFile(cli: Cli, node: ApiClient, file: GivenLines, options: ImportOptions): Promise<number> {
-  const [{ openInput }, { storeInput }] = await Promise.all([import('./input.js'), import('./store-input.js')]);
+  const [{ openInput }, { storeInput }] = await Promise.all([
+    import('@engram/import/input'),
+    import('@engram/import/store-input'),
+  ]);
   return storeInput(cli, node, await openInput(cli, file, { from: 'engram' }), options);
 }

@@ -2,10 +2,11 @@
 import { existsSync } from 'node:fs';
 import { EngramError } from '@engram/kernel';
 import { isOfAgents } from '../../agents/own-certificate.js';
-import type { ApiClient } from '../connection/api-client.js';
-import { harmless, print, type Cli } from '../cli.js';
-import type { ImportForm, ImportOptions } from './import.js';
-import { userDirectory } from '../home-paths.js';
+import type { ApiClient } from '@engram/api/client/api-client';
+import { harmless, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import type { ImportForm, ImportOptions } from '@engram/import/options';
+import { userDirectory } from '@engram/common/home-paths';
 import { defaultUrl, namesNode, withClient } from '../connection/remote.js';
 
 /** `used` are the options that lead to the node. */

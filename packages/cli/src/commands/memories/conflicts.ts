@@ -1,11 +1,13 @@
 import { conflictStrategies } from '@engram/memory/internal/choices';
 import { Argument, Option, type Command } from 'commander';
 import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '../connection/api-client.js';
-import { exitCodes, jsonText, print, type Cli } from '../cli.js';
+import type { ApiClient } from '@engram/api/client/api-client';
+import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
 import { defaultCommand } from '../default-command.js';
-import { readCount, withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
-import { renderTable } from '../output/tables.js';
+import { readCount, withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
+import { renderTable } from '@engram/common/tables';
 import { localTime } from '../local-times.js';
 
 interface ConflictOptions extends RemoteOptions {

@@ -1,19 +1,20 @@
 /** The commands that remove many memories at once. Each counts first, and asks. */
 import type { Wire } from '@engram/api/http/types';
 import { parseMatch, parseMetadataFilter, refuseComparisons } from '@engram/api/metadata-filter';
-import { optOutsIn } from '@engram/api/opt-outs';
-import { originKeys } from '@engram/api/origins';
-import { unlessBug } from '@engram/api/repeats';
-import { pagesOf } from '../agents/node-search.js';
-import type { ApiClient } from '../connection/api-client.js';
-import { ask, exitCodes, harmless, jsonText, print, type Cli } from '../cli.js';
-import { UsageError } from '../output/failures.js';
+import { optOutsIn } from '@engram/agents/opt-outs';
+import { originKeys } from '@engram/agents/origins';
+import { unlessBug } from '@engram/agents/repeats';
+import { pagesOf } from '@engram/api/client/node-search';
+import type { ApiClient } from '@engram/api/client/api-client';
+import { ask, exitCodes, harmless, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import { UsageError } from '@engram/common/usage-error';
 import { metadataFields, type FilterOptions } from './filters.js';
 import { lookalikeFields, lookalikesLeftBy, printLookalikes } from './mentions.js';
 import { refuseAmbiguousBounds } from './zoneless-bounds.js';
-import { withRetries } from '../import/retry.js';
-import { Progress } from '../output/progress.js';
-import type { RemoteOptions } from '../connection/remote.js';
+import { withRetries } from '@engram/import/retry';
+import { Progress } from '@engram/common/progress';
+import type { RemoteOptions } from '@engram/common/remote-options';
 
 export interface EraseOptions extends RemoteOptions {
   readonly dryRun?: boolean;

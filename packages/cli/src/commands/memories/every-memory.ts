@@ -2,7 +2,7 @@
 import { EngramError } from '@engram/kernel';
 import { backoffMs } from '@engram/kernel/internal/timing';
 import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '../connection/api-client.js';
+import type { ApiClient } from '@engram/api/client/api-client';
 import type { Cli } from '../cli.js';
 
 /** What could not be read. The export is complete when `missing` and `spaces` are empty. */

@@ -2,8 +2,8 @@
 import { textStart } from '@engram/kernel/internal/core';
 import type { MatchedWord } from '@engram/memory/internal/core';
 import stringWidth from 'string-width';
-import { styled } from '../cli.js';
-import { withoutTurns } from '../output/tables.js';
+import { styled } from '@engram/common/terminal';
+import { withoutTurns } from '@engram/common/tables';
 
 export interface ExcerptOptions {
   readonly columns: number;

@@ -4,11 +4,13 @@ import { finished } from 'node:stream/promises';
 import { removePath, replaceFile, syncName } from '@engram/kernel/internal/node';
 import type { Command } from 'commander';
 import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '../connection/api-client.js';
-import { exitCodes, jsonText, print, printLine, type Cli } from '../cli.js';
+import type { ApiClient } from '@engram/api/client/api-client';
+import { exitCodes, jsonText, print, printLine } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
 import { everyMemory, spacesToRead, type Unread } from './every-memory.js';
-import { counted, describeMissing, firstOf } from '../output/missing.js';
-import { withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
+import { counted, describeMissing, firstOf } from '@engram/common/missing';
+import { withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
 
 interface ExportOptions extends RemoteOptions {
   readonly space?: string;
@@ -37,7 +39,7 @@ export async function exportMemories(
 ): Promise<number> {
   const list = (): Promise<Wire<'SpacesAnswer'>> => spacesToRead(client, space);
   const first = await list();
-  const { Progress } = await import('../output/progress.js');
+  const { Progress } = await import('@engram/common/progress');
   const progress = new Progress(cli, {
     label: 'exporting',
     total: first.spaces.reduce((sum, { memories }) => sum + memories, 0),

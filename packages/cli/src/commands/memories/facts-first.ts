@@ -1,6 +1,6 @@
 /** The order in which agents get the hits of a recall: imported notes and chats do not bury what somebody has stated. */
 import type { Wire } from '@engram/api/http/types';
-import { preferring, type Copy, type Hit } from '@engram/api/repeats';
+import { preferring, type Copy, type Hit } from '@engram/agents/repeats';
 
 type Answer = Wire<'RecallAnswer'>;
 type Request = Wire<'RecallBody'>;

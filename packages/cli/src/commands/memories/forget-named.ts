@@ -1,15 +1,16 @@
 /** Forgets memories by their ids or by a key, with what Engram has derived from them. */
 import { EngramError } from '@engram/kernel';
-import { withDerivedMemories } from '@engram/api/derived-memories';
-import { laterValueOf } from '@engram/api/origins';
-import type { Copy } from '@engram/api/repeats';
-import { copyOf, searchWith } from '../agents/node-search.js';
-import { exitCodes, harmless, jsonText, print, type Cli } from '../cli.js';
-import type { ApiClient } from '../connection/api-client.js';
-import type { RemoteOptions } from '../connection/remote.js';
-import { isAbsent, saysForgotten } from '../import/tombstones.js';
+import { withDerivedMemories } from '@engram/agents/derived-memories';
+import { laterValueOf } from '@engram/agents/origins';
+import type { Copy } from '@engram/agents/repeats';
+import { copyOf, searchWith } from '@engram/api/client/node-search';
+import { exitCodes, harmless, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import type { ApiClient } from '@engram/api/client/api-client';
+import type { RemoteOptions } from '@engram/common/remote-options';
+import { isAbsent, saysForgotten } from '@engram/import/tombstones';
 import { reportFailure } from '../output/failures.js';
-import { counted } from '../output/missing.js';
+import { counted } from '@engram/common/missing';
 import { factsMax, lookalikeFields, lookalikesLeftBy, printLookalikes } from './mentions.js';
 
 export interface ForgetOptions extends RemoteOptions {

@@ -1,8 +1,8 @@
 import { InvalidArgumentError, type Command } from 'commander';
-import type { ApiClient } from '../connection/api-client.js';
+import type { ApiClient } from '@engram/api/client/api-client';
 import type { Cli } from '../cli.js';
 import type { ForgetMatchingOptions } from './erase.js';
-import { UsageError } from '../output/failures.js';
+import { UsageError } from '@engram/common/usage-error';
 import { withFilterOptions } from './filters.js';
 import { withClient, withRemoteOptions } from '../connection/remote.js';
 

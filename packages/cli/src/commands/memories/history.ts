@@ -1,10 +1,12 @@
 import { metadataKeys } from '@engram/memory/internal/choices';
 import type { Command } from 'commander';
 import type { Wire } from '@engram/api/http/types';
-import type { ApiClient, Consistency } from '../connection/api-client.js';
-import { exitCodes, jsonText, print, type Cli } from '../cli.js';
-import { consistencyOption, withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
-import { oneLine } from '../output/tables.js';
+import type { ApiClient, Consistency } from '@engram/api/client/api-client';
+import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import { consistencyOption, withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
+import { oneLine } from '@engram/common/tables';
 import { localTime } from '../local-times.js';
 
 interface HistoryOptions extends RemoteOptions {

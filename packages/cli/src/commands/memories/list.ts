@@ -1,16 +1,12 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import type { ApiClient, Consistency, ListPage } from '../connection/api-client.js';
-import { exitCodes, jsonText, print, type Cli } from '../cli.js';
+import type { ApiClient, Consistency, ListPage } from '@engram/api/client/api-client';
+import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
 import { metadataFields, withFilterOptions, type FilterOptions } from './filters.js';
-import {
-  consistencyOption,
-  readCount,
-  withClient,
-  withRemoteOptions,
-  type RemoteOptions,
-} from '../connection/remote.js';
+import { consistencyOption, readCount, withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
 import { shownKey } from './shown-key.js';
-import { oneLine } from '../output/tables.js';
+import { oneLine } from '@engram/common/tables';
 import { localMinute } from '../local-times.js';
 
 interface ListOptions extends RemoteOptions, FilterOptions {

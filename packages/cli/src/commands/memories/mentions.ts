@@ -1,17 +1,17 @@
 /** Names the memories that stay although they resemble what is forgotten or corrected. */
 import { distinct } from '@engram/kernel/internal/values';
-import { inBatches } from '@engram/api/in-batches';
-import { isOfChat } from '@engram/api/origins';
-import { callsAtOnce, lookalikesOf, unlessBug, type Copy } from '@engram/api/repeats';
-import { maskedPart } from '@engram/api/secrets';
-import { searchWith } from '../agents/node-search.js';
-import { harmless, print, type Cli } from '../cli.js';
-import type { ApiClient } from '../connection/api-client.js';
-import type { RemoteOptions } from '../connection/remote.js';
-import { oneLine } from '../output/tables.js';
+import { inBatches } from '@engram/common/in-batches';
+import { isOfChat } from '@engram/agents/origins';
+import { callsAtOnce, lookalikesOf, unlessBug, type Copy } from '@engram/agents/repeats';
+import { maskedPart } from '@engram/agents/secrets';
+import { searchWith } from '@engram/api/client/node-search';
+import { harmless, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import type { ApiClient } from '@engram/api/client/api-client';
+import { forgetCommandFor, type Place } from '@engram/agents/forget-command';
+import { oneLine } from '@engram/common/tables';
 
 type Fact = Pick<Copy, 'id' | 'content'>;
-type Place = RemoteOptions & { readonly space?: string };
 
 /** Each one costs a recall. */
 export const factsMax = 100;
@@ -29,7 +29,7 @@ export async function lookalikesLeftBy(
   going: ReadonlySet<string>,
 ): Promise<Copy[]> {
   if (facts.length === 0) return [];
-  const { termsOf } = await import('../import/chat-facts.js');
+  const { termsOf } = await import('@engram/import/chat-facts');
   const search = searchWith(client, space);
   const found = await inBatches(facts.slice(0, factsMax), callsAtOnce, (fact) =>
     lookalikesOf(search, fact, going, termsOf).catch(unlessBug),
@@ -57,13 +57,4 @@ export function printLookalikes(cli: Cli, memories: readonly Fact[], place: Plac
   if (all.length > shownMax) print(cli.stderr, `  … and ${all.length - shownMax} more, which a recall finds`);
   // They may be another project's, or the present value, so the command must not be one to paste as it is.
   print(cli.stderr, harmless(`if you mean one of them too: ${forgetCommandFor([], place)} -- ID`));
-}
-
-/** With the options that lead to the same node and space. */
-export function forgetCommandFor(ids: readonly string[], { url, dataDir, apiKeyFile, ca, space }: Place): string {
-  const options = Object.entries({ url, 'data-dir': dataDir, 'api-key-file': apiKeyFile, ca, space }).flatMap(
-    ([name, value]) => (value === undefined ? [] : `--${name} ${/^[\w.:/-]+$/.test(value) ? value : `"${value}"`}`),
-  );
-  const endOfOptions = ids.some((id) => id.startsWith('-')) ? ['--'] : [];
-  return ['engram forget', ...options, ...endOfOptions, ...ids].join(' ');
 }

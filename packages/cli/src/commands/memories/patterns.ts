@@ -1,8 +1,10 @@
 import type { Command } from 'commander';
-import type { ApiClient } from '../connection/api-client.js';
-import { exitCodes, jsonText, print, type Cli } from '../cli.js';
-import { readCount, withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
-import { oneLine, readableDuration, renderTable } from '../output/tables.js';
+import type { ApiClient } from '@engram/api/client/api-client';
+import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import { readCount, withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
+import { oneLine, readableDuration, renderTable } from '@engram/common/tables';
 import { localDay } from '../local-times.js';
 
 interface PatternsOptions extends RemoteOptions {

@@ -1,18 +1,13 @@
 import type { Command } from 'commander';
 import type { Wire } from '@engram/api/http/types';
 import { isOfAgents } from '../../agents/own-certificate.js';
-import type { ApiClient } from '../connection/api-client.js';
-import { exitCodes, harmless, jsonText, print, type Cli } from '../cli.js';
-import { userDirectory } from '../home-paths.js';
-import {
-  namesNode,
-  readDuration,
-  withClient,
-  withDefault,
-  withRemoteOptions,
-  type RemoteOptions,
-} from '../connection/remote.js';
-import { renderTable } from '../output/tables.js';
+import type { ApiClient } from '@engram/api/client/api-client';
+import { exitCodes, harmless, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import { userDirectory } from '@engram/common/home-paths';
+import { namesNode, readDuration, withClient, withDefault, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
+import { renderTable } from '@engram/common/tables';
 
 interface PurgeOptions extends RemoteOptions {
   readonly wait: number;

@@ -4,7 +4,7 @@ import type { Cli } from '../cli.js';
 import { excerpt } from './excerpt.js';
 import { shownKey } from './shown-key.js';
 import { fittedTable, windowColumns } from '../output/fitted-table.js';
-import { readableDuration } from '../output/tables.js';
+import { readableDuration } from '@engram/common/tables';
 import { localMinute } from '../local-times.js';
 
 type Answer = Wire<'RecallAnswer'>;

@@ -1,18 +1,13 @@
 import type { Command } from 'commander';
 import { parseMatch, parseMetadataFilter, refuseComparisons } from '@engram/api/metadata-filter';
 import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '../connection/api-client.js';
-import { exitCodes, jsonText, print, type Cli } from '../cli.js';
+import type { ApiClient } from '@engram/api/client/api-client';
+import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
 import { metadataFields, withFilterOptions, type FilterOptions } from './filters.js';
-import { describeMissing, firstOf, type MissingPart } from '../output/missing.js';
-import {
-  collect,
-  readCount,
-  readFraction,
-  withClient,
-  withRemoteOptions,
-  type RemoteOptions,
-} from '../connection/remote.js';
+import { describeMissing, firstOf, type MissingPart } from '@engram/common/missing';
+import { collect, readCount, readFraction, withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
 
 interface RecallOptions extends RemoteOptions, FilterOptions {
   readonly space?: readonly string[];

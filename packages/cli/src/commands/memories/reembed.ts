@@ -1,11 +1,13 @@
 import { EngramError } from '@engram/kernel';
 import type { Command } from 'commander';
-import { exitCodes, print, type Cli } from '../cli.js';
+import { exitCodes, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
 import { everyMemory, type Unread } from './every-memory.js';
-import { UsageError } from '../output/failures.js';
+import { UsageError } from '@engram/common/usage-error';
 import { importFile } from '../import/import.js';
-import { withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
-import type { ApiClient } from '../connection/api-client.js';
+import { withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
+import type { ApiClient } from '@engram/api/client/api-client';
 
 export function reembedCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
   withRemoteOptions(program.command('reembed'))

@@ -1,7 +1,7 @@
 import { metadataKeys } from '@engram/memory/internal/choices';
 import type { Wire } from '@engram/api/http/types';
-import { UsageError } from '../output/failures.js';
-import { oneLine } from '../output/tables.js';
+import { UsageError } from '@engram/common/usage-error';
+import { oneLine } from '@engram/common/tables';
 
 /** The key of a memory as a cell of a table. Empty if it has none. */
 export function shownKey({ metadata }: Pick<Wire<'Memory'>, 'metadata'>): string {

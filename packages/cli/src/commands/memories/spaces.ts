@@ -2,14 +2,16 @@ import { ackLevels, partitionPolicies } from '@engram/memory/internal/choices';
 import { EngramError } from '@engram/kernel';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '../connection/api-client.js';
-import { exitCodes, jsonText, print, type Cli } from '../cli.js';
+import type { ApiClient } from '@engram/api/client/api-client';
+import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
 import { defaultCommand } from '../default-command.js';
 import type { EraseOptions } from './erase.js';
-import { describeMissing } from '../output/missing.js';
+import { describeMissing } from '@engram/common/missing';
 import { readCount } from '../connection/remote.js';
-import { withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
-import { readableBytes, renderTable } from '../output/tables.js';
+import { withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
+import { readableBytes, renderTable } from '@engram/common/tables';
 
 interface ListOptions extends RemoteOptions {
   readonly limit?: number;

@@ -2,13 +2,13 @@
 import { EngramError as RuleError } from '@engram/client';
 import { EngramError } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/internal/choices';
-import { inheritedMetadata, inheritedTags } from '@engram/api/corrections';
+import { inheritedMetadata, inheritedTags } from '@engram/agents/corrections';
 import type { Wire } from '@engram/api/http/types';
-import { correctPresentVersion, type Target } from '@engram/api/present-version';
-import type { Copy } from '@engram/api/repeats';
-import { readsWith } from '../agents/node-search.js';
-import type { ApiClient } from '../connection/api-client.js';
-import { digest } from '../import/ids.js';
+import { correctPresentVersion, type Target } from '@engram/agents/present-version';
+import type { Copy } from '@engram/agents/repeats';
+import { readsWith } from '@engram/api/client/node-search';
+import type { ApiClient } from '@engram/api/client/api-client';
+import { digest } from '@engram/common/digest';
 import { idBesideKey, shownKey } from './shown-key.js';
 
 /** A correction that an earlier attempt has stored lacks the fields of a write. */

@@ -2,16 +2,18 @@ import { isUtf8 } from 'node:buffer';
 import { EngramError } from '@engram/kernel';
 import { metadataKeys, pinnedTag } from '@engram/memory/internal/choices';
 import type { Command } from 'commander';
-import { refuseRoundedIntegers } from '@engram/api/exact-json';
+import { refuseRoundedIntegers } from '@engram/common/exact-json';
 import type { Wire } from '@engram/api/http/types';
-import { escapesOptOut, marksOfMemory } from '@engram/api/opt-outs';
-import type { Copy } from '@engram/api/repeats';
-import type { ApiClient } from '../connection/api-client.js';
-import { jsonText, print, type Cli } from '../cli.js';
-import { UsageError } from '../output/failures.js';
+import { escapesOptOut, marksOfMemory } from '@engram/agents/opt-outs';
+import type { Copy } from '@engram/agents/repeats';
+import type { ApiClient } from '@engram/api/client/api-client';
+import { jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import { UsageError } from '@engram/common/usage-error';
 import { idBesideKey, shownKey } from './shown-key.js';
 import type { Stored } from './store-correction.js';
-import { collect, readFraction, withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
+import { collect, readFraction, withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
 import { localTime, readExpiryOption, readTimeOption } from '../local-times.js';
 
 interface StoreOptions extends RemoteOptions {
@@ -100,7 +102,7 @@ async function storeFromHere(
   draft: Wire<'MemoryDraft'>,
   idempotencyKey: string | undefined,
 ): ReturnType<ApiClient['store']> {
-  const { marksOfPlace, placeMetadata } = await import('../agents/place-marks.js');
+  const { marksOfPlace, placeMetadata } = await import('@engram/agents/projects/place-marks');
   const storeWith = (marks: readonly string[]) => {
     const added = placeMetadata(marks, draft.tags, draft.metadata);
     const metadata = { ...draft.metadata, ...added };
@@ -122,9 +124,9 @@ async function storeFromHere(
 /** False if the opt-outs cannot be read, because the correction is stored by then. */
 async function isSeenElsewhere(cli: Cli, client: ApiClient, correction: Stored): Promise<boolean> {
   const [{ marksOfPlace }, { optOutsOf }, { unlessBug }] = await Promise.all([
-    import('../agents/place-marks.js'),
-    import('../agents/node-search.js'),
-    import('@engram/api/repeats'),
+    import('@engram/agents/projects/place-marks'),
+    import('@engram/api/client/node-search'),
+    import('@engram/agents/repeats'),
   ]);
   const marks = await marksOfPlace(cli);
   const loadOptOuts = () => optOutsOf(client, correction.memory_space);
@@ -134,7 +136,11 @@ async function isSeenElsewhere(cli: Cli, client: ApiClient, correction: Stored):
 /** The memories that have the text of a corrected one, and stay. */
 async function copiesLeftBy(client: ApiClient, older: Copy, newer: Stored) {
   const [{ currentCopiesOf, textKey, unlessBug }, { searchWith }, { lookalikeFields, printLookalikes }] =
-    await Promise.all([import('@engram/api/repeats'), import('../agents/node-search.js'), import('./mentions.js')]);
+    await Promise.all([
+      import('@engram/agents/repeats'),
+      import('@engram/api/client/node-search'),
+      import('./mentions.js'),
+    ]);
   if (textKey(older.content) === textKey(newer.content)) return undefined;
   const found = await currentCopiesOf(searchWith(client, newer.memory_space), older.content).catch(unlessBug);
   const copies = (found ?? []).filter(({ id }) => id !== older.id);

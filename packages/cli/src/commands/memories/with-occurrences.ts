@@ -1,8 +1,8 @@
 /** A recall with `--before` also finds what an agent has said before that time, and repeated since. */
 import type { Wire } from '@engram/api/http/types';
-import { groupBy, hiddenOccurrences, occurrencesLimit } from '@engram/api/repeats';
-import { copyOf, searchWith } from '../agents/node-search.js';
-import type { ApiClient } from '../connection/api-client.js';
+import { groupBy, hiddenOccurrences, occurrencesLimit } from '@engram/agents/repeats';
+import { copyOf, searchWith } from '@engram/api/client/node-search';
+import type { ApiClient } from '@engram/api/client/api-client';
 import { defaultLimit } from './facts-first.js';
 
 type Answer = Wire<'RecallAnswer'>;

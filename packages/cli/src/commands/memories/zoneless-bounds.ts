@@ -3,10 +3,10 @@
  * Every other date of a command is local. So a forget runs only if both readings select the same memories.
  */
 import type { Match } from '@engram/memory';
-import { localZone, utc } from '@engram/api/zones';
-import type { ApiClient } from '../connection/api-client.js';
+import { localZone, utc } from '@engram/common/zones';
+import type { ApiClient } from '@engram/api/client/api-client';
 import { localTime, timeIn } from '../local-times.js';
-import { UsageError } from '../output/failures.js';
+import { UsageError } from '@engram/common/usage-error';
 
 type ListRequest = Parameters<ApiClient['list']>[0];
 

@@ -1,15 +1,9 @@
 import { EngramError } from '@engram/kernel';
 import { describeValue } from '@engram/kernel/internal/core';
 import { CommanderError } from 'commander';
-import { exitCodes, harmless, Interrupted, jsonText, print, type Cli } from '../cli.js';
+import { exitCodes, harmless, Interrupted, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
 import { hintForPeople } from './hints.js';
-
-/** The command was called incorrectly. */
-export class UsageError extends EngramError {
-  constructor(message: string, hint: string) {
-    super('invalid_argument', message, { hint });
-  }
-}
 
 /**
  * Prints an error and returns the exit code. Expected errors are printed as a message with a hint. Only a bug in

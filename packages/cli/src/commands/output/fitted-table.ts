@@ -1,7 +1,8 @@
 /** A table whose first column is a text, and which fits the window. */
 import { stripVTControlCharacters } from 'node:util';
 import type { MatchedWord } from '@engram/memory/internal/core';
-import { coloured, styled, type Cli } from '../cli.js';
+import { coloured, styled } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
 import { columnsOf, excerpt } from '../memories/excerpt.js';
 
 export interface TextRow {

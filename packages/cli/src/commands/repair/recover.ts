@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
-import { ask, exitCodes, jsonText, print, type Cli } from '../cli.js';
-import { UsageError } from '../output/failures.js';
+import { ask, exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import { UsageError } from '@engram/common/usage-error';
 import type { LossReport } from './recover-files.js';
-import { renderTable } from '../output/tables.js';
+import { renderTable } from '@engram/common/tables';
 
 interface SurveyOptions {
   readonly dataDir: string;

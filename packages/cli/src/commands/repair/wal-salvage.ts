@@ -2,9 +2,10 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import type { SalvageReport } from '@engram/replication';
-import { jsonText, print, type Cli } from '../cli.js';
-import { UsageError } from '../output/failures.js';
-import { readableBytes } from '../output/tables.js';
+import { jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import { UsageError } from '@engram/common/usage-error';
+import { readableBytes } from '@engram/common/tables';
 
 interface SalvageCommandOptions {
   readonly dataDir: string;

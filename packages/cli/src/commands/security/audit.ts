@@ -1,9 +1,11 @@
 import type { Command } from 'commander';
 import type { Wire } from '@engram/api/http/types';
-import { exitCodes, jsonText, print, type Cli } from '../cli.js';
+import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
 import { defaultCommand } from '../default-command.js';
-import { readCount, withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
-import { renderTable } from '../output/tables.js';
+import { readCount, withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
+import { renderTable } from '@engram/common/tables';
 
 interface ListOptions extends RemoteOptions {
   readonly limit?: number;

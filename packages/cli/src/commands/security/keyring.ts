@@ -1,8 +1,10 @@
 import type { Command } from 'commander';
 import type { Wire } from '@engram/api/http/types';
-import { jsonText, print, type Cli } from '../cli.js';
-import { withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
-import { renderTable } from '../output/tables.js';
+import { jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import { withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
+import { renderTable } from '@engram/common/tables';
 
 interface ChangeOptions extends RemoteOptions {
   readonly force?: boolean;

@@ -4,7 +4,7 @@ import { EngramError } from '@engram/kernel';
 import { generateKey, Keyring } from '@engram/swim';
 import type { Wire } from '@engram/api/http/types';
 import { replacePrivateFile } from '../../certs/private-file.js';
-import { UsageError } from '../output/failures.js';
+import { UsageError } from '@engram/common/usage-error';
 
 /** Adds a new key at the end of the file. @returns its id */
 export async function addKey(file: string): Promise<string> {

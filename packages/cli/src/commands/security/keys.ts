@@ -3,10 +3,12 @@ import { replaceFile, syncName } from '@engram/kernel/internal/node';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { roleNames, type Role } from '@engram/api/access/roles';
 import type { Wire } from '@engram/api/http/types';
-import { jsonText, print, type Cli } from '../cli.js';
+import { jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
 import { defaultCommand } from '../default-command.js';
-import { collect, withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
-import { renderTable } from '../output/tables.js';
+import { collect, withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
+import { renderTable } from '@engram/common/tables';
 import { localDay, localMinute } from '../local-times.js';
 
 interface CreateOptions extends RemoteOptions {

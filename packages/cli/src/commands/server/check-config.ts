@@ -6,8 +6,9 @@ import {
   type Flags,
   type LoadedConfig,
 } from '../../config/index.js';
-import { exitCodes, jsonText, print, type Cli } from '../cli.js';
-import { renderTable } from '../output/tables.js';
+import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import { renderTable } from '@engram/common/tables';
 
 export interface CheckOptions extends Flags {
   readonly config?: string;

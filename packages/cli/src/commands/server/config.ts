@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { CheckOptions } from './check-config.js';
-import { print, type Cli } from '../cli.js';
+import { print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
 import { withStartFlags } from './start-flags.js';
 
 export function configCommand(program: Command, cli: Cli, exit: (code: number) => void): void {

@@ -3,11 +3,13 @@ import { writeFile } from 'node:fs/promises';
 import { arch, cpus, platform, release, totalmem } from 'node:os';
 import { EngramError } from '@engram/kernel';
 import type { Command } from 'commander';
-import { version } from '@engram/api/version';
+import { version } from '@engram/common/version';
 import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '../connection/api-client.js';
-import { exitCodes, jsonText, print, type Cli } from '../cli.js';
-import { withClient, withRemoteOptions, type RemoteOptions } from '../connection/remote.js';
+import type { ApiClient } from '@engram/api/client/api-client';
+import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import { withClient, withRemoteOptions } from '../connection/remote.js';
+import type { RemoteOptions } from '@engram/common/remote-options';
 
 interface DiagnosticsOptions extends RemoteOptions {
   readonly output?: string;

@@ -1,8 +1,9 @@
 import { mkdir } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { knownModels, modelRoles, type ModelNames, type ModelRole } from '@engram/api/models/model-names';
-import { print, type Cli } from '../cli.js';
-import { UsageError } from '../output/failures.js';
+import { print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
+import { UsageError } from '@engram/common/usage-error';
 
 interface FetchModelsOptions extends ModelNames {
   readonly dataDir: string;

@@ -2,7 +2,8 @@ import { localShell, quoteCommand, stopSignals, type Shell, type StopSignal } fr
 import { Option, type Command } from 'commander';
 import type { Logger } from 'pino';
 import type { Flags, LoadedConfig } from '../../config/index.js';
-import { coloured, exitCodes, print, type Cli } from '../cli.js';
+import { coloured, exitCodes, print } from '@engram/common/terminal';
+import type { Cli } from '../cli.js';
 import { readDuration } from '../connection/remote.js';
 import { withStartFlags } from './start-flags.js';
 import type { RunningServer, StartServer } from './started-server.js';

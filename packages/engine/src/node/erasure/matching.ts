@@ -3,7 +3,7 @@ import { isMemoryId } from '@engram/kernel/internal/core';
 import type { ListOptions, MemoryStore } from '@engram/memory';
 import { memoryDamaged } from '@engram/memory/internal/node';
 
-/** The ids of the settings by which projects opt out. They are stored data, which `opt-outs.ts` of `@engram/api` describes. */
+/** The ids of the settings by which projects opt out. They are stored data, which `opt-outs.ts` of `@engram/agents` describes. */
 const optOutPrefix = 'engram-opt-out.';
 
 /**

@@ -4,7 +4,7 @@ import { isMemoryId } from '@engram/kernel/internal/core';
 import type { ListOptions, MemoryStore, Operation } from '@engram/memory';
 import { inGeneration, isLater, isSlot, isVersion, passes, slotOf } from '@engram/memory/internal/node';
 
-/** Both are stored data, which `origins.ts` of `@engram/api` describes. */
+/** Both are stored data, which `origins.ts` of `@engram/agents` describes. */
 const idPrefix = 'turn.' as MemoryId;
 const factsKey = 'engram_stated';
 const pageSize = 100;

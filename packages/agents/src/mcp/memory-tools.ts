@@ -1,0 +1,83 @@
+/** The tools with which agents use the memories of a node, by the Model Context Protocol. */
+import { shorten } from '@engram/kernel/internal/core';
+import { McpServer } from '@modelcontextprotocol/server';
+import { version } from '@engram/common/version';
+import { utc, type Zone } from '@engram/common/zones';
+import { ClientContexts, type FindProject } from './client-context.js';
+import { registerForget } from './forget-tool.js';
+import { registerHistory, registerList } from './list-tools.js';
+import { lockedTo } from './locked-space.js';
+import { registerRecall } from './recall-tool.js';
+import { registerRemember } from './remember-tool.js';
+import { text } from './tool-arguments.js';
+import type { Toolbox, ToolMemories } from './tool-call.js';
+import { answered, sourceMax } from './tool-results.js';
+import { withoutOptedOut } from './without-opted-out.js';
+
+export type { ToolMemories };
+
+export interface Caller {
+  /** Who calls, if the server knows. Otherwise memories have the name that the program gives itself. */
+  readonly author?: string | undefined;
+  readonly project?: FindProject;
+  /** The only space that the tools can use. */
+  readonly lockedSpace?: string | undefined;
+  /** Whether credentials are stored and shown as they are. @default false */
+  readonly keepsSecrets?: boolean | undefined;
+  /** In which dates are read, and the times of memories shown. @default UTC */
+  readonly zone?: Zone;
+}
+
+/** Only an upgrade changes the tools. Shared caches must not answer for a node that asks for a key. */
+const fixed = { ttlMs: 3_600_000, cacheScope: 'private' } as const;
+
+/**
+ * Makes the server for one connection or one request.
+ *
+ * Texts of memories are only returned as data, and the descriptions say so: whoever may write could otherwise give
+ * instructions to every reader.
+ */
+export function memoryTools(
+  all: ToolMemories,
+  { author, project: findProject, lockedSpace, keepsSecrets = false, zone = utc }: Caller = {},
+): McpServer {
+  const allowed = (memories: ToolMemories) => (lockedSpace === undefined ? memories : lockedTo(lockedSpace, memories));
+  const server = new McpServer(
+    { name: 'engram', title: 'Engram', version },
+    {
+      capabilities: { tools: { listChanged: false } },
+      cacheHints: { 'tools/list': fixed, 'server/discover': fixed },
+      instructions:
+        'Memories that last beyond this conversation. Recall before you answer from habit; remember what will matter later.',
+    },
+  );
+  const clients = new ClientContexts(server.server, findProject);
+  const toolbox: Toolbox = {
+    server,
+    space: text()
+      .optional()
+      .describe(lockedSpace === undefined ? 'Default: the usual space' : 'Leave it out'),
+    async run(context, work) {
+      const client = await clients.of(context);
+      if ('resultType' in client) return client;
+      const { project, lacksRoots } = client;
+      const name = author ?? client.name;
+      return answered(() =>
+        work({
+          // The opt-outs of other spaces hold also for a connection that is locked to one.
+          memories: allowed(withoutOptedOut(all, project)),
+          unfiltered: allowed(all),
+          reader: { project, seesSecrets: keepsSecrets, zone },
+          writer: name && shorten(name, sourceMax),
+          lacksRoots,
+        }),
+      );
+    },
+  };
+  registerRemember(toolbox);
+  registerRecall(toolbox);
+  registerForget(toolbox);
+  registerList(toolbox);
+  registerHistory(toolbox);
+  return server;
+}

@@ -1,0 +1,91 @@
+/** What the tools have in common: the caller's view of the memories, and the arguments that several of them take. */
+import type { EngramClient, MemoryFilter, RecallAnswer } from '@engram/client';
+import { EngramError } from '@engram/kernel';
+import { describeValue, isMemoryId } from '@engram/kernel/internal/core';
+import { turnForShortWork } from '@engram/kernel/internal/node';
+import { metadataKeys } from '@engram/memory/internal/choices';
+import type * as Core from '@engram/memory/internal/core';
+import type { CallToolResult, InputRequiredResult, McpServer, ServerContext } from '@modelcontextprotocol/server';
+import type { z } from 'zod';
+import { parseTimestamp } from '@engram/common/rfc3339';
+import type { RememberOnce } from '../remember-once.js';
+import type { Search } from '../repeats/search.js';
+import { maskSecretsInTurns } from '../secrets/index.js';
+import { dateAsTimestamp, type Edge, type Zone } from '@engram/common/zones';
+import { text } from './tool-arguments.js';
+import type { Reader } from './tool-results.js';
+
+/** What the tools call. */
+export type ToolMemories = Pick<EngramClient, 'recall' | 'list' | 'get' | 'history'> & {
+  readonly remember: RememberOnce;
+  forget(id: string, options?: Where): Promise<boolean>;
+};
+
+export interface Where {
+  readonly space?: string;
+}
+
+export interface ToolCall {
+  /** Without those of other projects that have opted out. */
+  readonly memories: ToolMemories;
+  /** Also those that the agent may not read. */
+  readonly unfiltered: ToolMemories;
+  readonly reader: Reader;
+  readonly writer: string | undefined;
+  /** See `ClientContext`. */
+  readonly lacksRoots: boolean;
+}
+
+/** What a tool is registered with. */
+export interface Toolbox {
+  readonly server: McpServer;
+  /** The argument that names a space. */
+  readonly space: z.ZodOptional<ReturnType<typeof text>>;
+  /** Finds out who calls, runs the work, and makes a result of its value or its error. */
+  readonly run: (
+    context: ServerContext,
+    work: (call: ToolCall) => Promise<Record<string, unknown>>,
+  ) => Promise<CallToolResult | InputRequiredResult>;
+}
+
+export const limitMax = 100;
+
+// Every word of a description is part of the context of each conversation.
+export const time = text().describe('2026-05-01 or 2026-05-01T09:00:00Z');
+export const filters = { after: time.optional(), before: time.optional(), written_by: text().optional() };
+
+/** Loaded with the first call, because a client waits only briefly for `engram mcp` to start. */
+export const loadCore = (): Promise<typeof Core> => import('@engram/memory/internal/core');
+
+export const whereOf = (space: string | undefined): Where => (space === undefined ? {} : { space });
+
+export function searchIn(memories: ToolMemories, where: Where & { readonly timeoutMs?: number }): Search<RecallAnswer> {
+  return (cue, limit) => memories.recall(cue, { limit, ...where });
+}
+
+export async function masked(text: string, reader: Reader): Promise<{ readonly text: string; readonly count: number }> {
+  return reader.seesSecrets ? { text, count: 0 } : maskSecretsInTurns(text, turnForShortWork);
+}
+
+export function filterOf(
+  { after, before, written_by }: z.infer<z.ZodObject<typeof filters>>,
+  zone: Zone,
+): MemoryFilter {
+  return {
+    ...(after !== undefined && { afterMs: msOf('after', after, zone) }),
+    ...(before !== undefined && { beforeMs: msOf('before', before, zone) }),
+    ...(written_by !== undefined && { metadata: { [metadataKeys.writtenBy]: written_by } }),
+  };
+}
+
+export function idOf(argument: 'id' | 'also' | 'around' | 'supersedes' | 'cursor', given: string): string {
+  if (isMemoryId(given)) return given;
+  throw new EngramError('invalid_argument', `${argument} is ${describeValue(given)}, which is not the id of a memory`, {
+    hint: `Take it from ${argument === 'cursor' ? '`next` of the page before, with the same order' : 'recall or list_memories'}.`,
+  });
+}
+
+/** A date is a day of the zone. Nothing else is guessed: `Date.parse` takes "December 31" for a day of 2001. */
+export function msOf(field: string, text: string, zone: Zone, edge?: Edge): number {
+  return parseTimestamp(field, dateAsTimestamp(text, zone, edge));
+}

@@ -1,0 +1,11 @@
+export { laterFirst } from './close-texts.js';
+export { groupBy } from '@engram/common/group-by';
+export { copyKey, isPersonal, textKey, type Copy } from './copies.js';
+export { recallDistinct } from './distinct.js';
+export { currentCopiesOf, lookalikesOf, type Lookalikes } from './lookalikes.js';
+export { firstMention, mentions } from './mentions.js';
+export { hiddenOccurrences, occurrencesLimit } from './occurrences.js';
+export { filtersOf, folded, preferring, relationOf } from './projects.js';
+export { restating, wordingOf, type Wording } from './restated.js';
+export { callsAtOnce, remembering, unlessBug, windows, type Hit, type MemoryReads, type Search } from './search.js';
+export { hasTaskWords, statementOf, taskWordsOf } from './task-words.js';
