@@ -176,7 +176,7 @@ test('notes in a repository are memories of its project, once for all its worktr
 test('a guessed encoding is shown by a word', async () => {
   const path = join(directory, 'western.md');
   writeFileSync(path, '- Ask Zoë first\n', 'latin1');
-  expect((await engram('import', path, '--dry-run')).err).toMatch(/Windows-1252.*--encoding \(line 1: "Zoë"\)/);
+  expect((await engram('import', path, '--dry-run')).err).toMatch(/not UTF-8 in line 1\n.*--encoding windows-1252/);
   expect((await engram('import', path, '--dry-run', '--encoding', 'latin1')).err).toBe('');
 });
 

@@ -8,14 +8,14 @@ import { UsageError } from '@engram/common/usage-error';
 import { homeOf } from '@engram/common/home-paths';
 import type { GivenLines, ImportForm, ReadOptions } from './options.js';
 import { chatExportName, isChatExport } from './chat-export-form.js';
-import { encodingOf } from './encodings.js';
+import { encodingOf } from './decoder.js';
 import type { Entry } from './entries.js';
 import { formOf, formOfRows } from './form.js';
 import { foldersOf, originOfFile, type NotesTree } from './notes-tree.js';
 import { readJson } from './read-json.js';
 import type { ChatFolderOptions } from './read-chat-folder.js';
 import type { FolderOptions } from './read-folder.js';
-import { openText } from './text.js';
+import { checkText, openText } from './text.js';
 
 export interface Input {
   readonly form: ImportForm;
@@ -95,8 +95,10 @@ export async function openInput(
     const { readTranscript } = await import('./read-transcript.js');
     return { ...read, trees: [], entries: readTranscript(text, options) };
   }
-  if (form !== 'markdown')
+  if (form !== 'markdown') {
+    if (found?.isFile()) await checkText(path!, createReadStream(path!), encoding);
     return { ...read, trees: [], entries: readJson(text, { form, isNamed: named !== undefined, textNames }) };
+  }
   const { readMarkdown } = await import('./read-markdown.js');
   if (path === undefined || !found?.isFile()) return { ...read, trees: [], entries: readMarkdown(text, {}) };
   const origin = await originOfFile(path, home);

@@ -1,4 +1,5 @@
 /** The Markdown files of a folder and its subfolders. Each repository in it is a tree of its own. */
+import { isAscii, isUtf8 } from 'node:buffer';
 import { createReadStream, readFileSync, statSync, type Dirent } from 'node:fs';
 import { readdir, realpath } from 'node:fs/promises';
 import { homedir } from 'node:os';
@@ -8,18 +9,18 @@ import { UsageError } from '@engram/common/usage-error';
 import { repositoryOf, type Repository } from '@engram/agents/projects/project';
 import type { Terminal } from '@engram/common/terminal';
 import { Checkout } from './checkout.js';
+import { markedEncodingOf } from './decoder.js';
 import { failure, remark, type Entry } from './entries.js';
 import { notesExtensions } from './form.js';
 import { isIgnored, rulesAbove, withRules } from './ignore-rules.js';
 import { foldersOf, nameOf, originOf, sourceOf, type NotesFile, type NotesTree } from './notes-tree.js';
 import { readMarkdown, type NotesOrigin } from './read-markdown.js';
-import { openText } from './text.js';
-import { reasonOf } from './unreadable.js';
+import { documentBytesMax, openText } from './text.js';
+import { reasonOf, Unreadable } from './unreadable.js';
 
 /** A folder above these limits was most likely named by mistake, so nothing of it is imported. */
 const filesMax = 10_000;
 const namesMax = 200_000;
-const readAtOnceBytesMax = 1_048_576;
 
 const skipped = /\/(node_modules|\.git|\.hg|\.svn|\.?venv|\.obsidian|\.trash|logseq\/(bak|version-files|\.recycle))$/;
 
@@ -175,9 +176,18 @@ class Walk implements Folder {
     this.#options.onRead(size);
     // Lets Ctrl-C through.
     await setImmediate();
-    if (size <= readAtOnceBytesMax) yield readFileSync(path);
-    else yield* createReadStream(path);
+    if (size > documentBytesMax) return yield* createReadStream(path);
+    const bytes = readFileSync(path);
+    refuseGarbling(bytes, this.#options.encoding);
+    yield bytes;
   }
+}
+
+/** The encoding of one file is easily named for its whole folder, which would garble the others and replace their notes. */
+function refuseGarbling(bytes: Buffer, encoding = 'utf-8'): void {
+  if (encoding === 'utf-8' || markedEncodingOf(bytes) !== undefined || !isUtf8(bytes)) return;
+  const staysIntact = encoding.startsWith('utf-16') ? bytes.length === 0 || bytes.includes(0) : isAscii(bytes);
+  if (!staysIntact) throw new Unreadable('the file', `is UTF-8, so import it without --encoding ${encoding}`);
 }
 
 /** macOS writes `._notes.md` beside a file on foreign disks. */

@@ -31,9 +31,7 @@ export async function* readJson(text: Text, reading: Reading): AsyncGenerator<En
     return;
   }
   const lines = await text.whole();
-  for (const line of lines) if (line.fault === undefined) yield* encodingEntries(line);
-  // In place of an unreadable line goes something that is not JSON, so that its record is not stored without it.
-  const whole = lines.map(({ text: line, fault }) => (fault === undefined ? line : `(${fault})`)).join('\n');
+  const whole = lines.map((line) => line.text).join('\n');
   const parsed = parseJson(whole);
   if (!(parsed instanceof SyntaxError)) return yield* readDocument(text.name, parsed, reading);
   const known = [...salvage(whole, isKnown)];

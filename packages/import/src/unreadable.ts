@@ -1,6 +1,5 @@
 /** Input from which nothing can be read gets one error that names the cause. */
 import { EngramError } from '@engram/kernel';
-import { encodingAdvice } from './encodings.js';
 
 export const readableForms = 'Import reads JSON, JSON Lines, CSV, Markdown and transcripts; --from names the form.';
 
@@ -11,12 +10,18 @@ export class Unreadable extends EngramError {
   }
 }
 
-export class UnknownEncoding extends Unreadable {
-  constructor(name: string, line: number) {
-    super(name, `is neither UTF-8, UTF-16 nor Windows-1252 (line ${line})`, `To import it, ${encodingAdvice}.`);
+export class WrongEncoding extends Unreadable {
+  /** @param isAsciiBefore Whether the lines before it have only ASCII. */
+  constructor(name: string, encoding: string, line: number, isAsciiBefore: boolean) {
+    const isMixed = encoding === 'utf-8' && !isAsciiBefore;
+    super(name, `is not ${encoding.toUpperCase()} in line ${line}`, isMixed ? mixedAdvice : encodingAdvice);
   }
 }
 
+const encodingAdvice =
+  "Save it as UTF-8, or name its encoding: Excel's files usually need --encoding windows-1252, and UTF-16 without a byte order mark needs --encoding utf-16le.";
+const mixedAdvice =
+  'The lines before it are UTF-8, so correct that line. Use --encoding, such as windows-1252, only if the whole file has that encoding.';
 const saveAsCsv = 'Save the sheet as CSV, and import that.';
 const saveAsText = 'Save it as Markdown or plain text, and import that.';
 const unpack = 'Unpack it, and import the file inside.';
@@ -56,12 +61,16 @@ export function refuseOtherBinary(name: string, head: Buffer): void {
   const lines = start.split(/[\r\n]+/).filter((line) => line !== '');
   const damaged = lines.filter((line) => line.search(controls) !== -1);
   if (2 * damaged.length > lines.length && 50 * start.match(controls)!.length > start.length)
-    throw new Unreadable(name, 'is binary data, not text');
+    throw new Unreadable(
+      name,
+      'is binary data, or UTF-16 without a byte order mark',
+      'UTF-16 needs --encoding utf-16le, or rarely utf-16be.',
+    );
 }
 
 /** Why a file of a folder failed. Throws an error that is not the fault of the file. */
 export function reasonOf(error: unknown): string {
-  if (error instanceof UnknownEncoding) return `${error.message}; ${encodingAdvice}`;
+  if (error instanceof WrongEncoding) return `${error.message}. ${error.hint}`;
   if (error instanceof Unreadable) return error.message;
   if (error instanceof Error && 'syscall' in error) return `cannot be read: ${error.message}`;
   throw error;

@@ -118,6 +118,16 @@ test('only a real sync removes notes, and only those that its own readable files
   expect(await afterImport('notes', '--sync')).toBe('tea,gin,ale');
 });
 
+test('a sync keeps the notes of a file that it cannot decode, and --encoding then finds them', async () => {
+  const { sync, importing, list } = withFile('a.md');
+  const text = '- Ask Bo\n- Ask Zoë';
+  await sync(text);
+  expect(await importing(Buffer.from(text, 'latin1'), '--sync')).toMatchObject({ code: 1 });
+  expect(await list()).toHaveLength(2);
+  const { out } = await importing(Buffer.from(text, 'latin1'), '--sync', '--encoding', 'windows-1252');
+  expect(out).toContain('0 stored, 2 stored before, 0 removed');
+});
+
 test('a sync gives all notes of a file the date under its title', async () => {
   const root = mkdtempSync(join(tmpdir(), 'engram-sync-'));
   onTestFinished(() => rmSync(root, { recursive: true }));

@@ -55,10 +55,7 @@ describe('text @slow', () => {
     CRLF: (text) => text.replaceAll('\n', '\r\n'),
     CR: (text) => text.replaceAll('\n', '\r'),
     'UTF-16 and CRLF': (text) => utf16(`\uFEFF${text.replaceAll('\n', '\r\n')}`),
-    'UTF-16 without a mark': utf16,
     'big-endian UTF-16': (text) => utf16(`\uFEFF${text}`).swap16(),
-    'big-endian UTF-16 without a mark': (text) => utf16(text).swap16(),
-    'Windows-1252': (text) => Buffer.from(text.replaceAll('€', '\x80'), 'latin1'),
   };
   const records = [{ content: 'Zoë pays 5 €' }, { content: 'Bo rows' }];
   const samples = [
@@ -75,53 +72,63 @@ describe('text @slow', () => {
     }
   });
 
-  const table = (...rows: string[]) => file('saved.csv', Buffer.from(`text;id\n${rows.join(';1\n')};1\n`, 'latin1'));
+  test.each<[string, (text: string) => Buffer]>([
+    ['windows-1252', (text) => Buffer.from(text.replaceAll('€', '\x80'), 'latin1')],
+    ['utf-16le', utf16],
+    ['utf-16be', (text) => utf16(text).swap16()],
+  ])('in %s is refused in every form, and gives the same memories with --encoding', async (encoding, save) => {
+    for (const sample of samples) {
+      const { form, ids } = await read(sample);
+      await expect(read(save(sample))).rejects.toMatchObject({ hint: expect.stringContaining(encoding) });
+      expect(await readPath(file('notes', save(sample)), undefined, encoding)).toMatchObject({ form, ids });
+    }
+  });
+
+  const saved = (text: string, name = 'saved.csv') => file(name, Buffer.from(text, 'latin1'));
 
   test.each([
-    ['windows-1250', 'By\xb3 w domu', 'Był w domu'],
-    ['cp1250', 'Nov\xe9 m\xecsto', 'Nové město'],
-    ['windows-1254', 'Kap\xfd a\xe7\xfdk', 'Kapı açık'],
+    ['windows-1250', 'Gy\xf5rbe', 'Győrbe'],
+    ['cp1252', 'caf\xe9', 'café'],
     ['windows-1251', '\xc4\xee\xec 5', 'Дом 5'],
     ['shift_jis', '\x83\x5c\x83\x74\x83\x67', 'ソフト'],
-  ])('in %s is refused with its line, and read with --encoding', async (encoding, saved, text) => {
-    expect((await readPath(table(saved))).failures).toEqual([
-      expect.stringMatching(/^line 2: .*--encoding.*CSV UTF-8/),
-    ]);
-    await expect(readPath(table('caf\xe9', saved))).rejects.toMatchObject({
-      message: expect.stringContaining('(line 3)'),
-      hint: expect.stringMatching(/--encoding.*CSV UTF-8/),
-    });
-    expect(await readPath(table(saved), undefined, encoding)).toMatchObject({ texts: [text], remarks: [] });
-    expect((await readPath(file('notes.md', text), undefined, encoding)).texts).toEqual([text]);
+  ])('in %s is refused with its line, and read with --encoding', async (encoding, bytes, text) => {
+    for (const lineEnd of ['\n', '\r\n', '\r']) {
+      const path = saved(['text', 'a', bytes].join(lineEnd));
+      await expect(readPath(path)).rejects.toMatchObject({
+        message: expect.stringContaining('is not UTF-8 in line 3'),
+        hint: expect.stringContaining('--encoding windows-1252'),
+      });
+      expect(await readPath(path, undefined, encoding)).toMatchObject({ texts: ['a', text], remarks: [] });
+    }
   });
 
-  test.each([
-    'Größe: 5 m³ à 3 £',
-    '¿Qué año? ¡Sí! nº 1',
-    'Informações não',
-    'Où est-il ? « Déjà créé »',
-    'Blåbær på øya',
-    'Það er þýðing á því',
-    'Così è, 20 °C, 5 µm',
-  ])('such as %j is taken for Windows-1252', async (text) => {
-    expect(await readPath(table(text))).toMatchObject({
-      texts: [text],
-      remarks: [expect.stringContaining('--encoding')],
+  test('is refused if it does not fit --encoding, which needs a known name and yields to a byte order mark', async () => {
+    await expect(readPath(saved('text\n\x83\n'), undefined, 'sjis')).rejects.toThrow('is not SHIFT_JIS in line 2');
+    await expect(readPath(saved('text\n'), undefined, 'ansi')).rejects.toThrow('"ansi" is not a known encoding');
+    expect((await readPath(file('marked.csv', '\uFEFFtext\nZoë'), undefined, 'cp1252')).texts).toEqual(['Zoë']);
+  });
+
+  test('with a broken character far from its start is refused before a line is handed out', async () => {
+    const start = lines(records[0]).repeat(20_000);
+    const path = file('long.jsonl', Buffer.concat([Buffer.from(start), Buffer.from('{"content":"\xe9"}', 'latin1')]));
+    await expect(openInput(fakeCli(), path)).rejects.toMatchObject({
+      message: expect.stringContaining('in line 20001'),
+      hint: expect.stringContaining('correct that line'),
     });
   });
 
-  test('with --encoding loses only a broken line, and needs a known name', async () => {
-    expect(await readPath(table('a', '\x83'), undefined, 'sjis')).toMatchObject({
-      texts: ['a'],
-      failures: ['line 3: is not SHIFT_JIS'],
+  test('of a folder with two encodings is never garbled', async () => {
+    saved('- Zo\xeb rows', 'mixed/a.md');
+    file('mixed/b.md', '- Zoë swims');
+    file('mixed/c.md', '- Bo runs');
+    expect(await readPath(join(directory, 'mixed'))).toMatchObject({
+      texts: ['b: Zoë swims', 'c: Bo runs'],
+      failures: [expect.stringMatching(/^a.md: .*line 1.*--encoding windows-1252/)],
     });
-    expect((await readPath(table('5 \x80'), undefined, 'cp1252')).texts).toEqual(['5 €']);
-    await expect(readPath(table('a'), undefined, 'ansi')).rejects.toThrow('"ansi" is not a known encoding');
-  });
-
-  test('with a broken character loses that line only', async () => {
-    const bytes = Buffer.concat([Buffer.from(lines(records[0])), Buffer.from('{"content":"\xff"}\n', 'latin1')]);
-    expect(await read(bytes)).toMatchObject({ texts: ['Zoë pays 5 €'], failures: ['line 2: is not UTF-8'] });
+    expect(await readPath(join(directory, 'mixed'), undefined, 'cp1252')).toMatchObject({
+      texts: ['a: Zoë rows', 'c: Bo runs'],
+      failures: [expect.stringMatching(/^b.md: the file is UTF-8/)],
+    });
   });
 
   test.each<[string | Buffer, string]>([
@@ -130,7 +137,7 @@ describe('text @slow', () => {
     ['PK\x03\x04\0\0xl/workbook.xml', 'is a spreadsheet'],
     ['SQLite format 3\0', 'is an SQLite database'],
     [Buffer.from(Array.from({ length: 999 }, (_, i) => (i * 37) % 256)), 'is binary data'],
-    [Buffer.from('- \xcf\xf0\xe8\xe2\xe5\xf2\n- \xcf\xf0\xe8\xe2\xe5\xf2\n', 'latin1'), 'is neither UTF-8'],
+    [Buffer.from('- \xcf\xf0\xe8\xe2\xe5\xf2\n- \xcf\xf0\xe8\xe2\xe5\xf2\n', 'latin1'), 'is not UTF-8 in line 1'],
     ["{'results': [{'memory': 'Rows'}]}", 'as Python prints it'],
     ['{\n"a": 1\n}', 'has no list of memories'],
     ['connection refused\n', 'is text, but neither JSON'],

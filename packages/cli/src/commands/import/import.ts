@@ -13,7 +13,7 @@ export function importCommand(program: Command, cli: Cli, exit: (code: number) =
     .argument('<file>', 'the file, or a directory of notes or chats; - reads standard input')
     .option('-s, --space <space>', 'store every memory in this space, whatever the file says')
     .addOption(new Option('--from <format>', 'file format (default: detected from its content)').choices(importForms))
-    .option('--encoding <name>', 'of text that is not UTF-8, such as windows-1250 or shift_jis')
+    .option('--encoding <name>', 'of text that is not UTF-8, such as windows-1252 or utf-16le')
     .option('--text-columns <names>', 'of a table or JSON: the columns that make the text, such as Title,Author')
     .option('--no-ignore', 'also read the files of a directory that Git ignores')
     .option('--keep-secrets', 'store the passwords and tokens in a transcript, instead of masking them')
