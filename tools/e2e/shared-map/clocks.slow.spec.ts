@@ -198,6 +198,18 @@ describe.each([false, true])('with a merge: %s', (hasMerge) => {
   });
 });
 
+test('the key of a fast clock that has founded a map without a merge ends on time, once that clock is outvoted', async () => {
+  const world = new World(1, 3);
+  world.machines[0]!.clockAheadMs = hourMs;
+  const maps = [await open(world, 0, false)];
+  maps[0]!.set('key', 1, { ttlMs: 20_000 });
+  for (const index of [1, 2]) maps.push(await open(world, index, false));
+  await world.run(19_000);
+  expect(keysOf(maps)).toEqual(['key', 'key', 'key']);
+  await world.run(1_100);
+  expect(keysOf(maps)).toEqual(['', '', '']);
+});
+
 test('an addition counts in a key that was created again by a clock which could not be asked', async () => {
   const world = new World(1, 2);
   world.machines[1]!.clockAheadMs = -1_500;

@@ -24,9 +24,11 @@ export interface Records {
   takeChanges(): readonly Change[];
   /**
    * The time of the map is about to step. A step forward postpones every deadline that was given by the present time, whoever gave
-   * it. All holders come to about the same deadline, and the latest wins. After any other step, none counts as given by it.
+   * it. All holders come to about the same deadline, and the latest wins. A step back changes no deadline.
+   * @param stepMs Is 0 if the own clock was set. No deadline then counts as given by the present time.
+   * @param hasOldPeer Whether a peer is known to run release 0.8.0.
    */
-  timeSteps(stepMs: number): void;
+  timeSteps(stepMs: number, hasOldPeer: boolean): void;
 
   /** Like `textOf`, with a digest in the place of the value. */
   digestOf?(tree: string, key: string): string | undefined;

@@ -29,6 +29,11 @@ class Process {
     return { timeMs: seconds * 1_000, standing, mayStep: mayStep === 1 };
   }
 
+  /** The peers whose messages it marks. */
+  get leftBehind(): string[] {
+    return [...this.#time.leftBehind].sort();
+  }
+
   takeAsked(): readonly string[] {
     return this.#time.takeNews();
   }
@@ -67,6 +72,15 @@ test('a peer that never answers holds up a majority for 3 s', () => {
   expect(process.told.timeMs).toBe(0);
   process.wait(100);
   expect(process.told).toEqual({ timeMs: fastMs, standing: majority, mayStep: false });
+});
+
+test('a peer that has lost its vote counts as left behind by the step', () => {
+  const process = new Process(fastMs);
+  for (const peer of ['a', 'c', 'a', 'c']) process.hears(peer, 0);
+  for (const peer of ['b', 'd', 'a', 'b', 'd']) process.hears(peer, peer === 'a' ? 0 : fastMs);
+  process.wait(3_000);
+  expect(process.told.timeMs).toBe(fastMs);
+  expect(process.leftBehind).toContain('c');
 });
 
 test('a recount also asks a peer that it meets on the way', () => {

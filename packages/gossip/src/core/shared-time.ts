@@ -88,6 +88,11 @@ export class SharedTime {
     return this.#stepMs !== undefined;
   }
 
+  /** Whether any peer has answered without a reading. */
+  get hasOldPeer(): boolean {
+    return [...this.#peers.values()].some(({ sample }) => sample === 'untold');
+  }
+
   /** The peers that may go by an earlier time. At their step to this one, they must not postpone the deadlines of this process. */
   get leftBehind(): ReadonlySet<string> {
     return this.#leftBehind;
@@ -252,9 +257,14 @@ export class SharedTime {
   }
 
   #endRecount(now: Instant): void {
+    const silent: string[] = [];
     for (const [name, { sample }] of this.#peers)
-      if (typeof sample === 'object' && sample.askedAt < this.#recountSince!) this.#peers.delete(name);
+      if (typeof sample === 'object' && sample.askedAt < this.#recountSince!) silent.push(name);
+    for (const name of silent) this.#peers.delete(name);
+    const offsetMs = this.#offsetMs;
     this.#decide(now, true);
+    // They have no vote, but they still get deadlines.
+    if (this.#offsetMs > offsetMs) for (const name of silent) this.#leftBehind.add(name);
   }
 
   #haveAllAnswered(): boolean {

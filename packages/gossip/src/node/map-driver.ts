@@ -138,7 +138,7 @@ export class MapDriver {
     const timeMs = this.#time.read(wallMs, this.#host.backgroundClock.now());
     const stepMs = this.#time.takeStep();
     if (stepMs === undefined) return timeMs;
-    this.#records.timeSteps(stepMs);
+    this.#records.timeSteps(stepMs, this.#time.hasOldPeer);
     this.#host.backgroundClock.soon(() => this.#timeChanged());
     return timeMs;
   }

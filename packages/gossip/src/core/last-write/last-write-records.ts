@@ -44,7 +44,7 @@ export class LastWriteRecords implements Records {
   readonly #ties: TiedKeys;
   readonly #horizon: Horizon;
   /** Sets with a deadline are counted apart, because those that expire would leave gaps among the replaced ones. */
-  readonly #serials = { lasting: 0, expiring: 0 };
+  readonly #serials = { lasting: 0, expiring: 1 };
   #changes: Change[] = [];
   #size = 0;
   #ticks = 0;
@@ -63,6 +63,7 @@ export class LastWriteRecords implements Records {
     };
     this.#replaced = new ReplacedWrites(changed);
     this.#writes = new WriteTable({
+      self,
       stamps,
       horizonMs,
       replaced: (text) => this.#replaced.add(text),
@@ -129,7 +130,7 @@ export class LastWriteRecords implements Records {
     const deadline = ttlMs === undefined ? 0 : Math.min(this.nowMs + Math.ceil(ttlMs), Number.MAX_SAFE_INTEGER);
     if (isTied) {
       this.#ties.owners.join();
-      this.#ties.write(key, setText(this.#stamps.next(), this.#self, 0, deadline, json));
+      this.#ties.write(key, setText(this.#stamps.next(), this.#self, 1, deadline, json));
       this.#writes.deletePresent(key);
       return;
     }
@@ -153,9 +154,9 @@ export class LastWriteRecords implements Records {
     this.#replaced.advance(wallMs);
   }
 
-  timeSteps(stepMs: number): void {
-    this.#writes.timeSteps(stepMs);
-    this.#ties.table.timeSteps(stepMs);
+  timeSteps(stepMs: number, hasOldPeer: boolean): void {
+    this.#writes.timeSteps(stepMs, hasOldPeer);
+    this.#ties.table.timeSteps(stepMs, hasOldPeer);
   }
 
   tick(): void {

@@ -2,12 +2,23 @@ import { LargeMap } from '../large-map.js';
 import { clockSkewMsMax } from '../peer-clocks.js';
 import { otherTime, ownTime, type Basis } from '../shared-time.js';
 import type { Remains } from './horizon.js';
+import { SetEnds } from './set-ends.js';
 import type { Stamps } from './stamps.js';
 import { Timetable } from './timetable.js';
-import { deadlineOf, isDelete, isSameSet, keptFromMs, postponedText, tombstoneFor } from './write-text.js';
+import {
+  deadlineOf,
+  isDelete,
+  isSameSet,
+  isUnstepped,
+  keptFromMs,
+  steppedText,
+  tombstoneFor,
+  writerOf,
+} from './write-text.js';
 
 /** What a table needs of its map. */
 export interface TableContext {
+  readonly self: string;
   readonly stamps: Stamps;
   horizonMs(): number;
   /** A set has lost to a later write. */
@@ -26,6 +37,9 @@ const weightOf = (text: string): number => Math.ceil(text.length / 1_024);
  * The latest write of each key. Tombstones and expired sets stay until the horizon reaches them.
  *
  * Invariant: after `advance`, a set is expired exactly if the wall clock has reached its deadline, even if that clock went back.
+ *
+ * Invariant: a step moves the end of a set as this process has known it from the start, and never a deadline that another step
+ * has passed over. So steps to and fro do not add up.
  */
 export class WriteTable implements Remains {
   readonly #context: TableContext;
@@ -33,6 +47,7 @@ export class WriteTable implements Remains {
   readonly #expired = new Set<string>();
   /** Of the sets with a deadline that had expired when they arrived, or may have been given by another time. */
   readonly #bases = new LargeMap<Basis>();
+  readonly #ends = new SetEnds();
   readonly #deadlines = new Timetable();
   readonly #remains = new Timetable();
   #remainsWeight = 0;
@@ -44,7 +59,7 @@ export class WriteTable implements Remains {
   }
 
   get nextExpiry(): number {
-    return this.#deadlines.next;
+    return Math.min(this.#deadlines.next, this.#ends.next);
   }
 
   /** No expired set has a later deadline. 0 if none has expired. */
@@ -95,15 +110,18 @@ export class WriteTable implements Remains {
       if (text !== present && !isDelete(text) && !isSameSet(text, present)) this.#context.replaced(text);
       return;
     }
+    if (present !== undefined && isSameSet(present, text) && !this.#bases.has(key))
+      return this.#keepEnd(key, text, this.#endOf(key, present));
     const isObsolete = present === undefined && this.#isObsolete(text);
     // The tombstone also removes the set from the processes that still have it.
     this.#replace(key, present, isObsolete ? tombstoneFor(text, this.#context.stamps.nowMs) : text);
-    const isInDoubt = basis !== ownTime && this.live(key) === text && deadlineOf(text) !== 0;
-    if (isInDoubt || this.#expired.has(key)) this.#bases.set(key, basis);
+    if (isDelete(text) || deadlineOf(text) === 0 || this.#texts.get(key) !== text) return;
+    const known = isUnstepped(text) && !this.#isOwn(text) ? basis : otherTime;
+    if (known !== ownTime || this.#expired.has(key)) this.#bases.set(key, known);
   }
 
   /** See `Records`. A set that has had its time must not return after a step back. */
-  timeSteps(stepMs: number): void {
+  timeSteps(stepMs: number, hasOldPeer: boolean): void {
     if (this.nextExpiry === Infinity && this.#expired.size === 0) return;
     const expiring: (readonly [key: string, text: string])[] = [];
     for (const [key, text] of this.#texts) if (!isDelete(text) && deadlineOf(text) !== 0) expiring.push([key, text]);
@@ -111,16 +129,38 @@ export class WriteTable implements Remains {
       const basis = this.#bases.get(key);
       if (basis?.isOwnTime === false) continue;
       const isExpired = this.#expired.has(key);
-      if (isExpired && stepMs < 0 && !basis) this.deletePresent(key);
-      else if (stepMs <= 0) this.#bases.set(key, otherTime);
-      else if (!isExpired) this.#postpone(key, text, stepMs);
+      if (stepMs !== 0 && !isExpired) {
+        const endMs = this.#endOf(key, text) + stepMs;
+        // Release 0.8.0 counts a set as replaced when its text changes.
+        this.#keepEnd(key, stepMs < 0 && hasOldPeer ? text : steppedText(text, endMs), endMs);
+      } else if (stepMs < 0 && !basis) this.deletePresent(key);
+      else if (stepMs <= 0) this.#forgetEnd(key);
     }
   }
 
-  #postpone(key: string, text: string, byMs: number): void {
-    const postponed = postponedText(text, byMs);
-    this.#context.stamps.observe(postponed);
-    this.write(key, postponed);
+  #isOwn(text: string): boolean {
+    return writerOf(text) === this.#context.self;
+  }
+
+  #endOf(key: string, text: string): number {
+    return this.#ends.get(key) ?? deadlineOf(text);
+  }
+
+  /** Takes another text of the present set. */
+  #keepEnd(key: string, text: string, endMs: number): void {
+    const { stamps } = this.#context;
+    stamps.observe(text);
+    const hasEnded = this.#isOwn(text) && this.#expired.has(key);
+    if (hasEnded) return this.write(key, tombstoneFor(text, stamps.nowMs));
+    if (text !== this.#texts.get(key)) this.write(key, text);
+    this.#bases.delete(key);
+    this.#ends.delete(key);
+    if (endMs < deadlineOf(text) && this.#texts.has(key)) this.#ends.set(key, endMs, this.#isOwn(text));
+  }
+
+  #forgetEnd(key: string): void {
+    this.#ends.delete(key);
+    this.#bases.set(key, otherTime);
   }
 
   /** Deletes the present value of a key, and no later one. An expired one counts, because it returns if the clock goes back. */
@@ -145,6 +185,7 @@ export class WriteTable implements Remains {
   advance(): void {
     const { wallMs } = this.#context.stamps;
     if (wallMs < this.#lastExpiry) this.#revive();
+    while (this.#ends.next <= wallMs) for (const key of this.#ends.first()) this.deletePresent(key);
     this.#hasMissed ||= this.#deadlines.next < wallMs - clockSkewMsMax;
     while (this.#deadlines.next <= wallMs)
       for (const key of this.#deadlines.first()) {
@@ -196,6 +237,7 @@ export class WriteTable implements Remains {
     if (!isKept && present === undefined) return;
 
     this.#bases.delete(key);
+    this.#ends.delete(key);
     const before = this.#ifLive(key, present);
     if (before !== undefined) this.#deadlines.remove(deadlineOf(before), key);
     else if (present !== undefined) this.#removeRemains(key, present);

@@ -7,6 +7,9 @@
  * ["<stamp><writer>~"]                              a delete
  * ["<stamp><writer>~<kept from>"]                   a delete of the set with that stamp and writer, and of nothing later
  * ```
+ *
+ * The serial number of a set with a deadline begins with a zero, until the time of the map steps. Release 0.8.0 writes no such
+ * zero, and reads the same number with it. The text without it is the greater one, because these numbers begin at 1.
  */
 import { notARecord } from '../map-trees.js';
 
@@ -21,15 +24,23 @@ const markAt = writerAt + writerLength;
 const wellFormed = /^\["[0-7][\da-f]{15}[\da-z]{10}(?:\.[\da-z]{1,10}",(?:0|[1-9]\d{0,15}),.+|~\d{0,15}")\]$/s;
 
 export function setText(stamp: string, writer: string, serial: number, deadline: number, json: string): string {
-  return `["${stamp}${writer}.${serial.toString(36)}",${deadline},${json}]`;
+  return `["${stamp}${writer}.${deadline === 0 ? '' : '0'}${serial.toString(36)}",${deadline},${json}]`;
 }
 
-/** The same set with a later deadline. It wins over the original, and keeps its place among the other writes. */
-export function postponedText(text: string, byMs: number): string {
-  const deadline = Math.min(deadlineOf(text) + byMs, Number.MAX_SAFE_INTEGER);
-  const withStamp = (stamp: string): string => setText(stamp, writerOf(text), serialOf(text), deadline, jsonOf(text));
-  const same = withStamp(stampOf(text));
-  return same > text ? same : withStamp((BigInt(`0x${stampOf(text)}`) + 1n).toString(16).padStart(16, '0'));
+/** Whether no step has followed the set. Only then may its deadline be by the time of whoever sends it. */
+export const isUnstepped = (text: string): boolean => text[markAt + 1] === '0' && text[markAt + 2] !== '"';
+
+/**
+ * The same set after a step of the time, with a deadline that is not before `endMs`. It wins over the original, and keeps its
+ * place among the other writes.
+ */
+export function steppedText(text: string, endMs: number): string {
+  const deadline = Math.min(Math.max(deadlineOf(text), endMs), Number.MAX_SAFE_INTEGER);
+  const rest = `${writerOf(text)}.${serialOf(text).toString(36)}",${deadline},${jsonOf(text)}]`;
+  const same = `["${stampOf(text)}${rest}`;
+  if (same >= text) return same;
+  const nextStamp = BigInt(`0x${stampOf(text)}`) + 1n;
+  return `["${nextStamp.toString(16).padStart(16, '0')}${rest}`;
 }
 
 export const deleteText = (stamp: string, writer: string): string => `["${stamp}${writer}~"]`;
