@@ -36,7 +36,7 @@ interface Service {
 type Settings = Parameters<ServiceTest<Service>['start']>[0];
 
 const key = Buffer.alloc(32, 5).toString('base64');
-/** The time that a new server has to meet the others. */
+/** A client that connects to a new server within this time may have to reconnect. */
 const startMs = 10_000;
 
 const nodes = {
@@ -60,7 +60,7 @@ export async function runSocketIoTrial(bus: Bus, options: SimulateServiceOptions
   return counts;
 }
 
-/** A client that stays connected has missed nothing. In a calm run, every client stays connected. */
+/** A client that stays connected has missed nothing. In a calm run, every client of a server that has started stays connected. */
 function socketIoTest(bus: Bus, isCalm: boolean, counts: Counts): ServiceTest<Service> {
   const senders: Sender[] = [];
 
@@ -73,12 +73,12 @@ function socketIoTest(bus: Bus, isCalm: boolean, counts: Counts): ServiceTest<Se
     counts.heard++;
   }
 
-  function connect(io: Server, service: Service): void {
+  function connect(io: Server, service: Service, isStarting: () => boolean): void {
     const client: Client = { last: new Map(senders.map((sender) => [sender, sender.emitted])) };
     function close(): void {
-      assert.ok(!isCalm, `the client of ${service.sender.name} must reconnect`);
-      counts.reconnections++;
-      connect(io, service);
+      assert.ok(!isCalm || isStarting(), `the client of ${service.sender.name} must reconnect`);
+      if (!isStarting()) counts.reconnections++;
+      connect(io, service, isStarting);
     }
     const socket = { conn: { close }, client: { writeToEngine: ([packet]: string[]) => hear(client, packet!) } };
     io.sockets.sockets.set('client', socket as never);
@@ -89,14 +89,12 @@ function socketIoTest(bus: Bus, isCalm: boolean, counts: Counts): ServiceTest<Se
   return {
     async start(settings) {
       const { node, ready, leave } = await nodes[bus](settings);
-      const onError = (error: unknown): void => assert.ok(!isCalm, error as Error);
+      const openedAtMs = performance.now();
+      const isStarting = (): boolean => performance.now() < openedAtMs + startMs;
+      const onError = (error: unknown): void => assert.ok(!isCalm || isStarting(), error as Error);
       const io = new Server({ adapter: socketIoAdapter(node, { onError }) });
       const sender = { name: settings.name, emitted: 0, hasClosed: false };
       const at = senders.push(sender) - 1;
-      // This one may miss what is emitted before the others know the server, and must stay connected all the same.
-      const early = { conn: { close: () => assert.ok(!isCalm, `an early client of ${sender.name} must reconnect`) } };
-      io.sockets.sockets.set('early', early as never);
-      const connecting = setTimeout(() => connect(io, service), startMs);
       let isClosing = false;
       const service: Service = {
         sender,
@@ -105,12 +103,12 @@ function socketIoTest(bus: Bus, isCalm: boolean, counts: Counts): ServiceTest<Se
         ready,
         async close() {
           isClosing = true;
-          clearTimeout(connecting);
           await io.sockets.adapter.close();
           sender.hasClosed = true;
           await leave();
         },
       };
+      connect(io, service, isStarting);
       return service;
     },
     workload: (service) => service.emit(),

@@ -12,6 +12,7 @@ import { checkOptions, describeValue, wrongArgument } from '@engram/kernel/inter
 import { partsOf } from '@engram/kernel/internal/node';
 import type { Adapter } from 'socket.io-adapter';
 import type { AdapterBus, AdapterSwim } from './socket-io/bus.js';
+import type { Loss } from './socket-io/loss-watch.js';
 import { NamespaceAdapter, type Message, type Namespace } from './socket-io/namespace-adapter.js';
 import { Peers } from './socket-io/peers.js';
 
@@ -57,7 +58,7 @@ export function socketIoAdapter(
       peers = Peers.open<Message>(swim, topic, {
         onMessage: (message, reply) => adapters.get(message.namespace)?.receive(message, reply) ?? reply?.(undefined),
         wants: (head) => adapters.get(head.namespace)?.concerns(head.target) === true,
-        onLoss: (reason) => reconnectClients(adapters.values(), reason, onError),
+        onLoss: (loss) => reconnectClients(adapters.values(), loss, onError),
         onError,
       });
       if (namespace.server._opts?.connectionStateRecovery)
@@ -83,12 +84,12 @@ export function socketIoAdapter(
 /** A client reconnects when its transport closes, whereas after `disconnect` it would stay away. */
 function reconnectClients(
   adapters: Iterable<NamespaceAdapter>,
-  reason: string,
+  { reason, untilMs = Infinity, isAtStart = false }: Loss,
   onError: (error: unknown) => void,
 ): void {
-  const connections = new Set([...adapters].flatMap(({ nsp }) => [...nsp.sockets.values()].map(({ conn }) => conn)));
-  if (connections.size === 0) return;
+  const connections = new Set([...adapters].flatMap((adapter) => adapter.connectionsAt(untilMs)));
+  if (connections.size === 0 && isAtStart) return;
   for (const connection of connections) connection.close();
-  const message = `Clients of Socket.IO may have missed messages, because ${reason}. Their connections were closed, so that they reconnect.`;
+  const message = `This server of Socket.IO may have missed messages, because ${reason}. Its clients of that time were made to reconnect.`;
   onError(new EngramError('unavailable', message, { details: { clients: connections.size } }));
 }

@@ -2,15 +2,24 @@ import { after, nowMs, type Clock } from '@engram/kernel';
 import type { Audience } from './audience.js';
 import type { Notice } from './notices.js';
 
+/** The server may have missed messages of other processes. */
+export interface Loss {
+  readonly reason: string;
+  /** Clients that have connected after this time have missed nothing. @default Infinity */
+  readonly untilMs?: number;
+  /** The server was new, and so only its clients were owed anything. */
+  readonly isAtStart?: boolean;
+}
+
 export interface LossWatchPorts {
   readonly clock: Clock;
   readonly audience: Audience;
   /** Is called every second, and brings the audience up to date. */
   onTick(): void;
-  onLoss(reason: string): void;
+  onLoss(loss: Loss): void;
 }
 
-/** A new server has this long to meet the others. What is emitted before they know each other counts as no loss. */
+/** A new server has this long to meet the others. */
 export const startMs = 10_000;
 const tickMs = 1_000;
 /** How long the members may take to see each other again after a split. */
@@ -38,9 +47,13 @@ export class LossWatch {
   /** Ignores the kinds of later releases. */
   take(notice: Notice, from: string): void {
     const { clock, onLoss } = this.#ports;
-    if (notice.kind === 'gap') onLoss(`${from} has dropped them`);
-    if (notice.kind === 'met' && nowMs(clock) - notice.emittedMsAgo > this.openedAtMs + startMs)
-      onLoss(`${from} could not reach this process`);
+    if (notice.kind === 'gap') onLoss({ reason: `${from} has dropped them` });
+    if (notice.kind === 'met') {
+      // The notice has taken time to arrive, so this is never too early.
+      const untilMs = nowMs(clock) - notice.emittedMsAgo;
+      const isAtStart = untilMs <= this.openedAtMs + startMs;
+      onLoss({ reason: `${from} did not know this process`, untilMs, isAtStart });
+    }
     if (notice.kind === 'was-away') this.#afterAbsence(nowMs(clock) - notice.awayMs - detectionMs);
   }
 
@@ -51,7 +64,7 @@ export class LossWatch {
   #afterAbsence(sinceMs: number): void {
     const { audience, onLoss } = this.#ports;
     this.#after(settleMs, () => {
-      if (audience.hasLostSince(sinceMs)) onLoss('a process has ended while this one could not be reached');
+      if (audience.hasLostSince(sinceMs)) onLoss({ reason: 'a process has ended while this one could not be reached' });
     });
   }
 
@@ -60,7 +73,7 @@ export class LossWatch {
     const { audience, onLoss } = this.#ports;
     this.#after(Math.min(2 * stallMs, settleMs), () => {
       if (!earlier.some((name) => audience.present.includes(name)))
-        onLoss('the other processes have ended while this one was stalled');
+        onLoss({ reason: 'the other processes have ended while this one was stalled' });
     });
   }
 

@@ -1,4 +1,4 @@
-import { after, type Clock } from '@engram/kernel';
+import { after, nowMs, type Clock } from '@engram/kernel';
 import { Adapter, type BroadcastOptions, type Room } from 'socket.io-adapter';
 import type { Peers, Reply } from './peers.js';
 
@@ -51,6 +51,7 @@ const everybody: BroadcastOptions = { rooms: new Set() };
 export class NamespaceAdapter extends Adapter {
   declare readonly nsp: Namespace;
   readonly #ports: NamespacePorts;
+  readonly #connectedAtMs = new WeakMap<Socket, number>();
 
   constructor(namespace: Namespace, ports: NamespacePorts) {
     super(namespace);
@@ -59,6 +60,19 @@ export class NamespaceAdapter extends Adapter {
 
   override close(): Promise<void> {
     return this.#ports.close();
+  }
+
+  /** Socket.IO puts each socket into a room of its own as it connects. */
+  override addAll(id: string, rooms: Set<Room>): Promise<void> | void {
+    const socket = this.nsp.sockets.get(id);
+    if (socket && !this.#connectedAtMs.has(socket)) this.#connectedAtMs.set(socket, nowMs(this.#ports.clock));
+    return super.addAll(id, rooms);
+  }
+
+  /** The transports of the sockets that were connected at that time. */
+  connectionsAt(ms: number): readonly Socket['conn'][] {
+    const sockets = [...this.nsp.sockets.values()];
+    return sockets.filter((socket) => (this.#connectedAtMs.get(socket) ?? ms) <= ms).map(({ conn }) => conn);
   }
 
   override serverCount(): Promise<number> {

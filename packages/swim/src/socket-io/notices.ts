@@ -4,7 +4,7 @@ import { encodeLine } from './lines.js';
 export type Notice =
   /** Stands in the place of lines that the sender has dropped. */
   | { readonly kind: 'gap' }
-  /** The sender did not know the receiver until now, and has last emitted so long ago. */
+  /** The sender did not know the receiver until now, and the last line that it will not send was emitted so long ago. */
   | { readonly kind: 'met'; readonly emittedMsAgo: number }
   /** The sender could not reach the receiver for so long. It has kept its own lines, but others may have ended meanwhile. */
   | { readonly kind: 'was-away'; readonly awayMs: number }

@@ -56,7 +56,8 @@ async function story(script) {
   };
   const receiver = {
     onError: ({ code, message }) => note(`!${code ?? message}`),
-    onLoss: () => note('loss'),
+    onLoss: ({ untilMs, isAtStart }) =>
+      note(`loss${untilMs ? ` until ${untilMs}` : ''}${isAtStart ? ' at start' : ''}`),
     onMessage(message, reply) {
       if (message === 'bad') throw new Error('bug');
       return reply ? reply('answer') : note(message);
@@ -77,7 +78,7 @@ async function story(script) {
     news: (type) => news.emit(type, { member: { name: 'b' } }),
     joining: () => (bus.joining = new Promise((resolve) => (joined = resolve))),
     joined: () => ((bus.joining = undefined), joined()),
-    tell: () => peers.tell('m'),
+    tell: (message = 'm') => peers.tell(message),
     ask: (timeoutMs = 500) => peers.ask('q', { ...question, timeoutMs: +timeoutMs }),
     unfit: () => (peers.tell(1n), peers.ask(1n, question)),
     half: () => peers.withMembers((others) => note(`[${others}]`), queueBytesMax / 2),
@@ -172,11 +173,25 @@ test.each([
 });
 
 test.each([
+  ['members:a news:left tell:1 members:ac tell:2 members:acd tell:3', 'c<1,c<2,d<met,d<3,c<3'],
+  ['members:a news:left tell:1 members:ac tell:2 members:a tell:3 members:ad 1000', 'c<1,c<2,d<met,d<3'],
+  ['members:a news:left joining half half tell:1 members:ac joined', '!overloaded,[c],[c],c<met'],
+  ['joining half half tell:1 joined tell:2', '!overloaded,[b],[b],b<gap,b<2'],
+  ['tell:1 close members:abc tell:2', 'b<1,c<met,c<2,b<2'],
+  ['members:a tell:1 close members:ab tell:2', 'released,closed 0,b<gap,b<2,released'],
+  ['members:a close tell:1 members:ab tell:2', 'released,closed 0,released,b<gap,b<2,released'],
+  ['fate:b:hangs tell:1 close 2200 fate:b tell:2', 'aborted,released,closed 2200,b<gap,b<2,released'],
+  ['close 100 fate:topic:taken tell:1 fate:topic tell:2', 'released,closed 100,!invalid_argument,b<gap,b<2,released'],
+])('no line follows a missed one without a notice: "%s" leads to %s', async (script, expected) => {
+  expect(await story(script)).toBe(expected);
+});
+
+test.each([
   ['notice:gap', 'loss'],
   ['notice:of-a-later-release', ''],
-  ['9000 notice:met:0', ''],
-  ['12000 notice:met:3000', ''],
-  ['12000 notice:met:1000', 'loss'],
+  ['9000 notice:met:0', 'loss until 9000 at start'],
+  ['12000 notice:met:3000', 'loss until 9000 at start'],
+  ['12000 notice:met:1000', 'loss until 11000'],
   ['notice:was-away:5000 16000', ''],
   ['members:abc 1000 members:ab notice:was-away:5000 16000', 'loss'],
   ['members:abc 1000 members:ab 40000 notice:was-away:5000 16000', ''],

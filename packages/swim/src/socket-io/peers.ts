@@ -6,8 +6,9 @@ import { Audience, type AudienceChange } from './audience.js';
 import { decodeBatch, queueBytesMax, SharedBatches } from './batch.js';
 import type { AdapterBus } from './bus.js';
 import { Inbox } from './inbox.js';
+import { Introduction } from './introduction.js';
 import { decodeHead, decodeLine, encodeLine } from './lines.js';
-import { LossWatch, startMs } from './loss-watch.js';
+import { LossWatch, startMs, type Loss } from './loss-watch.js';
 import { encodeNotice, type Notice } from './notices.js';
 import { Outbox } from './outbox.js';
 
@@ -29,8 +30,7 @@ export interface Receiver<Message> {
   onMessage(message: Message, reply: Reply | undefined): unknown;
   /** Whether a message is worth decoding, judged by its namespace and rooms. */
   wants?(head: Message): boolean;
-  /** The server's clients may have missed messages of other processes. */
-  onLoss(reason: string): void;
+  onLoss(loss: Loss): void;
   onError(error: unknown): void;
 }
 
@@ -56,7 +56,8 @@ const streams = new WeakMap<AdapterBus, Map<string, unknown>>();
 /**
  * Messages and questions to all other members, in the order in which this process sends them.
  *
- * Lines for a member that is away wait for its return. A member that has lost any learns so from a notice.
+ * Lines for a member that is away wait for its return. Invariant: a member gets no line that follows one that it has missed,
+ * unless a notice has come first. That holds for a stranger too, and after `close`.
  *
  * Messages and questions work after `close` too, because Socket.IO closes its adapter while the handlers of `disconnect` still run.
  * Invariant: this listens on the node until `close` has ended, and after that only while something is under way.
@@ -70,16 +71,13 @@ export class Peers<Message> {
   readonly #inboxes = new Map<string, Inbox>();
   readonly #questions = new Map<number, OpenQuestion>();
   readonly #audience = new Audience();
+  readonly #introduction = new Introduction();
   readonly #sender: number;
   readonly #batches = new SharedBatches(() => ({ sender: this.#sender, number: ++this.#count }));
   /** Numbers batches and questions. It begins at random, so that a reply to an earlier process fits no question. */
   #count: number;
   /** Present while the server is open. */
   #watch: LossWatch | undefined;
-  /** When this process last emitted what a member that it does not know would miss. */
-  #emittedAtMs: number | undefined;
-  /** What a new server has emitted while it was alone. The members that it meets during its start get it late. */
-  #early: { readonly lines: Buffer[]; bytes: number; atMs: number } | undefined;
   #cancelCheck: (() => void) | undefined;
   #stopListening: readonly (() => void)[] | undefined;
   #receiver: Receiver<Message>;
@@ -116,7 +114,7 @@ export class Peers<Message> {
       clock: this.#host.backgroundClock,
       audience: this.#audience,
       onTick: () => this.#tellOfGaps(),
-      onLoss: (reason) => this.#guarded(() => this.#receiver.onLoss(reason)),
+      onLoss: (loss) => this.#guarded(() => this.#receiver.onLoss(loss)),
     });
   }
 
@@ -127,7 +125,7 @@ export class Peers<Message> {
 
   #updateAudience(): void {
     const { members, name: self } = this.#swim;
-    this.#dropEarlyIfStarted();
+    if (!this.#isStarting) this.#introduction.skipKept();
     const others = members.reachable.filter(({ name }) => name !== self);
     const changes = this.#audience.update(others, nowMs(this.#host.clock));
     for (const change of changes) this.#greet(change);
@@ -138,11 +136,8 @@ export class Peers<Message> {
   #greet(change: AudienceChange): void {
     const { kind, name } = change;
     if (kind === 'forgotten') this.#closeOutbox(name);
-    if (!this.#watch) return;
-    if (change.kind === 'returned') this.#notify([name], { kind: 'was-away', awayMs: change.awayMs });
-    if (kind === 'met' && this.#emittedAtMs !== undefined)
-      this.#notify([name], { kind: 'met', emittedMsAgo: nowMs(this.#host.clock) - this.#emittedAtMs });
-    if (kind === 'met') for (const line of this.#early?.lines ?? []) this.#send([name], line);
+    if (kind === 'met') for (const line of this.#introduction.lines(nowMs(this.#host.clock))) this.#send([name], line);
+    if (change.kind === 'returned' && this.#watch) this.#notify([name], { kind: 'was-away', awayMs: change.awayMs });
   }
 
   #tellOfGaps(): void {
@@ -152,7 +147,7 @@ export class Peers<Message> {
   #noteGap(name: string): void {
     this.#outboxOf(name).hasGap = true;
     // The outbox may be gone before the member returns.
-    this.#emittedAtMs = nowMs(this.#host.clock);
+    this.#noteEmit();
   }
 
   /** A new server that is alone has probably not met the others yet. */
@@ -161,29 +156,19 @@ export class Peers<Message> {
   }
 
   #noteEmit(): void {
-    this.#emittedAtMs = nowMs(this.#host.clock);
+    this.#introduction.skip(nowMs(this.#host.clock));
   }
 
-  /** Sends a line to the given members, and keeps it for those that are away, or that a new server has yet to meet. */
+  /** Sends a line to the given members, and keeps it for those that are away, or that a new server has yet to meet. Any other has a gap. */
   #emit(names: readonly string[], bytes: Buffer): void {
-    if (names.length === 0 && this.#isStarting) this.#keepEarly(bytes);
+    const isEarly = names.length === 0 && this.#isStarting && !this.#held?.hasOverflowed;
+    if (isEarly) this.#introduction.keep(bytes, nowMs(this.#host.clock));
     else this.#noteEmit();
     this.#send(names, bytes);
-    if (this.#watch) this.#send(this.#audience.away, bytes);
-  }
-
-  #keepEarly(line: Buffer): void {
-    const early = (this.#early ??= { lines: [], bytes: 0, atMs: 0 });
-    if (early.bytes + line.length > queueBytesMax) return this.#noteEmit();
-    early.lines.push(line);
-    early.bytes += line.length;
-    early.atMs = nowMs(this.#host.clock);
-  }
-
-  #dropEarlyIfStarted(): void {
-    if (!this.#early || this.#isStarting) return;
-    this.#emittedAtMs = Math.max(this.#emittedAtMs ?? -Infinity, this.#early.atMs);
-    this.#early = undefined;
+    const { present, away } = this.#audience;
+    if (names.length === 0) for (const name of present) this.#noteGap(name);
+    if (this.#watch) this.#send(away, bytes);
+    else for (const name of away) this.#noteGap(name);
   }
 
   #notify(names: readonly string[], notice: Notice): void {
@@ -242,7 +227,6 @@ export class Peers<Message> {
   async #holdUntil(joining: Promise<void>): Promise<void> {
     this.#held = { sends: [], bytes: 0 };
     await joining;
-    if (this.#held.hasOverflowed) for (const name of this.#names) this.#noteGap(name);
     for (const send of this.#held.sends) this.#guarded(send);
     this.#held = undefined;
     this.#releaseIfUnused();
@@ -309,7 +293,9 @@ export class Peers<Message> {
   /** This process ends, so the others have to tell those members whose lines it drops. */
   #abandon(names: readonly string[]): void {
     const missed = names.filter((name) => this.#outboxes.get(name)?.hasLines);
-    for (const name of names) this.#drop(name);
+    for (const name of names) this.#closeOutbox(name);
+    for (const name of missed) this.#noteGap(name);
+    for (const name of names) this.#absent(name);
     const others = this.#audience.present.filter((name) => !missed.includes(name));
     for (const member of missed) this.#notify(others, { kind: 'missed-by', member });
   }

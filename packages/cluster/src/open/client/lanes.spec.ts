@@ -75,3 +75,12 @@ test('a receiver confirms a batch only after its listeners have taken it', async
   await broker.clock.pass();
   expect(broker.takes('post')).toMatchObject([{ form: forms.confirmation, number: 7, topics: ['b 1'] }]);
 });
+
+test('a batch that waits for a member that is dropped may be sent again', async () => {
+  const { lanes, send } = await member();
+  await send('b', 'one');
+  const waiting = lanes.send('b', Buffer.from('two'), new AbortController().signal, false);
+
+  lanes.drop('b');
+  await expect(waiting).rejects.toMatchObject({ code: 'unavailable' });
+});

@@ -123,7 +123,7 @@ export class Lanes {
       if (lane.weight === 0) return unlessAborted(this.#ports.post(member, bytes), signal);
       this.#remind(lane);
       await unlessAborted(this.#progressOf(lane), signal);
-      if (this.#lanes.get(member) !== lane) throw new EngramError('route_not_found', `${member} has left.`);
+      if (this.#lanes.get(member) !== lane) throw new EngramError('unavailable', `${member} is away.`);
     }
   }
 

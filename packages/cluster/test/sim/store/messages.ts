@@ -109,30 +109,59 @@ export function topics(trial: Trial<Deployment>): Workload {
   };
 }
 
-/** A server gets each other's messages once and in order. Some are missing only if their sender has given up on a member. */
+/** A server of Socket.IO, whose messages are numbered from 1. */
+interface Emitter {
+  readonly process: Instance;
+  emitted: number;
+  /** Of each server, the last message that the present client has, or that was emitted before it connected. */
+  readonly owedAfter: Map<Emitter, number>;
+  /** The servers that this one has heard after the events. */
+  readonly resumed: Set<Emitter>;
+  emit(): void;
+}
+
+/** A server gets each other's messages once and in order. A client misses none that was emitted while it was connected. */
 export function socketIo(trial: Trial<Deployment>): Workload {
-  const servers = new Map<Client, { readonly id: number; readonly heardLast: Set<number>; emit(): void }>();
+  const emitters: Emitter[] = [];
+
+  /** Stands in for a socket that reconnects at once, because no client can connect in a simulation. */
+  function connect(io: Server, own: Emitter): void {
+    for (const from of emitters) own.owedAfter.set(from, from.emitted);
+    function close(): void {
+      trial.count('reconnections of Socket.IO');
+      connect(io, own);
+    }
+    io.sockets.sockets.set('client', { conn: { close } } as never);
+    void io.sockets.adapter.addAll('client', new Set(['client']));
+  }
+
   return {
     start(cluster, process) {
-      const [id, heardLast, latest] = [servers.size, new Set<number>(), new Map<number, readonly [number, number]>()];
-      let [emitted, givenUp] = [0, 0];
-      const server = new Server({ adapter: socketIoAdapter(cluster, { onError: () => givenUp++ }) });
-      cluster.busOf('socket.io').on('dead', () => givenUp++);
-      server.on('number', (from: number, number: number, gaps: number, isLast: boolean) => {
-        const [before, gapsBefore] = latest.get(from) ?? [0, -1];
-        if (number <= before || (gaps === gapsBefore && number !== before + 1))
-          trial.violate(`Socket.IO: ${process.id} hears ${number} after ${before} at ${trial.cluster.nowMs}`);
-        latest.set(from, [number, gaps]);
-        if (isLast) heardLast.add(from);
+      const io = new Server({ adapter: socketIoAdapter(cluster, { onError: () => undefined }) });
+      const id = emitters.length;
+      const emit = (): unknown => io.serverSideEmit('number', id, ++own.emitted, trial.phase === 'over');
+      const own: Emitter = { process, emitted: 0, owedAfter: new Map(), resumed: new Set(), emit };
+      const heard = new Map<Emitter, number>();
+      io.on('number', (sender: number, number: number, isOver: boolean) => {
+        const from = emitters[sender]!;
+        const before = heard.get(from) ?? 0;
+        const owedAfter = own.owedAfter.get(from) ?? 0;
+        if (number <= before || number > owedAfter + 1) {
+          const last = Math.max(before, owedAfter);
+          trial.violate(`Socket.IO: ${process.id} hears ${number} after ${last} at ${trial.cluster.nowMs}`);
+        }
+        heard.set(from, number);
+        own.owedAfter.set(from, Math.max(owedAfter, number));
+        if (isOver) own.resumed.add(from);
       });
-      const emit = (): unknown => server.serverSideEmit('number', id, ++emitted, givenUp, trial.phase === 'over');
-      servers.set(cluster, { id, heardLast, emit });
+      emitters.push(own);
+      connect(io, own);
       void trial.repeat(process, 3_000, async () => emit());
     },
     async check() {
-      const all = trial.processes.map(({ cluster }) => servers.get(cluster)!);
+      const all = trial.processes.map((process) => emitters.findLast((each) => each.process === process)!);
       const hasSpread = (): boolean => {
-        const unheard = all.filter((from) => all.some((to) => to !== from && !to.heardLast.has(from.id)));
+        const unheard = all.filter((from) => all.some((to) => to !== from && !to.resumed.has(from)));
         for (const { emit } of unheard) emit();
         return unheard.length === 0;
       };
