@@ -9,7 +9,7 @@ import {
   type Forgotten,
 } from './erasure.js';
 import { readEvents } from './events.js';
-import { mayBeStale, isAbsent, mayHaveArrived } from './failures.js';
+import { mayBeStale, isAbsent } from './failures.js';
 import { checkFilter, filterNames, inPath } from './filter.js';
 import { nextId } from './ids.js';
 import { jsonOf } from './json.js';
@@ -34,16 +34,17 @@ import type {
   StoredMemory,
   WithinTime,
 } from './memories.js';
-import { isPartial, Requests, type Answer, type Call, type Fetch } from './requests.js';
+import { isPartial, Requests, type Answer, type Call } from './requests.js';
 import { storeAll, type Retries } from './store-all.js';
 import { Stores } from './stores.js';
+import { isNode, overFetch, overNodeHttp, type Fetch } from './transport.js';
 import {
   answerOf,
   cueFields,
   draftFields,
   filterFields,
   memoryOf,
-  storedOf,
+  query,
   type WireAnswer,
   type WireMemory,
 } from './wire.js';
@@ -70,7 +71,7 @@ export interface EngramClientOptions {
    * @default true, except in a web page and with a `fetch` of your own
    */
   readonly discover?: boolean;
-  /** Replaces the `fetch` of the runtime. */
+  /** Sends all requests. @default `node:http` in Node.js, and elsewhere the `fetch` of the runtime */
   readonly fetch?: Fetch;
 }
 
@@ -104,7 +105,6 @@ export class EngramClient {
   readonly #stores: Stores;
   readonly #space: string;
   readonly #timeoutMs: number;
-  readonly #isPatient: boolean;
 
   /** @throws EngramError `invalid_options` if an option has no meaning */
   constructor(options: EngramClientOptions | string = {}) {
@@ -121,21 +121,19 @@ export class EngramClient {
       throw optionError('consistency', `must be primary, any or linearizable, not ${String(consistency)}`);
     this.#space = space;
     this.#timeoutMs = timeoutMs;
-    this.#isPatient = given.timeoutMs === undefined;
     // Browsers refuse a `fetch` that is called as a method of something else.
     const fetch: Fetch = given.fetch ?? ((to, init) => globalThis.fetch(to, init));
-    this.#requests = new Requests({ urls, discover, key, consistency, timeoutMs, fetch });
-    this.#stores = new Stores(this.#requests);
+    const transport = given.fetch === undefined && isNode() ? overNodeHttp : overFetch(fetch);
+    this.#requests = new Requests({ urls, discover, key, consistency, timeoutMs, transport, fetch });
+    this.#stores = new Stores(this.#requests, timeoutMs, given.timeoutMs === undefined);
   }
 
   /** Stores a text, and resolves when it is durable. Concurrent calls share requests. */
   async remember(content: string, details: MemoryDetails & AtLevel & WithinTime = {}): Promise<StoredMemory> {
     checkOptions('remember', unmarked(details), rememberNames);
-    const { ack: _ack, timeoutMs = this.#timeoutMs, signal: _signal, ...given } = details;
-    checkTimeout(timeoutMs);
+    const { ack: _ack, timeoutMs: _timeoutMs, signal: _signal, ...given } = details;
     const draft = this.#complete(Object.assign(given, { content }));
-    const isPatient = this.#isPatient && details.timeoutMs === undefined;
-    return this.#stores.store(draft.space, draftFields(draft), given.id !== undefined, timeoutMs, isPatient, details);
+    return this.#stores.store(draft.space, draftFields(draft), given.id === undefined ? 'new' : 'id', details);
   }
 
   /**
@@ -169,30 +167,15 @@ export class EngramClient {
     return storeAll(drafts, { complete, send, onProgress });
   }
 
-  /** Replaces the memory of a key, and forgets the earlier one. The id of the result is its version. */
+  /** Replaces the memory of a key, and forgets the earlier one. The id of the result is its version. Concurrent calls share requests. */
   async put(key: string, content: string, details: PutDetails & AtLevel & WithinTime = {}): Promise<StoredMemory> {
     checkOptions('put', unmarked(details), putNames);
-    const { space = this.#space, ifVersion, ack, timeoutMs, signal, ...given } = details;
+    const { space = this.#space, ifVersion, ack: _ack, timeoutMs: _timeoutMs, signal: _signal, ...given } = details;
     // `read?.id` of an absent key must not make the put unconditional.
     if ('ifVersion' in details && ifVersion !== null && typeof ifVersion !== 'string')
       throw optionError('ifVersion', 'must be an id, or null for an absent key', 'Write read?.id ?? null.');
-    const json = jsonOf({ ...draftFields({ ...given, space, content }), key: checkedKey(key) });
-    const beganAt = performance.now();
-    let unsureSince: number | undefined;
-    const { body } = await this.#requests.send({
-      method: 'POST',
-      path: `/api/v1/memory${query({ ack, if_version: ifVersion === null ? 'none' : ifVersion })}`,
-      body: () => json,
-      idempotencyKey: nextId(),
-      isStore: true,
-      isWrite: true,
-      unsureSince: () => unsureSince,
-      onFailure: (error) => void (mayHaveArrived(error) && (unsureSince = beganAt)),
-      space,
-      timeoutMs,
-      signal,
-    });
-    return storedOf(body as WireMemory);
+    const fields = draftFields(Object.assign(given, { space, content, key: checkedKey(key) }));
+    return this.#stores.store(space, fields, 'key', details);
   }
 
   /** Returns the memory of a key. */
@@ -345,7 +328,7 @@ export class EngramClient {
     const path = `/api/v1/memory${query({ space, tag, ...filterFields(filter), limit, order, cursor: after })}`;
     const answer = await this.#unlessAbsent({ path, space, avoidsPartial: marksItems, marksItems, timeoutMs, signal });
     if (answer instanceof EngramError) return { memories: [], partial: false };
-    const next = /[?&]cursor=([^&>]+)[^,]*rel="next"/.exec(answer.headers.get('link') ?? '')?.[1];
+    const next = /[?&]cursor=([^&>]+)[^,]*rel="next"/.exec(answer.header('link') ?? '')?.[1];
     const listed = answer.body as readonly (WireMemory & { readonly superseded?: boolean })[];
     const superseded = listed.filter((memory) => memory.superseded).map(({ id }) => id);
     return {
@@ -421,11 +404,4 @@ function nodeUrl(url: string): string {
   if (typeof url === 'string' && URL.canParse(url) && /^https?:$/.test(new URL(url).protocol))
     return url.replace(/\/+$/, '');
   throw optionError('url', `must be the URL of a node, such as http://127.0.0.1:7432, not ${String(url)}`);
-}
-
-function query(fields: Readonly<Record<string, string | readonly string[] | number | undefined>>): string {
-  const given = Object.entries(fields).flatMap(([name, values = []]) =>
-    [values].flat().map((value) => [name, String(value)]),
-  );
-  return given.length ? `?${new URLSearchParams(given)}` : '';
 }

@@ -21,11 +21,7 @@ export const isOfTls = ({ details }: EngramError): boolean => 'tls' in details;
 export function noAnswer(url: string, cause: unknown): EngramError {
   // `fetch` hides what happened in the cause of its error.
   const { message, cause: below } = cause as Error;
-  const {
-    code = '',
-    reason,
-    message: detail,
-  } = (below ?? {}) as Partial<Record<'code' | 'reason' | 'message', string>>;
+  const { code = '', reason, message: detail } = withReason(below ?? {});
   if (ofHandshake.test(code))
     return new EngramError('unavailable', `TLS with ${url} fails: ${reason ?? detail} (${code})`, {
       hint: code.startsWith('ERR_SSL')
@@ -39,6 +35,18 @@ export function noAnswer(url: string, cause: unknown): EngramError {
     retryable: true,
     cause,
   });
+}
+
+interface NetworkError {
+  readonly code?: string;
+  readonly reason?: string;
+  readonly message?: string;
+}
+
+/** `node:https` reports a handshake that fails during a write as EPROTO, with the reason only in the message. */
+function withReason(error: NetworkError): NetworkError {
+  const reason = error.code === 'EPROTO' && /SSL routines:.*?:(.*?):/.exec(error.message!)?.[1];
+  return reason ? { code: `ERR_SSL_${reason.toUpperCase().replaceAll(' ', '_')}`, reason } : error;
 }
 
 export function mayBeStale(): EngramError {

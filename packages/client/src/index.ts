@@ -6,7 +6,7 @@
 export { EngramClient, type EngramClientOptions } from './engram-client.js';
 export { EngramError } from './engram-error.js';
 export type { DeleteSpaceOptions, ForgetFilter, ForgetMatchingOptions, Forgotten } from './erasure.js';
-export type { Fetch } from './requests.js';
+export type { Fetch } from './transport.js';
 export type {
   AtLevel,
   ClusterEvent,

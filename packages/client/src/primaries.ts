@@ -49,7 +49,7 @@ export class Primaries {
   }
 
   /** Records a successful response. */
-  learn(from: string, header: string | null): void {
+  learn(from: string, header: string | null | undefined): void {
     const nowMs = Date.now();
     for (const node of this.#nodes.values()) if (node.url === from) node.trustedUntilMs = nowMs + trustedMs;
     for (const entry of header?.split(', ') ?? []) {

@@ -14,11 +14,9 @@ import { onAbort } from './on-abort.js';
 import { Pace } from './pace.js';
 import { Primaries, primaryHeader } from './primaries.js';
 import { Session, sessionHeader } from './session.js';
+import { textOf, type Fetch, type Received, type Transport } from './transport.js';
 import { Turns } from './turns.js';
 import { errorOf } from './wire.js';
-
-/** What `fetch` needs to do. */
-export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
 /** What an answer is read with. */
 export type Chunks = ReadableStreamDefaultReader<Uint8Array>;
@@ -53,8 +51,7 @@ export interface Call {
 }
 
 /** An answer with a status below 400. */
-export interface Answer {
-  readonly headers: Headers;
+export interface Answer extends Pick<Received, 'header'> {
   /** The JSON of the body; undefined if there is none. */
   readonly body: unknown;
 }
@@ -67,11 +64,13 @@ export interface RequestsOptions {
   readonly key: string | undefined;
   readonly consistency?: string | undefined;
   readonly timeoutMs: number;
+  readonly transport: Transport;
+  /** For answers that have no end. */
   readonly fetch: Fetch;
 }
 
 /** Whether a replica that may lack the latest writes has responded. */
-export const isPartial = ({ headers }: Answer): boolean => headers.has('x-engram-partial');
+export const isPartial = ({ header }: Answer): boolean => typeof header('x-engram-partial') === 'string';
 
 const requestsAtOnce = 8;
 /** Stores take turns of their own, and more of them: those that wait for a failover must not hold up the others. */
@@ -82,8 +81,6 @@ const backoffMaxMs = 1_000;
 const patienceMs = 2_000;
 /** The longest that a server may ask a client to wait before another attempt. */
 const retryAfterMsMax = 30_000;
-/** A page of the longest memories is smaller. */
-const answerBytesMax = 64 * 1_048_576;
 
 /** What another cluster or another program responds, once it has taken over the address of a node. */
 const ofWrongNode = /^(internal|invalid_argument|runs_alone|unauthenticated|host_not_allowed)$/;
@@ -102,11 +99,11 @@ export class Requests {
 
   constructor(options: RequestsOptions) {
     this.#options = options;
-    const { urls, discover, fetch } = options;
+    const { urls, discover, transport } = options;
     this.#primaries = new Primaries(urls, discover, async (url) => {
       const signal = AbortSignal.timeout(patienceMs);
-      const response = await fetch(`${url}/`, { headers: { accept: 'application/json' }, redirect: 'manual', signal });
-      return (JSON.parse(await textOf(response)) as { readonly fingerprint?: unknown }).fingerprint;
+      const { text } = await transport(`${url}/`, { headers: { accept: 'application/json' }, signal });
+      return (JSON.parse(text) as { readonly fingerprint?: unknown }).fingerprint;
     });
   }
 
@@ -249,15 +246,13 @@ export class Requests {
 
   /** @param ms The time limit of this attempt; 0 for none. */
   async #fetch(url: string, call: Call, ended: AbortSignal, ms: number): Promise<Answer> {
-    const { fetch, consistency } = this.#options;
+    const { transport, consistency } = this.#options;
     const { method = 'GET', path, body } = call;
     const session = this.#session.header(call.isStore);
     const unsureSince = call.unsureSince?.();
     const late = new AbortController();
-    const init: RequestInit = {
+    const sent = {
       method,
-      // Nodes never redirect, and whoever does would get the memory.
-      redirect: 'manual',
       headers: {
         accept: `application/json${call.marksItems ? '' : '; partial=header'}`,
         ...(body !== undefined && { 'content-type': 'application/json' }),
@@ -268,27 +263,27 @@ export class Requests {
         ...(unsureSince !== undefined && { 'x-engram-retry-age': String(Math.ceil(performance.now() - unsureSince)) }),
         ...(session !== '' && { [sessionHeader]: session }),
       },
-      signal: ms ? AbortSignal.any([ended, late.signal]) : ended,
+      signal: late.signal,
       ...(body !== undefined && { body: typeof body === 'function' ? (body as () => string)() : jsonOf(body) }),
     };
     const timer = ms && abortAfter(late, ms);
-    let response: Response;
-    let text: string;
+    const stopListening = onAbort(ended, () => late.abort(ended.reason));
+    let received: Received;
     try {
-      response = await fetch(url + path, init);
-      text = await textOf(response);
+      received = await transport(url + path, sent);
     } catch (cause) {
       // A `fetch` of the caller may know better what is wrong.
       throw cause instanceof EngramError ? cause : noAnswer(url, cause);
     } finally {
+      stopListening();
       clearTimeout(timer);
     }
-    const { status, headers } = response;
+    const { status, header, text } = received;
     // Browsers hide the status of a redirection.
     if (status >= 300 || status === 0) throw errorOf(status, text, url);
-    this.#session.record(headers.get(sessionHeader), session);
-    this.#primaries.learn(url, headers.get(primaryHeader));
-    return { headers, body: text === '' ? undefined : parsed(text, url) };
+    this.#session.record(header(sessionHeader), session);
+    this.#primaries.learn(url, header(primaryHeader));
+    return { header, body: text === '' ? undefined : parsed(text, url) };
   }
 }
 
@@ -310,25 +305,6 @@ export function pause(ms: number, ended?: AbortSignal): Promise<void> {
     const timer = setTimeout(() => (stopListening(), resolve()), ms);
     const stopListening = onAbort(ended, () => (clearTimeout(timer), reject(ended!.reason as Error)));
   });
-}
-
-/** A small compressed answer can be long. */
-async function textOf({ body }: Response): Promise<string> {
-  const decoder = new TextDecoder();
-  let text = '';
-  let bytes = 0;
-  const chunks = body?.getReader();
-  for (let part = await chunks?.read(); part?.value !== undefined; part = await chunks!.read()) {
-    bytes += part.value.length;
-    if (bytes > answerBytesMax) {
-      await chunks!.cancel();
-      throw new EngramError('payload_too_large', `the response has more than ${answerBytesMax} bytes`, {
-        hint: 'Ask for fewer memories at once.',
-      });
-    }
-    text += decoder.decode(part.value, { stream: true });
-  }
-  return text + decoder.decode();
 }
 
 function parsed(text: string, url: string): unknown {

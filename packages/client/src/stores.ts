@@ -1,12 +1,13 @@
 import { BySpace } from './by-space.js';
-import { EngramError } from './engram-error.js';
+import { checkTimeout, EngramError } from './engram-error.js';
 import { indeterminate, isOverload, isTransient, mayHaveArrived, tooLate } from './failures.js';
+import { nextId } from './ids.js';
 import { jsonOf } from './json.js';
-import type { AtLevel, StoredMemory, WithinTime } from './memories.js';
+import type { AtLevel, PutDetails, StoredMemory, WithinTime } from './memories.js';
 import { onAbort } from './on-abort.js';
 import { slowMsOf, type Pace } from './pace.js';
 import { waitOf, type Requests } from './requests.js';
-import { errorIn, storedOf, type WireError, type WireStored } from './wire.js';
+import { errorIn, query, storedOf, type WireError, type WireStored } from './wire.js';
 
 const batchMax = 64;
 /** At most 768 KB of UTF-8, below the 1 MB that proxies accept by default. A longer memory goes alone. */
@@ -18,12 +19,23 @@ const callerHops = 16;
 /** As the server has it. The result of a batch item does not repeat it. */
 const defaultConfidence = 0.7;
 
-/** One call of `remember`. */
+/** What names a memory: an id of this client, an id of the caller, or a key. */
+type Name = 'new' | 'id' | 'key';
+
+/**
+ * One call of `remember` or `put`. It takes effect once, however often it is sent. A node knows a memory by its id, in any request.
+ * It knows a put by the idempotency key of its request and its index there, so a put keeps both once it may have happened.
+ */
 interface Store {
   readonly space: string;
-  /** Has an id, so the memory is stored once, however often and in whichever batches it is sent. */
   readonly json: string;
-  readonly isIdGiven: boolean;
+  readonly name: Name;
+  /** Whether it needs a request of its own. */
+  readonly isAlone: boolean;
+  /** Of a put that has been sent. */
+  idempotencyKey: string | undefined;
+  /** In its latest request. */
+  index: number;
   /** Attempts that are not known to have failed. */
   unsure: number;
   /** When the first of them was sent. */
@@ -63,6 +75,13 @@ function noteFailure(store: Store, error: EngramError): void {
   if (!mayHaveArrived(error)) store.unsure--;
 }
 
+/** A node refuses each `null` by itself, which keeps the place of a put that has ended. */
+function arrayOf(stores: readonly Store[]): string {
+  const items: string[] = [];
+  for (const { index, json } of stores) items[index] = json;
+  return `[${Array.from(items, (json = 'null') => json).join()}]`;
+}
+
 /** Names the id, with which the caller can repeat a write that may have happened. */
 function fail(store: Store, error: unknown = tooLate(store.timeoutMs, store.lastError, store.sentAt > 0)): void {
   const isUnsure = store.unsure > 0 && error instanceof EngramError;
@@ -70,37 +89,42 @@ function fail(store: Store, error: unknown = tooLate(store.timeoutMs, store.last
 }
 
 /**
- * Sends concurrent calls of `remember` in batches, by primary. A call waits only for requests that are in flight, never for further
+ * Sends concurrent stores in batches, by primary. A call waits only for requests that are in flight, never for further
  * calls. Each keeps its own result, deadline and signal.
  */
 export class Stores {
   readonly #requests: Requests;
   readonly #pace: Pace;
+  readonly #timeoutMs: number;
+  readonly #isPatient: boolean;
   readonly #lanes = new Map<string, Lane>();
 
-  constructor(requests: Requests) {
+  /** @param isPatient Whether the caller has left the timeout to this library. */
+  constructor(requests: Requests, timeoutMs: number, isPatient: boolean) {
     this.#requests = requests;
     this.#pace = requests.paceOf(true);
+    this.#timeoutMs = timeoutMs;
+    this.#isPatient = isPatient;
   }
 
-  /** @param fields The memory as the server takes it, with an id. */
-  store(
-    space: string,
-    fields: object,
-    isIdGiven: boolean,
-    timeoutMs: number,
-    isPatient: boolean,
-    { ack, signal }: AtLevel & WithinTime,
-  ): Promise<StoredMemory> {
+  /** @param fields The memory as the server takes it, with an id or a key. */
+  store(space: string, fields: object, name: Name, options: PutDetails & AtLevel & WithinTime): Promise<StoredMemory> {
+    const { ack, ifVersion, signal, timeoutMs = this.#timeoutMs } = options;
     return new Promise((resolve, reject) => {
+      checkTimeout(timeoutMs);
       signal?.throwIfAborted();
+      const json = jsonOf(fields);
       const store: Store = {
         space,
-        json: jsonOf(fields),
-        isIdGiven,
-        query: ack === undefined ? '' : `?ack=${encodeURIComponent(ack)}`,
+        json,
+        name,
+        // The correction of a version gets its key from the server, which the result of a batch would not tell.
+        isAlone: ifVersion !== undefined || json.includes('sedes":":key:'),
+        idempotencyKey: undefined,
+        index: 0,
+        query: query({ ack, if_version: ifVersion === null ? 'none' : ifVersion }),
         beganAt: this.#pace.begin(),
-        isPatient,
+        isPatient: this.#isPatient && options.timeoutMs === undefined,
         timeoutMs,
         slowMs: slowMsOf(timeoutMs),
         unsure: 0,
@@ -139,10 +163,9 @@ export class Stores {
 
   #enqueue(store: Store): void {
     if (store.isEnded) return;
-    // The correction of a version gets its key from the server, which the result of a batch would not tell.
-    if (store.json.includes('sedes":":key:')) return this.#sendAlone(store);
-    const { space, isApart, query, slowMs } = store;
-    const key = `${isApart ? space : this.#requests.urlOf(space)} ${query} ${slowMs}`;
+    if (store.isAlone) return this.#sendAlone(store);
+    const { space, isApart, query, slowMs, name, idempotencyKey } = store;
+    const key = `${isApart ? space : this.#requests.urlOf(space)} ${query} ${slowMs} ${idempotencyKey ?? name === 'key'}`;
     const lane = this.#lanes.get(key) ?? { waiting: new BySpace<Store>(), inFlight: 0 };
     this.#lanes.set(key, lane);
     store.waiting = lane.waiting.add(store);
@@ -194,7 +217,10 @@ export class Stores {
   /** Resolves when the request has ended, or has become slow. */
   #send(batch: readonly Store[]): Promise<void> {
     const [first] = batch as [Store];
-    const isSingle = batch.length === 1;
+    const isRepeat = first.idempotencyKey !== undefined;
+    const isSingle = batch.length === 1 && !isRepeat;
+    const idempotencyKey = first.name === 'key' ? (first.idempotencyKey ?? nextId()) : undefined;
+    if (!isRepeat) for (const [index, store] of batch.entries()) Object.assign(store, { idempotencyKey, index });
     const cancel = new AbortController();
     let left = batch.length;
     let sent = batch;
@@ -213,13 +239,15 @@ export class Stores {
           path: `/api/v1/memory${isSingle ? '' : '/batch'}${first.query}`,
           space: first.space,
           isStore: true,
+          idempotencyKey,
           timeoutMs: first.slowMs * 4,
           unsureSince: () => unsureSince,
-          body: () => (isSingle ? first.json : `[${sent.map(({ json }) => json).join()}]`),
+          body: () => (isSingle ? first.json : arrayOf(sent)),
         },
         cancel.signal,
         () => {
           sent = batch.filter((store) => this.#keeps(store));
+          if (idempotencyKey === undefined) for (const [index, store] of sent.entries()) store.index = index;
           const now = performance.now();
           unsureSince = undefined;
           for (const store of sent)
@@ -234,7 +262,7 @@ export class Stores {
           if (isOverload(error)) slow = void clearTimeout(slow);
         },
       );
-      const finish = (each: (store: Store, at: number) => void): void => {
+      const finish = (each: (store: Store) => void): void => {
         clearTimeout(slow);
         for (const store of batch) store.onEnd = undefined;
         sent.forEach(each);
@@ -242,8 +270,10 @@ export class Stores {
       };
       request
         .then(({ body }) =>
-          finish((store, at) =>
-            isSingle ? store.end(storedOf(body as WireStored)) : this.#settle(store, (body as WireResult[])?.[at]),
+          finish((store) =>
+            isSingle
+              ? store.end(storedOf(body as WireStored))
+              : this.#settle(store, (body as WireResult[])?.[store.index]),
           ),
         )
         .catch((error: unknown) =>
@@ -251,7 +281,7 @@ export class Stores {
             if (cancel.signal.aborted) this.#sendApart(store);
             else if (isSingle || /^(overloaded|unavailable)$/.test((error as EngramError).code)) fail(store, error);
             // The server or a proxy may refuse the batch and accept its parts.
-            else this.#sendAlone(store);
+            else this.#sendAlone(store, error as EngramError);
           }),
         );
     });
@@ -265,17 +295,23 @@ export class Stores {
       const pause = setTimeout(() => this.#sendApart(store), waitOf(error, store.tries++));
       store.onEnd = () => clearTimeout(pause);
     } else if (error !== undefined && !/^(invalid_argument|payload_too_large)$/.test(error.code)) fail(store, error);
-    else if (result?.outcome === 'stored' || (result?.outcome === 'already_stored' && !store.isIdGiven)) {
-      const draft = JSON.parse(store.json) as Partial<WireStored>;
+    else if (result?.outcome === 'stored' || (result?.outcome === 'already_stored' && store.name !== 'id')) {
+      const draft = JSON.parse(store.json) as Partial<WireStored> & { readonly key?: string };
+      const keyed = store.name === 'key' && { metadata: { 'engram.key': draft.key, ...draft.metadata } };
       const defaults = { tags: [], confidence: defaultConfidence, when: result.stored_at };
       // In Node.js 20, a spread that adds fields takes longer than all the rest of a call.
-      store.end(storedOf(Object.assign(defaults, draft, result) as WireStored));
+      store.end(storedOf(Object.assign(defaults, draft, keyed, result) as WireStored));
     }
     // Only a request of its own returns the memory that another call has stored, or an error that does not speak of the batch.
-    else this.#sendAlone(store);
+    else this.#sendAlone(store, error);
   }
 
-  #sendAlone(store: Store): void {
+  /** @param error Why its batch has failed. */
+  #sendAlone(store: Store, error?: EngramError): void {
+    // Under another idempotency key, a put that may have happened could happen twice.
+    const hasNodeFailed = error?.code === 'internal' && 'requestId' in error.details;
+    if (store.idempotencyKey !== undefined && (store.unsure > 0 || hasNodeFailed)) fail(store, error);
+    store.idempotencyKey = undefined;
     if (!store.isEnded) void this.#send([store]);
   }
 

@@ -185,3 +185,11 @@ function wireErrorIn(text: string): WireError | undefined {
     return undefined;
   }
 }
+
+/** The query of a URL, without the fields that are undefined. */
+export function query(fields: Readonly<Record<string, string | readonly string[] | number | undefined>>): string {
+  const given = Object.entries(fields).flatMap(([name, values = []]) =>
+    [values].flat().map((value) => [name, String(value)]),
+  );
+  return given.length ? `?${new URLSearchParams(given)}` : '';
+}
