@@ -21,6 +21,7 @@ import { measurePeers, peerParts } from './figures/peers.js';
 import { measurePatterns } from './figures/patterns.js';
 import { measurePatternsRestart } from './figures/patterns-restart.js';
 import { measureIdempotency } from './figures/idempotency.js';
+import { interfaceParts, measureInterfaces } from './figures/interfaces.js';
 import { keyMixParts, measureKeyMix } from './figures/key-mix.js';
 import { measureLongestTurn } from './figures/longest-turn.js';
 import { measurePurge } from './figures/purge.js';
@@ -47,6 +48,7 @@ const measurements: Readonly<Record<string, (world: BenchContext, parts: readonl
   batch: measureBatch,
   idempotency: measureIdempotency,
   puts: measurePuts,
+  interfaces: measureInterfaces,
   mixed: measureMixed,
   start: measureStart,
   agents: measureAgents,
@@ -79,6 +81,7 @@ const measurements: Readonly<Record<string, (world: BenchContext, parts: readonl
 
 const figureParts = {
   'key-mix': keyMixParts,
+  interfaces: interfaceParts,
   peers: peerParts,
   overload: overloadParts,
   text: searchParts('text'),
