@@ -104,10 +104,9 @@ export async function playMonth(memories: Memories, seed: number, steps: number,
       const [content, supersedes] = [otherValue(fact), await presentId(fact)];
       fact.history.push({ content, ids: [await say(fact, content), await say(fact, content, { supersedes })] });
     },
-    // Forgetting a correction undoes it.
     async forget(fact) {
       await random.pick(fact.agents)('forget', { id: await presentId(fact) });
-      fact.history.pop();
+      fact.history.length = 0;
     },
   };
 
@@ -123,8 +122,7 @@ export async function playMonth(memories: Memories, seed: number, steps: number,
     const fact = random.pick(facts);
     const [name, move] = random.pick(Object.entries(fact.history.length === 0 ? beginnings : moves));
     story.push(`${name} (${fact.project.name}, ${fact.question})`);
-    // The present value may go, and the one before it may return.
-    const mayChange = fact.history.slice(name === 'forget' ? -2 : -1).flatMap(({ ids }) => ids);
+    const mayChange = fact.history.slice(name === 'forget' ? 0 : -1).flatMap(({ ids }) => ids);
     await move(fact);
 
     const after = await state();

@@ -41,6 +41,37 @@ test('a dry run by id lists the exchanges that would go too', async () => {
   expect(await ids()).toEqual(['order-17', 'turn.1']);
 });
 
+const versionOf = (older: string | undefined, metadata = {}) => ({
+  ...(older && { 'engram.supersedes': older }),
+  ...metadata,
+});
+
+test('a forget takes the earlier versions, as its dry run shows, and no later one', async () => {
+  const { client, forget, ids } = newSpace();
+  for (const [id, older] of [['a'], ['b', 'a'], ['c', 'b'], ['d', 'c']])
+    await client.remember(`The phone is ${id}`, { id, metadata: versionOf(older) });
+  await client.remember('The phone is a', { id: 'bystander' });
+  expect((await forget('c', '--dry-run')).out).toBe('would forget c and 2 other versions\n  a\n  b\n  c\n');
+  expect(await ids()).toHaveLength(5);
+  await forget('c');
+  expect(await ids()).toEqual(['bystander', 'd']);
+});
+
+test.each([
+  [{ engram_project: 'shop' }, { engram_project: 'clinic' }, ['old']],
+  [{ engram_project: 'personal' }, { engram_project: 'clinic' }, ['old']],
+  [{ engram_project: 'shop' }, { engram_project: 'personal' }, []],
+  [{ engram_project: 'shop' }, {}, []],
+  [{ engram_project: 'shop', engram_clone: 'one' }, { engram_project: 'moved', engram_clone: 'one' }, []],
+])('of a version with %j, the forget of its correction with %j leaves %j', async (older, newer, left) => {
+  const { client, forget, ids } = newSpace();
+  await client.remember('The port is 1', { id: 'old', metadata: older });
+  await client.remember('The port is 2', { id: 'new', metadata: versionOf('old', newer) });
+  const { err } = await forget('new');
+  expect(await ids()).toEqual(left);
+  expect(err.includes('the earlier version old')).toBe(left.length > 0);
+});
+
 test('--key forgets the memory of that key alone, and its dry run nothing', async () => {
   const { client, forget, ids } = newSpace();
   const other = await client.put('bo/order', content);

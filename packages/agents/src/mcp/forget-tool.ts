@@ -1,14 +1,15 @@
-/** The tool `forget`. It deletes the ids that it is given and what Engram has derived from them, and names what resembles them. */
+/** The tool `forget`. It deletes the ids that it is given with their repeats and earlier versions, and names what resembles them. */
 import { distinct } from '@engram/kernel/internal/values';
 import { z } from 'zod';
-import { previousVersionOf, withDerivedMemories } from '../derived-memories.js';
+import { presentMemoryOf } from '../derived-memories.js';
 import { inBatches } from '@engram/common/in-batches';
 import { laterValueOf } from '../origins.js';
 import { textKey, type Copy } from '../repeats/copies.js';
 import { currentCopiesOf, lookalikesOf } from '../repeats/lookalikes.js';
-import { callsAtOnce, latestVersionOf, remembering, unlessBug, type Search } from '../repeats/search.js';
+import { callsAtOnce, remembering, unlessBug, type Search } from '../repeats/search.js';
 import { isStatement } from '../repeats/statements.js';
 import { exchangesStating } from '../stating-exchanges.js';
+import { whatAForgetTakes, type Taken } from '../what-a-forget-takes.js';
 import { isInReach, safeToForget } from './offered-copies.js';
 import { flag, text, texts, toolArguments } from './tool-arguments.js';
 import { idOf, loadCore, searchIn, whereOf, type Toolbox, type ToolCall, type Where } from './tool-call.js';
@@ -21,7 +22,7 @@ import {
   warningOfCopies,
   warningOfLookalikes,
   warningOfMentions,
-  warningOfReturned,
+  warningOfSpared,
 } from './write-warnings.js';
 
 const inputs = {
@@ -35,7 +36,10 @@ const inputs = {
 const output = z.object({
   forgotten: z.boolean().describe('False if there was none'),
   would_forget: z.array(z.string()).optional(),
-  copies: z.number().optional().describe('Further memories that were deleted: those of `also`, repeats and pins'),
+  copies: z
+    .number()
+    .optional()
+    .describe('Further memories that were deleted: those of `also`, repeats and earlier versions'),
   exchanges: z.number().optional().describe('Of chats that stored it'),
   same_text: z.array(memory).optional().describe('They stay'),
   similar: z.array(memory).optional(),
@@ -51,7 +55,8 @@ export function registerForget({ server, space, run }: Toolbox): void {
     'forget',
     {
       title: 'Forget',
-      description: 'Deletes a memory for good. Other records with its text stay, and are named.',
+      description:
+        'Deletes a memory and its earlier versions for good. Other records with its text stay, and are named.',
       inputSchema: toolArguments({ ...inputs, space }),
       outputSchema: output,
       annotations: { readOnlyHint: false, destructiveHint: true, idempotentHint: true, openWorldHint: false },
@@ -68,14 +73,17 @@ async function forget(call: ToolCall, given: Given): Promise<Forgotten> {
   const { project } = call.reader;
   const search = remembering(searchIn(memories, where));
   const reads = { get: (each: string) => memories.get(each, where), search };
-  const withDerived = (each: string): Promise<Copy[]> => withDerivedMemories(reads, each, project);
-  const groups = await inBatches(ids, callsAtOnce, withDerived);
+  const take = async (each: string): Promise<Taken> => {
+    const found = await presentMemoryOf(reads, each);
+    return found === undefined ? { going: [], spared: [] } : whatAForgetTakes(reads, found, { project });
+  };
+  const taken = await inBatches(ids, callsAtOnce, take);
+  const groups = taken.map((each) => each.going.toReversed());
   const target = groups[0]![0];
-  // Earlier versions go first, so that none of them counts again meanwhile.
-  const oldestFirst = groups.flat().sort((a, b) => a.storedAtMs - b.storedAtMs);
-  const going = new Set(oldestFirst.map((each) => each.id));
+  const going = new Set(taken.toReversed().flatMap((each) => each.going.map((version) => version.id)));
+  const spared = taken.flatMap((each) => each.spared).filter((version) => !going.has(version.id));
   const current = await currentAmong(search, groups);
-  const advise = (): Promise<Advice> => adviceAbout(call, groups, current, where);
+  const advise = (): Promise<Advice> => adviceAbout(call, groups, current, spared, where);
   // The exchanges that the agent may not read go too, so they count.
   const exchanges = await exchangesStating(unfiltered, [...going], where);
   const absent = ids.filter((_, at) => at > 0 && groups[at]!.length === 0);
@@ -90,7 +98,7 @@ async function forget(call: ToolCall, given: Given): Promise<Forgotten> {
 
   const others = [...going].filter((each) => each !== (target?.id ?? id));
   // The named memory goes last, so that a call that fails can be repeated.
-  await inBatches(others, callsAtOnce, (each) => memories.forget(each, where));
+  for (const each of others) await memories.forget(each, where);
   const forgotten = await memories.forget(target?.id ?? id, where);
   const counts = {
     ...(others.length > 0 && { copies: others.length }),
@@ -124,13 +132,14 @@ async function aboutAbsent(id: string, get: (id: string) => Promise<Copy | undef
 /**
  * What stays of the forgotten memories. The forget holds whatever becomes of these searches.
  *
- * @param groups Each is a memory, followed by what is derived from it.
+ * @param groups Each is a memory, followed by its other versions.
  * @param current Those of them that no correction had replaced.
  */
 async function adviceAbout(
   { memories, reader }: ToolCall,
   groups: readonly Copy[][],
   current: readonly Copy[],
+  spared: readonly Copy[],
   where: Where,
 ): Promise<Advice> {
   const { project } = reader;
@@ -143,13 +152,6 @@ async function adviceAbout(
     return { ...answer, memories: answer.memories.filter((hit) => !going.has(hit.memory.id)) };
   };
   const get = async (id: string): Promise<Copy | undefined> => (going.has(id) ? undefined : memories.get(id, where));
-  const versions = await inBatches(groups.flat(), callsAtOnce, (memory) =>
-    returnedVersion(get, remaining, memory).catch(unlessBug),
-  );
-  const returned = distinct(
-    versions.filter((version) => version !== undefined),
-    ({ id }) => id,
-  );
   const texts = distinct(targets, ({ content }) => textKey(content));
   const found = await inBatches(texts, callsAtOnce, async (target) => {
     const lookalikes = await lookalikesOf(search, target, going, (text) => core.analyse(text).terms).catch(unlessBug);
@@ -162,14 +164,14 @@ async function adviceAbout(
     return { sameText: inReach(sameText), offered, similar: inReach(similar), chats: inReach(chats), isComplete };
   });
   const sameText = found.flatMap((each) => each.sameText);
-  const offered = found.flatMap((each) => each.offered).filter((copy) => !returned.some(({ id }) => id === copy.id));
-  const isNamed = ({ id }: Copy): boolean => [...sameText, ...returned].some((other) => other.id === id);
+  const offered = found.flatMap((each) => each.offered);
+  const isNamed = ({ id }: Copy): boolean => sameText.some((other) => other.id === id);
   const similar = distinct(
     found.flatMap((each) => each.similar),
     ({ id }) => id,
   ).filter((other) => !isNamed(other));
   const warning = sentences(
-    ...returned.map(warningOfReturned),
+    warningOfSpared(spared),
     warningOfCopies('the same text', sameText, offered, where),
     warningOfLookalikes('a similar text', similar),
     warningOfMentions(
@@ -186,14 +188,4 @@ async function adviceAbout(
     ...(similar.length > 0 && { similar: named(similar, reader) }),
     ...textsOf({ warning }),
   };
-}
-
-/** The version before a forgotten one, if no other replaces it. */
-async function returnedVersion(
-  get: (id: string) => Promise<Copy | undefined>,
-  search: Search,
-  forgotten: Copy,
-): Promise<Copy | undefined> {
-  const older = await previousVersionOf(get, forgotten);
-  return older !== undefined && (await latestVersionOf(search, older)) === older ? older : undefined;
 }

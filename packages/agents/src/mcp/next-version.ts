@@ -1,9 +1,9 @@
 /** What `remember` stores when it repeats a statement: the next version of that memory, which loses nothing of the earlier ones. */
 import { metadataKeys } from '@engram/memory/internal/choices';
 import { earlierMax, earlierVersionsOf, isPinOf } from '../corrections.js';
-import { previousVersionOf } from '../derived-memories.js';
 import type { Project } from '../origins.js';
 import { textKey, type Copy } from '../repeats/copies.js';
+import { previousVersionOf } from '../repeats/repeated-versions.js';
 import { unlessBug, type MemoryReads } from '../repeats/search.js';
 import { areOneStatement, isMarked, isStatement, statementIn, type Statement } from '../repeats/statements.js';
 import { statementOf, taskWordsLabel, taskWordsOf } from '../repeats/task-words.js';

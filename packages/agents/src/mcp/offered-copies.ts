@@ -13,8 +13,8 @@ export function isInReach(other: Copy, target: Copy, project: Project | undefine
 }
 
 /**
- * The copies that say what an ended memory said, in the caller's project. A copy is left out if forgetting it would bring back an
- * earlier version.
+ * The copies that say what an ended memory said, in the caller's project. A copy is left out if forgetting it would take
+ * another text along.
  *
  * @param copies Current memories.
  * @param ended What counted until the call. After the forget of an outdated version, its text may be the present value.
@@ -33,9 +33,7 @@ export async function safeToForget(
       isOwn(copy) &&
       ended.some((memory) => areOneStatement(statementIn(copy), statementIn(memory), project)),
   );
-  const isSafe = await inBatches(outdated, callsAtOnce, (copy) =>
-    revivesNothing(reads, copy, project).catch(unlessBug),
-  );
+  const isSafe = await inBatches(outdated, callsAtOnce, (copy) => hasOneText(reads, copy, project).catch(unlessBug));
   return outdated.filter((_, at) => isSafe[at] === true);
 }
 
@@ -48,8 +46,8 @@ export function endedByCorrecting(corrected: Copy, project: Project | undefined)
   return [corrected, { ...corrected, metadata: { ...corrected.metadata, ...projectMetadata(project) } }];
 }
 
-/** A forget takes the repeats and pins of a memory along, but no version with another text. */
-async function revivesNothing(reads: MemoryReads, copy: Copy, project: Project | undefined): Promise<boolean> {
+/** Whether all its earlier versions are repeats and pins, so that its forget takes no other text along. */
+async function hasOneText(reads: MemoryReads, copy: Copy, project: Project | undefined): Promise<boolean> {
   if (earlierVersionsOf(copy.metadata).length === 0) return true;
   const going = await withDerivedMemories(reads, copy.id, project);
   const ids = new Set(going.map(({ id }) => id));

@@ -47,9 +47,9 @@ function aboutPin({ tags }: Copy, askedTags: readonly string[]): string | false 
   return wasAdded && 'It stays pinned. To unpin it, supersede this version with the same text and your tags.';
 }
 
-/** @param returned The earlier version that counts again. */
-export function warningOfReturned(returned: Copy): string {
-  return `Its earlier version ${returned.id} counts again: ${quoted(returned)}. Correct or forget that if it is outdated.`;
+/** Names no text, because the agent may not read it. */
+export function warningOfSpared({ length }: readonly Copy[]): string | false {
+  return length > 0 && 'An earlier version belongs to another project. It stays, and may count again there.';
 }
 
 /**

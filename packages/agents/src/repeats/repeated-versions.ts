@@ -1,11 +1,44 @@
 /** Finds the versions that repeating a statement has made of it. A forget takes them all, or an earlier one would count again. */
+import { metadataKeys } from '@engram/memory/internal/choices';
 import { earlierVersionsOf, isPinOf } from '../corrections.js';
 import { inBatches } from '@engram/common/in-batches';
 import type { Project } from '../origins.js';
 import { textKey, type Copy } from './copies.js';
 import { copiesOf, currentCopiesOf } from './lookalikes.js';
-import { callsAtOnce, type MemoryReads } from './search.js';
+import { callsAtOnce, nextVersionsOf, type MemoryReads } from './search.js';
 import { isMarked, isStatement, rivalsOf } from './statements.js';
+
+const pinsMax = 50;
+
+/** A memory, followed by its pins and repeats. */
+export async function withPinsAndRepeats(reads: MemoryReads, first: Copy, project?: Project): Promise<Copy[]> {
+  const found = new Map([[first.id, first]]);
+  // A loop over a Map also visits the entries that it adds.
+  for (const memory of found.values()) {
+    if (found.size >= pinsMax) break;
+    for (const pin of await pinsAround(reads, memory)) found.set(pin.id, pin);
+  }
+  return withRepeats(reads, [...found.values()], project);
+}
+
+async function pinsAround({ get, search }: MemoryReads, memory: Copy): Promise<Copy[]> {
+  // Pinning a version of a key is a put, which leaves no earlier version.
+  if (memory.metadata?.[metadataKeys.key] !== undefined) return [];
+  const [older, newer] = await Promise.all([previousVersionOf(get, memory), nextVersionsOf(search, memory)]);
+  return [
+    ...(older !== undefined && isPinOf(memory, older) ? [older] : []),
+    ...newer.filter((version) => isPinOf(version, memory)),
+  ];
+}
+
+/** The latest earlier version that is still stored. */
+export async function previousVersionOf(get: MemoryReads['get'], { metadata }: Copy): Promise<Copy | undefined> {
+  for (const id of earlierVersionsOf(metadata)) {
+    const version = await get(id);
+    if (version !== undefined) return version;
+  }
+  return undefined;
+}
 
 /**
  * These memories, followed by their repeats and the pins of those.
@@ -49,7 +82,7 @@ async function linksAmong(copies: readonly Copy[], read: MemoryReads['get']): Pr
 }
 
 /** The stored versions that a memory replaces directly. It lists the others only because its predecessor does. */
-async function replacedBy({ metadata }: Copy, get: MemoryReads['get']): Promise<Copy[]> {
+export async function replacedBy({ metadata }: Copy, get: MemoryReads['get']): Promise<Copy[]> {
   const ids = earlierVersionsOf(metadata);
   for (const [at, id] of ids.entries()) {
     const previous = await get(id);

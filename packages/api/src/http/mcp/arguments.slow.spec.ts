@@ -43,7 +43,7 @@ test.each([[''], [' \n'], [null], [[]], [['']], ['[]'], ['null'], ['None'], ['un
     expect(await filled('memory_history', { id })).toMatchObject({ memories: [{ id: older }, { id }] });
     expect(await filled('forget', { id })).toEqual({
       forgotten: true,
-      warning: expect.stringContaining('counts again'),
+      copies: 1,
     });
   },
 );

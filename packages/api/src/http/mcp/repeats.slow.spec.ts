@@ -29,6 +29,7 @@ function newSpace() {
   };
   const recall = async (query: string, more: object = {}) => (await call('recall', { query, ...more })).memories;
   return {
+    space,
     call,
     store,
     recall,
@@ -266,16 +267,18 @@ test('of two close texts the later comes first, unless the query asks for the ea
 });
 
 test.each([[[1]], [[2]], [[1, 2]], [[2, 0]]])('a chain holds without its versions %j', async (lost) => {
-  const { remember, call, texts } = newSpace();
+  const { space, remember, call, texts } = newSpace();
   const ids: string[] = [];
   for (const version of [16, 18, 20, 22])
     ids.push((await remember(`The runtime is Node ${version}`, { supersedes: ids.at(-1) })).id);
-  for (const at of lost) expect((await call('forget', { id: ids[at] })).warning ?? '').not.toContain('counts again');
+  for (const at of lost)
+    await node.server.inject({ method: 'DELETE', url: `/api/v1/memory/${ids[at]}?space=${space}` });
   const left = ids.filter((_, at) => !lost.includes(at));
   expect(await texts('runtime')).toEqual(['The runtime is Node 22']);
   for (const id of left)
     expect((await call('memory_history', { id })).memories).toMatchObject(left.map((id) => ({ id })));
-  expect((await call('forget', { id: ids[3] })).warning).toContain(`${left.at(-2)} counts again`);
+  expect(await call('forget', { id: ids[3] })).toEqual({ forgotten: true, copies: left.length - 1 });
+  expect(await texts('runtime')).toEqual([]);
 });
 
 test('a result ends by its size, and a list goes on from there', async () => {

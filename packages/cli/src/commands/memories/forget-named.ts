@@ -1,8 +1,10 @@
-/** Forgets memories by their ids or by a key, with what Engram has derived from them. */
+/** Forgets memories by their ids or by a key, with their repeats and earlier versions. */
 import { EngramError } from '@engram/kernel';
-import { withDerivedMemories } from '@engram/agents/derived-memories';
+import { presentMemoryOf } from '@engram/agents/derived-memories';
 import { laterValueOf } from '@engram/agents/origins';
-import type { Copy } from '@engram/agents/repeats';
+import { callsAtOnce, type Copy } from '@engram/agents/repeats';
+import { inBatches } from '@engram/common/in-batches';
+import { whatAForgetTakes } from '@engram/agents/what-a-forget-takes';
 import { copyOf, searchWith } from '@engram/api/client/node-search';
 import { exitCodes, harmless, jsonText, print } from '@engram/common/terminal';
 import type { Cli } from '../cli.js';
@@ -20,11 +22,13 @@ export interface ForgetOptions extends RemoteOptions {
 
 /** What was forgotten for one id or key, or would be. */
 interface Outcome {
-  /** As they were stored. Empty if there was none, or if the API key may not read it. */
+  /** As they were stored, the named one first. Empty if there was none, or if the API key may not read it. */
   readonly memories: readonly Copy[];
   /** How many memories went besides the one that was named. */
   readonly derived: number;
   readonly exchanges: number;
+  /** The earlier versions that stay. */
+  readonly spared?: readonly Copy[];
   /** Set by a dry run. */
   readonly wouldForget?: readonly string[];
 }
@@ -89,13 +93,15 @@ async function forgetId(client: ApiClient, id: string, { space, dryRun }: Forget
       if (isAbsent(error) || isForbidden(error)) return undefined;
       throw error;
     });
-  const memories = await withDerivedMemories({ get, search: searchWith(client, space) }, id);
-  // The named memory goes last, so that a command that fails can be repeated.
-  const ids = memories.length === 0 ? [id] : memories.map((memory) => memory.id).reverse();
+  const reads = { get, search: searchWith(client, space) };
+  const named = await presentMemoryOf(reads, id);
+  const { going = [], spared = [] } = named === undefined ? {} : await whatAForgetTakes(reads, named);
+  const memories = going.toReversed();
+  const ids = named === undefined ? [id] : going.map((memory) => memory.id);
   const derived = ids.length - 1;
   let outcome: Outcome;
   if (dryRun === true) {
-    const previews = await Promise.all(ids.map((each) => client.previewForget({ id: each }, space)));
+    const previews = await inBatches(ids, callsAtOnce, (each) => client.previewForget({ id: each }, space));
     const wouldForget = [...new Set(previews.flat())];
     outcome = { memories, derived, exchanges: wouldForget.length - memories.length, wouldForget };
   } else {
@@ -104,7 +110,7 @@ async function forgetId(client: ApiClient, id: string, { space, dryRun }: Forget
     outcome = { memories, derived, exchanges };
   }
   const present = await laterValueOf(id, get);
-  if (present === undefined) return outcome;
+  if (present === undefined) return { ...outcome, spared };
   throw new EngramError('version_conflict', `That version was replaced; its key has ${present.id}.`, {
     hint: 'The key keeps its value. To remove that too, forget the present version.',
   });
@@ -113,10 +119,11 @@ async function forgetId(client: ApiClient, id: string, { space, dryRun }: Forget
 function printOutcome(
   cli: Cli,
   named: { readonly id: string } | { readonly key: string },
-  { derived, exchanges, wouldForget }: Outcome,
+  { derived, exchanges, wouldForget, spared = [] }: Outcome,
   lookalikes: readonly Copy[],
   { json }: ForgetOptions,
 ): void {
+  for (const { id } of spared) print(cli.stderr, `note: the earlier version ${id} belongs elsewhere, and stays`);
   if (json === true) {
     const fields = {
       ...named,
@@ -136,7 +143,7 @@ function printOutcome(
   }
   const parts = [
     name,
-    ...(derived > 0 ? [`${counted(derived, 'version')} from pinning or repeating it`] : []),
+    ...(derived > 0 ? [counted(derived, 'other version')] : []),
     ...(exchanges > 0 ? [`${counted(exchanges, 'exchange')} that stored it`] : []),
   ];
   print(cli.stdout, harmless(`${wouldForget ? 'would forget' : 'forgot'} ${parts.join(' and ')}`));
