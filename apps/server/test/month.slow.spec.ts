@@ -20,7 +20,7 @@ afterAll(() => lab.close());
 
 const reminded = async (space: string, directory: string) => {
   const env = { CLAUDE_PROJECT_DIR: join(lab.home, directory) };
-  return (await lab.engram(['remind', '--space', space], { env })).out.match(/(?<=^- .{12}).*/gm) ?? [];
+  return (await lab.engram(['remind', '--space', space], { env })).out.match(/(?<=^- .{10} \S+ ).*/gm) ?? [];
 };
 
 test('after each day of a month, every project gets its own current answers first, and no outdated one', async () => {

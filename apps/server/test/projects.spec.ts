@@ -25,7 +25,7 @@ async function newMill(hasRemote = true, { hasNote = true } = {}) {
   const facts = async (path: string) => {
     const { out, err } = await engram(path, 'remind');
     expect(err).toBe('');
-    return (out.match(/(?<=^- .{12}).*/gm) ?? []).sort();
+    return (out.match(/(?<=^- .{10} \S+ ).*/gm) ?? []).sort();
   };
   const sync = async (path: string, text: string) => {
     lab.write(`${space}/${path}/notes.md`, `- ${text}\n`);

@@ -73,7 +73,7 @@ test('the words that a fact names for its tasks bring it up, and the hooks do no
   const note = { id: 'fact', content, tags: [], whenMs: 1, storedAtMs: 1 };
   expect(promptText([note]).split('\n')[1]).toBe(`- 1970-01-01 fact: "${statement}"`);
   const { text } = sessionText(undefined, { facts: [note], isComplete: true });
-  expect(text.split('\n')[1]).toBe(`- 1970-01-01: ${statement}`);
+  expect(text.split('\n')[1]).toBe(`- 1970-01-01 fact: ${statement}`);
 });
 
 test('one word of the reasons of a fact does not bring it up for a short task', async () => {
@@ -155,12 +155,14 @@ const factIn = (project: string, id: string, content: string) => ({
 test.each([
   [20, 'flour ', 21],
   [70, 'flour ', 71],
-  [70, '小麦粉', 32],
-  ...someOf([1_100, 400]).map((count) => [count, 'flour ', 80]),
+  [70, '小麦粉', 40],
+  ...someOf([1_100, 400]).map((count) => [count, 'flour ', 82]),
 ])(
   'of %i long facts with "%s" and an old personal one, %i are listed, and the others counted',
   async (count, word, lines) => {
-    const own = Array.from({ length: count }, (_, at) => factIn('id-mill', `f${at}`, `Sack ${at} ${word.repeat(50)}`));
+    // As long as the ids that a node makes.
+    const idAt = (at: number) => `f${at}`.padStart(26, '0');
+    const own = Array.from({ length: count }, (_, at) => factIn('id-mill', idAt(at), `Sack ${at} ${word.repeat(50)}`));
     const search = searchOf([
       factIn('personal', 'mine', 'Answer tersely'),
       ...own,
@@ -168,7 +170,7 @@ test.each([
     ]);
     let recalls = 0;
     const { text, shown } = sessionText(mill, await notesAbout((cue, limit) => (recalls++, search(cue, limit)), mill));
-    expect([shown.length, shown[0].id, shown[1].id]).toEqual([lines, `f${count - 1}`, 'mine']);
+    expect([shown.length, shown[0].id, shown[1].id]).toEqual([lines, idAt(count - 1), 'mine']);
     expect(Number(/(\d+) more not shown/.exec(text)?.[1] ?? 0)).toBe(Math.min(count, 1_000) + 1 - lines);
     expect([text.includes('At least'), text.includes('…')]).toEqual([count > 1_000, count > 20]);
     expect(Buffer.byteLength(text)).toBeLessThan(10_000);

@@ -109,10 +109,13 @@ export const clients: Readonly<Record<ClientName, Client>> = {
     hasPromptHooks: true,
     parts: (machine, { server, reminder, prompter }) => {
       const { home, settings, join } = placesOf(machine);
+      const directory = machine.env['COPILOT_HOME'] || join(home, '.copilot');
       return [
-        jsonPart(join(settings, 'Code', 'User', 'mcp.json'), serverEntry(['servers'], { type: 'stdio', ...server })),
+        jsonPart(join(directory, 'mcp-config.json'), serverEntry(['mcpServers'], { type: 'stdio', ...server })),
+        // Releases up to 0.8.0 wrote the server here, and VS Code forwards that entry too.
+        jsonPart(join(settings, 'Code', 'User', 'mcp.json'), serverEntry(['servers'], undefined)),
         jsonPart(
-          join(home, '.copilot', 'hooks', 'engram.json'),
+          join(directory, 'hooks', 'engram.json'),
           hookEntry(sessionStart, commandHook(reminder, machine)),
           promptEntry(commandHook(prompter, machine)),
         ),

@@ -105,12 +105,14 @@ async function projectNamed({ env }: Cli, name: string | undefined, cwd = '.'): 
   return name === undefined || name === here?.name ? here : { name, ids: [] };
 }
 
-/** The answer to a hook. Cursor has a form of its own. */
+/** The answer to a hook. Each client reads only its own fields. */
 function hookAnswer({ for: client, on }: RemindOptions, { notes, notice }: Reminder): object {
   const hookEventName = on === 'prompt' ? 'UserPromptSubmit' : 'SessionStart';
-  return client === 'cursor'
-    ? { additional_context: notes }
-    : { hookSpecificOutput: { hookEventName, additionalContext: notes }, systemMessage: notice };
+  if (client === 'cursor') return { additional_context: notes };
+  const hookSpecificOutput = { hookEventName, additionalContext: notes };
+  // Copilot's runtime reads the first field, and the Local agent of VS Code the second.
+  if (client === 'vscode') return { additionalContext: notes, hookSpecificOutput };
+  return { hookSpecificOutput, systemMessage: notice };
 }
 
 /** What `find` returns for the space, or undefined if there is no node or no such space. */

@@ -114,9 +114,9 @@ const cases: Record<(typeof clientNames)[number], readonly (readonly [file: stri
     ],
     vscode: [
       [
-        '.config/Code/User/mcp.json',
-        '{\r\n    // Mine\r\n    "servers": {\r\n        "other": {}, // the best\r\n    },\r\n}\r\n',
-        { servers: { other: {}, engram: { type: 'stdio', ...started } } },
+        '.copilot/mcp-config.json',
+        '{\r\n    // Mine\r\n    "mcpServers": {\r\n        "other": {}, // the best\r\n    },\r\n}\r\n',
+        { mcpServers: { other: {}, engram: { type: 'stdio', ...started } } },
       ],
       ['.copilot/hooks/engram.json', '', { hooks: { SessionStart: [hook('vscode')] } }],
     ],
@@ -670,11 +670,23 @@ test('on Windows the files are where Windows has them', () => {
     '\\AppData\\Roaming\\Claude\\claude_desktop_config.json',
     '\\.cursor\\mcp.json',
     '\\.cursor\\hooks.json',
+    '\\.copilot\\mcp-config.json',
     '\\AppData\\Roaming\\Code\\User\\mcp.json',
     '\\.copilot\\hooks\\engram.json',
     '\\.codex\\config.toml',
     '\\.config\\opencode\\opencode.json',
   ]);
+});
+
+test("VS Code's server moves from its profile to the folder that COPILOT_HOME names, which gets the hooks too", async () => {
+  const profile = '.config/Code/User/mcp.json';
+  write(profile, JSON.stringify({ servers: { other: {}, engram: { type: 'stdio', ...started } } }));
+  const { code } = await setup(['vscode', ...target, '--yes'], { env: { COPILOT_HOME: '~/pilot' } });
+  expect(code).toBe(0);
+  expect(parse(profile)).toEqual({ servers: { other: {} } });
+  expect(parse('pilot/mcp-config.json')).toEqual({ mcpServers: { engram: { type: 'stdio', ...started } } });
+  expect(parse('pilot/hooks/engram.json')).toEqual({ hooks: { SessionStart: [hook('vscode')] } });
+  expect(Object.keys(files()).filter((file) => file.includes('.copilot'))).toEqual([]);
 });
 
 describe('on Windows', () => {
