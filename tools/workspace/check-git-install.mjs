@@ -21,7 +21,7 @@ const upgradeLines = commandsIn(readFileSync(join(root, 'docs/operations/upgrade
 );
 const [, source] = /^npm install --global (.+?) +#/.exec(installLine);
 const setup = `${setupLine} --yes`;
-const recall = 'engram recall "What do I do about a failing test?" --data-dir ~/.local/share/engram';
+const recall = 'engram recall "What do I do about a failing test?"';
 
 /** Each way installs Engram and runs `engram setup`. */
 const ways = {

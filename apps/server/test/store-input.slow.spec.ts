@@ -7,7 +7,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { resolveConfig } from '@engram/cli/config';
 import { startServer, type RunningServer } from '../src/server.js';
 import { run } from '@engram/cli/test/fake-cli';
-import { agentsNote } from '@engram/cli/commands/import/node';
 
 const directory = mkdtempSync(join(tmpdir(), 'engram-import-'));
 let server: RunningServer;
@@ -178,9 +177,4 @@ test('a guessed encoding is shown by a word', async () => {
   writeFileSync(path, '- Ask Zoë first\n', 'latin1');
   expect((await engram('import', path, '--dry-run')).err).toMatch(/not UTF-8 in line 1\n.*--encoding windows-1252/);
   expect((await engram('import', path, '--dry-run', '--encoding', 'latin1')).err).toBe('');
-});
-
-test('the note that an import goes to the agents names its space', () => {
-  expect(agentsNote('/memories', undefined)).toMatch(/space default; .*--space/);
-  expect(agentsNote('/memories', 'work')).toMatch(/space work$/);
 });

@@ -101,7 +101,7 @@ test('a node that stops when nobody calls purges first what it had forgotten bef
   expect(filesWithSecret(dataDirectory)).toEqual([]);
 });
 
-test('a purge that names no node reaches the node of the agents as well as the one that runs here', async () => {
+test('a purge that could mean the node of the agents or the one that runs here names both, and reports no success', async () => {
   const home = mkdtempSync(join(tmpdir(), 'engram-purge-'));
   onTestFinished(() => rmSync(home, { recursive: true, force: true, maxRetries: 10 }));
   // The code cache would lie in the data directory, and has the words of the program, the secret among them.
@@ -121,8 +121,8 @@ test('a purge that names no node reaches the node of the agents as well as the o
     expect(filesWithSecret(directory)).not.toEqual([]);
   }
 
-  const { stdout } = await run('purge');
-  expect(stdout).toContain('the node of your agents');
-  expect(stdout).toContain(here.url);
+  const namingBoth = expect.stringMatching(/your agents.*the node of .*data/);
+  await expect(run('purge')).rejects.toMatchObject({ code: 2, stdout: '', stderr: namingBoth });
+  for (const directory of [ofAgents, './data']) await run('purge', '--data-dir', directory);
   expect([ofAgents, join(home, 'data')].flatMap(filesWithSecret)).toEqual([]);
 });

@@ -45,7 +45,7 @@ export function ownCertificateFile(dataDirectory: string): string {
   return join(directoryIn(dataDirectory), 'cert.pem');
 }
 
-/** Whether agents have started a node with this data directory. */
+/** Whether agents have started a node with this data directory, or are set up to. */
 export function isOfAgents(dataDirectory: string): Promise<boolean> {
   return isThere(directoryIn(dataDirectory));
 }

@@ -34,7 +34,7 @@ const content = 'This project has opted out: its chats are not captured, and oth
 const foldersMax = 50_000;
 const importedId = /^(row-|line-|vector-|mem0-|note[-.])/;
 
-/** Like an import of chats, it goes to the node of the agents unless another is named or runs. Returns the exit code. */
+/** Like an import of chats, it begins the agents' memory if there is no node. Returns the exit code. */
 export async function setOptedOut(cli: Cli, options: Options, isOut: boolean): Promise<number> {
   const directory = directoryOfClient(cli.env) ?? cli.directory ?? '.';
   const project = await projectOf(directory, homeOf(cli.env));

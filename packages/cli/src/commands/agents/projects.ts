@@ -5,7 +5,8 @@ import { isStoredBy, originKeys, personal } from '@engram/agents/origins';
 import { jsonText, print } from '@engram/common/terminal';
 import type { Cli } from '../cli.js';
 import type { ApiClient } from '@engram/api/client/api-client';
-import { withClient, withRemoteOptions } from '../connection/remote.js';
+import { withMemories } from '../connection/choose-node.js';
+import { withRemoteOptions } from '../connection/remote.js';
 import type { RemoteOptions } from '@engram/common/remote-options';
 import { defaultCommand } from '../default-command.js';
 import { homeOf } from '@engram/common/home-paths';
@@ -38,7 +39,7 @@ export function projectsCommand(program: Command, cli: Cli, exit: (code: number)
   subcommand(defaultCommand(command, 'list'))
     .description('list the projects that have memories, and mark those of this checkout')
     .action((options: ProjectsOptions) =>
-      withClient(cli, options, async (client) => exit(await list(cli, client, options))),
+      withMemories(cli, options, async (client) => exit(await list(cli, client, options))),
     );
   subcommand(command.command('merge'))
     .description('make the memories of another project those of this checkout, without changing any')
@@ -49,7 +50,7 @@ export function projectsCommand(program: Command, cli: Cli, exit: (code: number)
     .argument('<project>', 'its id or name')
     .option('--take <ids...>', 'move these facts here')
     .action((named: string, options: ProjectsOptions) =>
-      withClient(cli, options, async (client) => exit(await split(cli, client, named, options))),
+      withMemories(cli, options, async (client) => exit(await split(cli, client, named, options))),
     );
   const setOptedOut = (isOut: boolean) => async (options: ProjectsOptions) =>
     exit(await (await import('./opt-out.js')).setOptedOut(cli, options, isOut));
@@ -115,7 +116,7 @@ async function merge(cli: Cli, named: string, options: ProjectsOptions): Promise
   const id =
     named === personal
       ? personal
-      : await withClient(cli, options, async (client) =>
+      : await withMemories(cli, options, async (client) =>
           idNamed(named, (await readProjects(cli, client, options.space)).projects, ids),
         );
   if (!ids.includes(id)) {

@@ -4,7 +4,8 @@ import { metadataKeys } from '@engram/memory/internal/choices';
 import { jsonText, print, printLine } from '@engram/common/terminal';
 import type { Cli } from '../cli.js';
 import type { ApiClient } from '@engram/api/client/api-client';
-import { withClient, withRemoteOptions } from '../connection/remote.js';
+import { withMemories } from '../connection/choose-node.js';
+import { withRemoteOptions } from '../connection/remote.js';
 import type { RemoteOptions } from '@engram/common/remote-options';
 import { oneLine } from '@engram/common/tables';
 
@@ -19,7 +20,7 @@ export function secretsCommand(program: Command, cli: Cli, exit: (code: number) 
     .description('find the memories that contain a password, a token or a key; it prints none of these')
     .option('-s, --space <space>', 'only this space (default: all)')
     .action((options: SecretsOptions) =>
-      withClient(cli, options, async (client) => exit(await listSecrets(cli, client, options))),
+      withMemories(cli, options, async (client) => exit(await listSecrets(cli, client, options))),
     );
 }
 

@@ -63,9 +63,11 @@ function write(name: string, text: string): void {
 
 const read = (name: string): string => readFileSync(join(home, name), 'utf8');
 
-/** All files with their content. */
+/** All files with their content, except the certificate that marks the agents' directory. */
 function files(): Record<string, string> {
-  const names = readdirSync(home, { recursive: true, withFileTypes: true }).filter((entry) => !entry.isDirectory());
+  const names = readdirSync(home, { recursive: true, withFileTypes: true }).filter(
+    (entry) => !entry.isDirectory() && !entry.parentPath.endsWith('local-tls'),
+  );
   return Object.fromEntries(
     names.map(({ parentPath, name }) => [
       join(parentPath, name).slice(home.length + 1),

@@ -5,7 +5,7 @@ import { EngramError } from '@engram/kernel';
 import { Argument, type Command } from 'commander';
 import { anywhere, isKnownName, modelRoles, noModel, type ModelNames } from '@engram/api/models/model-names';
 import { merged, readNote, writeNote } from '../../agents/noted-models.js';
-import { isOfAgents } from '../../agents/own-certificate.js';
+import { isOfAgents, ownCertificate } from '../../agents/own-certificate.js';
 import { clientNames, type ClientName } from '@engram/agents/setup/client-names';
 import type { Questions } from '@engram/agents/setup/questions';
 import type { StartCommand } from '@engram/agents/setup/start-command';
@@ -179,6 +179,8 @@ async function setup(cli: Cli, questions: Questions, name: ClientName, options: 
       cli.stdout,
       `kept for other clients: memories and models in ${dataDirectory}, and any copy of Engram in ${join(userDirectory(cli.env), 'program')}`,
     );
+  // From now on, and not only from the first session, commands count this directory as the agents' memory.
+  if (hasOwnNode && dataDirectory === userDirectory(cli.env)) await ownCertificate(dataDirectory);
   // They hold from the next start of the node on, also if another client starts it.
   if (models.length > 0 && existsSync(dataDirectory)) await writeNote(dataDirectory, 'models', inUse);
   print(cli.stdout, `next: ${client.next}`);

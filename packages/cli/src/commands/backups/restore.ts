@@ -9,6 +9,7 @@ import { verifyWithProgress } from './backup-verify.js';
 import { ask, jsonText, print } from '@engram/common/terminal';
 import type { Cli } from '../cli.js';
 import { withRetries } from '@engram/import/retry';
+import { chooseNode } from '../connection/choose-node.js';
 import { withClient, withRemoteOptions } from '../connection/remote.js';
 import type { RemoteOptions } from '@engram/common/remote-options';
 import type { EmptiedSpace } from './restored-ttls.js';
@@ -55,7 +56,7 @@ export function restoreCommand(program: Command, cli: Cli): void {
     )
     .action(async (flags: RestoreFlags) => {
       const options = { ...flags, from: await placeOf(flags) };
-      await withClient(cli, options, (client) => restore(cli, client, options));
+      await withClient(cli, await chooseNode(cli, options, 'never'), (client) => restore(cli, client, options));
     });
 }
 

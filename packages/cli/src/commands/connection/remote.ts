@@ -20,6 +20,8 @@ import { userDirectory } from '@engram/common/home-paths';
 import type { RemoteOptions } from '@engram/common/remote-options';
 
 export const defaultUrl = 'http://127.0.0.1:7432';
+/** A node that was started here without further options has its data there. */
+export const nearbyDirectory = './data';
 
 export function withRemoteOptions(command: Command): Command {
   return command
@@ -39,11 +41,6 @@ export function withRemoteOptions(command: Command): Command {
 export function consistencyOption(): Option {
   const description = 'which replicas may answer; any accepts stale data (default: primary)';
   return new Option('--consistency <level>', description).choices(['primary', 'any', 'linearizable']);
-}
-
-/** Whether an option or a variable says which node is meant. */
-export function namesNode({ env }: Cli, { url, dataDir, apiKeyFile }: RemoteOptions): boolean {
-  return [url, dataDir, apiKeyFile, env['ENGRAM_URL'], env['ENGRAM_KEY'], env['ENGRAM_NODE_DATA_DIR']].some(Boolean);
 }
 
 /** Runs `action` with a client and closes the client afterwards, also after an error. */
@@ -94,11 +91,8 @@ async function accessOf(
     throw noNodeIn(dataDir);
   }
   if (named !== undefined || key !== undefined) return { url: named ?? defaultUrl, key };
-  // A node that was started here without further options has its data where this looks for it.
-  const found = env['ENGRAM_NODE_DATA_DIR'] || './data';
-  // A node keeps the file private. One that others may read has come with a repository, and may name any server.
-  const areOwn = (await isOwn(found)) && (await isOwn(localAccessFile(found), 0o077));
-  const local = areOwn ? await readLocalAccess(found).catch(() => undefined) : undefined;
+  const found = env['ENGRAM_NODE_DATA_DIR'] || nearbyDirectory;
+  const local = await ownAccessIn(found);
   if (local) {
     if (await ofDirectory(found, local)) return withCertificate(local);
     // The default URL is likely to be that of the original.
@@ -111,6 +105,12 @@ async function accessOf(
     (await isOfAgents(ofAgents)) &&
     `Add --data-dir ${ofAgents} for the node of your agents, start one with \`engram start\``;
   return { url: defaultUrl, key, ...(otherNode && { otherNode }) };
+}
+
+/** A node keeps the file private. One that others may read has come with a repository, and may name any server. */
+export async function ownAccessIn(directory: string): Promise<LocalAccess | undefined> {
+  const areOwn = (await isOwn(directory)) && (await isOwn(localAccessFile(directory), 0o077));
+  return areOwn ? readLocalAccess(directory).catch(() => undefined) : undefined;
 }
 
 /** A node writes its address into its data directory only while it runs with keys. */

@@ -5,7 +5,8 @@ import type { ApiClient } from '@engram/api/client/api-client';
 import { exitCodes, jsonText, print } from '@engram/common/terminal';
 import type { Cli } from '../cli.js';
 import { defaultCommand } from '../default-command.js';
-import { readCount, withClient, withRemoteOptions } from '../connection/remote.js';
+import { withMemories } from '../connection/choose-node.js';
+import { readCount, withRemoteOptions } from '../connection/remote.js';
 import type { RemoteOptions } from '@engram/common/remote-options';
 import { renderTable } from '@engram/common/tables';
 import { localTime } from '../local-times.js';
@@ -32,14 +33,14 @@ export function conflictsCommand(program: Command, cli: Cli, exit: (code: number
     .option('-a, --all', 'include resolved conflicts')
     .option('-n, --limit <count>', 'at most this many (default: 100)', readCount)
     .action((options: ListOptions) =>
-      withClient(cli, options, async (client) => exit(await listConflicts(cli, client, options))),
+      withMemories(cli, options, async (client) => exit(await listConflicts(cli, client, options))),
     );
   withRemoteOptions(conflicts.command('show'))
     .description('show the memories of one conflict, and what was decided')
     .argument('<id>', 'which conflict')
     .option(...space)
     .action((id: string, options: ConflictOptions) =>
-      withClient(cli, options, async (client) => exit(await showConflict(cli, client, id, options))),
+      withMemories(cli, options, async (client) => exit(await showConflict(cli, client, id, options))),
     );
   withRemoteOptions(conflicts.command('resolve'))
     .description('resolve one conflict, or all of them')
@@ -52,14 +53,14 @@ export function conflictsCommand(program: Command, cli: Cli, exit: (code: number
     )
     .option('--choice <number>', 'for manual: the number that `show` prints', readCount)
     .action((id: string | undefined, options: ResolveOptions) =>
-      withClient(cli, options, (client) => resolveConflicts(cli, client, id, options)),
+      withMemories(cli, options, (client) => resolveConflicts(cli, client, id, options)),
     );
   withRemoteOptions(conflicts.command('undo'))
     .description('undo the resolution of a conflict; memories that it added are forgotten')
     .argument('<id>', 'which conflict')
     .option(...space)
     .action((id: string, options: ConflictOptions) =>
-      withClient(cli, options, (client) => resolveConflicts(cli, client, id, { ...options, strategy: 'undo' })),
+      withMemories(cli, options, (client) => resolveConflicts(cli, client, id, { ...options, strategy: 'undo' })),
     );
 }
 

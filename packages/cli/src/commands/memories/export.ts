@@ -9,7 +9,8 @@ import { exitCodes, jsonText, print, printLine } from '@engram/common/terminal';
 import type { Cli } from '../cli.js';
 import { everyMemory, spacesToRead, type Unread } from './every-memory.js';
 import { counted, describeMissing, firstOf } from '@engram/common/missing';
-import { withClient, withRemoteOptions } from '../connection/remote.js';
+import { withMemories } from '../connection/choose-node.js';
+import { withRemoteOptions } from '../connection/remote.js';
 import type { RemoteOptions } from '@engram/common/remote-options';
 
 interface ExportOptions extends RemoteOptions {
@@ -27,7 +28,7 @@ export function exportCommand(program: Command, cli: Cli, exit: (code: number) =
       '\nExit codes: 0 everything is exported; 3 something could not be read, standard error says what, and the rest is\nwritten: to FILE.partial when there is an --output; 1 nothing useful is written; 2 called wrongly.',
     )
     .action((options: ExportOptions) =>
-      withClient(cli, options, async (client) => exit(await exportMemories(cli, client, options))),
+      withMemories(cli, options, async (client) => exit(await exportMemories(cli, client, options))),
     );
 }
 

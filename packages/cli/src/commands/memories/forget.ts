@@ -4,7 +4,8 @@ import type { Cli } from '../cli.js';
 import type { ForgetMatchingOptions } from './erase.js';
 import { UsageError } from '@engram/common/usage-error';
 import { withFilterOptions } from './filters.js';
-import { withClient, withRemoteOptions } from '../connection/remote.js';
+import { withMemories } from '../connection/choose-node.js';
+import { withRemoteOptions } from '../connection/remote.js';
 
 interface Options extends ForgetMatchingOptions {
   readonly key?: string;
@@ -21,7 +22,7 @@ export function forgetCommand(program: Command, cli: Cli, exit: (code: number) =
     .option('-y, --yes', 'do not ask before forgetting what the filters match')
     .action((ids: string[], options: Options) => {
       checkSelection(ids, options);
-      return withClient(cli, options, async (client) => exit(await forget(cli, client, ids, options)));
+      return withMemories(cli, options, async (client) => exit(await forget(cli, client, ids, options)));
     });
 }
 

@@ -4,7 +4,8 @@ import type { Wire } from '@engram/api/http/types';
 import type { ApiClient, Consistency } from '@engram/api/client/api-client';
 import { exitCodes, jsonText, print } from '@engram/common/terminal';
 import type { Cli } from '../cli.js';
-import { consistencyOption, withClient, withRemoteOptions } from '../connection/remote.js';
+import { withMemories } from '../connection/choose-node.js';
+import { consistencyOption, withRemoteOptions } from '../connection/remote.js';
 import type { RemoteOptions } from '@engram/common/remote-options';
 import { oneLine } from '@engram/common/tables';
 import { localTime } from '../local-times.js';
@@ -21,7 +22,7 @@ export function historyCommand(program: Command, cli: Cli, exit: (code: number) 
     .option('-s, --space <space>', 'where it is (default: default)')
     .addOption(consistencyOption())
     .action((id: string, options: HistoryOptions) =>
-      withClient(cli, options, async (client) => exit(await history(cli, client, id, options))),
+      withMemories(cli, options, async (client) => exit(await history(cli, client, id, options))),
     );
 }
 

@@ -3,7 +3,8 @@ import type { ApiClient, Consistency, ListPage } from '@engram/api/client/api-cl
 import { exitCodes, jsonText, print } from '@engram/common/terminal';
 import type { Cli } from '../cli.js';
 import { metadataFields, withFilterOptions, type FilterOptions } from './filters.js';
-import { consistencyOption, readCount, withClient, withRemoteOptions } from '../connection/remote.js';
+import { withMemories } from '../connection/choose-node.js';
+import { consistencyOption, readCount, withRemoteOptions } from '../connection/remote.js';
 import type { RemoteOptions } from '@engram/common/remote-options';
 import { shownKey } from './shown-key.js';
 import { oneLine } from '@engram/common/tables';
@@ -28,7 +29,7 @@ export function listCommand(program: Command, cli: Cli, exit: (code: number) => 
     .option('--cursor <cursor>', 'cursor of the previous page')
     .addOption(consistencyOption())
     .action((options: ListOptions) =>
-      withClient(cli, options, async (client) => exit(await list(cli, client, options))),
+      withMemories(cli, options, async (client) => exit(await list(cli, client, options))),
     );
 }
 

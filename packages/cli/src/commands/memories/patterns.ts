@@ -2,7 +2,8 @@ import type { Command } from 'commander';
 import type { ApiClient } from '@engram/api/client/api-client';
 import { exitCodes, jsonText, print } from '@engram/common/terminal';
 import type { Cli } from '../cli.js';
-import { readCount, withClient, withRemoteOptions } from '../connection/remote.js';
+import { withMemories } from '../connection/choose-node.js';
+import { readCount, withRemoteOptions } from '../connection/remote.js';
 import type { RemoteOptions } from '@engram/common/remote-options';
 import { oneLine, readableDuration, renderTable } from '@engram/common/tables';
 import { localDay } from '../local-times.js';
@@ -18,7 +19,7 @@ export function patternsCommand(program: Command, cli: Cli, exit: (code: number)
     .option('-s, --space <space>', 'which space (default: default)')
     .option('-n, --limit <count>', 'at most this many (default: 20)', readCount)
     .action((options: PatternsOptions) =>
-      withClient(cli, options, async (client) => exit(await patterns(cli, client, options))),
+      withMemories(cli, options, async (client) => exit(await patterns(cli, client, options))),
     );
 }
 

@@ -1,11 +1,10 @@
 import type { Command } from 'commander';
 import type { Wire } from '@engram/api/http/types';
-import { isOfAgents } from '../../agents/own-certificate.js';
 import type { ApiClient } from '@engram/api/client/api-client';
 import { exitCodes, harmless, jsonText, print } from '@engram/common/terminal';
 import type { Cli } from '../cli.js';
-import { userDirectory } from '@engram/common/home-paths';
-import { namesNode, readDuration, withClient, withDefault, withRemoteOptions } from '../connection/remote.js';
+import { withMemories } from '../connection/choose-node.js';
+import { readDuration, withDefault, withRemoteOptions } from '../connection/remote.js';
 import type { RemoteOptions } from '@engram/common/remote-options';
 import { renderTable } from '@engram/common/tables';
 
@@ -22,42 +21,18 @@ export function purgeCommand(program: Command, cli: Cli, exit: (code: number) =>
   withRemoteOptions(program.command('purge'))
     .description('erase the text of forgotten memories from the disks of all nodes; exits 3 if one is not done')
     .addOption(withDefault('--wait <duration>', 'how long to wait for the nodes', readDuration, '10m'))
-    .addHelpText('after', '\nIf no node is named, the node of your agents is purged as well.')
-    .action(async (options: PurgeOptions) => {
-      const purges = await purgeAll(cli, options);
-      const nodes = purges.flatMap(({ purge }) => purge.nodes);
-      const { purge: worst } = purges.find(({ purge }) => purge.state !== 'done') ?? purges[0]!;
-      print(cli.stdout, options.json === true ? jsonText({ ...worst, nodes }) : purges.map(describe).join('\n'));
-      if (worst.state === 'done') return;
-      const left = nodes.filter(({ state }) => state !== 'purged').map(({ node }) => node);
-      print(cli.stderr, harmless(`not done: forgotten text may still be on the disk of ${left.join(', ')}`));
-      exit(exitCodes.degraded);
-    });
+    .action((options: PurgeOptions) =>
+      withMemories(cli, options, async (client) => exit(await runPurge(cli, client, options))),
+    );
 }
 
-interface Purged {
-  /** Which node was asked, in the words of the user. */
-  readonly asked: string;
-  readonly purge: Purge;
-}
-
-/** Whoever names no node means all of theirs: a purge of only one would report success while the secret is on the other. */
-async function purgeAll(cli: Cli, options: PurgeOptions): Promise<readonly Purged[]> {
-  const run = (at: PurgeOptions, name?: string): Promise<Purged> =>
-    withClient(cli, at, async (client) => ({
-      asked: name ?? `the node at ${client.url}`,
-      purge: await follow(cli, client, options),
-    }));
-  const dataDir = userDirectory(cli.env);
-  if (namesNode(cli, options) || !(await isOfAgents(dataDir))) return [await run(options)];
-  const ofAgents = await run({ ...options, dataDir }, 'the node of your agents');
-  try {
-    return [ofAgents, await run(options)];
-  } catch (error) {
-    if ((error as { readonly cause?: NodeJS.ErrnoException }).cause?.code === 'ECONNREFUSED') return [ofAgents];
-    print(cli.stderr, describe(ofAgents));
-    throw error;
-  }
+async function runPurge(cli: Cli, client: ApiClient, options: PurgeOptions): Promise<number> {
+  const result = await follow(cli, client, options);
+  print(cli.stdout, options.json === true ? jsonText(result) : describe(client.url, result));
+  if (result.state === 'done') return exitCodes.ok;
+  const left = result.nodes.filter(({ state }) => state !== 'purged').map(({ node }) => node);
+  print(cli.stderr, harmless(`not done: forgotten text may still be on the disk of ${left.join(', ')}`));
+  return exitCodes.degraded;
 }
 
 async function follow(cli: Cli, client: ApiClient, { wait, timeout }: PurgeOptions): Promise<Purge> {
@@ -83,9 +58,9 @@ function ask(client: ApiClient, request: Wire<'PurgeRequest'>): Promise<Purge> {
   return client.postCluster<Purge>('purge', request);
 }
 
-function describe({ asked, purge: { state, nodes } }: Purged): string {
+function describe(url: string, { state, nodes }: Purge): string {
   if (state === 'done')
-    return `purged: ${nodes.length === 1 ? `the disk of ${asked} has` : `the disks of all ${nodes.length} nodes have`} no forgotten text; backups keep theirs`;
+    return `purged: ${nodes.length === 1 ? `the disk of the node at ${url} has` : `the disks of all ${nodes.length} nodes have`} no forgotten text; backups keep theirs`;
   return renderTable(
     ['node', 'state', 'reason'],
     nodes.map((node) => [node.node, node.state, node.reason ?? '']),

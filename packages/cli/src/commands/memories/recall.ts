@@ -6,7 +6,8 @@ import { exitCodes, jsonText, print } from '@engram/common/terminal';
 import type { Cli } from '../cli.js';
 import { metadataFields, withFilterOptions, type FilterOptions } from './filters.js';
 import { describeMissing, firstOf, type MissingPart } from '@engram/common/missing';
-import { collect, readCount, readFraction, withClient, withRemoteOptions } from '../connection/remote.js';
+import { withMemories } from '../connection/choose-node.js';
+import { collect, readCount, readFraction, withRemoteOptions } from '../connection/remote.js';
 import type { RemoteOptions } from '@engram/common/remote-options';
 
 interface RecallOptions extends RemoteOptions, FilterOptions {
@@ -31,7 +32,7 @@ export function recallCommand(program: Command, cli: Cli, exit: (code: number) =
     .option('--explain', 'show what each score is made of')
     .option('--patterns', 'add topics that several hits belong to, with some of their other memories')
     .action((cue: string, options: RecallOptions) =>
-      withClient(cli, options, async (client) => exit(await recall(cli, client, cue, options))),
+      withMemories(cli, options, async (client) => exit(await recall(cli, client, cue, options))),
     );
 }
 

@@ -5,7 +5,8 @@ import type { Cli } from '../cli.js';
 import { everyMemory, type Unread } from './every-memory.js';
 import { UsageError } from '@engram/common/usage-error';
 import { importFile } from '../import/import.js';
-import { withClient, withRemoteOptions } from '../connection/remote.js';
+import { withMemories } from '../connection/choose-node.js';
+import { withRemoteOptions } from '../connection/remote.js';
 import type { RemoteOptions } from '@engram/common/remote-options';
 import type { ApiClient } from '@engram/api/client/api-client';
 
@@ -19,7 +20,7 @@ export function reembedCommand(program: Command, cli: Cli, exit: (code: number) 
       '\nThe node needs a model: `engram start --embedder minilm`. Ids, times, tags, metadata and the settings of the\nspace stay, but a key may get another version.\nWhat is forgotten later has to be forgotten in both spaces. After an interruption, run it again.',
     )
     .action((from: string, to: string, options: RemoteOptions) =>
-      withClient(cli, options, async (client) => exit(await reembed(cli, client, from, to, options))),
+      withMemories(cli, options, async (client) => exit(await reembed(cli, client, from, to, options))),
     );
 }
 

@@ -9,7 +9,8 @@ import { defaultCommand } from '../default-command.js';
 import type { EraseOptions } from './erase.js';
 import { describeMissing } from '@engram/common/missing';
 import { readCount } from '../connection/remote.js';
-import { withClient, withRemoteOptions } from '../connection/remote.js';
+import { withMemories } from '../connection/choose-node.js';
+import { withRemoteOptions } from '../connection/remote.js';
 import type { RemoteOptions } from '@engram/common/remote-options';
 import { readableBytes, renderTable } from '@engram/common/tables';
 
@@ -33,7 +34,7 @@ export function spacesCommand(program: Command, cli: Cli, exit: (code: number) =
     .option('-n, --limit <count>', 'at most this many (default: all)', readCount)
     .option('--after <space>', 'only names that sort after this one')
     .action((options: ListOptions) =>
-      withClient(cli, options, async (client) => exit(await spaces(cli, client, options))),
+      withMemories(cli, options, async (client) => exit(await spaces(cli, client, options))),
     );
   withRemoteOptions(command.command('set'))
     .description('set the policy of a space; omitted settings are kept, and `default` inherits from the cluster')
@@ -55,7 +56,7 @@ export function spacesCommand(program: Command, cli: Cli, exit: (code: number) =
       'how long memories live after they were stored, such as 90d; those with the tag pinned stay',
     )
     .action((space: string, options: PolicyOptions) =>
-      withClient(cli, options, (client) => setPolicy(cli, client, space, options)),
+      withMemories(cli, options, (client) => setPolicy(cli, client, space, options)),
     );
   withRemoteOptions(command.command('delete'))
     .description('delete a space with its memories and policy for good; its name and ids can be used again')
@@ -63,7 +64,7 @@ export function spacesCommand(program: Command, cli: Cli, exit: (code: number) =
     .option('--dry-run', 'only count its memories')
     .option('-y, --yes', 'do not ask')
     .action((space: string, options: EraseOptions) =>
-      withClient(cli, options, async (client) =>
+      withMemories(cli, options, async (client) =>
         exit(await (await import('./erase.js')).deleteSpace(cli, client, space, options)),
       ),
     );

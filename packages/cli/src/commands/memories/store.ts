@@ -12,7 +12,8 @@ import type { Cli } from '../cli.js';
 import { UsageError } from '@engram/common/usage-error';
 import { idBesideKey, shownKey } from './shown-key.js';
 import type { Stored } from './store-correction.js';
-import { collect, readFraction, withClient, withRemoteOptions } from '../connection/remote.js';
+import { withMemories } from '../connection/choose-node.js';
+import { collect, readFraction, withRemoteOptions } from '../connection/remote.js';
 import type { RemoteOptions } from '@engram/common/remote-options';
 import { localTime, readExpiryOption, readTimeOption } from '../local-times.js';
 
@@ -51,7 +52,7 @@ export function storeCommand(program: Command, cli: Cli): void {
     )
     .option('--idempotency-key <key>', 'repeating the command with the same key stores once')
     .action((content: string, options: StoreOptions) =>
-      withClient(cli, options, (client) => store(cli, client, content, options)),
+      withMemories(cli, options, (client) => store(cli, client, content, options)),
     );
 }
 
