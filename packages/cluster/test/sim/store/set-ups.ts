@@ -29,6 +29,8 @@ const smallLog = {
   log: { segmentBytesMax: 16_384, groupBytesMax: 8_192, entryBytesMax: 4_096, retainBytes: 0 },
   checkpointEveryMs: 700,
 };
+/** A batch takes half an entry, and a partition commits one per round trip. That must be more than the steady load brings. */
+const logForLoad = { ...smallLog.log, segmentBytesMax: 65_536, groupBytesMax: 32_768, entryBytesMax: 16_384 };
 /** The first leases are long, and would outlast most of the cuts that are meant to depose a primary. */
 const firstLeasesMs = 6_000;
 
@@ -125,6 +127,7 @@ function tuningOf({ seed, api, events, commands, hasSmallLog }: Plan): NodeTunin
   const movesAtOnce = api === 'startClusterNode' && (has('ailing disk') || has('two slow disks') || commands === 'all');
   return withShortLog(seed, {
     ...(hasSmallLog && smallLog),
+    ...(hasSmallLog && has('steady load') && { log: logForLoad }),
     ...(has('failover after a snapshot') && {
       replication: { ...smallLog.replication, batchEntries: 1, windowEntries: 2 },
     }),

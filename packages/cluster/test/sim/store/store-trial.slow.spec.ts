@@ -24,6 +24,11 @@ test('a steady load, short leases and a rollout get through links of 290 ms', as
   expect(await problemsOf({ seed: 103, roundTripMs: 290, events })).toBe('');
 });
 
+test('one partition with a small log keeps up with the steady load of five nodes', async () => {
+  const plan = { nodes: 5, partitions: 1, hasSmallLog: true, events: [{ kind: 'steady load' }] } as const;
+  expect(await problemsOf({ ...plan, seed: 1, roundTripMs: 290 })).toBe('');
+});
+
 test('a trial reaches the rules that keep a log short', async () => {
   const events = [{ kind: 'deposed primaries' }, { kind: 'failover', moment: 'after a write' }] as const;
   const { violations, facts } = await runStoreTrial({ ...plainPlan, seed: 123, events });
