@@ -62,6 +62,7 @@ export class BuiltInCoordinator implements Coordinator {
         send: (to, message) => ports.send(to, { kind: 'register', message }),
         persist: (bytes) => ports.persist(bytes),
         accepted: (version) => this.#accepted(version, now),
+        lowestAcceptable: (at) => this.#granter.lowestAcceptable(at),
         knows: (voter) => ports.knows(voter),
         isRunning: (node) => ports.isRunning(node),
         members: () => ports.members(),
@@ -182,7 +183,7 @@ export class BuiltInCoordinator implements Coordinator {
   #accepted(version: number, now: Instant): void {
     const state = this.#register.vote?.state;
     const keepsLeases = state !== undefined && !endsLeases(this.#chosen, state);
-    const storedEpoch = this.#register.storedVersion;
+    const storedEpoch = this.#register.assuredVersion;
     void this.#granter.handle({ kind: 'map-accepted', mapEpoch: version, keepsLeases, storedEpoch }, now);
   }
 

@@ -38,6 +38,8 @@ export interface RegisterPorts {
   persist(bytes: Uint8Array): void;
   /** Called before any other node learns that this node has accepted the version. */
   accepted(version: number): void;
+  /** Proposals of lower versions get no answer, so that a restart cannot take back what this voter has said about leases. */
+  lowestAcceptable(now: Instant): number;
   /** Whether this node knows a node with this id and this disk. */
   knows(voter: Voter): boolean;
   isRunning(node: NodeId): boolean | undefined;
@@ -119,6 +121,10 @@ export class RegisterParticipant {
   }
   get storedVersion(): number {
     return this.#durable?.version ?? 0;
+  }
+  /** The lowest version that a restart could find on the disk. */
+  get assuredVersion(): number {
+    return Math.min(this.storedVersion, this.#written?.version ?? Infinity, this.acceptedVersion);
   }
   /** The version on the disk, if this voter has yet to store the chosen state. 0 if it never voted. */
   get staleVote(): number | undefined {
@@ -380,9 +386,23 @@ export class RegisterParticipant {
   #answer(requests: readonly VoteRequest[], now: Instant): void {
     // Either may have begun while the requests waited. Their proposers repeat them.
     const mayVote = !this.#founding && !this.#check?.isHolding;
-    for (const { from, request } of requests)
-      if (mayVote || request.kind === 'read')
-        this.#vote(this.#acceptor.handle({ kind: 'request-received', from, request }, now), now);
+    for (const { from, request } of requests) {
+      if (!mayVote && request.kind !== 'read') continue;
+      if (this.#breaksWord(request, now)) continue;
+      const before = this.acceptedVersion;
+      const effects = this.#acceptor.handle({ kind: 'request-received', from, request }, now);
+      // The write may complete at any moment, so the leases must not wait for its end to hear of it.
+      if (this.acceptedVersion < before) this.#ports.accepted(this.acceptedVersion);
+      this.#vote(effects, now);
+    }
+  }
+
+  /** A proposal with an outdated ballot or version still gets its refusal, which tells the proposer to begin again. */
+  #breaksWord(request: VoteRequest['request'], now: Instant): boolean {
+    if (request.kind !== 'accept' || request.state.version >= this.acceptedVersion) return false;
+    if (compareBallots(request.ballot, this.#acceptor.promised) < 0) return false;
+    const { version } = request.state;
+    return version >= (this.#toStore?.version ?? 0) && version < this.#ports.lowestAcceptable(now);
   }
 
   #vote(effects: readonly AcceptorEffect<MapContent>[], now: Instant): void {

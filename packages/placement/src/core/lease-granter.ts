@@ -67,7 +67,7 @@ const grantsMax = 1_000;
  * as one of them could be valid. It grants no lease under an older map than its acceptor has accepted, unless it is told
  * that the maps since then depose nobody. Once a map that deposes a node is chosen, no majority of voters can therefore
  * grant leases under an older one. A grant rules out such leases from this voter only if its disk has that version too,
- * because a restart forgets everything else.
+ * because a restart forgets everything else. So the acceptor must not go back behind that version while the word matters.
  */
 export class LeaseGranter implements Core<LeaseGranterEvent, LeaseGranterEffect> {
   readonly #options: ResolvedLeaseOptions;
@@ -75,6 +75,7 @@ export class LeaseGranter implements Core<LeaseGranterEvent, LeaseGranterEffect>
   /** Nodes whose last request was for no time, whatever map they know. */
   readonly #declining = new Set<NodeId>();
   readonly #safeToGrantFrom: Instant;
+  readonly #startEpoch: number;
   readonly #late: LateRenewals;
   #accepted: number;
   #stored: number;
@@ -85,6 +86,7 @@ export class LeaseGranter implements Core<LeaseGranterEvent, LeaseGranterEffect>
     this.#options = resolveLeaseOptions(options);
     this.#accepted = start.mapEpoch;
     this.#stored = start.mapEpoch;
+    this.#startEpoch = start.mapEpoch;
     this.#late = new LateRenewals(this.#options.durationMs);
     this.#late.accepted(start.mapEpoch, false);
     this.#safeToGrantFrom = start.fresh ? start.now : plusMs(start.now, this.#lastsMs);
@@ -117,6 +119,14 @@ export class LeaseGranter implements Core<LeaseGranterEvent, LeaseGranterEffect>
   /** Returns how long the lease of a node from this voter may still be valid; 0 if it has certainly expired. */
   runsOutInMs(node: NodeId, now: Instant): number {
     return Math.max(this.#unknownForMs(now), msLeft(this.#grants.get(node)?.runsOutAt, now));
+  }
+
+  /**
+   * The lowest version that the acceptor may accept. A successor may rely on a grant under this one, and an earlier process may
+   * have given that word for the version on its disk. One lease later, no majority is left for an older map. @internal
+   */
+  lowestAcceptable(now: Instant): number {
+    return Math.max(this.#late.highestGranted, now < this.#safeToGrantFrom ? this.#startEpoch : 0);
   }
 
   /** Returns when the last lease of a node expires or expired; undefined if this voter has granted it none. */
