@@ -102,6 +102,44 @@ test.each(someOf([`Remember that ${fact.toLowerCase()}.`, fact]))(
   },
 );
 
+describe('an exchange that calls forget', () => {
+  const [request, reply] = [user('Forget the rent'), agent(`I have deleted: ${fact}`)];
+  const forgetting = (input: object) => [request, ...tool('forget', input, { forgotten: true }), reply];
+
+  test.each(someOf([{ id: 'rent' }, { id: 'other', also: ['rent'] }, { id: 'note.0a1b2c3d.0a1b2c3d0a1b2c3d.0a1b' }]))(
+    'with %j is left out and reported, also on a node that never had the memory',
+    async (input) => {
+      const { engram, capture } = await newChat();
+      expect(await capture(forgetting(input))).toEqual([unrelated]);
+      expect((await engram('import', join(lab.home, 'chat.jsonl'))).err).toContain('an exchange is left out');
+    },
+  );
+
+  test('takes along those that stored the fact, tried it or quoted it from a recall, and no other', async () => {
+    const { capture } = await newChat();
+    const recalled = tool('recall', {}, { memories: [{ id: 'rent', content: fact }] });
+    const texts = await capture([
+      ...transcripts['dictated in other words']('rent'),
+      ...[user('Who fixes the roof?'), ...recalled, agent('Nothing says so.')],
+      ...[question, ...recalled, answer],
+      ...[request, ...tool('forget', { id: 'rent', dry_run: true }, { forgotten: false }), agent('The 12,5k?')],
+      ...forgetting({ id: 'rent' }),
+    ]);
+    expect(texts).toEqual(['User: Who fixes the roof?\n\nAssistant: Nothing says so.', unrelated]);
+  });
+
+  test('and deletes nothing stays until the fact is forgotten', async () => {
+    const { engram, texts, capture, tools } = await newChat();
+    const { id } = await tools.remember(fact);
+    const input = { id, dry_run: true };
+    const records = [request, ...tool('forget', input, await tools.call('forget', input)), answer];
+    expect(await capture(records)).toHaveLength(2);
+    await engram('forget', id);
+    expect(await texts()).toEqual([unrelated]);
+    expect(await capture(records)).toEqual([unrelated]);
+  });
+});
+
 test('an import removes a link that release 0.6.0 has made by the words of a request', async () => {
   const first = await newChat();
   const records = [user(`Remember: ${fact}`), agent('Yes.')];

@@ -9,15 +9,15 @@ export interface SeenFact extends StoredFact {
   readonly kind: 'fact';
   /** It may be cut. */
   readonly text: string;
-  /** Whether the agent has remembered it here. The user may have said it in any words. */
-  readonly isWritten: boolean;
+  /** What a tool had to do with it. `named` is a call of `forget`, whatever came of that. The user may have said it in any words. */
+  readonly use: 'shown' | 'written' | 'named' | 'forgotten';
 }
 
-export type UnlinkedExchange = Omit<Exchange, 'facts' | 'mentions' | 'isWithdrawn'>;
+export type UnlinkedExchange = Omit<Exchange, 'facts' | 'mentions' | 'isWithdrawn' | 'hasForgotten'>;
 
 /** Of one conversation. */
 const factsMax = 5_000;
-const tool = /^mcp__.+__(remember|recall|list_memories|memory_history)$/;
+const tool = /^mcp__.+__(remember|forget|recall|list_memories|memory_history)$/;
 const dictation = /^(?:please,? )?remember(?: that|:) /i;
 /** "Forget the tests for now" withdraws nothing. */
 const withdrawal =
@@ -32,48 +32,63 @@ export class FactReader {
 
   read({ message }: Fields): SeenFact[] {
     const blocks = isObject(message) ? objectsIn(message['content']) : [];
-    // A sync removes notes, which must not take chats along.
-    return blocks
-      .flatMap((block) => this.#factsOf(block))
-      .filter(({ id }) => isMemoryId(id) && filePrefixIn(id) === undefined);
+    return blocks.flatMap((block) => this.#factsOf(block)).filter(({ id }) => isMemoryId(id));
   }
 
   #factsOf({ id, name: called, input, tool_use_id: answered, content }: Fields): SeenFact[] {
     const name = isText(called) ? tool.exec(called)?.[1] : undefined;
-    if (name !== undefined && isText(id) && isObject(input)) this.#calls.set(id, { name, input });
+    if (name !== undefined && isText(id) && isObject(input)) {
+      this.#calls.set(id, { name, input });
+      return name === 'forget' ? factsNamedIn(input, 'named') : [];
+    }
     const call = this.#calls.get(answered);
     if (call === undefined) return [];
     this.#calls.delete(answered);
     const result = resultIn(content);
-    const shown = objectsIn(result['memories'] ?? result['similar']).flatMap((memory) => factOf(memory, false));
+    if (call.name === 'forget') {
+      const hasDeleted = result['forgotten'] === true || result['copies'] !== undefined;
+      return hasDeleted ? factsNamedIn(call.input, 'forgotten') : [];
+    }
+    const shown = objectsIn(result['memories'] ?? result['similar']).flatMap((memory) => factOf(memory, 'shown'));
     if (call.name !== 'remember') return shown;
     const times = { storedAtMs: msOf(result['stored_at']), expiresAtMs: msOf(result['expires']) };
-    const written = factOf({ id: result['id'], content: call.input['content'] }, true);
+    const written = factOf({ id: result['id'], content: call.input['content'] }, 'written');
     return [...written.map((fact) => ({ ...fact, ...times })), ...shown];
   }
 }
 
 /** What one exchange has to do with facts. The following ones can add to it. */
 export interface Heard {
+  /** Those that it has stored or asked to forget. */
   readonly facts: StoredFact[];
+  /** The ids of those that a tool has shown in it. */
+  readonly shown: Set<string>;
   isWithdrawn: boolean;
 }
 
+const nothingHeard = (): Heard => ({ facts: [], shown: new Set(), isWithdrawn: false });
+
+/** A sync removes notes, which must not take chats along. */
+const isLinkable = (id: string): boolean => filePrefixIn(id) === undefined;
+
 export class ConversationFacts {
   readonly #seen = new Map<string, Wording>();
-  #present: Heard = { facts: [], isWithdrawn: false };
+  readonly #forgotten = new Set<string>();
+  #present = nothingHeard();
   /** The last exchange in which the user has dictated a fact. */
   #dictating: Heard | undefined;
 
   beginExchange(): Heard {
-    this.#present = { facts: [], isWithdrawn: false };
+    this.#present = nothingHeard();
     return this.#present;
   }
 
   add(fact: SeenFact): void {
-    const { id, text, isWritten } = fact;
-    if (!this.#seen.has(id) && this.#seen.size < factsMax) this.#seen.set(id, wordingOf(text, termsOf));
-    if (isWritten) this.#present.facts.push(fact);
+    const { id, text, use } = fact;
+    if (text !== '' && !this.#seen.has(id) && this.#seen.size < factsMax) this.#seen.set(id, wordingOf(text, termsOf));
+    if (use === 'forgotten') this.#forgotten.add(id);
+    else if (use === 'shown') this.#present.shown.add(id);
+    else this.#present.facts.push(fact);
   }
 
   /** Some transcripts lack the results of tools. They still show that the user dictates a fact and then withdraws it. */
@@ -82,18 +97,32 @@ export class ConversationFacts {
     if (dictation.test(said.trim())) this.#dictating = this.#present;
   }
 
-  linked(exchange: UnlinkedExchange, { facts, isWithdrawn }: Heard): Exchange {
+  linked(exchange: UnlinkedExchange, { facts, shown, isWithdrawn }: Heard): Exchange {
     let restates: ReturnType<typeof restating> | undefined;
     const mentions = [...this.#seen].flatMap(([id, wording]) => {
       restates ??= restating(exchange.parts.map(({ content }) => content).join('\n'), termsOf);
       return !facts.some((fact) => fact.id === id) && restates(wording) ? id : [];
     });
-    return { ...exchange, facts, mentions, isWithdrawn: isWithdrawn && facts.length === 0 };
+    // An agent often looks a fact up and quotes it, and forgets it only when the user has agreed.
+    const quoted = mentions.filter((id) => shown.has(id));
+    const links = facts.filter(({ id }) => isLinkable(id));
+    return {
+      ...exchange,
+      facts: links,
+      mentions: mentions.filter(isLinkable),
+      isWithdrawn: isWithdrawn && links.length === 0,
+      hasForgotten: [...facts.map(({ id }) => id), ...quoted].some((id) => this.#forgotten.has(id)),
+    };
   }
 }
 
-function factOf({ id, content }: Fields, isWritten: boolean): SeenFact[] {
-  return isText(id) ? [{ kind: 'fact', id, text: isText(content) ? content : '', isWritten }] : [];
+function factOf({ id, content }: Fields, use: SeenFact['use']): SeenFact[] {
+  return isText(id) ? [{ kind: 'fact', id, text: isText(content) ? content : '', use }] : [];
+}
+
+/** In the arguments of `forget`. */
+function factsNamedIn({ id, also }: Fields, use: SeenFact['use']): SeenFact[] {
+  return [id, also].flat().flatMap((each) => factOf({ id: each }, use));
 }
 
 /** A result is one line of JSON, to which the client may add a notice. */

@@ -86,12 +86,14 @@ export interface Exchange {
   /** See `originKeys.steps`. */
   readonly steps: number;
   readonly project: Project | undefined;
-  /** The facts that it has stored, as the results of `remember` show them. */
+  /** The facts that its calls of `remember` have stored, and those that its calls of `forget` name. */
   readonly facts: readonly StoredFact[];
   /** The ids of the other facts in its transcript that it seems to mention. */
   readonly mentions: readonly string[];
   /** Whether its request dictates a fact that the user has then asked to forget. */
   readonly isWithdrawn: boolean;
+  /** Whether it has the text of a memory that its own transcript shows to be forgotten. That holds on every node. */
+  readonly hasForgotten?: boolean;
   /** How many were masked. */
   readonly secrets: number;
   /** Undefined for the transcript of an agent. */

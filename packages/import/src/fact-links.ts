@@ -1,5 +1,5 @@
 /**
- * Ties an exchange to the facts that its calls of `remember` have stored, so that a forget of one of them takes it along.
+ * Ties an exchange to the facts that it has stored or asked to forget, so that a forget of one of them takes it along.
  *
  * A forget and an expiry leave the same tombstone. Only the transcript and the policy of the space tell them apart: a fact
  * that is gone has expired if its time has come, and was forgotten otherwise.

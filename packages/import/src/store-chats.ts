@@ -48,7 +48,7 @@ const projectKeys: readonly string[] = [
 ];
 
 const forgottenRemark = 'an exchange that was forgotten or has expired is not stored again; --restore brings it back';
-const statingRemark = 'an exchange that stored a fact is left out, because that fact was forgotten';
+const statingRemark = 'an exchange is left out, because it has stored, quoted or deleted a fact that was forgotten';
 
 /** The words may be about something else, so the command must not be one to paste as it is. */
 function mentionRemark(id: string, options: NotesImport['options']): string {
@@ -153,7 +153,7 @@ class ChatImport {
     const own = this.#stored.get(id) ?? [];
     const messages = earlierIds.flatMap((earlier) => this.#stored.get(earlier) ?? []);
     const { ids: facts = [], hasForgotten = false } = (await this.#links?.of(exchange)) ?? {};
-    if (hasForgotten) {
+    if (hasForgotten || exchange.hasForgotten === true) {
       await this.#leaveOut(exchange, [...own, ...messages]);
       return { parts: [], outdated: [] };
     }
@@ -198,9 +198,7 @@ class ChatImport {
       const ids = stored.map((memory) => memory.id);
       const command = forgetCommandFor(ids, options);
       report.alreadyStored += parts.length;
-      report.add(
-        remark(`an exchange has stored a fact that is gone, and stays as it is; \`${command}\` removes it`, place),
-      );
+      report.add(remark(`an exchange has a fact that is gone, and stays as it is; \`${command}\` removes it`, place));
       return;
     }
     // Without these tombstones, an import after the fact's time of expiry would take the forget for an expiry.
