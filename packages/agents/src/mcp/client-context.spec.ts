@@ -12,7 +12,7 @@ const byRoots = async (roots) => projectAt((await roots())[0]);
 
 /** The memories are a mock, because only what the tools send to a node matters here. */
 async function connect(revision: string, folder: (() => string) | undefined, project = byRoots) {
-  const stored = [];
+  const [stored, warnings] = [[], []];
   const memories = {
     recall: async () => ({ memories: [], partial: false, missing: [] }),
     list: async () => ({ memories: [] }),
@@ -22,7 +22,9 @@ async function connect(revision: string, folder: (() => string) | undefined, pro
     },
   };
   const [near, far] = InMemoryTransport.createLinkedPair();
-  const server = serveStdio(() => memoryTools(memories, { project }), { transport: far });
+  const server = serveStdio(() => memoryTools(memories, { project, warn: (said) => warnings.push(said) }), {
+    transport: far,
+  });
   const negotiation =
     revision === stateless
       ? { versionNegotiation: { mode: { pin: revision } } }
@@ -35,7 +37,7 @@ async function connect(revision: string, folder: (() => string) | undefined, pro
   expect(client.getNegotiatedProtocolVersion()).toBe(revision);
   const remember = async () =>
     (await client.callTool({ name: 'remember', arguments: { content: 'Tea' } })).structuredContent;
-  return { client, stored, remember };
+  return { client, stored, warnings, remember };
 }
 
 test.each(revisions)('a memory gets the project and the name of a client of %s', async (revision) => {
@@ -83,9 +85,24 @@ test('a client that has given up a call for its folders is not asked again, and 
   const orDirectory = async (roots) => projectAt((await roots())[0] ?? 'directory');
   const { stored, remember } = await connect(stateless, noFolder, orDirectory);
   await expect(remember()).rejects.toThrow('no folders');
-  await remember();
+  expect((await remember()).warning).not.toContain('did not store');
   expect((await remember()).warning).toContain('the project is directory');
   expect(stored).toMatchObject([{ engram_project: 'directory' }, { engram_project: 'directory' }]);
+});
+
+test('a remember that the client has given up is told to the user, and once to the agent @slow', async () => {
+  const { client, stored, warnings, remember } = await connect(stateless, noFolder);
+  await client.listTools();
+  const recall = async () => (await client.callTool({ name: 'recall', arguments: { query: 'tea' } })).structuredContent;
+  await expect(remember()).rejects.toThrow('no folders');
+  expect((await recall()).warning).toContain('did not store "Tea"');
+  expect((await recall()).warning).toBeUndefined();
+  expect([stored, warnings]).toEqual([[], [expect.stringContaining('has stored nothing')]]);
+});
+
+test('the result of every tool can have the warning of a lost text', async () => {
+  const { tools } = await (await connect(stateless, undefined)).client.listTools();
+  expect(tools.filter(({ outputSchema }) => !('warning' in outputSchema.properties))).toEqual([]);
 });
 
 test('calls at the same moment all get the project of the folder', async () => {

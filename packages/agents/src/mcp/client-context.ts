@@ -51,8 +51,12 @@ export class ClientContexts {
     });
   }
 
-  /** Returns the response that asks for the client's folders if the request has to be repeated with them. */
-  async of({ mcpReq }: ServerContext): Promise<ClientContext | InputRequiredResult> {
+  /**
+   * Returns the response that asks for the client's folders if the request has to be repeated with them.
+   *
+   * @param onGivenUp Runs if the client does not repeat it in time.
+   */
+  async of({ mcpReq }: ServerContext, onGivenUp?: () => void): Promise<ClientContext | InputRequiredResult> {
     const envelope = mcpReq.envelope as Envelope | undefined;
     const name = (envelope?.[CLIENT_INFO_META_KEY] ?? this.#server.getClientVersion())?.name;
     this.#needsRoots ??= this.#findWithoutRoots();
@@ -64,7 +68,7 @@ export class ClientContexts {
     const response = inputResponse(mcpReq.inputResponses, rootsKey);
     const isRepeated = mcpReq.inputResponses !== undefined;
     const given = response.kind === 'roots' ? urlsOf(response.roots) : undefined;
-    const roots = isRepeated ? this.#rootsRequests.answered(given) : await this.#rootsRequests.next();
+    const roots = isRepeated ? this.#rootsRequests.answered(given) : await this.#rootsRequests.next(onGivenUp);
     if (roots === 'ask') return inputRequired({ inputRequests: { [rootsKey]: inputRequired.listRoots() } });
     return { name, ...(await this.#placeAt(roots)) };
   }

@@ -7,6 +7,7 @@ import { ClientContexts, type FindProject } from './client-context.js';
 import { registerForget } from './forget-tool.js';
 import { registerHistory, registerList } from './list-tools.js';
 import { lockedTo } from './locked-space.js';
+import { LostTexts } from './lost-texts.js';
 import { registerRecall } from './recall-tool.js';
 import { registerRemember } from './remember-tool.js';
 import { text } from './tool-arguments.js';
@@ -26,6 +27,8 @@ export interface Caller {
   readonly keepsSecrets?: boolean | undefined;
   /** In which dates are read, and the times of memories shown. @default UTC */
   readonly zone?: Zone;
+  /** Tells the user what no result can. */
+  readonly warn?: (message: string) => void;
 }
 
 /** Only an upgrade changes the tools. Shared caches must not answer for a node that asks for a key. */
@@ -39,7 +42,7 @@ const fixed = { ttlMs: 3_600_000, cacheScope: 'private' } as const;
  */
 export function memoryTools(
   all: ToolMemories,
-  { author, project: findProject, lockedSpace, keepsSecrets = false, zone = utc }: Caller = {},
+  { author, project: findProject, lockedSpace, keepsSecrets = false, zone = utc, warn }: Caller = {},
 ): McpServer {
   const allowed = (memories: ToolMemories) => (lockedSpace === undefined ? memories : lockedTo(lockedSpace, memories));
   const server = new McpServer(
@@ -52,13 +55,14 @@ export function memoryTools(
     },
   );
   const clients = new ClientContexts(server.server, findProject);
+  const lost = new LostTexts(warn);
   const toolbox: Toolbox = {
     server,
     space: text()
       .optional()
       .describe(lockedSpace === undefined ? 'Default: the usual space' : 'Leave it out'),
-    async run(context, work) {
-      const client = await clients.of(context);
+    async run(context, work, stores) {
+      const client = await clients.of(context, stores === undefined ? undefined : () => lost.add(stores));
       if ('resultType' in client) return client;
       const { project, lacksRoots } = client;
       const name = author ?? client.name;
@@ -70,7 +74,7 @@ export function memoryTools(
           reader: { project, seesSecrets: keepsSecrets, zone },
           writer: name && shorten(name, sourceMax),
           lacksRoots,
-        }),
+        }).then((result) => lost.toldIn(result, stores)),
       );
     },
   };

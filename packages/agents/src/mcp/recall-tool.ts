@@ -29,6 +29,7 @@ const output = z.object({
   memories: z.array(recalled),
   missing: z.string().optional().describe('What could not be searched'),
   rerank_skipped: z.string().optional(),
+  warning: z.string().optional(),
 });
 
 type Given = z.infer<z.ZodObject<typeof inputs>> & { readonly space?: string | undefined };

@@ -90,7 +90,7 @@ export function registerRemember({ server, space, run }: Toolbox): void {
       outputSchema: output,
       annotations: { readOnlyHint: false, destructiveHint: false, idempotentHint: false, openWorldHint: false },
     },
-    (given, context) => run(context, (call) => remember(call, given)),
+    (given, context) => run(context, (call) => remember(call, given), given.content),
   );
 }
 

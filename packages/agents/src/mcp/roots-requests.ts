@@ -21,15 +21,19 @@ export class RootsRequests {
     this.#patienceMs = patienceMs;
   }
 
-  /** What a call without folders does. While a request is open, calls wait for its response. */
-  async next(): Promise<Roots | 'ask'> {
+  /**
+   * What a call without folders does. While a request is open, calls wait for its response.
+   *
+   * @param onUnanswered Runs if this call asks, and the client does not repeat it in time.
+   */
+  async next(onUnanswered?: () => void): Promise<Roots | 'ask'> {
     while (this.#open !== undefined) {
       const response = await this.#open.response;
       if (response !== 'unanswered') return response;
     }
     if (this.#triesLeft === 0) return undefined;
     this.#triesLeft--;
-    this.#ask();
+    this.#ask(onUnanswered);
     return 'ask';
   }
 
@@ -40,14 +44,17 @@ export class RootsRequests {
     return roots;
   }
 
-  #ask(): void {
+  #ask(onUnanswered: (() => void) | undefined): void {
     const { promise: response, resolve } = Promise.withResolvers<Roots | 'unanswered'>();
     const respond = (roots: Roots | 'unanswered'): void => {
       clearTimeout(timer);
       this.#open = undefined;
       resolve(roots);
     };
-    const timer = setTimeout(respond, this.#patienceMs, 'unanswered');
+    const timer = setTimeout(() => {
+      onUnanswered?.();
+      respond('unanswered');
+    }, this.#patienceMs);
     this.#open = { response, respond };
   }
 }

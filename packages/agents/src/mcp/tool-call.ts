@@ -45,6 +45,8 @@ export interface Toolbox {
   readonly run: (
     context: ServerContext,
     work: (call: ToolCall) => Promise<Record<string, unknown>>,
+    /** The text that the call is to remember. If that is lost, any later result gets a `warning`. */
+    stores?: string,
   ) => Promise<CallToolResult | InputRequiredResult>;
 }
 

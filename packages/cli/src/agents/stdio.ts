@@ -65,10 +65,13 @@ export async function serveAgent({
   const client = new EngramClient(options);
   const memories = clientMemories(options, client);
   const lines = new Lines(warn);
-  const connection = serveStdio(() => memoryTools(memories, { project, lockedSpace, keepsSecrets, zone: localZone }), {
-    transport: lines.transport,
-    onerror: ({ message }) => log.warn({}, `a message was ignored: ${shorten(message, 300)}`),
-  });
+  const connection = serveStdio(
+    () => memoryTools(memories, { project, lockedSpace, keepsSecrets, zone: localZone, warn }),
+    {
+      transport: lines.transport,
+      onerror: ({ message }) => log.warn({}, `a message was ignored: ${shorten(message, 300)}`),
+    },
+  );
   // The node is ready by the time of the first call.
   if (shared) void client.spaces().catch(({ message }: Error) => warn(message));
   await lines.ended(signal);
