@@ -3,6 +3,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import * as today from '@engram/gossip';
+import { createHost, partsOf } from '@engram/kernel/internal/node';
+import { systemHost } from '@engram/kernel/node';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../harness/free-ports.js';
 import { buildRelease } from '../../releases/build-release.js';
@@ -81,38 +83,69 @@ describe('beside the last release', () => {
 type OpenKind = (code: typeof today, options: today.LastWriteMapOptions) => Promise<AnyKind>;
 type AnyKind = today.LiveMap<number> | today.LastWriteMap<number>;
 
-test.for<[string, OpenKind]>([
+const kinds: [string, OpenKind][] = [
   ['with', (code, options) => code.openSharedMap<number>(Math.max, options)],
   ['without', (code, options) => code.openSharedMap<number>(options)],
-])('three maps %s a merge are upgraded one at a time under writes, and lose nothing', async ([, openKind]) => {
-  const soon = { timeout: 20_000 };
-  const peers = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
-  const running = new Map<string, AnyKind>();
-  const expected: Record<string, number> = {};
-  let writes = 0;
-  const write = (map: AnyKind): void => {
-    writes += 1;
-    const key = `key ${writes}`;
-    map.set(key, writes);
-    if (writes % 7 === 0) map.delete(key);
-    else expected[key] = writes;
-  };
-  const timer = setInterval(() => running.forEach(write), 2);
-  onTestFinished(async () => {
+];
+
+test.for(kinds)(
+  'three maps %s a merge are upgraded one at a time under writes, and lose nothing',
+  async ([, openKind]) => {
+    const soon = { timeout: 20_000 };
+    const peers = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+    const running = new Map<string, AnyKind>();
+    const expected: Record<string, number> = {};
+    let writes = 0;
+    const write = (map: AnyKind): void => {
+      writes += 1;
+      const key = `key ${writes}`;
+      map.set(key, writes);
+      if (writes % 7 === 0) map.delete(key);
+      else expected[key] = writes;
+    };
+    const timer = setInterval(() => running.forEach(write), 2);
+    onTestFinished(async () => {
+      clearInterval(timer);
+      await Promise.all([...running.values()].map((map) => map.close()));
+    });
+
+    for (const code of [released, today])
+      for (const listen of peers) {
+        const leaving = running.get(listen);
+        running.delete(listen);
+        await leaving?.close();
+        running.set(listen, await openKind(code, { listen, peers }));
+        await sleep(200);
+      }
     clearInterval(timer);
-    await Promise.all([...running.values()].map((map) => map.close()));
-  });
 
-  for (const code of [released, today])
-    for (const listen of peers) {
-      const leaving = running.get(listen);
-      running.delete(listen);
-      await leaving?.close();
-      running.set(listen, await openKind(code, { listen, peers }));
-      await sleep(200);
-    }
-  clearInterval(timer);
+    expect(writes).toBeGreaterThan(20);
+    for (const map of running.values()) await expect.poll(() => Object.fromEntries(map), soon).toEqual(expected);
+  },
+);
 
-  expect(writes).toBeGreaterThan(20);
-  for (const map of running.values()) await expect.poll(() => Object.fromEntries(map), soon).toEqual(expected);
+test.for(kinds)('a released map %s a merge gets the keys of a slow clock that is outvoted', async ([, openKind]) => {
+  const soon = { timeout: 20_000 };
+  const peers = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
+  const maps: AnyKind[] = [];
+  onTestFinished(async () => void (await Promise.all(maps.map((map) => map.close()))));
+  const start = async (code: typeof today, options = {}): Promise<AnyKind> => {
+    const map = await openKind(code, { listen: peers[maps.length]!, peers, ...options });
+    maps.push(map);
+    return map;
+  };
+  const parts = { ...partsOf(systemHost), wallClockMs: () => Date.now() - 3_600_000 };
+  const old = await start(released);
+  old.set('old', 1, { ttlMs: 600_000 });
+  const slow = await start(today, { host: createHost(parts, systemHost) });
+  slow.set('slow', 2, { ttlMs: 600_000 });
+  await start(today);
+  await start(today);
+
+  for (const map of maps) await expect.poll(() => Object.fromEntries(map), soon).toEqual({ old: 1, slow: 2 });
+  slow.set('brief', 3, { ttlMs: 2_000 });
+  await expect.poll(() => old.has('brief'), soon).toBe(true);
+  await expect.poll(() => old.has('brief'), soon).toBe(false);
+  old.delete('slow');
+  for (const map of maps) await expect.poll(() => Object.fromEntries(map), soon).toEqual({ old: 1 });
 });
