@@ -562,7 +562,7 @@ describe('import and export', () => {
     const [past, metadata] = ['2001-01-01T00:00:00Z', { 'engram.expires_at': '2001-01-01T00:00:00Z' }];
     const expired = jsonLines({ id: 'own', metadata }, { id: 'old', stored_at: past });
     const others = jsonLines(
-      { id: 'pin', tags: ['pinned'], metadata },
+      { id: 'pin', tags: ['pinned'], stored_at: past, metadata },
       { id: 'young', stored_at: new Date().toISOString(), metadata: { 'engram.expires_at': '2099-01-01T00:00:00Z' } },
     );
     const imported = (stdin: string) => engram(['import', '-', '--space', 'brief'], { stdin });

@@ -118,17 +118,115 @@ test.each([
   expect(await session()).toBe('');
 });
 
-test('a column named tags does', async () => {
-  const { importing, session } = newSpace();
-  await importing('note,tags\nAnswer in Welsh,personal\n');
-  expect(await session()).toContain('Welsh');
+test.each([
+  ['a table', (tag: string) => `note,tags\nRepay the loan,${tag}\n`],
+  ['JSON', (tag: string) => JSON.stringify({ content: 'Repay the loan', tags: [tag] })],
+  ['a key', (tag: string) => JSON.stringify({ key: tag, content: 'Repay the loan', tags: [tag] })],
+  ['mem0', (tag: string) => JSON.stringify({ id: tag, memory: 'Repay the loan', tags: [tag] })],
+  ['front matter', (tag: string) => `---\ntags: [${tag}]\n---\n- Repay the ${tag} loan\n`],
+])('nor does a tag of %s, however often it is imported', async (_form, write) => {
+  const { engram, session, space } = newSpace();
+  for (const tag of ['personal', 'pinned']) {
+    lab.write(`${space}/${tag}`, write(tag));
+    const importing = async () => (await engram(['import', `${lab.home}/${space}/${tag}`])).out;
+    expect([await importing(), await importing()]).toEqual([
+      expect.stringContaining(': 1 stored'),
+      expect.stringContaining(': 0 stored, 1 stored before, 0 failed'),
+    ]);
+  }
+  expect(await session()).toBe('');
+});
+
+test('a tag of an export does', async () => {
+  const [source, target] = [newSpace(), newSpace()];
+  await source.engram(['store', 'Answer in Welsh', '--tag', 'personal']);
+  await target.importing((await source.engram(['export'])).out);
+  expect(await target.session()).toContain('Welsh');
+});
+
+test('a record that has lost such a tag does not change the ids of later ones', async () => {
+  const { importing, client, stored } = newSpace();
+  const other = JSON.stringify({ tags: ['a'], content: 'Buy flour' });
+  await importing(other);
+  await client.forget((await stored())[0].id);
+  await importing(JSON.stringify({ content: 'Repay the loan', tags: ['personal'] }));
+  expect(await importing(other)).toMatchObject({ stored: 0 });
+});
+
+test.each([
+  ['id,note,tags\nloan,Repay,pinned\n', 'Repay', { tags: ['pinned'] }],
+  ['{"id":"loan","title":"Repay","steps":[{"text":"Call"}]}', 'Repay', { metadata: { steps: [{ text: 'Call' }] } }],
+])('%j is known as release 0.8.0 has stored it', async (text, content, fields) => {
+  const { importing, client } = newSpace();
+  await client.remember(content, { id: 'loan', ...fields });
+  expect(await importing(text)).toMatchObject({ stored: 0, already_stored: 1, failed: 0 });
+});
+
+describe('the users of an export of mem0', () => {
+  const exported = (...users: string[]) =>
+    JSON.stringify({ results: users.map((user) => ({ memory: `Is ${user}`, user_id: user })) });
+  const texts = async (space: string) => (await lab.list(space)).map(({ content }) => content);
+
+  test('each get a space', async () => {
+    const importing = () => lab.engram(['import', '-'], { stdin: exported('ann', 'Ann', 'bo') });
+    expect((await importing()).err).toMatch(/several users.*\(mem0-ann and 2 more\)/);
+    expect((await importing()).out).toContain('0 stored, 3 stored before');
+    expect([await texts('mem0-ann'), await texts('mem0-bo'), await texts('default')]).toEqual([
+      ['Is ann'],
+      ['Is bo'],
+      [],
+    ]);
+  });
+
+  test('share one that is named, and a single one needs none', async () => {
+    const { importing, stored } = newSpace();
+    expect((await importing(exported('ann', 'bo'))).notes).toEqual([expect.stringContaining('share the space')]);
+    expect(await stored()).toHaveLength(2);
+    await lab.engram(['import', '-'], { stdin: exported('kai') });
+    expect(await texts('default')).toEqual(['Is kai']);
+  });
+});
+
+test('an import names the old text of an edited row, until that is forgotten', async () => {
+  const { engram, space, stored, client } = newSpace();
+  const notesOn = async (name: string, ...rows: string[]) => {
+    lab.write(`${space}/${name}`, `note,port\n${rows.join('\n')}`);
+    return (await engram(['import', `${lab.home}/${space}/${name}`])).err;
+  };
+  await notesOn('hosts.csv', 'db,5433');
+  const [{ id }] = await stored();
+  expect(await notesOn('other.csv', 'mail,25')).toBe('');
+  expect(await notesOn('hosts.csv', 'db,5433', 'web,80')).toBe('');
+  expect(await notesOn('hosts.csv', 'db,6544', 'web,80')).toMatch(new RegExp(`1 record .*engram forget.*\\(${id}\\)`));
+  expect(await stored()).toHaveLength(4);
+  await client.forget(id);
+  expect(await notesOn('hosts.csv', 'db,6544', 'web,80')).toBe('');
+});
+
+test.each([
+  ['note,tags\n', 'csv', 'no row of data'],
+  ['# Ideas\n', 'markdown', 'no paragraph'],
+  ['{"results":[]}', 'mem0', 'no memory'],
+  ['{"type":"response_item","payload":{"role":"user","content":"Hi"}}\n', 'transcript', 'no exchange'],
+])('%j fails, because it has nothing to store, but a blank file does not', async (text, form, why) => {
+  const { engram } = newSpace();
+  const argv = ['import', '-', '--from', form];
+  expect(await engram(argv, text)).toMatchObject({ code: 1, err: expect.stringContaining(why) });
+  expect(await engram(argv, '\n')).toMatchObject({ code: 0 });
+});
+
+test('a folder of other files gets no advice to force a sync', async () => {
+  lab.write('takeout/list.json', '{"title":"Packing"}');
+  const { code, err } = await newSpace().engram(['import', `${lab.home}/takeout`]);
+  expect([code, err.includes('--force')]).toEqual([2, false]);
+  expect(err).toContain('list.json');
 });
 
 test.each([
   ['note,expires_at\na,2999-01-01\n', 'is deleted at that time'],
   ['note,expires_at\na,2001-01-01\n', 'has passed is not stored'],
-  ['note,tags\na,pinned\n', 'the tag pinned'],
-  ['note,tags\na,personal\n', 'the tag personal'],
+  ['note,tags\na,pinned\n', 'pinned is kept as a label'],
+  ['note,tags\na,personal\n', 'personal is kept as a label'],
   ['note,tags\na,shop\n', 'the name of a project'],
   ['note,id\na,b\n', 'sets the id'],
   ['note,engram.supersedes\na,b\n', 'hides the memory'],

@@ -52,11 +52,6 @@ test('a memory that a graph has twice is stored once', async () => {
   expect(await begin().importing('-', entity.repeat(2))).toMatchObject({ stored: 1 });
 });
 
-test('a row that is pinned and expires fails, and the others are stored', async () => {
-  const rows = 'text,tags,expires_at\nA,pinned,2099-01-01\nB,pinned,\nC,,2099-01-01\n';
-  expect(await begin().importing('-', rows)).toMatchObject({ stored: 2, failed: 1 });
-});
-
 test('a writer imports keys', async () => {
   const { space, importing } = begin();
   const line = (content: string) => `${JSON.stringify({ key: 'tea', content })}\n`;

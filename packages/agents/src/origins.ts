@@ -11,6 +11,8 @@ export const originKeys = {
   remembered: 'engram_remembered',
   /** The file or directory that `engram import` was given, written like a `source`. */
   import: 'engram_import',
+  /** Of a row or a record: a hash of the path of its file. */
+  file: 'engram_file',
   /** A number that orders the notes of a file. */
   position: 'engram_position',
   /** When the file of a note was last changed as the note was stored, in milliseconds. */

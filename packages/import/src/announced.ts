@@ -1,20 +1,25 @@
 /** Adds to the records of a file what the import records of their origin, and says what effects their fields have. */
-import { pinnedTag } from '@engram/memory/internal/choices';
 import { originKeys } from '@engram/agents/origins';
 import { placeMetadata } from '@engram/agents/projects/place-marks';
 import { idEffect, lastingEffectsOf, spaceEffect } from './effects.js';
-import { failure, isObject, keyIn, remark, type Draft, type Entry, type Fields } from './entries.js';
-import { inLocalZone, timesIn } from './draft-times.js';
+import { isObject, keyIn, remark, type Draft, type Entry } from './entries.js';
+import { inLocalZone } from './draft-times.js';
 import { RepeatedRecords } from './repeated-records.js';
+import { withoutData } from './machine-data.js';
 import type { ImportForm } from './options.js';
+import { isSessionTag, withoutEffects } from './tags.js';
 
-/**
- * @param marks See `marksOfPlace`.
- * @param space Where every memory goes, whatever it says.
- */
+export interface Origin {
+  /** See `marksOfPlace`. */
+  readonly marks: readonly string[];
+  /** See `originKeys.file`. */
+  readonly file: string | undefined;
+}
+
+/** @param space Where every memory goes, whatever it says. */
 export async function* announced(
   entries: AsyncIterable<Entry> | Iterable<Entry>,
-  marks: readonly string[],
+  origin: Origin,
   space: string | undefined,
   form: ImportForm,
 ): AsyncGenerator<Entry> {
@@ -27,32 +32,52 @@ export async function* announced(
     }
     const { place, fields, isDerived } = entry;
     const ownSpace = space === undefined ? fields['memory_space'] : undefined;
-    if (isPinnedAndExpiring(fields)) {
-      yield failure(
-        place,
-        `has a time of expiry and the tag ${pinnedTag}, with which it would never expire; remove one`,
-      );
-      continue;
-    }
-    for (const effect of lastingEffectsOf(fields)) yield remark(effect, place);
-    if (!isDerived) yield remark(idEffect, place);
-    if (ownSpace !== undefined) yield remark(spaceEffect, place);
     const hasHashAsId = isDerived && keyIn(fields) === undefined;
-    const draft = hasHashAsId ? yield* repeated.distinct(entry, ownSpace) : entry;
-    yield withOrigin(inLocalZone(draft), marks);
+    // Ids are stored data, so they are made of a record as it is written.
+    const distinct = hasHashAsId ? yield* repeated.distinct(entry, ownSpace) : entry;
+    const draft = yield* withReadableText(yield* withoutSessionTags(distinct));
+    for (const effect of lastingEffectsOf(draft.fields)) yield remark(effect, place);
+    if (!isDerived) yield remark(idEffect, place);
+    if (ownSpace !== undefined && entry.user === undefined) yield remark(spaceEffect, place);
+    yield withOrigin(inLocalZone(draft), { ...origin, file: hasHashAsId ? origin.file : undefined });
   }
 }
 
-function isPinnedAndExpiring(fields: Fields): boolean {
-  const { tags } = fields;
-  return Array.isArray(tags) && tags.includes(pinnedTag) && timesIn(fields).expires !== undefined;
+function* withoutSessionTags(draft: Draft): Generator<Entry, Draft> {
+  const { place, fields, labels = [], released } = draft;
+  const all: string[] = Array.isArray(fields['tags']) ? fields['tags'] : [];
+  if (!all.some(isSessionTag)) return draft;
+  const { tags, labels: withheld } = yield* withoutEffects(
+    place,
+    all,
+    all.filter((tag) => !isSessionTag(tag)),
+  );
+  return {
+    ...draft,
+    fields: { ...fields, tags },
+    labels: [...labels, ...withheld],
+    released: { tags: all, ...released },
+  };
 }
 
-function withOrigin(draft: Draft, marks: readonly string[]): Draft {
+function* withReadableText(draft: Draft): Generator<Entry, Draft> {
+  const { place, fields, isRequest, released } = draft;
+  const { content } = fields;
+  if (isRequest === true || typeof content !== 'string') return draft;
+  const readable = yield* withoutData(place, content);
+  if (readable === content) return draft;
+  return { ...draft, fields: { ...fields, content: readable }, released: { content, ...released } };
+}
+
+function withOrigin(draft: Draft, { marks, file }: Origin): Draft {
   const { fields, labels = [] } = draft;
   const { tags, metadata = {} } = fields;
   if (!isObject(metadata)) return draft;
-  const added = { ...placeMetadata(marks, tags, metadata), ...(labels.length > 0 && { [originKeys.labels]: labels }) };
+  const added = {
+    ...placeMetadata(marks, tags, metadata),
+    ...(labels.length > 0 && { [originKeys.labels]: labels }),
+    ...(file !== undefined && { [originKeys.file]: file }),
+  };
   if (Object.keys(added).length === 0) return draft;
   return { ...draft, fields: { ...fields, metadata: { ...metadata, ...added } }, bareFields: fields };
 }

@@ -7,6 +7,8 @@ import { failure, type Draft, type Entry, type Exchange, type Failure, type File
 export interface Line extends Draft {
   readonly space: string;
   readonly json: string;
+  /** The id in `json`. An earlier import may have given the record another one than its draft has. */
+  readonly sentId: unknown;
   /** The memory of an earlier reading of its row, which goes once the node has this one. */
   readonly replaces?: { readonly id: string; readonly space: string };
 }
@@ -59,7 +61,7 @@ export async function* chunksOf(
 export function lineOf(draft: Draft, forced: string | undefined, id = draft.id): Line | Failure {
   const json = JSON.stringify({ ...draft.fields, id, ...(forced !== undefined && { memory_space: forced }) });
   if (Buffer.byteLength(json) > lineBytesMax) return failure(draft.place, 'is longer than a line may be');
-  return { ...draft, space: spaceOf(draft, forced), json };
+  return { ...draft, space: spaceOf(draft, forced), json, sentId: id };
 }
 
 function spaceOf({ fields: { memory_space: own } }: Draft, forced: string | undefined): string {

@@ -10,6 +10,9 @@ const usualNames = {
   embedding: 'embedding',
 };
 
+/** The names of the fields that have the text of an item in a list. */
+export const itemTextNames = `${usualNames.content} ${usualNames.title}`.split(' ');
+
 /** These decide where a memory goes and how long it lasts, so only Engram's exact names count. */
 const exactNames = {
   id: ['id'],

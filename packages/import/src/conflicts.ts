@@ -30,6 +30,12 @@ export async function settleConflicts(parts: Parts, results: Map<Line, BatchLine
     if (stored !== undefined && !hasTimes(stored, line.localTimes ?? {})) zoned.add(line);
     return withStoredOrigin(line, stored);
   });
+  // The report says of a hashed id that its memory keeps what it has.
+  await sendAgain(parts, results, async (line) => {
+    if (line.isDerived || line.released === undefined) return undefined;
+    const bareFields = { ...(line.bareFields ?? line.fields), ...line.released };
+    return withStoredOrigin({ ...line, bareFields }, await storedUnder(parts, line)) ?? bareFields;
+  });
   for (const line of zoned) results.set(line, namingZone(results.get(line)!));
 }
 
@@ -50,8 +56,7 @@ async function sendAgain(
   const others = new Map<Line, Line>();
   await inBatches(conflicts, requestsAtOnce, async (line) => {
     const fields = await fieldsOf(line);
-    // An earlier import may have given the line another id than its draft has.
-    const other = fields && lineOf({ ...line, fields }, space, idIn(line));
+    const other = fields && lineOf({ ...line, fields }, space, line.sentId);
     if (other?.kind === 'draft') others.set(other, line);
   });
   const answers = new Map<Line, BatchLine>();
@@ -62,7 +67,7 @@ async function sendAgain(
 type Stored = Awaited<ReturnType<ApiClient['get']>>;
 
 function storedUnder({ cli, node }: Parts, line: Line): Promise<Stored | undefined> {
-  return withRetries(cli, () => node.get(idIn(line), line.space)).catch((error: unknown) => {
+  return withRetries(cli, () => node.get(String(line.sentId), line.space)).catch((error: unknown) => {
     if (error instanceof EngramError && !error.retryable) return undefined;
     throw error;
   });
@@ -76,8 +81,4 @@ function withStoredOrigin(line: Line, stored: Stored | undefined): Fields | unde
   if (origin.length === 0) return isInUtc ? fields : undefined;
   const own = isObject(fields['metadata']) ? fields['metadata'] : {};
   return { ...fields, metadata: { ...own, ...Object.fromEntries(origin) } };
-}
-
-function idIn({ json }: Line): string {
-  return (JSON.parse(json) as { readonly id: string }).id;
 }

@@ -1,8 +1,11 @@
 /** Finds the memories that an earlier import has stored under another id than the one that they would get now. */
+import { originKeys } from '@engram/agents/origins';
 import type { ApiClient } from '@engram/api/client/api-client';
 import type { Draft } from './entries.js';
 import { mem0IdOf, recordIdOf, withoutRecorded } from './ids.js';
+import { dataMark } from './machine-data.js';
 import { eachWithPrefix } from './prefix-list.js';
+import { isSessionTag } from './tags.js';
 
 /** The most memories that one import keeps track of. Beyond it, only a record with the same spelling is recognised. */
 const memoriesMax = 100_000;
@@ -40,8 +43,10 @@ export class EarlierIds {
       const metadata = withoutRecorded(memory.metadata);
       const recordId = recordIdOf({ ...memory, metadata, when: when === storedAt ? undefined : when });
       const mem0Id = metadata['mem0'] === undefined ? undefined : mem0IdOf(content, metadata);
-      hasLiteral ||= recordId !== id || mem0Id !== undefined;
-      for (const key of [recordId, mem0Id]) if (key !== undefined) stored.set(key, id);
+      // A memory that lacks a tag or a picture of its record does not have the hash of that record.
+      const isReduced = [memory.metadata?.[originKeys.labels]].flat().some(isSessionTag) || content.includes(dataMark);
+      hasLiteral ||= (recordId !== id && !isReduced) || mem0Id !== undefined;
+      for (const key of [id, recordId, mem0Id]) if (key !== undefined) stored.set(key, id);
     });
     const ids = { isLiteral: hasLiteral || !mayRead, stored: hasLiteral ? stored : new Map<unknown, string>() };
     this.#tracked += ids.stored.size;

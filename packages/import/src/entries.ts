@@ -24,6 +24,8 @@ export interface Draft {
   readonly literalId?: string;
   /** The body that an earlier release sent under the same id, if that was another one. */
   readonly earlierFields?: Fields;
+  /** The fields to which release 0.8.0 gave other values, under the same id. */
+  readonly released?: Fields;
   /** The body without what the import has recorded of its origin. */
   readonly bareFields?: Fields;
   /** What its times mean on this machine. Readers leave those without a zone in UTC, so that ids do not depend on the machine. */
@@ -36,6 +38,10 @@ export interface Draft {
   readonly formers?: readonly Draft[];
   /** Of a row: its hash, also if it has an id of its own. */
   readonly derivedId?: string;
+  /** Whether the record is the body of a store request, whose text is stored whatever it is. */
+  readonly isRequest?: boolean;
+  /** Of a memory of mem0: whose it is. */
+  readonly user?: string;
   /** When it was stored before it was exported. */
   readonly storedAt?: string;
 }

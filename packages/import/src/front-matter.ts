@@ -41,7 +41,14 @@ function matterOf(yaml: string): Fields | undefined {
   }
   const pairs = yaml.split(/\n(?=\S)/).map((entry) => /^([\w-]+):(.*)$/s.exec(entry));
   if (pairs.includes(null)) return undefined;
-  return Object.fromEntries(pairs.map((pair) => [pair![1]!, valueOf(pair![2]!)]));
+  const byKey = [...Map.groupBy(pairs, (pair) => pair![1]!)];
+  // A key that is written twice keeps both values.
+  return Object.fromEntries(
+    byKey.map(([key, same]) => {
+      const values = [...new Set(same.map((pair) => valueOf(pair![2]!)))];
+      return [key, values.length === 1 ? values[0] : values.flat()];
+    }),
+  );
 }
 
 /** One entry that is not YAML leaves the lists and quotes of the others as they are. */

@@ -12,7 +12,7 @@ import { digest } from '@engram/common/digest';
 export const defaultConfidence = 0.7;
 
 /** What an import adds to the metadata of a record. It is in no id, because a file may be imported again from elsewhere. */
-export const recordedKeys: readonly string[] = [originKeys.within, originKeys.labels];
+export const recordedKeys: readonly string[] = [originKeys.within, originKeys.labels, originKeys.file];
 
 export function withoutRecorded(metadata: Fields = {}): Fields {
   return Object.fromEntries(Object.entries(metadata).filter(([key]) => !recordedKeys.includes(key)));

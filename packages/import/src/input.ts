@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs';
 import { readdir, realpath, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { marksOfPlace } from '@engram/agents/projects/place-marks';
+import { digest } from '@engram/common/digest';
 import type { Terminal } from '@engram/common/terminal';
 import { UsageError } from '@engram/common/usage-error';
 import { homeOf } from '@engram/common/home-paths';
@@ -18,7 +19,12 @@ import type { FolderOptions } from './read-folder.js';
 import { checkText, openText } from './text.js';
 
 export interface Input {
+  readonly name: string;
   readonly form: ImportForm;
+  /** Whether it is known to have nothing but white space. */
+  readonly isBlank: boolean;
+  /** See `originKeys.file`. */
+  readonly file?: string | undefined;
   readonly entries: AsyncIterable<Entry> | Iterable<Entry>;
   /** The Markdown files. Their notes are not among the entries. */
   readonly trees: readonly NotesTree[];
@@ -68,7 +74,14 @@ export async function openInput(
       marksOf: (folder: string) => marksOfPlace(cli, folder),
     };
     const opened = await openDirectory(path, textNames === undefined ? named : 'csv', sync, options);
-    return { ...opened, isDirectory: true, bytesTotal: undefined, bytesRead: () => bytesRead };
+    return {
+      ...opened,
+      name: path,
+      isBlank: false,
+      isDirectory: true,
+      bytesTotal: undefined,
+      bytesRead: () => bytesRead,
+    };
   }
   async function* counted(): AsyncGenerator<Buffer | string> {
     const given = typeof file === 'object' ? file.lines : cli.stdin;
@@ -82,7 +95,18 @@ export async function openInput(
   const form = named ?? (textNames === undefined ? formOf(text) : formOfRows(text));
   const folder = found?.isFile() ? dirname(resolve(path!)) : undefined;
   const bytesTotal = found?.isFile() ? found.size : undefined;
-  const read = { form, folder, isDirectory: false, bytesTotal, bytesRead: () => bytesRead };
+  const isBlank = text.head.trim() === '';
+  const hash = found?.isFile() ? digest(await realpath(path!), 16) : undefined;
+  const read = {
+    name: text.name,
+    form,
+    isBlank,
+    file: hash,
+    folder,
+    isDirectory: false,
+    bytesTotal,
+    bytesRead: () => bytesRead,
+  };
   if (form === 'csv') return { ...read, trees: [], entries: (await import('./read-csv.js')).readCsv(text, textNames) };
   if (form === 'transcript') {
     const given = found?.isFile() && { file: { path: resolve(path!), modifiedMs: found.mtime.getTime() } };

@@ -34,7 +34,7 @@ export function formsIn(value: unknown): readonly JsonForm[] {
   return form === undefined ? knownListsOf(value).flatMap((key) => formsIn(value[key])) : [form];
 }
 
-/** Whether a value lists records, instead of being one. */
+/** Whether a value lists records. It may have a text of its own too. */
 export function isList(value: unknown, reading: Reading): boolean {
   if (Array.isArray(value)) return value.some((item) => isObject(item) || isList(item, reading));
   return isObject(value) && formOf(value) === undefined && listsOf(value, reading).length > 0;
@@ -52,7 +52,7 @@ export function* readValue(place: string, parsed: Parsed, reading: Reading): Gen
   if (!isList(parsed.value, reading)) return yield* readRecord(place, parsed, reading, noScope);
   let count = 0;
   const nextPlace = (): string => `${place === '' ? '' : `${place}, `}record ${++count}`;
-  function* readList({ value, rounded }: Parsed, how: Reading, scope: Mem0Scope): Generator<Entry> {
+  function* readList({ value, rounded }: Parsed, how: Reading, scope: Mem0Scope, isItem = false): Generator<Entry> {
     const child = (key: string | number): Parsed => ({
       value: (value as Fields)[key],
       rounded: (rounded as Fields)[key],
@@ -60,24 +60,31 @@ export function* readValue(place: string, parsed: Parsed, reading: Reading): Gen
     if (Array.isArray(value)) {
       for (const index of value.keys())
         yield* isList(value[index], how)
-          ? readList(child(index), how, scope)
+          ? readList(child(index), how, scope, true)
           : readRecord(nextPlace(), child(index), how, scope);
       return;
     }
     const document = value as Fields;
     const lists = listsOf(document, how);
     const inner = 'scope' in document || 'user' in document ? scopeOf(document) : scope;
+    const own = without(document, [...lists, ...Object.keys(document).filter((key) => isUsedAsScope(key, document))]);
+    // The message of a response is no text.
+    const isRecord = hasText(isItem ? own : without(own, ['message']), how.textNames);
+    if (isRecord) yield* withNestedTextNoted(own, readAsRow(nextPlace(), own, how.textNames));
     for (const key of lists) {
       const list = document[key];
       const isGraph = graphLists.includes(key) && how.textNames === undefined && !hasOnlyForeignRecords(list, how);
       yield* readList(child(key), isGraph ? { form: 'server-memory', isNamed: true } : how, inner);
       if (!isGraph && Array.isArray(list)) yield* missingPages(document, list.length);
     }
-    for (const [key, other] of Object.entries(document))
-      if (!lists.includes(key) && !isUsedAsScope(key, document) && hasContent(other))
-        yield remark(`${JSON.stringify(key)} of the document was left out`);
+    for (const [key, other] of Object.entries(isRecord ? {} : own))
+      if (hasContent(key, other)) yield remark(`${JSON.stringify(key)} of the document was left out`);
   }
   yield* readList(parsed, reading, noScope);
+}
+
+function without(record: Fields, keys: readonly string[]): Fields {
+  return Object.fromEntries(Object.entries(record).filter(([key]) => !keys.includes(key)));
 }
 
 function* readRecord(place: string, { value, rounded }: Parsed, reading: Reading, scope: Mem0Scope): Generator<Entry> {
@@ -89,7 +96,7 @@ function* readRecord(place: string, { value, rounded }: Parsed, reading: Reading
   else if (form === 'mem0') yield* readMem0(place, value, rounded as Fields, scope, reading.isNamed);
   else if (form === 'server-memory') yield* readGraph(place, value);
   else if (typeof value['content'] === 'string' && hasEngramForm(value))
-    yield readEngram(place, value, rounded as Fields);
+    yield { ...readEngram(place, value, rounded as Fields), isRequest: true };
   else yield* withNestedTextNoted(value, readForeign(place, value, reading));
 }
 
@@ -112,8 +119,8 @@ function listsOf(document: Fields, reading: Reading): readonly string[] {
   const known = knownListsOf(document);
   if (reading.textNames === undefined && formsIn(document).length > 0) return known;
   // The message of a response is no text.
-  const { message: _message, ...own } = document;
-  if (hasText(reading.textNames === undefined ? own : document, reading.textNames)) return [];
+  if (hasText(reading.textNames === undefined ? without(document, ['message']) : document, reading.textNames))
+    return [];
   const readable = readableListsOf(document, reading);
   if (readable.length > 0) return readable;
   if (hasText(document, reading.textNames) && known.length === 0) return [];
@@ -150,10 +157,14 @@ function hasOnlyForeignRecords(list: unknown, reading: Reading): boolean {
 }
 
 function isUsedAsScope(key: string, document: Fields): boolean {
-  return key === 'scope' || ('user' in document && ['user', 'apps', 'categories', 'memory_categories'].includes(key));
+  const { scope } = document;
+  if (key === 'scope') return isObject(scope) && Object.keys(scope).every((name) => /(_id|Id)$/.test(name));
+  const isBackup = isObject(document['user']) && 'user_id' in document['user'];
+  return isBackup && ['user', 'apps', 'categories', 'memory_categories'].includes(key);
 }
 
 /** Counts, links and status words of a response are no content. */
-function hasContent(value: unknown): boolean {
-  return typeof value === 'object' ? Object.keys(value ?? {}).length > 0 : isText(value) && value.length > 200;
+function hasContent(key: string, value: unknown): boolean {
+  if (typeof value === 'object') return Object.keys(value ?? {}).length > 0;
+  return isText(value) && !/^(next|previous|status)$/.test(key) && value !== 'ok';
 }

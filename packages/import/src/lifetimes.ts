@@ -4,8 +4,8 @@ import type { ApiClient } from '@engram/api/client/api-client';
 import type { Draft } from './entries.js';
 
 /** Whether a memory of another product would be forgotten as soon as it is stored. */
-export function hasExpired(expiresAt: string | undefined, tags: readonly string[]): boolean {
-  return expiresAt !== undefined && Date.parse(expiresAt) <= Date.now() && !tags.includes(pinnedTag);
+export function hasExpired(expiresAt: string | undefined): boolean {
+  return expiresAt !== undefined && Date.parse(expiresAt) <= Date.now();
 }
 
 /** A node does not record why it forgot a memory. This tells from a draft whether its memory would have expired by now. */

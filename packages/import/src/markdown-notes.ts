@@ -15,6 +15,14 @@ export interface LeftOut {
   readonly leftOut: string;
 }
 
+interface Heading {
+  readonly level: number;
+  readonly text: string;
+  readonly line: number;
+  /** Whether a note has it, as its text or in its context. */
+  isStored: boolean;
+}
+
 interface Block {
   readonly token: Token;
   readonly children: Block[];
@@ -40,7 +48,7 @@ export function* notesOf(markdown: string): Generator<Note | LeftOut> {
   const tooDeep = tokens.find(({ level, map }) => level >= levelsMax - 1 && map !== null);
   if (tooDeep) yield { line: lineOf(tooDeep), leftOut: 'text that is nested too deeply' };
   const lines = markdown.split('\n');
-  const headings: { level: number; text: string }[] = [];
+  const headings: Heading[] = [];
   const sections = sectionsOf(treeOf(tokens));
   for (const [index, { heading, blocks }] of sections.entries()) {
     if (heading === undefined) {
@@ -48,18 +56,26 @@ export function* notesOf(markdown: string): Generator<Note | LeftOut> {
       continue;
     }
     const [level, text, line] = [levelOf(heading), textOf(heading), lineOf(heading.token)];
-    while ((headings.at(-1)?.level ?? 0) >= level) headings.pop();
+    yield* closed(headings, level);
     const above = headings.map((outer) => outer.text);
-    headings.push({ level, text: labelOf(text) });
+    headings.push({ level, text: labelOf(text), line, isStored: false });
     const notes = [...notesOfBlocks(blocks, [...above, labelOf(text)], lines)];
     const next = sections[index + 1]?.heading;
     const isEmpty = !notes.some(isNote) && (next === undefined || levelOf(next) <= level);
     // A heading such as "Never push to main" says something by itself; one such as "Open questions" does not.
     const isStatement = text.split(/\s+/).length > 2 || text.length > 24 || /[^\0-\u2e7f]{6}/.test(text);
-    if (!isLabel(text) || (isEmpty && isStatement)) yield { line, context: above, text };
-    else if (isEmpty) yield { line, leftOut: 'a heading without text below it' };
+    if (!isLabel(text) || (isEmpty && isStatement)) notes.unshift({ line, context: above, text });
+    if (notes.some(isNote)) for (const each of headings) each.isStored = true;
     yield* notes;
   }
+  yield* closed(headings, 1);
+}
+
+/** Removes the open headings from this level on. */
+function* closed(headings: Heading[], level: number): Generator<LeftOut> {
+  const outer = headings.filter((heading) => heading.level < level);
+  for (const { line, isStored } of headings.splice(outer.length))
+    if (!isStored) yield { line, leftOut: 'a heading without text below it' };
 }
 
 /** Word processors mark items with •, web pages leave no-break spaces, and some agents put § between their notes. */
@@ -140,7 +156,7 @@ function* itemsOf(list: Block, context: readonly string[], lines: readonly strin
 function* rowsOf(table: Block, context: readonly string[], lines: readonly string[]): Generator<Note | LeftOut> {
   const [header, ...rows] = table.children.flatMap((part) => part.children);
   const names = header!.children.map(textOf);
-  if (rows.length === 0) yield { line: lineOf(table.token), leftOut: 'a table without rows' };
+  const unused = new Set(names.filter((name) => name !== ''));
   for (const { token, children } of rows) {
     const line = lineOf(token);
     const written = lines[line - 1]!.trim();
@@ -149,7 +165,10 @@ function* rowsOf(table: Block, context: readonly string[], lines: readonly strin
     const hasMore = written.replace(/^[>\s]*\||\|$/g, '').split(/(?<!\\)\|/).length > names.length;
     const text = hasMore ? written : cells.filter((cell) => cell !== '').join('; ');
     if (text !== '') yield { line, context, text };
+    for (const [at, cell] of cells.entries()) if (cell !== '' && !hasMore) unused.delete(names[at]!);
   }
+  const leftOut = rows.length === 0 ? 'a table without rows' : 'the name of a column without values';
+  if (unused.size > 0) yield { line: lineOf(table.token), leftOut };
 }
 
 /** A comment that is never closed is text. */

@@ -4,6 +4,9 @@ export const importForms = ['engram', 'server-memory', 'mem0', 'markdown', 'csv'
 
 export type ImportForm = (typeof importForms)[number];
 
+/** Begins the failure of an input that is not empty and gives no memory. */
+export const nothingToStore = 'has nothing to store';
+
 export interface ReadOptions {
   readonly from?: ImportForm;
   readonly encoding?: string;

@@ -4,7 +4,7 @@ import { tagsEffect } from './effects.js';
 import { isObject, remark, resultOf, type Draft, type Entry, type Fields } from './entries.js';
 import { fittingFields, keyOfColumn } from './fitting-fields.js';
 import { rowIdOf } from './ids.js';
-import { fittingTags, splitTags, withoutEffects } from './tags.js';
+import { fittingTags, tagsIn, withoutEffects } from './tags.js';
 import { localOf, readReleasedTime, readTime } from './times.js';
 
 /** Whether a record has a field that Engram's format lacks, and none that only Engram's has. */
@@ -40,8 +40,9 @@ function* draftOf(place: string, record: Fields, isReleased: boolean): Generator
     delete others['metadata'];
     Object.assign(others, given);
   }
-  const own = splitTags(ownTags);
-  const all = yield* fittingTags(place, [...own, ...splitTags(categories)]);
+  const own = yield* tagsIn(place, 'tags', ownTags);
+  const labelled = yield* tagsIn(place, 'categories', categories);
+  const all = yield* fittingTags(place, [...own, ...labelled]);
   const { tags, labels } = yield* withoutEffects(place, all, isReleased ? all : own);
   if (own.length > 0) yield remark(tagsEffect, place);
   const fields = { content, tags, ...(time.kind === 'time' && { when: time.iso }), metadata: others };

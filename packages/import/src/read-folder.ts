@@ -52,11 +52,17 @@ export async function openFolder(name: string, options: FolderOptions): Promise<
   if (walk.files === 0 && !options.mayBeEmpty)
     throw new NoNotes(
       `${name} is a directory without Markdown files${walk.hasIgnored ? ', apart from what Git ignores' : ''}`,
-      walk.hasIgnored
-        ? 'Nothing was changed. --no-ignore reads ignored files too.'
-        : 'Nothing was changed. Name a file, or a directory of notes. If all its notes are gone for good, use --sync --force.',
+      `Nothing was changed. ${adviceWithoutNotes(walk)}`,
     );
   return walk;
+}
+
+/** A folder of other files was named by mistake, and `--force` would not import them. */
+function adviceWithoutNotes({ hasIgnored, otherFile }: Walk): string {
+  if (hasIgnored) return '--no-ignore reads ignored files too.';
+  if (otherFile !== undefined)
+    return `Only notes and chats are read from a directory, so import a file such as ${otherFile} by itself.`;
+  return 'Name a file, or a directory of notes. If all its notes are gone for good, use --sync --force.';
 }
 
 class Walk implements Folder {
@@ -64,6 +70,8 @@ class Walk implements Folder {
   readonly entries: Entry[] = [];
   files = 0;
   hasIgnored = false;
+  /** The first one that is neither notes nor hidden. */
+  otherFile: string | undefined;
   #names = 0;
   readonly #projects = new Set<string | undefined>();
   readonly #given: string;
@@ -124,13 +132,14 @@ class Walk implements Folder {
         } else if (skipped.test(nameOf(path))) leaveOut('a directory of tools or packages');
         else if (child.isSymbolicLink()) {
           if (!(await leadsInto(path, this.#root))) leaveOut('a link that leads out of the directory');
-        } else if (!child.isDirectory() && !(child.isFile() && isNotes(child.name)))
+        } else if (!child.isDirectory() && !(child.isFile() && isNotes(child.name))) {
+          if (!child.name.startsWith('.')) this.otherFile ??= this.#shown(path);
           leaveOut(
             child.name.endsWith('.jsonl')
               ? 'a file of JSON Lines, which --from transcript reads if it is a chat,'
               : 'a file that is not Markdown',
           );
-        else if (ignored?.has(inTree(path)) ?? isIgnored(rules, path, child.isDirectory())) {
+        } else if (ignored?.has(inTree(path)) ?? isIgnored(rules, path, child.isDirectory())) {
           this.hasIgnored = true;
           leaveOut('what Git ignores');
         } else if (child.isDirectory()) folders.push({ folder: path, outer: rules });

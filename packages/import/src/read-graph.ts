@@ -56,7 +56,9 @@ function* readEntity(place: string, record: Fields): Generator<Entry> {
     yield* draft(place, { content: `${name}: ${typeof value === 'string' ? value : JSON.stringify(value)}`, tags });
     if (textKey !== undefined) yield* otherFields(place, 'an observation', observation as Fields, [textKey]);
   }
-  yield* otherFields(place, 'an entity', record, Object.values(entityKeys).flat());
+  const { type: typeKeys, ...otherKeys } = entityKeys;
+  const typesRead = [...typeKeys, 'type'].filter((key) => record[key] === 'entity' || (isText(type) && record[key] === type));
+  yield* otherFields(place, 'an entity', record, [...pickedKeys(record, otherKeys), ...typesRead]);
 }
 
 function isEmpty(observation: unknown): boolean {
@@ -70,12 +72,13 @@ function* readRelation(place: string, record: Fields): Generator<Entry> {
     return yield failure(place, 'is a relation without its two ends or its type');
   const tags = yield* fittingTags(place, [from, to]);
   yield* draft(place, { content: `${from} ${type.replaceAll('_', ' ')} ${to}`, tags, metadata: { relation: type } });
-  yield* otherFields(place, 'a relation', record, Object.values(relationKeys).flat());
+  const read = pickedKeys(record, relationKeys);
+  yield* otherFields(place, 'a relation', record, record['type'] === 'relation' ? [...read, 'type'] : read);
 }
 
 function* otherFields(place: string, what: string, record: Fields, read: readonly string[]): Generator<Entry> {
   for (const [key, value] of Object.entries(record))
-    if (key !== 'type' && value !== null && !read.includes(key))
+    if (value !== null && !read.includes(key))
       yield remark(`the field ${JSON.stringify(key)} of ${what} was left out`, place);
 }
 
@@ -92,6 +95,11 @@ function* draft(place: string, fields: Fields & { readonly tags: readonly string
     labels,
     ...earlier,
   };
+}
+
+/** Of several spellings of one field, only the first is read. */
+function pickedKeys(record: Fields, fields: Record<string, readonly string[]>): string[] {
+  return Object.values(fields).flatMap((keys) => keys.filter((key) => record[key] === pick(record, keys)));
 }
 
 function pick(record: Fields, keys: readonly string[]): unknown {

@@ -8,6 +8,7 @@ import { keyOfColumn } from './fitting-fields.js';
 import { partsOf, type MarkdownPart } from './front-matter.js';
 import { noteIdOf, noteKeyOf } from './ids.js';
 import { joinLines } from './line-faults.js';
+import { withoutDataInNotes } from './machine-data.js';
 import { notesOf, type Note } from './markdown-notes.js';
 import {
   dayIn,
@@ -20,7 +21,7 @@ import {
   withoutBookkeeping,
 } from './note-properties.js';
 import { split } from './split-text.js';
-import { fittingTags, splitTags, withoutEffects } from './tags.js';
+import { fittingTags, isSessionTag, tagsIn, withoutEffects } from './tags.js';
 import type { Text } from './text.js';
 import { localOf, readTime, type Time } from './times.js';
 
@@ -50,7 +51,8 @@ const unclearLine = 'the date under a title is not clear, so it does not date th
 export async function* readMarkdown(text: Text, origin: NotesOrigin): AsyncGenerator<Entry> {
   const prefix = origin.shown === undefined ? '' : `${origin.shown}, `;
   let isEmpty = true;
-  for (const part of partsOf(yield* joinLines(await text.whole(), prefix)))
+  const markdown = yield* joinLines(await text.whole(), prefix);
+  for (const part of partsOf(yield* withoutDataInNotes(markdown, prefix)))
     for (const entry of readPart(part, origin, prefix)) {
       isEmpty &&= entry.kind === 'remark';
       yield entry;
@@ -68,8 +70,11 @@ function* readPart(
   const lineOf = (line: number): number => lines?.[line - 1] ?? line;
   const placeOf = (line: number): string => `${prefix}line ${linesBefore + lineOf(line)}`;
   const { description, tags: ownTags, categories, ...others } = matter;
-  const own = [...(project === undefined ? [] : [project]), ...splitTags(ownTags)];
-  const all = yield* fittingTags(placeOf(0), [...own, ...splitTags(categories)]);
+  const ofProject = project === undefined ? [] : [project];
+  const given = yield* tagsIn(placeOf(0), 'tags', ownTags);
+  const labelled = yield* tagsIn(placeOf(0), 'categories', categories);
+  const all = yield* fittingTags(placeOf(0), [...ofProject, ...given, ...labelled]);
+  const own = [...ofProject, ...given.filter((tag) => !isSessionTag(tag))];
   const { tags, labels } = yield* withoutEffects(placeOf(0), all, own);
   const stem = source === undefined ? undefined : stemOf(source);
   const date = [matter['date'], matter['created'], matter['created_at']].find(isText);
@@ -84,8 +89,7 @@ function* readPart(
   // The tags of a note from standard input could assign it to a project, and those of a file's note could not.
   if (tags.length < all.length || (source === undefined && labels.length > 0)) kept.push([originKeys.labels, labels]);
   if (source !== undefined)
-    for (const effect of lastingEffectsOf({ tags: splitTags(ownTags), metadata: Object.fromEntries(kept) }))
-      yield remark(effect, placeOf(1));
+    for (const effect of lastingEffectsOf({ metadata: Object.fromEntries(kept) })) yield remark(effect, placeOf(1));
 
   const notes: Note[] = [];
   for (const note of notesOf(body))

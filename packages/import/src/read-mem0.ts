@@ -6,7 +6,7 @@ import { failure, isObject, isText, remark, type Entry, type Fields } from './en
 import { literalIdOf, mem0IdOf } from './ids.js';
 import { hasExpired } from './lifetimes.js';
 import { isDatedRecord } from './read-dated.js';
-import { fittingTags, splitTags, withoutEffects } from './tags.js';
+import { fittingTags, splitTags, tagsIn, withoutEffects } from './tags.js';
 import { localOf, readTime, type Time } from './times.js';
 
 /** What a response says about all of its memories. */
@@ -92,16 +92,15 @@ export function* readMem0(
   const { metadata: ownMetadata = openMetadata, memory: _text, hash: _hash, score: _score, ...mem0 } = rest;
   for (const key of ['content', 'data']) if (mem0[key] === content) delete mem0[key];
   for (const key of ['user_id', 'app_id']) if (scope.names.has(mem0[key])) mem0[key] = scope.names.get(mem0[key]);
+  const own = yield* tagsIn(place, 'tags', ownTags);
   const all = yield* fittingTags(place, [
     ...[mem0['user_id'], mem0['agent_id']].map((id) => (typeof id === 'number' ? String(id) : id)),
-    ...(Array.isArray(categories)
-      ? categories.map((one) => (isObject(one) ? one['name'] : one))
-      : splitTags(categories)),
+    ...(yield* categoriesIn(place, categories)),
     ...splitTags(categoryIds).map((id) => scope.names.get(id)),
-    ...splitTags(ownTags),
+    ...own,
   ]);
-  const { tags, labels } = yield* withoutEffects(place, all, splitTags(ownTags));
-  if (splitTags(ownTags).length > 0) yield remark(tagsEffect, place);
+  const { tags, labels } = yield* withoutEffects(place, all, own);
+  if (own.length > 0) yield remark(tagsEffect, place);
   const when = yield* timeOf(place, mem0, 'created_at');
   if (when !== undefined) delete mem0['created_at'];
   const expiry = yield* timeOf(place, mem0, 'expiration_date');
@@ -109,7 +108,7 @@ export function* readMem0(
   const expiresAt = expiry?.has === 'date' ? `${expiry.iso.slice(0, 10)}T23:59:59.999Z` : expiry?.iso;
   const localExpiry = expiry === undefined || expiry.has === 'date' ? expiresAt : localOf(expiry);
   const mayExpire = isNamed || isWrittenByMem0(given);
-  if (mayExpire && hasExpired(localExpiry, tags)) {
+  if (mayExpire && hasExpired(localExpiry)) {
     yield remark(expiredEffect, place);
     return yield { kind: 'expired' };
   }
@@ -119,6 +118,7 @@ export function* readMem0(
       place,
     );
   if (ownMetadata !== undefined && !isObject(ownMetadata)) mem0['metadata'] = ownMetadata;
+  if (openMetadata !== undefined && openMetadata !== ownMetadata) mem0['metadata_'] = openMetadata;
   const metadata = { ...(isObject(ownMetadata) && ownMetadata), mem0 };
   const expiring = { ...metadata, ...(expiresAt !== undefined && { [metadataKeys.expiresAt]: expiresAt }) };
   const fields = {
@@ -133,6 +133,7 @@ export function* readMem0(
     place,
     fields,
     labels,
+    ...(mem0['user_id'] !== undefined && { user: userOf(mem0['user_id']) }),
     localTimes: { when: when && localOf(when), expires: mayExpire ? localExpiry : undefined },
     ...(hadEffects && { earlierFields: { ...fields, tags: all, metadata: expiring } }),
     id: mem0IdOf(content, metadata),
@@ -140,6 +141,17 @@ export function* readMem0(
     literalId: literalIdOf(literalFields(rounded)),
   };
 }
+
+/** OpenMemory has an object for each. */
+function* categoriesIn(place: string, categories: unknown): Generator<Entry, readonly unknown[]> {
+  if (!Array.isArray(categories)) return yield* tagsIn(place, 'categories', categories);
+  const keys = categories.filter(isObject).flatMap((category) => Object.keys(category));
+  if (keys.some((key) => !/^(id|name|\w+_at)$/.test(key)))
+    yield remark('what categories have besides their names was left out', place);
+  return categories.map((category) => (isObject(category) ? category['name'] : category));
+}
+
+const userOf = (id: unknown): string => (typeof id === 'string' ? id : JSON.stringify(id));
 
 /** A list of computers also has `memory` and `expiration_date`, and its records must not expire. */
 function isWrittenByMem0(record: Fields): boolean {

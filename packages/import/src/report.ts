@@ -47,6 +47,8 @@ export class Report {
   masked = 0;
   /** Corrections of notes whose value has changed in the file since. */
   superseded = 0;
+  /** Whether an opt-out has kept something from being stored. */
+  hasOptOut = false;
   #removed = 0;
   #failed = 0;
   #kept = 0;
@@ -70,6 +72,11 @@ export class Report {
     this.#isDryRun = dryRun;
     this.#isSync = sync;
     this.#asJson = json;
+  }
+
+  /** Whether the input has neither changed the node, nor had a memory that is accounted for. */
+  get isFruitless(): boolean {
+    return this.lines === 0 && this.#removed === 0 && !this.hasOptOut;
   }
 
   /** Counts an entry that is not sent. */

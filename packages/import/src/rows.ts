@@ -3,12 +3,22 @@ import { describeValue, isMemoryId } from '@engram/kernel/internal/core';
 import { metadataKeys } from '@engram/memory/internal/choices';
 import { plainName, type Role, type Roles } from './columns.js';
 import { expiredEffect, tagsEffect } from './effects.js';
-import { failure, isObject, remark, type Draft, type Entry, type Expired, type Failure } from './entries.js';
+import {
+  failure,
+  isObject,
+  remark,
+  type Draft,
+  type Entry,
+  type Expired,
+  type Failure,
+  type Fields,
+} from './entries.js';
 import { detailsText, fittingFields, isNested } from './fitting-fields.js';
 import { rowIdOf } from './ids.js';
 import { parseJson } from './json-values.js';
 import { hasExpired } from './lifetimes.js';
-import { fittingTags, splitTags, withoutEffects } from './tags.js';
+import { itemsText } from './list-items.js';
+import { fittingTags, splitTags, tagsIn, withoutEffects } from './tags.js';
 import { localExpiryOf, localOf, readReleasedTime, readTime, unclearTime, type DateOrder } from './times.js';
 
 export interface Table extends Roles {
@@ -60,13 +70,18 @@ export function* rowOf(
     }
   }
   const tagsValue = values[columns.tags ?? -1];
-  const found = yield* fittingTags(place, splitTags(Array.isArray(tagsValue) ? tagsValue.map(nameOf) : tagsValue));
+  const found = yield* fittingTags(
+    place,
+    isNested(tagsValue)
+      ? splitTags(Array.isArray(tagsValue) && tagsValue.map(nameOf))
+      : yield* tagsIn(place, 'the tags', tagsValue),
+  );
   const areOwnTags = isReleased || names[columns.tags ?? -1] === 'tags';
   const { tags, labels } = yield* withoutEffects(place, found, areOwnTags ? found : []);
   if (areOwnTags && tags.length > 0) yield remark(tagsEffect, place);
   if (tags.length < found.length) asText.add(columns.tags);
   else if (!isNested(tagsValue)) take('tags', String);
-  if (!isReleased && hasExpired(localTimes.expires, tags)) {
+  if (!isReleased && hasExpired(localTimes.expires)) {
     yield remark(expiredEffect, place);
     return { kind: 'expired' };
   }
@@ -82,6 +97,9 @@ export function* rowOf(
     yield remark('a confidence that is not a number from 0 to 1 is only kept in the metadata', place);
   const given = take('metadata', (cell) => jsonIn(cell, isObject));
   const others = keys.map((key, index) => [key, used.has(index) ? '' : (values[index] ?? '')] as const);
+  for (const [key, value] of others)
+    if (value !== '' && given?.[key] !== undefined && given[key] !== value)
+      yield remark(`${JSON.stringify(key)} in the metadata was left out, because a column has that name`, place);
   const metadata = {
     ...given,
     ...Object.fromEntries(others.filter(([, value]) => value !== '')),
@@ -99,10 +117,13 @@ export function* rowOf(
   const earlierFields = { ...fields, content: main || content };
   const derivedId = rowIdOf(earlierFields);
   const inText = [...shown, columns.title].map((at) => keys[at ?? -1]);
+  const fitting = yield* fittingFields(place, fields, inText);
+  const items = table.textColumns === undefined ? itemsIn(fitting, values, table) : '';
   return {
     kind: 'draft',
     place,
-    fields: yield* fittingFields(place, fields, inText),
+    fields: items === '' ? fitting : { ...fitting, content: `${String(fitting['content'])} (${items})` },
+    ...(items !== '' && { released: { content: fitting['content'] } }),
     id: id ?? derivedId,
     isDerived: id === undefined,
     derivedId,
@@ -110,6 +131,13 @@ export function* rowOf(
     localTimes,
     ...(earlierFields.content !== content && { earlierFields }),
   };
+}
+
+/** The lists of objects that only the metadata has, as text. */
+function itemsIn({ metadata = {} }: Fields, values: readonly unknown[], { keys, columns }: Table): string {
+  const isList = (key: string, at: number): boolean =>
+    isNested(values[at]) && at !== columns.tags && key in (metadata as Fields);
+  return detailsText(keys.flatMap((key, at) => (isList(key, at) ? [[key, itemsText(values[at])] as const] : [])));
 }
 
 /** Not a column whose cell did not fit its role, nor the time of the last change, which is no part of a row's id. */

@@ -97,6 +97,7 @@ class ChatImport {
       for (const id of [entry.id, ...entry.earlierIds.slice(0, 1)]) await this.#list(filePrefixIn(id)!);
       const marks = [...marksOfProject(entry.project), ...marksOfMemory({ metadata: this.#project })];
       if (optOuts.some((optOut) => covers(optOut, marks))) {
+        report.hasOptOut = true;
         if (entry.isFirst) report.add(remark('a chat is left out, because its project has opted out', entry.place));
         continue;
       }

@@ -3,24 +3,35 @@ import type { ApiClient, BatchLine } from '@engram/api/client/api-client';
 import type { Terminal } from '@engram/common/terminal';
 import { marksOfPlace } from '@engram/agents/projects/place-marks';
 import { announced } from './announced.js';
-import type { ImportOptions } from './options.js';
+import { nothingToStore, type ImportForm, type ImportOptions } from './options.js';
 import { chunksOf, type Chunk, type Line } from './chunks.js';
 import { settleConflicts } from './conflicts.js';
 import { withTimes } from './draft-times.js';
 import { EarlierIds } from './earlier-ids.js';
-import { remark, writesKey } from './entries.js';
+import { failure, remark, writesKey } from './entries.js';
 import type { FormerRows } from './former-rows.js';
 import { showProgress } from './import-progress.js';
 import type { Input } from './input.js';
 import { Lifetimes } from './lifetimes.js';
+import { LostRecords } from './lost-records.js';
 import { Report, type KeyResult } from './report.js';
 import { withRetries } from './retry.js';
 import { Sender } from './send.js';
 import type { KeyImport } from './store-keys.js';
 import { requestsAtOnce } from './tombstones.js';
+import { inSpacesOfUsers } from './user-spaces.js';
 
 const replacedRemark =
   'a row replaces the memory that an earlier release made of it, which a column had set to expire or to show in sessions';
+
+const lacks: Record<ImportForm, string> = {
+  engram: 'it lists no record',
+  'server-memory': 'it has no entity and no relation',
+  mem0: 'it lists no memory that mem0 still has',
+  markdown: 'it has no paragraph, list item or row of a table',
+  csv: 'it has no row of data below its header',
+  transcript: 'it has no exchange in a format of Claude Code, Cursor, ChatGPT or Claude',
+};
 
 /**
  * Returns 0, or 1 when a memory could not be stored. Rejects when the remaining ones could not be tried.
@@ -43,9 +54,11 @@ export async function storeInput(
   const wide = node?.with({ connections: requestsAtOnce });
   let keys: KeyImport | undefined;
   let formerRows: FormerRows | undefined;
-  const earlier = new EarlierIds({
+  const lister: Pick<ApiClient, 'list'> = {
     list: async (request) => (node === undefined ? { memories: [] } : withRetries(cli, () => node.list(request))),
-  });
+  };
+  const earlier = new EarlierIds(lister);
+  const lost = input.file === undefined ? undefined : new LostRecords(lister, input.file);
   const lifetimes = node && new Lifetimes(node);
 
   async function count(line: Line, result: KeyResult): Promise<void> {
@@ -81,6 +94,7 @@ export async function storeInput(
 
   async function store(chunk: Chunk): Promise<void> {
     const lines = chunk.filter((entry) => entry.kind === 'draft');
+    await lost?.see(lines.filter(({ isDerived }) => isDerived));
     report.lines += lines.length;
     const results = new Map<Line, BatchLine>();
     try {
@@ -101,7 +115,8 @@ export async function storeInput(
   try {
     if (input.form === 'transcript') await (await import('./store-chats.js')).storeChats(compared, input.entries);
     else {
-      const entries = announced(input.entries, await marksOfPlace(cli, input.folder), space, input.form);
+      const origin = { marks: await marksOfPlace(cli, input.folder), file: input.file };
+      const entries = announced(inSpacesOfUsers(input.entries, space), origin, space, input.form);
       for await (const chunk of chunksOf(entries, space, earlier)) {
         await store(await withFormerRows(chunk));
         onStep();
@@ -117,7 +132,10 @@ export async function storeInput(
   }
   progress?.stop();
   for (const note of unusedFlags(input, options, keys !== undefined)) report.add(remark(note));
-  if (report.lines === 0 && input.form !== 'engram') report.add(remark('there are no memories in it'));
+  for (const note of lost?.remarks(options) ?? []) report.add(note);
+  const isEmpty = input.isBlank || input.bytesRead() === 0 || options.force === true;
+  if (report.isFruitless && !isEmpty) report.add(failure(input.name, `${nothingToStore}: ${lacks[input.form]}`));
+  else if (report.isFruitless && input.form !== 'engram') report.add(remark('there are no memories in it'));
   if (node === undefined) report.add(remark('no node was asked, so memories that it has already count as to store'));
   return report.finish();
 }

@@ -1,6 +1,6 @@
 import { memoryLimits, pinnedTag } from '@engram/memory/internal/core';
 import { personal } from '@engram/agents/origins';
-import { isText, remark, type Entry } from './entries.js';
+import { isObject, isText, remark, type Entry } from './entries.js';
 
 /** The tags that a memory can have. One that it cannot have is reported, and does not cost the memory. */
 export function* fittingTags(place: string, candidates: readonly unknown[]): Generator<Entry, readonly string[]> {
@@ -12,10 +12,13 @@ export function* fittingTags(place: string, candidates: readonly unknown[]): Gen
   return tags;
 }
 
+/** These show a memory to every session. In a file, they may as well sort a list of things to do. */
+export const isSessionTag = (tag: unknown): boolean => tag === pinnedTag || tag === personal;
+
 /**
  * Tags that are not from a field named exactly `tags` are another product's labels. Filters find them, but they have no effect.
  *
- * @param own Those of `all` that are from that field.
+ * @param own Those of `all` that are no labels.
  */
 export function* withoutEffects(
   place: string,
@@ -23,24 +26,35 @@ export function* withoutEffects(
   own: readonly string[],
 ): Generator<Entry, { readonly tags: readonly string[]; readonly labels: readonly string[] }> {
   const labels = all.filter((tag) => !own.includes(tag));
-  const withheld: readonly string[] = labels.filter((label) => label === pinnedTag || label === personal);
+  const withheld = labels.filter(isSessionTag);
   for (const label of withheld)
-    yield remark(`the label ${label} is kept, but not as a tag; only a field named tags gives it its effect`, place);
+    yield remark(`${label} is kept as a label; only \`engram store\` and exports set that tag`, place);
   return { tags: all.filter((tag) => !withheld.includes(tag)), labels };
+}
+
+/** Like `splitTags`, for a field that is kept nowhere else. */
+export function* tagsIn(place: string, name: string, value: unknown): Generator<Entry, readonly string[]> {
+  const isOther = (each: unknown): boolean => isObject(each) || Array.isArray(each) || typeof each === 'number';
+  const hasUnquoted = isText(value) && quotedIn(value) !== undefined && /[\p{L}\d]/u.test(value.replace(quotedTag, ''));
+  if (hasUnquoted || [value].flat().some(isOther)) yield remark(`a value of ${name} that is not a plain text was left out`, place);
+  return splitTags(value);
 }
 
 /** A list, or one text such as `a, b`, `a|b`, `#a #b` or `['a', 'b']`. */
 export function splitTags(value: unknown): readonly string[] {
   if (Array.isArray(value)) return value.filter(isText);
   if (!isText(value)) return [];
-  const list = /^\[(.*)\]$/s.exec(value.trim())?.[1];
-  const quoted = list?.match(/"(?:[^"\\]|\\.)*"|'[^']*'/g);
+  const quoted = quotedIn(value);
   if (quoted) return quoted.map(unquote);
-  return (list ?? value)
+  return (listIn(value) ?? value)
     .split(/[,;|\n]/)
     .flatMap((tag) => hashtagsIn(tag.trim()))
     .filter(isText);
 }
+
+const quotedTag = /"(?:[^"\\]|\\.)*"|'[^']*'/g;
+const listIn = (text: string): string | undefined => /^\[(.*)\]$/s.exec(text.trim())?.[1];
+const quotedIn = (text: string): string[] | undefined => listIn(text)?.match(quotedTag) ?? undefined;
 
 /** The text itself, unless each of its words is a hashtag. A number such as `#12` keeps its sign. */
 function hashtagsIn(text: string): readonly string[] {

@@ -73,7 +73,7 @@ export class Tombstones {
     const space = this.#space;
     const lines = ids.map((id): Line => {
       const json = JSON.stringify({ ...placeholder, id, memory_space: space });
-      return { kind: 'draft', place: id, fields: placeholder, id, isDerived: true, space, json };
+      return { kind: 'draft', place: id, fields: placeholder, id, sentId: id, isDerived: true, space, json };
     });
     const results = new Map<Line, BatchLine>();
     await new Sender(this.#cli, this.#node).send(lines, results);

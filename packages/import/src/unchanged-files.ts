@@ -17,7 +17,7 @@ import type { NotesTree } from './notes-tree.js';
 /** A smaller tree is read in about the time that the program needs to start. */
 const filesMin = 200;
 /** Raised when unchanged files give other notes. */
-const layout = 3;
+const layout = 4;
 /** FAT keeps times to two seconds, so a file that is younger could change again unnoticed. */
 const settledMs = 2_500;
 

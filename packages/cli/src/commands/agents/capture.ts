@@ -9,6 +9,7 @@ import type { RemoteOptions } from '@engram/common/remote-options';
 import { cacheDirectory, homeOf, userDirectory } from '@engram/common/home-paths';
 import { UsageError } from '@engram/common/usage-error';
 import { readHookInput } from '@engram/agents/hooks/hook-input';
+import { nothingToStore } from '@engram/import/options';
 
 interface CaptureOptions extends Pick<RemoteOptions, 'url' | 'apiKeyFile' | 'ca' | 'dataDir'> {
   readonly space?: string;
@@ -58,7 +59,10 @@ async function capture(cli: Cli, options: CaptureOptions): Promise<number> {
   const status = await Promise.race([ended, pause(waitMs, exitCodes.ok, { ref: false })]).finally(() => log.close());
   child.unref();
   if (status === exitCodes.ok) return exitCodes.ok;
-  print(cli.stderr, `the conversation in ${file} was not stored in full:\n${await readFile(logFile, 'utf8')}`);
+  const report = await readFile(logFile, 'utf8');
+  // A conversation may end before its first request.
+  if (report.includes(`: ${nothingToStore}: `)) return exitCodes.ok;
+  print(cli.stderr, `the conversation in ${file} was not stored in full:\n${report}`);
   return exitCodes.failed;
 }
 

@@ -78,7 +78,8 @@ test('a correction that has yielded stays outdated without its line, until the c
 
 test('store says so when the tags of a correction unpin a note', async () => {
   const { sync, correct } = withFile('a.md');
-  await sync('---\ntags: [pinned]\n---\n- Use pnpm 9');
+  await sync('- Use pnpm 8');
+  await correct('pnpm 8', 'Use pnpm 9', '--tag', 'pinned');
   expect((await correct('pnpm 9', 'Use pnpm 10')).err).toBe('');
   expect((await correct('pnpm 10', 'Use pnpm 11', '--tag', 'tooling')).err).toContain('--tag pinned');
 });

@@ -211,8 +211,27 @@ describe('JSON', () => {
     const comments = [{ body: 'Me too' }];
     expect((await read(write([issue, { title: 'Slow', body: null, comments }]), 'issues.json')).fields).toMatchObject([
       { content: 'Login fails: In Safari (number: 7)', tags: ['bug'], metadata: { number: 7 } },
-      { content: 'Slow', metadata: { comments } },
+      { content: 'Slow (comments: Me too)', metadata: { comments } },
     ]);
+  });
+
+  test.each(['comments', 'items'])('a record keeps its own text beside the records in its %s', async (name) => {
+    const issue = { title: 'Export hangs', body: 'Above 40 pages', [name]: [{ content: 'Same here' }] };
+    const { texts, ids } = await read(JSON.stringify([issue]));
+    expect(texts).toEqual(['Export hangs: Above 40 pages', 'Same here']);
+    expect(ids[1]).toBe((await read(lines({ content: 'Same here' }))).ids[0]);
+  });
+
+  test('a checklist has its items in its text, or a remark if it has the field content', async () => {
+    const listContent = [
+      { text: 'Tent', isChecked: true },
+      { text: 'Stove', isChecked: false },
+    ];
+    expect((await read(lines({ title: 'Packing', listContent }))).texts).toEqual([
+      'Packing (listContent: Tent (isChecked), Stove)',
+    ]);
+    const { remarks } = await read(lines({ content: 'Packing', listContent }));
+    expect(remarks).toContainEqual(expect.stringContaining('--text-columns'));
   });
 
   test('--text-columns names the fields of the text, also inner ones', async () => {
@@ -416,6 +435,26 @@ describe('Markdown @slow', () => {
     ]);
   });
 
+  const base64 = 'iVBORw0KGgo+'.repeat(50_000);
+  const drawing = (fence: string) => `---\nexcalidraw-plugin: parsed\n---\nGate\n\n\`\`\`${fence}\n\`\`\`\n%%\n`;
+
+  test.each([
+    ['a picture', `See ![the gate](data:image/png;base64,${base64}) first`, 'See ![the gate](data:image/png;base64,[data]) first'],
+    ['a long text', `Key\n${base64.replace(/.{76}/g, '$&\n').slice(0, 77 * 90)}`, 'Key\n[data]'],
+    ['the outline', `A <path d="M${'1.5 2L'.repeat(50)}"/>`, 'A <path d="[data]"/>'],
+    ['the data of a drawing', drawing('compressed-json\nN4KAk\n\nARALg'), 'Gate'],
+    ['the data of a drawing', drawing('json\n{\n\t"type": "excalidraw"\n}'), 'Gate'],
+  ])('leaves out %s, and keeps the words around it', async (what, text, kept) => {
+    const { texts, remarks } = await read(text, 'notes.md');
+    expect(texts.at(-1)).toBe(kept);
+    expect(remarks).toEqual([expect.stringMatching(new RegExp(`^${what} .*left out`))]);
+  });
+
+  test.each(['data:text/plain;base64,SGk=', 'ACGT'.repeat(1_500), '```json\n{"type": "excalidraw"}\n```'])(
+    'keeps what only looks like such data (%#)',
+    async (text) => expect(await notes(text)).toEqual([text]),
+  );
+
   test('splits a long paragraph between words', async () => {
     const words = Array.from({ length: 4_000 }, (_, i) => `w${i}`).join(' ');
     const parts = await notes(words);
@@ -567,9 +606,9 @@ describe('CSV', () => {
     ]);
   });
 
-  test('counts a row whose time is over as expired, unless it is pinned', async () => {
+  test('counts a row whose time is over as expired, whatever its tags are', async () => {
     const rows = 'content,expires_at,tags\na,2001-01-01,\nb,2001-01-01,pinned\nc,2999-01-01,\n';
-    expect(await read(rows)).toMatchObject({ texts: ['b', 'c'], expired: 1 });
+    expect(await read(rows)).toMatchObject({ texts: ['c'], expired: 2 });
   });
 
   test('with one column keeps the commas of its text', async () => {
