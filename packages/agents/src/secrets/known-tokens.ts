@@ -26,7 +26,7 @@ const shapes: readonly (readonly [kind: string, pattern: RegExp])[] = [
   ['webhook', /discord(?:app)?\.com\/api\/webhooks\/\d+\/(?<value>[\w-]{30,})/dg],
   [
     'token',
-    /(?<![\w-])(?:gh[pousr]_|github_pat_|hf_|dop_v1_|sbp_|sb_secret_|sntry[su]_|pypi-AgE|ATATT3|AGE-SECRET-KEY-1|\d{8,10}:AA)(?=[\w-]{0,80}[A-Z0-9])[\w=-]{30,}/dg,
+    /(?<![\w-])(?:gh[pousr]_|github_pat_|hf_|hv[sb]\.|dop_v1_|sbp_|sb_secret_|sntry[su]_|pypi-AgE|ATATT3|AGE-SECRET-KEY-1|\d{8,10}:AA)(?=[\w-]{0,80}[A-Z0-9])[\w=-]{30,}/dg,
   ],
 ];
 

@@ -21,22 +21,20 @@ const namedAfter =
 
 type Test = (value: string, match: RegExpExecArray) => boolean;
 
-const labels: readonly (readonly [kind: string, pattern: RegExp, isSecret: Test])[] = [
+export type Label = readonly [kind: string, pattern: RegExp, isSecret: Test];
+
+export const placesOfNames: readonly Label[] = [
   ['password', /:\/\/[^\s:/@]{0,100}:(?<value>[^\s/]{1,200})@(?=[\w[])/dg, (text) => !isPlaceholder(text)],
   ['password', /\w:(?<value>[^\s:]{1,200})@(?:tcp|unix)\(/dg, (text) => !isPlaceholder(text)],
   ['token', /:\/\/(?<value>[\w-]{16,200})@(?=\w)/dg, looksRandom],
-  ['password', /\bcurl [^\n]{0,300}?(?:-u|--user) ?["']?[^\s:]{1,100}:(?<value>[^\s"']{1,200})/dg, isPasswordArgument],
-  [
-    'password',
-    /\b(?:mysql\w{0,5} (?:[^\n]{0,200}? )?-p|sshpass -p ?|(?:redis-cli [^\n]{0,200}?-a|docker login [^\n]{0,200}?-p) )["']?(?<value>[^\s"']{4,200})/dg,
-    isPasswordArgument,
-  ],
   [
     'token',
     /\b(?:[Bb]earer|Authorization: (?:Basic|[Tt]oken)) (?<value>[\w.~+/=-]{12,})/dg,
     (text) => /\d|=$|(?:[a-z][A-Z].*?){4}/.test(text),
   ],
   ['token', /[?&]appid=(?<value>\w{16,200})/dgi, looksRandom],
+  // Whoever has a signed address may use it.
+  ['token', /[?&;](?:[a-z]{1,8}-){0,2}sig(?:nature)?=(?<value>[\w%+/=~-]{16,2000})/dgi, looksRandom],
   ['token', namedAfter, looksRandom],
   ['password', labelled(assigned), isAssignedPassword],
   ['password', labelled(told), isToldPassword],
@@ -61,25 +59,25 @@ const joinedWords = /^(?:[A-Z][a-z]+){2,}$/;
 const otherSubject =
   /\b(?:column|field|label|name|type|length|size|format|selector|variable|policy|rule|problem) (?:for|of|with) (?:(?:the|an?|each) )?$/i;
 
-const isWord = (text: string): boolean => commonWord.test(text) || wordEnding.test(text);
+export const isWord = (text: string): boolean => commonWord.test(text) || wordEnding.test(text);
 
 /** Where only a password can stand, the ending of a word says nothing. */
-const isPlaceholder = (text: string): boolean => commonWord.test(text) || standIn.test(text);
+export const isPlaceholder = (text: string): boolean => commonWord.test(text) || standIn.test(text);
 
-export function labelledSecrets(text: string): Secret[] {
+export function labelledSecrets(text: string, labels: readonly Label[]): Secret[] {
   return labels.flatMap(([kind, pattern, isSecret]) =>
     matchesOf(text, kind, pattern, (found, match) => !isReference.test(found) && isSecret(found, match)),
   );
 }
 
 /** A digit or a sign among letters, or digits alone: no word of a sentence. */
-function looksChosen(text: string): boolean {
+export function looksChosen(text: string): boolean {
   return /^\S{6,}$/.test(text) && /\d|[!@#$%^&*+]./.test(text) && !isWord(text) && !/^\d+-[a-z]+$/.test(text);
 }
 
 /** After an option and a space, a sentence may go on: "sshpass -p followed by …". */
-function isPasswordArgument(text: string, { 0: matched }: RegExpExecArray): boolean {
-  const isMarked = /(?: -p|["']| (?:-u|--user) ?\S+:)$/.test(matched.slice(0, -text.length));
+export function isPasswordArgument(text: string, { 0: matched }: RegExpExecArray): boolean {
+  const isMarked = /\S$/.test(matched.slice(0, -text.length));
   return isMarked || joinedWords.test(text) ? !isPlaceholder(text) : !isWord(text);
 }
 

@@ -1,7 +1,9 @@
+import { placesInCommands } from './command-secrets.js';
 import { knownTokens } from './known-tokens.js';
-import { labelledSecrets } from './labelled-secrets.js';
+import { labelledSecrets, placesOfNames } from './labelled-secrets.js';
 import { randomSecrets } from './random-secrets.js';
 import type { Secret } from './secret.js';
+import { placesInSentences } from './spoken-secrets.js';
 
 export const secretMask = '[secret]';
 
@@ -13,13 +15,14 @@ export interface Masked {
 /** A secret that reaches into a part of a text begins and ends within this distance. A private key is the longest. */
 const marginCharacters = 8_000;
 const turnCharacters = 32_000;
+const labels = [...placesOfNames, ...placesInCommands, ...placesInSentences];
 
 /**
  * The credentials in a text, in order and without overlaps. One is known by its maker's shape, or by what the text calls it.
  * Looking random is not enough, so commit hashes and UUIDs stay. The time is linear in the length of the text.
  */
 export function findSecrets(text: string): Secret[] {
-  return joined([...knownTokens(text), ...labelledSecrets(text), ...randomSecrets(text)]);
+  return joined([...knownTokens(text), ...labelledSecrets(text, labels), ...randomSecrets(text)]);
 }
 
 /** Replaces each credential with `[secret]`. Mask a text before it is split or shortened: half a key is not recognized. */
