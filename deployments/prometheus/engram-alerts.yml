@@ -93,7 +93,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "several memories were stored under one id, and the conflict needs a manual decision"
-          runbook: docs/operations/conflicts.md
+          runbook: docs/operations/troubleshooting.md#several-memories-under-one-id
 
       - alert: EngramCertificateExpires
         expr: engram_tls_certificate_expires_seconds < 14 * 86400 or engram_tls_certificate_refused == 1

@@ -1,17 +1,17 @@
-/** The commands of "Three nodes" in the server's README, as printed, but with other ports and their own directory. */
+/** The commands of the runbook that forms a cluster, as printed, but with other ports and their own directory. */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { commandsIn, readmeOf } from '../examples/readme.js';
+import { commandsIn } from '../examples/readme.js';
 import { freePorts } from '../harness/free-ports.js';
 import { Terminal } from '../harness/terminal.js';
 import { root } from '../releases/releases.js';
 
-const lines = commandsIn(readmeOf('apps/server', 'Three nodes'))[0]!;
+const lines = commandsIn(readFileSync(join(root, 'docs/operations/cluster.md'), 'utf8')).flat();
 
-/** The ports that the README uses: HTTP, gRPC and SWIM of each of the three nodes. */
+/** The ports that the page uses: HTTP, gRPC and SWIM of each of the three nodes. */
 const printed = ['7432', '50051', '7946', '7433', '50052', '7947', '7434', '50053', '7948'];
 
 let directory: string;
@@ -60,21 +60,21 @@ async function whenFirstNodeIs(status: string): Promise<void> {
 test('three nodes form one cluster and keep three replicas; without a majority, the last one reports that', async ({
   skip,
 }) => {
-  skip(process.platform === 'win32', 'the lines of the README are for a POSIX shell');
+  skip(process.platform === 'win32', 'the lines of the page are for a POSIX shell');
   const [starts, others] = [
     lines.filter((line) => line.includes(' start ')),
     lines.filter((line) => !line.includes(' start ')),
   ];
-  expect([starts.length, others]).toEqual([3, ['engram cluster init', 'engram members']]);
+  expect([starts.length, others]).toEqual([3, ['engram cluster init', 'engram status']]);
   for (const line of starts) {
     started.push(new Terminal('sh', ['-c', here(line)], { cwd: root, env: environment, detached: true }));
     await started.at(-1)!.banner();
   }
   expect(type(others[0]!)).toMatchObject({ status: 0, stdout: expect.stringContaining('formed cluster engram') });
   await whenFirstNodeIs('healthy');
-  await expect.poll(() => type(others[1]!).stdout.match(/│ alive /g)?.length).toBe(3);
+  await expect.poll(() => type('engram members').stdout.match(/│ alive /g)?.length).toBe(3);
   await expect
-    .poll(() => type('engram status'))
+    .poll(() => type(others[1]!))
     .toMatchObject({ status: 0, stdout: expect.stringMatching(/ healthy .* quorum, 3 copies /) });
   await Promise.all(started.slice(1).map(kill));
   await whenFirstNodeIs('no_quorum');

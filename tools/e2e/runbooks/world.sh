@@ -62,10 +62,6 @@ project() {
   programs=()
   # shellcheck disable=SC2317,SC2329
   node() {
-    if [[ $1 == -* ]]; then
-      command node "$@"
-      return
-    fi
     local log="$WORLD/program-${#programs[@]}.log"
     : >"$log"
     "$(type -P node)" "$@" >>"$log" 2>"${log%.log}-errors.log" &
@@ -74,15 +70,6 @@ project() {
     until [ -s "$log" ] || ! kill -0 $!; do sleep 0.05; done
     head -1 "$log"
   }
-}
-
-# end_programs: ends what `node` has started.
-end_programs() {
-  local pid
-  for pid in "${programs[@]}"; do
-    while kill "$pid" 2>/dev/null; do sleep 0.05; done
-  done
-  programs=()
 }
 
 # start NAME [OPTION...]: starts the usual node with this name.

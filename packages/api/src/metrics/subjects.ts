@@ -53,7 +53,7 @@ export const subjects: readonly Subject[] = [
     names:
       /^engram_(?:cluster_(?:members|quorum|coordinator|partitioned|minority|joined)|provisional|memory_conflicts)/,
     advice:
-      'If nodes are missing, [start them or repair the network](operations/no-quorum.md). Afterwards, [resolve any conflicts](operations/conflicts.md).',
+      'If nodes are missing, [start them or repair the network](operations/no-quorum.md). Afterwards, [resolve any conflicts](operations/troubleshooting.md#several-memories-under-one-id).',
   },
   {
     title: 'Placement',
