@@ -13,7 +13,10 @@ const word = /[^\s|;-][^\s|;]{0,100}/.source;
 const passwordOptions: readonly (readonly [programs: string, option: string])[] = [
   ['(?:mysql|mariadb)[\\w-]{0,8}|7za?|(?:un)?rar', '-p'],
   ['sshpass', '-p ?'],
-  ['(?:docker|podman|buildah|skopeo|registry|oras|az|oc|cf) login|mongo(?:sh|dump|restore|import|export)?', '-p '],
+  [
+    '(?:docker|podman|buildah|skopeo|registry|oras|az|oc|cf) login|cqlsh|mongo(?:sh|dump|restore|import|export)?',
+    '-p ',
+  ],
   ['sqlcmd|bcp|isql|ipmitool|mosquitto_[ps]ub|(?:un)?zip', '-P '],
   ['(?:redis|valkey)-cli', '-a '],
   ['ldap(?:search|add|modify|delete|whoami|passwd)', '-w '],

@@ -98,7 +98,7 @@ function isAssignedPassword(text: string, match: RegExpExecArray): boolean {
   return match.groups?.['sign'] === ':' ? endsClause(match) && /^[a-z-]+$/.test(text) : !/\s/.test(match[0]);
 }
 
-const isAboutOther = (text: string, match: RegExpExecArray): boolean =>
+export const isAboutOther = (text: string, match: RegExpExecArray): boolean =>
   !/\d/.test(text) && otherSubject.test(textBefore(match));
 
 function isToldPassword(text: string, match: RegExpExecArray): boolean {

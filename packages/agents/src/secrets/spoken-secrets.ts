@@ -1,9 +1,9 @@
 /** Credentials as people pass them on in a chat: a user with a password, a phrase of several words, or a code of digits. */
-import { isWord, looksChosen, type Label } from './labelled-secrets.js';
+import { isAboutOther, isWord, looksChosen, type Label } from './labelled-secrets.js';
 
 /** From a name to its value, as in "PIN for the side door is now …". */
 const link =
-  /(?: (?:for|of|to|on|at)(?: [^\s,;:]{1,40}){1,4}?)?(?:(?: is| was| are|'s)(?: now| still)?:? |["'*]{0,2} ?[:=]\*{0,2} ?)["'`]?/
+  /(?: (?:for|of|to|on|at)(?: [^\s,;:]{1,40}){1,4}?)?(?:(?: is| was| are| will be|'s)(?: now| still)?:? |["'*]{0,2} ?[:=]\*{0,2} ?)["'`]?/
     .source;
 /** Up to the next space, without the punctuation of the sentence. */
 const typed = /(?<value>[^\s"'`,;/][^\s"'`,;/]{4,99}(?<![.:)?*]))(?![^\s"'`,;.:)?*])/.source;
@@ -23,7 +23,7 @@ const looseName =
 const looseLink =
   /(?: [^\s,;:]{1,20}){0,3}? (?:es|est|ist|lautet|é|är) | [-–—] |[,.;] it(?: is|'s)(?: now)? |[是：は는] ?/.source;
 const looselyNamed = new RegExp(
-  `(?:${looseName})(?:${link}|${looseLink})(?<value>(?!\\*)[!#-&(-+.0-:<-_a-~-]{6,100}(?<![.:)?*]))`,
+  `(?:${looseName})(?:${link}|${looseLink})(?<value>(?![*$])[!#-&(-+.0-:<-_a-~-]{6,100}(?<![.:)?*]))`,
   'dgi',
 );
 
@@ -44,19 +44,21 @@ const code = new RegExp(
   'dgi',
 );
 
-/** Letters with a digit or a sign, and no file, host, version, quantity, type or call. */
+const fileOrHost = /\.[a-z]{2,}|^password@/;
+const versionOrQuantity = /^v?[\d.]+(?:-\w+)?$|\d\.\d$|^\d+[a-z]{1,3}$/;
+const nameInCode = /[(<[]|^[a-z\d]+(?:[_-][a-z\d]+)+$|^[a-z]+\d$|\dArray$/;
+
+/** Letters with a digit or a sign, in no shape that means something else. */
 function looksLikePassword(text: string): boolean {
-  const isName =
-    /\.[a-z]{2,}|^v?[\d.]+(?:-\w+)?$|\d\.\d$|[(<[]|^[a-z\d]+(?:[_-][a-z\d]+)+$|^[a-z]+\d$|^\d+[a-z]{1,3}$|^password@|\dArray$/.test(
-      text,
-    );
-  return looksChosen(text) && /[a-z]/i.test(text) && !isName;
+  const isOther = [fileOrHost, versionOrQuantity, nameInCode].some((shape) => shape.test(text));
+  return looksChosen(text) && /[a-z]/i.test(text) && !isOther;
 }
 
 function isPhrase(text: string, { 0: matched }: RegExpExecArray): boolean {
   const words = text.split(' ');
   // That many words without a comma are a wallet's.
   if (words.length >= 12) return words.filter((word) => grammarWord.test(word)).length <= words.length / 6;
+  if (/^mnemonic/i.test(matched)) return false;
   // Much is said about passwords in three words.
   if (words.length === 3 && (/^password/i.test(matched) || isWord(words[0]!))) return false;
   const isSentence = /^\w{3,}(?:ed|ly) /.test(text) || /^[A-Z][a-z]* [a-z]/.test(text);
@@ -72,7 +74,7 @@ function isCode(text: string, { 0: matched }: RegExpExecArray): boolean {
 
 export const placesInSentences: readonly Label[] = [
   ['password', login, looksLikePassword],
-  ['password', looselyNamed, looksLikePassword],
+  ['password', looselyNamed, (text, match) => looksLikePassword(text) && !isAboutOther(text, match)],
   ['passphrase', phrase, isPhrase],
   ['code', code, isCode],
 ];
