@@ -123,7 +123,8 @@ function sayingsOf(turn: readonly ChatMessage[]): { speaker: 'User' | 'Assistant
   return (['User', 'Assistant'] as const).flatMap((speaker) => {
     const texts = turn.filter((message) => message.speaker === speaker).map(({ text }) => text.trim());
     const text = texts.filter(isText).join('\n\n');
-    return text === '' ? [] : { speaker, text: wellFormed(text) };
+    // An answer that was stopped may end in half a character, which a node refuses.
+    return text === '' ? [] : { speaker, text: text.toWellFormed() };
   });
 }
 
@@ -133,9 +134,4 @@ function titleOf(title: string, { keepsSecrets }: TranscriptOptions): string {
 
 function withTitle(part: Fields): Fields {
   return { ...part, content: String(part['content']) + titleLineOf(part) };
-}
-
-/** An answer that was stopped may end in half a character, which a node refuses. */
-function wellFormed(text: string): string {
-  return text.replace(/\p{Surrogate}/gu, '\uFFFD');
 }
