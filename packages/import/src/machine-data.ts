@@ -11,16 +11,18 @@ interface Kind {
   readonly charactersMin: number;
 }
 
+/** A repeated group takes room on the stack, so each has a bound. What lies beyond it is a further match. */
 const encodedKinds: readonly Kind[] = [
   {
     what: 'a picture or file in a data: address',
-    pattern: /(?<=\bdata:[\w.+/;=-]{0,100},)[\w+/%.~*!=-]+(?:\n[A-Za-z\d+/]{40,}=*)*/g,
+    pattern: /(?<=\bdata:[\w.+/;=-]{0,100},)[\w+/%.~*!=-]+(?:\n[A-Za-z\d+/]{40}[A-Za-z\d+/=]*){0,50000}/g,
     charactersMin: 100,
   },
   {
     what: 'a long text in base64',
     // Without a lower-case letter before an upper-case one, it may be a sequence of genes, or a number.
-    pattern: /(?<![A-Za-z\d+/])(?=[A-Za-z\d+/]{0,60}[a-z][A-Z])[A-Za-z\d+/]{60,}(?:\n[A-Za-z\d+/]{60,})*=*/g,
+    pattern:
+      /(?<![A-Za-z\d+/])(?=[A-Za-z\d+/]{0,60}[a-z][A-Z])[A-Za-z\d+/]{60}[A-Za-z\d+/]*(?:\n[A-Za-z\d+/]{60}[A-Za-z\d+/]*){0,50000}=*/g,
     charactersMin: 4_096,
   },
   { what: 'the outline of a shape in SVG', pattern: /(?<=\sd=")[Mm][-\d.,A-Za-z ]+(?=")/g, charactersMin: 200 },
@@ -45,7 +47,8 @@ export function* withoutDataInNotes(markdown: string, prefix: string): Generator
   const placeOf = (line: number): string => `${prefix}line ${line}`;
   let rest = /^excalidraw-plugin:/m.test(markdown) ? yield* replaced(markdown, drawing, '', placeOf) : markdown;
   for (const kind of encodedKinds) rest = yield* replaced(rest, kind, dataMark, placeOf);
-  return rest;
+  // Google Docs defines its pictures at the end of a file. Such a definition has no words left.
+  return rest.replace(/^\[image\d+\]: <data:[^,\n]*,\[data\]>$/gm, '');
 }
 
 function* replaced(

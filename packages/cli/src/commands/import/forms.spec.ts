@@ -439,7 +439,12 @@ describe('Markdown @slow', () => {
   const drawing = (fence: string) => `---\nexcalidraw-plugin: parsed\n---\nGate\n\n\`\`\`${fence}\n\`\`\`\n%%\n`;
 
   test.each([
-    ['a picture', `See ![the gate](data:image/png;base64,${base64}) first`, 'See ![the gate](data:image/png;base64,[data]) first'],
+    [
+      'a picture',
+      `See ![the gate](data:image/png;base64,${base64}) first`,
+      'See ![the gate](data:image/png;base64,[data]) first',
+    ],
+    ['a picture', `Gate\n\n[image1]: <data:image/png;base64,${base64}>`, 'Gate'],
     ['a long text', `Key\n${base64.replace(/.{76}/g, '$&\n').slice(0, 77 * 90)}`, 'Key\n[data]'],
     ['the outline', `A <path d="M${'1.5 2L'.repeat(50)}"/>`, 'A <path d="[data]"/>'],
     ['the data of a drawing', drawing('compressed-json\nN4KAk\n\nARALg'), 'Gate'],
