@@ -166,6 +166,47 @@ describe.each([
     expect(await importing(whole)).toMatchObject({ stored: 1, already_stored: 1, code: 0 });
   });
 
+  test('that is damaged near its start stores its intact chats, and names the bytes that it left out', async () => {
+    const { importing, texts } = newSpace();
+    const [one, two, three] = ['1', '2', '3'].map((id) => JSON.stringify(chat(glaze, { id })));
+    const err = expect.stringContaining(`conversation 1: is not JSON, so bytes 1 to ${one.length + 1} were left out`);
+    expect(await importing(`[${one.slice(1)},${two},${three}]`)).toMatchObject({ stored: 2, code: 1, err });
+    expect(await texts()).toEqual([first, first]);
+  });
+
+  test('does not bring back the words of a forgotten part in a longer reading', async () => {
+    const { importing, stored, engram, texts } = newSpace();
+    const answered = (answer: string) => [chat([glaze[0], ['a1', 'q1', answer]])];
+    const filler = 'Dust. '.repeat(1_400);
+    await importing(answered(`${filler}Pelican.`));
+    await engram('forget', (await stored()).find(({ content }) => content.includes('Pelican')).id);
+    const longer = answered(`${filler}${filler}Pelican.`);
+    expect((await importing(longer)).notes.join()).toContain('--restore');
+    expect((await texts()).join()).not.toContain('Pelican');
+    await importing(longer, '--restore');
+    expect((await texts()).join()).toContain('Pelican');
+  });
+
+  test('adds the text that a stored exchange lacks, but not to a forgotten one', async () => {
+    const { importing, stored, engram, texts } = newSpace();
+    await importing([chat(continued.map(([id, parent, text]) => [id, parent, id.startsWith('q') ? text : '']))]);
+    await engram('forget', (await stored())[0].id);
+    const whole = [chat(continued.with(1, ['a1', 'q1', 'Dust. '.repeat(3_000)]))];
+    expect(await importing(whole)).toMatchObject({ stored: 1, replaced: 1, forgotten: 3 });
+    expect(await texts()).toEqual([second]);
+  });
+
+  test('is found below notes, and its other files are named', async () => {
+    const { write, importPath, texts } = newSpace();
+    write('portal/chats/1/conversations.json', [chat(glaze)]);
+    write('portal/chats/1/memories.json', [{ conversations_memory: 'Runs a pottery.' }]);
+    write('portal/files/README.md', 'An upload.\n');
+    expect(await importPath('portal', '--sync')).toMatchObject({ stored: 1 });
+    const { notes } = await importPath('portal');
+    expect(notes).toContain('files that are no chats were left out: chats/1/memories.json');
+    expect(await texts()).toEqual(expect.arrayContaining([first, expect.stringContaining('An upload.')]));
+  });
+
   test('is the same as lines, as one chat, and in a document', async () => {
     const { importing } = newSpace();
     const one = chat(glaze);
@@ -227,10 +268,134 @@ describe('ChatGPT', () => {
     expect(await texts()).toEqual(['User: Who?\n\nAssistant: By Lucie Rie.\n\nSee this (https://kiln.example) \uFFFD']);
   });
 
+  describe('a branch in a new chat', () => {
+    const from = (source: string, [id, parent, text]: Said): Said => [
+      id,
+      parent,
+      text,
+      { metadata: { branching_from_conversation_id: source } },
+    ];
+    const source = chatGpt(glaze, { id: 'source' });
+    const branch = chatGpt(continued.with(1, from('source', glaze[1])), { id: 'branch' });
+    /** Release 0.8.0 read a branch like any chat. */
+    const unmarked = chatGpt(continued, { id: 'branch' });
+
+    test.each([
+      [[[branch, source]]],
+      [[[source, branch]]],
+      [[[branch], [source]]],
+      [[[source], [branch]]],
+      [
+        [
+          [unmarked, source],
+          [branch, source],
+        ],
+      ],
+      [[[chatGpt([glaze[0], from('branch', glaze[1])], { id: 'twig' }), branch, source]]],
+    ])('stores each message once, which stays forgotten (%#)', async (exports) => {
+      const { importing, stored, engram, texts } = newSpace();
+      for (const chats of exports) await importing(chats);
+      expect((await texts()).toSorted()).toEqual([second, first]);
+      await engram('forget', (await stored()).find(({ content }) => content === first).id);
+      expect(await importing([branch, ...exports.at(-1)])).toMatchObject({ stored: 0 });
+      expect(await texts()).toEqual([second]);
+    });
+
+    test('does not bring back a copy that was forgotten under its own id', async () => {
+      const { importing, stored, engram, texts } = newSpace();
+      await importing([unmarked]);
+      await engram('forget', (await stored())[0].id);
+      expect(await importing([branch])).toMatchObject({ stored: 0, forgotten: 1 });
+      expect(await importing([branch], '--restore')).toMatchObject({ stored: 1 });
+      expect((await texts()).toSorted()).toEqual([second, first]);
+    });
+
+    test('keeps an answer that the first chat has replaced, once for all branches', async () => {
+      const { importing, texts } = newSpace();
+      const sibling = chatGpt([glaze[0], from('source', glaze[1])], { id: 'sibling' });
+      const chats = [branch, sibling, chatGpt([...glaze, ['a9', 'q1', 'Dust.']], { id: 'source' })];
+      await importing(chats);
+      expect((await texts()).toSorted()).toEqual([second, first.replace('It is too thick.', 'Dust.'), first]);
+      expect(await importing(chats)).toMatchObject({ stored: 0, already_stored: 4 });
+    });
+  });
+
+  test('has a canvas, which each answer shows as it was after its edits', async () => {
+    const { importing, texts } = newSpace();
+    const call = (id: string, name: string, input: object): [string, string, object] => [
+      id,
+      JSON.stringify(input),
+      { recipient: `canmore.${name}_textdoc` },
+    ];
+    const edit = (id: string, pattern: string, replacement: string, multiple = false) =>
+      call(id, 'update', { updates: [{ pattern, replacement, multiple }] });
+    const reply = (id: string, canvas: string): [string, string, object] => [
+      id,
+      'Written',
+      { author: { role: 'tool' }, metadata: { canvas: { textdoc_id: canvas } } },
+    ];
+    const said = chain(
+      ['q1', 'Draft it'],
+      call('c1', 'create', { name: 'Notice', content: 'I leave in May.\nMay I?' }),
+      reply('r1', 'notice'),
+      call('c2', 'create', { name: 'List', content: 'Keys' }),
+      edit('e1', '.*', 'Keys, $1\\nLamps', true),
+      ['q2', 'Later'],
+      edit('e2', '(?i)in (may)', 'after \\1'),
+      reply('r2', 'notice'),
+      ['q3', 'Kinder'],
+      edit('e3', 'May', 'June', true),
+      edit('e4', '(?P<x>I)', 'With thanks'),
+    );
+    expect((await importing([chatGpt(said)])).notes.join()).toContain('an edit did not fit');
+    expect(await texts()).toEqual([
+      'User: Draft it\n\nAssistant: Notice:\nI leave in May.\nMay I?\n\nList:\nKeys, $1\nLamps',
+      'User: Later\n\nAssistant: Notice:\nI leave after May.\nMay I?',
+      'User: Kinder\n\nAssistant: Notice:\nI leave after June.\nJune I?\n\nWith thanks',
+    ]);
+  });
+
+  test('gives up on an edit whose pattern does not end, and keeps its text @slow', async () => {
+    const { importing, texts } = newSpace();
+    const said = chain(
+      ['c', JSON.stringify({ content: 'a'.repeat(80) }), { recipient: 'canmore.create_textdoc' }],
+      [
+        'e',
+        JSON.stringify({ updates: [{ pattern: '(a+)+b', replacement: 'New' }] }),
+        { recipient: 'canmore.update_textdoc' },
+      ],
+    );
+    await importing([chatGpt(said)]);
+    expect(await texts()).toEqual([`Assistant: ${'a'.repeat(80)}\n\nNew`]);
+  });
+
+  test('gets one note for all content of unknown kinds', async () => {
+    const { importing } = newSpace();
+    const said = chain(
+      ['q1', 'Rain?'],
+      ['a1', '\uE200forecast\uE202turn0forecast0\uE201 \uE200genui\uE202{"clock":{}}\uE201'],
+    );
+    const { notes } = await importing([chatGpt(said), chatGpt(said, { id: 'other' })]);
+    expect(notes.filter((note: string) => note.includes('unknown'))).toEqual([
+      'content of an unknown kind was left out, apart from any plain text: forecast, genui clock (first in conversation 1)',
+    ]);
+  });
+
+  test.each([
+    ['an id', { id: 'c' }, 'turn.0f852b57f67128e1.000000.0941b034-0000'],
+    ['none', { id: null }, 'turn.f6eec52aa8e30a5a.000000.0941b034-0000'],
+  ])('gives a chat with %s the ids of release 0.8.0', async (_name, more, id) => {
+    const { importing, stored } = newSpace();
+    await importing([
+      chatGpt(chain(['c', '{"content":"Keys"}', { recipient: 'canmore.create_textdoc' }], ['q1', 'Why?']), more),
+    ]);
+    expect(await stored()).toMatchObject([{ id }]);
+  });
+
   test('loses only the chat that is damaged', async () => {
     const { importing } = newSpace();
     const circle = chatGpt([['q1', 'a1', 'Why?'], glaze[1]], { id: 'circle' });
-    const whole = JSON.stringify([chatGpt(glaze), { bad: 1 }, { colour: 1 }, { create_time: 1 }, circle]);
+    const whole = JSON.stringify([{ colour: 1 }, { create_time: 1 }, chatGpt(glaze), { bad: 1 }, circle]);
     expect(await importing(whole.replace('"bad":', 'bad:'))).toMatchObject({ stored: 2, failed: 2 });
   });
 

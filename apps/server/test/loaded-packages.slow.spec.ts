@@ -12,6 +12,7 @@ const main = join(import.meta.dirname, '../src/main.ts');
 const heavy = [
   '@grpc/grpc-js',
   'csv-parse',
+  '@streamparser/json',
   'fastify',
   'jsonc-parser',
   'lmdb',

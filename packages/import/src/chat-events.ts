@@ -1,6 +1,7 @@
 /** What happened in a conversation, from the records of Claude Code and Cursor. */
 import { failure, isObject, isText, remark, type Entry, type Fields } from './entries.js';
 import { FactReader, type SeenFact } from './chat-facts.js';
+import { unknownContent } from './chat-remarks.js';
 import { encodingEntries, joinLines } from './line-faults.js';
 import type { Text } from './text.js';
 import { localOf, readTime } from './times.js';
@@ -10,7 +11,8 @@ export type Step =
   | { readonly kind: 'request'; readonly text: string }
   /** The user says something during a turn, perhaps in reply to a `question`. */
   | { readonly kind: 'interjection'; readonly text: string; readonly question?: string }
-  | { readonly kind: 'reply'; readonly text: string }
+  /** Claude Code writes each block of a message as a record, with the id of the message. */
+  | { readonly kind: 'reply'; readonly text: string; readonly messageId?: unknown }
   | { readonly kind: 'tool-call' }
   /** The client writes in the name of the user, as when a background task has ended. */
   | { readonly kind: 'notice' };
@@ -36,14 +38,22 @@ const plainStart = /^user:\n(?:[^]*\n)?<user_query>/;
 /** What Claude Code puts into the turn of the user: notices, and commands with their output. */
 const inserted =
   /<(system-reminder|(?:local-)?command-[a-z]+|bash-[a-z]+|ide_[a-z_]+|task-notification|user-prompt-submit-hook)>[^]*?(?:<\/\1>|$)|^\[Request interrupted by user.*\]$/g;
+const reminder = /<system-reminder>[^]*?<\/system-reminder>/g;
+const timeAtStart = /^<timestamp>.*<\/timestamp>/;
 const noticeStart = /^\s*<((task|agent|bash)-notification|(teammate|cross-session)-message)[\s>]/;
 const refusal = /^The user doesn't want to proceed with this tool use\..* the user said:\n/;
+
+/** Text, and what the general note on transcripts names. */
+const knownBlock = /^(text|(redacted_)?thinking|image|document|(\w+_)?tool_(use|result))$/;
+const ofCodex = 'is a session of Codex, and only those of Claude Code and Cursor are read';
 
 export const isPlainTranscript = (head: string): boolean => plainStart.test(head);
 
 export function isTranscript(head: string): boolean {
   // The head may end inside a long first message.
   if (isPlainTranscript(head) || /^\{"(parentUuid":|role":"user","message":\{)/m.test(head)) return true;
+  // A session of Codex is refused by name, and not read as a table.
+  if (/^\{("timestamp":"[^"]*",)?"type":"session_meta","payload":/.test(head)) return true;
   return head.split('\n', 100).some((line) => line.includes('"message"') && roleOf(recordIn(line)) !== undefined);
 }
 
@@ -74,6 +84,8 @@ async function* jsonEvents(text: Text, prefix: string): AsyncGenerator<ChatEvent
     if (line.fault !== undefined) continue;
     if (record === undefined) yield failure(place, 'is not a JSON object');
     if (record === undefined || record['isSidechain']) continue;
+    if (isOfCodex(record)) return yield failure(place, ofCodex);
+    for (const kind of unknownKindsIn(record)) yield unknownContent(kind, place);
     yield* facts.read(record);
     const { steps, message } = contentOf(record, queue);
     if (steps.length === 0) continue;
@@ -90,6 +102,20 @@ async function* jsonEvents(text: Text, prefix: string): AsyncGenerator<ChatEvent
   }
 }
 
+function isOfCodex({ type, payload }: Fields): boolean {
+  return (type === 'session_meta' || type === 'response_item') && isObject(payload);
+}
+
+/** A record without a message is bookkeeping of the client. */
+function unknownKindsIn(record: Fields): unknown[] {
+  const { message, role, type } = record;
+  if (!isObject(message)) return [];
+  if (roleOf(record) === undefined) return [role ?? type];
+  const { content } = message;
+  const types = (isObject(content) ? [{}] : blocksOf(content)).map((block: Fields) => block['type']);
+  return types.filter((each) => !isText(each) || !knownBlock.test(each));
+}
+
 function contentOf(record: Fields, queue: Queue): Pick<ChatEvent, 'steps' | 'message'> {
   const { type, attachment, toolUseResult } = record;
   if (type === 'queue-operation') return { steps: interjections(queue.apply(record)) };
@@ -99,7 +125,7 @@ function contentOf(record: Fields, queue: Queue): Pick<ChatEvent, 'steps' | 'mes
   }
   const role = roleOf(record);
   if (role === undefined) return { steps: [] };
-  const { content, model } = record['message'] as Fields;
+  const { content, model, id } = record['message'] as Fields;
   const blocks = blocksOf(content);
   if (toolUseResult || blocks.some((block) => block['type'] === 'tool_result'))
     return { steps: role === 'user' ? typedAtTool(blocks, toolUseResult) : [] };
@@ -108,7 +134,7 @@ function contentOf(record: Fields, queue: Queue): Pick<ChatEvent, 'steps' | 'mes
   const message = messageOf(role, textOf(content));
   if (role === 'user' && !isOfPerson(record)) return { steps: [{ kind: 'notice' }], message };
   const callsTool = blocks.some((block) => block['type'] === 'tool_use');
-  return { steps: stepsOf(message, callsTool), message };
+  return { steps: stepsOf(message, callsTool, id), message };
 }
 
 /**
@@ -161,9 +187,13 @@ function interjections(raw: string): Step[] {
   return text === '' ? [] : [{ kind: 'interjection', text }];
 }
 
-function stepsOf({ role, raw, said }: NonNullable<ChatEvent['message']>, callsTool: boolean): Step[] {
+function stepsOf(
+  { role, raw, said }: NonNullable<ChatEvent['message']>,
+  callsTool: boolean,
+  messageId?: unknown,
+): Step[] {
   if (role === 'user') return [typedIn(raw) === '' ? { kind: 'notice' } : { kind: 'request', text: typedIn(raw) }];
-  const reply: Step[] = said === '' ? [] : [{ kind: 'reply', text: said }];
+  const reply: Step[] = said === '' ? [] : [{ kind: 'reply', text: said, messageId }];
   return callsTool ? [...reply, { kind: 'tool-call' }] : reply;
 }
 
@@ -177,13 +207,25 @@ function typedIn(raw: string): string {
   const tagged = (tag: string): string | undefined => new RegExp(`<${tag}>([^]*?)</${tag}>`).exec(raw)?.[1];
   const command = /^\s*<command-/.test(raw) ? [tagged('command-name'), tagged('command-args')] : [];
   const shell = /^\s*<bash-input>/.test(raw) ? ['!', tagged('bash-input')] : [];
-  return [...command, ...shell, proseIn(raw)].filter(isText).join(' ').trim();
+  return [...command, ...shell, typedProseIn(raw)].filter(isText).join(' ').trim();
+}
+
+/** A tag that is not closed, and follows words on its line, is a word of the user. */
+function typedProseIn(raw: string): string {
+  const prose = proseIn(raw);
+  if (prose === '' || raw.includes('</user_query>')) return prose;
+  const text = raw.replace(inserted, (all: string, tag: string | undefined, at: number) => {
+    const followsWords = /[^\s>] ?$/.test(raw.slice(Math.max(0, at - 2), at));
+    if (!followsWords || all.endsWith(`</${tag}>`)) return '';
+    return all.replace(reminder, '');
+  });
+  return text.replace(timeAtStart, '').trim();
 }
 
 /** Cursor wraps what the user typed, and puts attached files around it. */
 function proseIn(raw: string): string {
   const query = /<user_query>([^]*)<\/user_query>/.exec(raw)?.[1];
-  return (query ?? raw.replace(inserted, '').replace(/^<timestamp>.*<\/timestamp>/, '')).trim();
+  return (query ?? raw.replace(inserted, '').replace(timeAtStart, '')).trim();
 }
 
 /** Background tasks and other agents use the same records as the user. */
@@ -196,7 +238,7 @@ function blocksOf(content: unknown): Fields[] {
 }
 
 function textOf(content: unknown): string {
-  const texts = blocksOf(content).map(({ type, text }) => type === 'text' && text);
+  const texts = blocksOf(content).map(({ text }) => text);
   return texts.filter(isText).join('\n\n');
 }
 

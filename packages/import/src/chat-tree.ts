@@ -1,15 +1,45 @@
 /** A conversation in an export of ChatGPT or Claude. Each edited request and each repeated answer begins a branch. */
 import { plainName } from './columns.js';
+import { isObject, isText, type Fields } from './entries.js';
+import { parseJson } from './json-values.js';
 import { localOf, readTime } from './times.js';
+
+/** A canvas, an artifact or a report. */
+export interface Document {
+  readonly kind: 'document';
+  readonly key: unknown;
+  readonly title: unknown;
+  readonly text: string;
+  /** No edit is meant for it. */
+  readonly isFinal?: boolean;
+}
+
+export interface Edit {
+  readonly newText: string;
+  /** Undefined if the edit does not fit the text. */
+  applyTo(text: string): string | undefined;
+}
+
+export interface Edits {
+  readonly kind: 'edits';
+  /** Undefined for the document that was written last. */
+  readonly key: unknown;
+  readonly edits: readonly Edit[];
+}
+
+/** What the user saw of a message. The call of a tool and content of an unknown kind are only named. */
+export type Shown = string | Document | Edits | { readonly kind: 'tool' | 'unknown'; readonly name: unknown };
 
 export interface ChatMessage {
   readonly id: unknown;
   readonly parent: unknown;
-  /** Undefined for a hidden message, and for one of the system or of a tool. */
+  /** Undefined for a hidden message, and for one of the system or of a tool. The ids of exchanges depend on it. */
   readonly speaker: 'User' | 'Assistant' | 'unknown' | undefined;
-  /** Empty for a message that has only an image, for example. */
-  readonly text: string;
+  /** A message without a speaker can show a part of the answer. */
+  readonly shown: readonly Shown[];
   readonly whenMs: number | undefined;
+  /** The id of the chat from which this message and those before it were copied. */
+  readonly branchedFrom?: unknown;
 }
 
 export interface ChatTree {
@@ -23,6 +53,8 @@ export interface ChatTree {
   /** The id of the message that the user saw last, if the export has it. */
   readonly current: unknown;
 }
+
+const steeringKey = /(^|_)(id|kind|type|style|color|mode|view|lang)$/;
 
 const speakers = new Map<string, ChatMessage['speaker']>([
   ['user', 'User'],
@@ -47,7 +79,20 @@ export function lastSeenBranch({ messages, current }: ChatTree): ChatMessage[] {
     branch.add(message);
     message = byId.get(message.parent);
   }
-  return [...branch].reverse().filter(({ speaker }) => speaker !== undefined);
+  return [...branch].reverse();
+}
+
+/** By the id of each copied message, the id of the chat that had it first. A branch of a branch has the marks of both. */
+export function sourcesOf({ id: own, messages }: ChatTree): Map<unknown, string> {
+  const byId = new Map(messages.map((message) => [message.id, message]));
+  const sources = new Map<unknown, string>();
+  for (const { id, branchedFrom } of messages)
+    if (isText(branchedFrom) && branchedFrom !== own) sources.set(id, branchedFrom);
+  for (const [id, source] of sources) {
+    const parent = byId.get(id)?.parent;
+    if (byId.has(parent) && !sources.has(parent)) sources.set(parent, source);
+  }
+  return sources;
 }
 
 /** A message without a time has that of its parent. Of two with one time, the later one in the export wins. */
@@ -66,4 +111,30 @@ function newestLeaf(messages: readonly ChatMessage[]): ChatMessage | undefined {
 export function msOf(value: unknown): number | undefined {
   const time = readTime(value);
   return time.kind === 'time' ? Date.parse(localOf(time)) : undefined;
+}
+
+/** The texts and numbers of a widget, without what only steers it. */
+export function wordsIn(value: unknown): string[] {
+  if (isText(value) || typeof value === 'number') return [String(value)];
+  if (Array.isArray(value)) return value.flatMap(wordsIn);
+  return Object.entries(fieldsOf(value)).flatMap(([key, child]) => (steeringKey.test(key) ? [] : wordsIn(child)));
+}
+
+/** Undefined for text that is not JSON. */
+export function valueIn(json: string): unknown {
+  const parsed = parseJson(json);
+  return parsed instanceof SyntaxError ? undefined : parsed.value;
+}
+
+/** Of an object, or of its JSON. */
+export function fieldsIn(value: unknown): Fields {
+  return fieldsOf(typeof value === 'string' ? valueIn(value) : value);
+}
+
+export function fieldsOf(value: unknown): Fields {
+  return isObject(value) ? value : {};
+}
+
+export function objectsIn(list: unknown): Fields[] {
+  return Array.isArray(list) ? list.filter(isObject) : [];
 }

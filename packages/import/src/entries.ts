@@ -59,6 +59,8 @@ export interface Remark {
   readonly kind: 'remark';
   readonly place?: string;
   readonly text: string;
+  /** In an import of chats: what the text is about. The one note for a text lists all its names. */
+  readonly name?: string;
 }
 
 /** A memory that the other product has let expire. */
@@ -104,6 +106,8 @@ export interface Exchange {
   readonly secrets: number;
   /** Undefined for the transcript of an agent. */
   readonly exportedBy?: 'ChatGPT' | 'Claude';
+  /** Of a request that a branch has copied: its id in the chat that had it first, and the id of the answer's last message. */
+  readonly copyOf?: { readonly id: string; readonly answer: unknown };
   /** The ids that release 0.3.0 gave its messages. */
   readonly earlierIds: readonly string[];
   /** Those of the messages that its text has. */

@@ -34,7 +34,8 @@ export class ExchangeParts {
   ): Pick<Exchange, 'parts' | 'secrets'> {
     const { file, keepsSecrets } = this.#options;
     const masked = sayings.map(({ text }) => (keepsSecrets ? { text, count: 0 } : maskSecrets(text)));
-    const whole = sayings.map(({ speaker }, at) => `${speaker}: ${masked[at]!.text}`).join('\n\n');
+    // An answer that was stopped may end in half a character, which a node refuses.
+    const whole = sayings.map(({ speaker }, at) => `${speaker}: ${masked[at]!.text.toWellFormed()}`).join('\n\n');
     const metadata = {
       [metadataKeys.writtenBy]: 'user and assistant',
       ...(file && { [metadataKeys.source]: file.path }),

@@ -16,7 +16,7 @@ export function formOf({ name, head }: Text): ImportForm {
   const lines = head.split('\n').filter((line) => line.trim() !== '');
   const isNamedNotes = notesExtensions.includes(extension);
   if (lines.length === 0) return isNamedNotes ? 'markdown' : 'engram';
-  if (!isNamedNotes && (isChatExport(head) || isTranscript(head))) return 'transcript';
+  if (!isNamedNotes && (isChatExport({ name, head }) || isTranscript(head))) return 'transcript';
   const isNamedJson = /^\.(nd)?jsonl?$/.test(extension);
   const startsAsJson = /^\s*(\{\s*["'}]|\[\s*[{["'\]])/.test(head) && !/^\s*\[\[\w/.test(head);
   // Notes and tables may quote JSON. JSON Lines may start with a damaged line or a comment.

@@ -1,7 +1,7 @@
 /** Opens a file, a folder or standard input, and picks its reader. */
 import { createReadStream } from 'node:fs';
 import { readdir, realpath, stat } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
+import { basename, dirname, resolve } from 'node:path';
 import { marksOfPlace } from '@engram/agents/projects/place-marks';
 import { digest } from '@engram/common/digest';
 import type { Terminal } from '@engram/common/terminal';
@@ -28,6 +28,8 @@ export interface Input {
   readonly entries: AsyncIterable<Entry> | Iterable<Entry>;
   /** The Markdown files. Their notes are not among the entries. */
   readonly trees: readonly NotesTree[];
+  /** The exports of chats that lie among the notes. */
+  readonly chats?: AsyncIterable<Entry>;
   readonly isDirectory: boolean;
   /** That of the file. Undefined for a directory, and for lines that are in no file. */
   readonly folder?: string | undefined;
@@ -111,7 +113,8 @@ export async function openInput(
   if (form === 'transcript') {
     const given = found?.isFile() && { file: { path: resolve(path!), modifiedMs: found.mtime.getTime() } };
     const options = { home, keepsSecrets: keepSecrets, ...given };
-    if (isChatExport(text.head)) {
+    if (isChatExport(text)) {
+      if (found?.isFile()) await checkText(path!, createReadStream(path!), encoding);
       const { readChatExport } = await import('./read-chat-export.js');
       const marks = await marksOfPlace(cli, folder);
       return { ...read, trees: [], entries: readChatExport(text, { ...options, marks }) };
@@ -137,13 +140,13 @@ export async function openInput(
   return { ...read, trees: [{ ...origin, checkout, files, unread: [], leftOut: [] }], entries: [] };
 }
 
-/** A directory is read as notes, unless it has only chats. The Markdown files in an export of ChatGPT are uploads. */
+/** A directory is read as notes, unless it has only chats. The Markdown files in an export of ChatGPT are uploads. A sync is only for notes. */
 async function openDirectory(
   path: string,
   named: ImportForm | undefined,
   isSync: boolean,
   options: FolderOptions & ChatFolderOptions,
-): Promise<Pick<Input, 'form' | 'entries' | 'trees'>> {
+): Promise<Pick<Input, 'form' | 'entries' | 'trees' | 'chats'>> {
   const chats = async () => {
     const entries = await (await import('./read-chat-folder.js')).openChatFolder(path, options);
     return entries && ({ form: 'transcript', entries, trees: [] } as const);
@@ -165,7 +168,11 @@ async function openDirectory(
   const { openFolder, NoNotes } = await import('./read-folder.js');
   try {
     const { entries, trees } = await openFolder(path, options);
-    return { form: 'markdown', entries, trees };
+    const notes = { form: 'markdown', entries, trees } as const;
+    const hasExport = trees.some(({ leftOut }) => leftOut.some((name) => chatExportName.test(basename(name))));
+    if (named !== undefined || isSync || !hasExport) return notes;
+    const { openExportsAmong } = await import('./read-chat-folder.js');
+    return { ...notes, ...(await openExportsAmong(path, notes, options)) };
   } catch (error) {
     const opened = named === undefined && error instanceof NoNotes ? await chats() : undefined;
     if (opened === undefined) throw error;

@@ -2,12 +2,8 @@ import { failure, type Entry } from './entries.js';
 import type { TextLine } from './text.js';
 
 /** The failure of a line that cannot be read. */
-export function encodingEntries(line: TextLine, prefix = ''): Generator<Entry> {
-  return encodingEntriesAt(`${prefix}line ${line.number}`, line);
-}
-
-export function* encodingEntriesAt(place: string, { fault }: Omit<TextLine, 'number'>): Generator<Entry> {
-  if (fault !== undefined) yield failure(place, fault);
+export function* encodingEntries({ number, fault }: TextLine, prefix = ''): Generator<Entry> {
+  if (fault !== undefined) yield failure(`${prefix}line ${number}`, fault);
 }
 
 /** Joins the lines of a table or of notes. A line with a fault becomes blank, and is reported. */

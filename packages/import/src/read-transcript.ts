@@ -19,7 +19,7 @@ interface OpenExchange {
 }
 
 const leftOut =
-  'each request was read with its outcome, without tool calls, thinking and what the agent said on the way';
+  "each request was read with its outcome, without tool calls, thinking, attachments, subagents, the client's notices and what the agent said on the way";
 /** A fact may be remembered or withdrawn some requests after it was said, so this many exchanges wait for what follows. */
 const heldMax = 200;
 
@@ -34,6 +34,8 @@ export async function* readTranscript(text: Text, options: TranscriptOptions): A
       continue;
     }
     if (event.kind !== 'event') {
+      // The damaged line may have been the next request.
+      if (event.kind === 'failure') open?.turn.keepOutcome();
       yield event;
       continue;
     }

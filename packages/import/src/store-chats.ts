@@ -11,6 +11,8 @@ import { factsOf, filePrefixIn, originKeys } from '@engram/agents/origins';
 import { optOutsOf } from '@engram/api/client/node-search';
 import type { BatchLine } from '@engram/api/client/api-client';
 import { forgetCommandFor } from '@engram/agents/forget-command';
+import { WaitingCopies, type Copy } from './chat-copies.js';
+import { NamedRemarks } from './chat-remarks.js';
 import { Chunker, lineOf, type Line } from './chunks.js';
 import { remark, type Entry, type Exchange, type Fields, type StoredFact } from './entries.js';
 import { spokenIn } from './exchange-parts.js';
@@ -40,6 +42,8 @@ interface Change {
   readonly outdated: readonly string[];
 }
 
+const noChange: Change = { parts: [], outdated: [] };
+
 const projectKeys: readonly string[] = [
   originKeys.project,
   originKeys.projectName,
@@ -49,6 +53,7 @@ const projectKeys: readonly string[] = [
 
 const forgottenRemark = 'an exchange that was forgotten or has expired is not stored again; --restore brings it back';
 const statingRemark = 'an exchange is left out, because it has stored, quoted or deleted a fact that was forgotten';
+const partlyForgottenRemark = 'an exchange of which a part was forgotten takes no new text; --restore brings all of it';
 
 /** The words may be about something else, so the command must not be one to paste as it is. */
 function mentionRemark(id: string, options: NotesImport['options']): string {
@@ -57,6 +62,9 @@ function mentionRemark(id: string, options: NotesImport['options']): string {
 }
 
 const hasProject = ({ metadata = {} }: Stored): boolean => originKeys.project in metadata;
+const isCorrected = (stored: readonly Stored[]): boolean => stored.some(({ superseded }) => superseded === true);
+const isLater = (stored: readonly Stored[], steps: number): boolean =>
+  stored.some(({ metadata }) => Number(metadata?.[originKeys.steps]) > steps);
 
 export function storeChats(given: NotesImport, entries: AsyncIterable<Entry> | Iterable<Entry>): Promise<void> {
   return new ChatImport(given).run(entries);
@@ -68,6 +76,8 @@ class ChatImport {
   readonly #tombstones: Tombstones;
   readonly #links: FactLinks | undefined;
   readonly #chunker = new Chunker<Change>();
+  readonly #copies = new WaitingCopies();
+  #optOuts: Awaited<ReturnType<typeof optOutsOf>> = [];
   /** What the node has of the present conversation, by the id of the exchange or message. */
   readonly #stored = new Map<string, Stored[]>();
   readonly #listed = new Set<string>();
@@ -86,32 +96,52 @@ class ChatImport {
   }
 
   async run(entries: AsyncIterable<Entry> | Iterable<Entry>): Promise<void> {
-    const { cli, node, report, onStep } = this.#import;
-    const optOuts = node === undefined ? [] : await withRetries(cli, () => optOutsOf(node, this.#space));
+    const { cli, node, report } = this.#import;
+    if (node !== undefined) this.#optOuts = await withRetries(cli, () => optOutsOf(node, this.#space));
     const exportRows = new ExportRows(this.#import);
+    const named = new NamedRemarks();
     for await (const entry of entries) {
-      if (entry.kind === 'failure' || entry.kind === 'remark') report.add(entry);
+      if (entry.kind === 'remark' && entry.name !== undefined) named.add(entry.text, entry.name, entry.place);
+      else if (entry.kind === 'failure' || entry.kind === 'remark') report.add(entry);
       if (entry.kind !== 'exchange') continue;
       if (entry.exportedBy !== undefined) await exportRows.note(entry.exportedBy);
+      if (entry.isFirst && this.#copies.isFull) await this.#addCopies();
       if (entry.isFirst) this.#beginConversation();
-      for (const id of [entry.id, ...entry.earlierIds.slice(0, 1)]) await this.#list(filePrefixIn(id)!);
-      const marks = [...marksOfProject(entry.project), ...marksOfMemory({ metadata: this.#project })];
-      if (optOuts.some((optOut) => covers(optOut, marks))) {
-        report.hasOptOut = true;
-        if (entry.isFirst) report.add(remark('a chat is left out, because its project has opted out', entry.place));
-        continue;
-      }
-      const change = await this.#changeFor(entry);
-      report.lines += entry.parts.length;
-      report.masked += entry.secrets;
-      const characters = change.parts.reduce((sum, { fields }) => sum + String(fields['content']).length, 0);
-      const full = this.#chunker.add(change, characters);
-      if (full !== undefined) await this.#apply(full);
-      onStep();
+      if (entry.copyOf !== undefined) this.#copies.add(entry);
+      else await this.#add(entry, () => this.#changeFor(entry));
     }
+    await this.#addCopies();
     await this.#apply(this.#chunker.take());
+    for (const each of named.all()) report.add(each);
     if (this.#import.options.dryRun === true) return;
     for (const id of (await this.#links?.completeForgets()) ?? []) report.removed('a chat', id);
+  }
+
+  async #add(exchange: Exchange, changeFor: () => Promise<Change>): Promise<void> {
+    const { report, onStep } = this.#import;
+    for (const id of [exchange.id, ...exchange.earlierIds.slice(0, 1)]) await this.#list(filePrefixIn(id)!);
+    const marks = [...marksOfProject(exchange.project), ...marksOfMemory({ metadata: this.#project })];
+    if (this.#optOuts.some((optOut) => covers(optOut, marks))) {
+      report.hasOptOut = true;
+      if (exchange.isFirst) report.add(remark('a chat is left out, because its project has opted out', exchange.place));
+      return;
+    }
+    const change = await changeFor();
+    report.lines += exchange.parts.length;
+    report.masked += exchange.secrets;
+    const characters = change.parts.reduce((sum, { fields }) => sum + String(fields['content']).length, 0);
+    const full = this.#chunker.add(change, characters);
+    if (full !== undefined) await this.#apply(full);
+    onStep();
+  }
+
+  async #addCopies(): Promise<void> {
+    let prefix: string | undefined;
+    for (const copy of this.#copies.take()) {
+      if (prefix !== filePrefixIn(copy.exchange.id)) this.#beginConversation();
+      prefix = filePrefixIn(copy.exchange.id);
+      await this.#add(copy.exchange, () => this.#changeForCopy(copy));
+    }
   }
 
   #beginConversation(): void {
@@ -148,6 +178,37 @@ class ChatImport {
     });
   }
 
+  /** Release 0.8.0 stored a copy under the id that it has in its branch, so it may be stored or forgotten there too. */
+  async #changeForCopy({ exchange, sourceIds, otherAnswerId }: Copy): Promise<Change> {
+    const { report, options } = this.#import;
+    const { id, parts, place, steps } = exchange;
+    const otherIds = [...sourceIds, otherAnswerId].filter((other) => other !== id);
+    for (const other of otherIds) await this.#list(filePrefixIn(other)!);
+    const own = this.#stored.get(id) ?? [];
+    const others = otherIds.map((other) => this.#stored.get(other) ?? []);
+    const isElsewhere = others.some((stored) => isDeepStrictEqual(stored.map(spokenIn), parts.map(spokenIn)));
+    if (isElsewhere || others.some(isCorrected)) {
+      report.alreadyStored += parts.length;
+      const isSurplus = isElsewhere && !isCorrected(own) && !isLater(own, steps);
+      return { parts: [], outdated: isSurplus ? own.map((memory) => memory.id) : [] };
+    }
+    for (const each of options.restore === true ? [] : [id, ...otherIds]) {
+      if (!(await this.#hasForgottenPart(each, parts.length))) continue;
+      if (own.length > 0) report.alreadyStored += parts.length;
+      else report.forgotten += parts.length;
+      report.add(remark(own.length > 0 ? partlyForgottenRemark : forgottenRemark, place));
+      return noChange;
+    }
+    if (own.length > 0) return this.#changeFor(exchange);
+    // Without steps it gives way to whatever the first chat shows, if that comes in a later import.
+    const asEarliest = parts.map((part) => ({
+      ...part,
+      metadata: { ...(part['metadata'] as Fields), [originKeys.steps]: 0 },
+    }));
+    const first = sourceIds.at(-1)!;
+    return this.#changeFor({ ...exchange, id: this.#stored.has(first) ? otherAnswerId : first, parts: asEarliest });
+  }
+
   async #changeFor(exchange: Exchange): Promise<Change> {
     const { report, options } = this.#import;
     const { id, place, steps, earlierIds, keptEarlierIds } = exchange;
@@ -156,13 +217,11 @@ class ChatImport {
     const { ids: facts = [], hasForgotten = false } = (await this.#links?.of(exchange)) ?? {};
     if (hasForgotten || exchange.hasForgotten === true) {
       await this.#leaveOut(exchange, [...own, ...messages]);
-      return { parts: [], outdated: [] };
+      return noChange;
     }
-    const isLagging = own.some(({ metadata }) => Number(metadata?.[originKeys.steps]) > steps);
-    const isCorrected = [...own, ...messages].some(({ superseded }) => superseded === true);
-    if (isLagging || isCorrected) {
+    if (isLater(own, steps) || isCorrected([...own, ...messages])) {
       report.alreadyStored += exchange.parts.length;
-      return { parts: [], outdated: [] };
+      return noChange;
     }
     const mayStayOut = own.length === 0 && options.restore !== true;
     if (mayStayOut && (await this.#hasForgottenMessage(exchange))) {
@@ -189,7 +248,23 @@ class ChatImport {
       const metadata = { ...(part['metadata'] as Fields), ...origin };
       return { place, fields: { ...part, metadata }, id: partId, generation, facts: exchange.facts, mentionsForgotten };
     });
+    // The node refuses a forgotten part, but in another reading its words may lie in any part.
+    const mayMoveWords = parts.length > 0 && (exchange.parts.length > 1 || own.length > 0);
+    if (mayMoveWords && options.restore !== true && (await this.#hasForgottenPart(id, exchange.parts.length))) {
+      report.forgotten += parts.length;
+      report.add(remark(own.length > 0 && outdated.size > 0 ? partlyForgottenRemark : forgottenRemark, place));
+      return noChange;
+    }
     return { parts, outdated: [...outdated].map((memory) => memory.id) };
+  }
+
+  /** An exchange of which nothing is stored is new, or has lost its first part. */
+  async #hasForgottenPart(id: string, count: number): Promise<boolean> {
+    const stored = new Set(this.#stored.get(id)?.map((memory) => Number.parseInt(memory.id.slice(id.length + 1), 10)));
+    const end = stored.size === 0 ? 1 : Math.max(count, Math.max(...stored) + 2);
+    for (let index = 0; index < end; index++)
+      if (!stored.has(index) && (await this.#tombstones.isForgottenOnPurpose(exchangePartIdOf(id, index)))) return true;
+    return false;
   }
 
   /** An exchange that has stored a forgotten fact is not imported. What the node has of it stays, and is named. */

@@ -122,6 +122,7 @@ export async function storeInput(
         onStep();
       }
     }
+    if (input.chats !== undefined) await (await import('./store-chats.js')).storeChats(compared, input.chats);
     if (input.trees.length > 0) await (await import('./store-notes.js')).storeNotes(compared, input.trees);
   } catch (error) {
     progress?.stop();
@@ -141,11 +142,12 @@ export async function storeInput(
 }
 
 /** These get a note and no error, because a script may pass the same flags for all its files. */
-function unusedFlags({ form, isDirectory }: Input, options: ImportOptions, hasKeys: boolean): string[] {
+function unusedFlags({ form, isDirectory, chats }: Input, options: ImportOptions, hasKeys: boolean): string[] {
   const readsIgnoreRules = form === 'markdown' && isDirectory;
   return [
     options.keepSecrets === true &&
       form !== 'transcript' &&
+      chats === undefined &&
       '--keep-secrets has no effect, because only chats are masked',
     options.ignore === false && !readsIgnoreRules && '--no-ignore has no effect, except on a directory of notes',
     options.overwrite === true && !hasKeys && '--overwrite has no effect, because no record has a key',

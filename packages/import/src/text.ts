@@ -31,8 +31,6 @@ export interface Text {
   whole(): Promise<readonly TextLine[]>;
   /** Streams the text in UTF-8. */
   bytes(): AsyncIterable<Buffer>;
-  /** @param part Of `bytes`. Undefined if it is too long. */
-  decode(part: Buffer | undefined): Omit<TextLine, 'number'>;
 }
 
 /**
@@ -50,7 +48,6 @@ export async function openText(name: string, source: AsyncIterable<Buffer | stri
     name,
     head: head.toString('utf8').replace(/\r\n?/g, '\n'),
     bytes: () => bytes,
-    decode,
     async *lines() {
       let hasEnded = false;
       async function* watched(): AsyncGenerator<Buffer> {

@@ -160,6 +160,15 @@ describe('an exchange', () => {
   });
 });
 
+test('a session of Codex fails, and says what it is', async () => {
+  const { imported } = newChats();
+  const codex = lines([
+    { type: 'session_meta', payload: { id: 's' } },
+    { type: 'response_item', payload: { role: 'user' } },
+  ]);
+  expect(await imported(codex, '--from', 'transcript')).toMatchObject({ stored: 0, failed: 1 });
+});
+
 describe('a transcript that grows', () => {
   const records = [
     user('Why?'),
