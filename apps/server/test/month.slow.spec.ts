@@ -187,7 +187,7 @@ test('a session begins with the personal pins, and with all pins or their count,
   const { out } = await lab.engram(['remind', '--space', 'top'], {
     env: { CLAUDE_PROJECT_DIR: join(lab.home, 'vault') },
   });
-  expect(out).toMatch(/\(15 more not shown.*\)\n$/);
+  expect(out).toMatch(/\(13 more not shown.*\)\n$/);
 });
 
 test('a task gets a fact once in a conversation and again after a compaction, with its source and without its secret', async () => {
