@@ -1,11 +1,13 @@
 /**
- * A generated month of two agents in each of two projects, beside records with equal texts. The agents remember, repeat, correct,
- * return to an old value and forget, and make every call that a response offers. After each step:
+ * A generated month of two people with agents in two projects, beside records with equal texts. They share the projects' facts, and
+ * each has personal ones with the same words. The agents remember, repeat in eleven ways, correct, return to an old value and forget,
+ * and make every call that a response offers. After each step:
  *
- * - the present value of each fact is recalled and opens sessions, and no earlier value does;
+ * - the present value of each fact is recalled and opens sessions, and no earlier value does, nor another project's or person's;
  * - nothing has changed that the step did not name or derive.
  */
 import { memoryTools } from '@engram/agents/mcp';
+import { textKey } from '@engram/agents/repeats';
 import { Random } from '@engram/kernel';
 import { Client, InMemoryTransport } from '@modelcontextprotocol/client';
 import { expect, onTestFinished } from 'vitest';
@@ -21,6 +23,10 @@ const subjects = [
   },
   { question: 'login sessions', values: [30, 14, 7].map((n) => `Login sessions last ${n} days`) },
 ];
+const habit = {
+  question: 'language of answers',
+  values: ['German', 'Dutch', 'Welsh'].map((name) => `Write answers in ${name}`),
+};
 const projects = ['shop', 'clinic'].map((name) => ({ name, ids: [name], clone: { id: name } }));
 
 async function connect(memories: Memories, name: string, project: (typeof projects)[number]) {
@@ -40,7 +46,7 @@ async function connect(memories: Memories, name: string, project: (typeof projec
 
 /** Stores what an application, an import and an agent with a source leave with each text, in each project and in none. */
 async function storeBystanders(memories: Memories): Promise<Set<string>> {
-  const drafts = subjects.flatMap(({ values }, subject) =>
+  const drafts = [...subjects, habit].flatMap(({ values }, subject) =>
     values.flatMap((content, value) => {
       const name = `${subject}${value}`;
       const inProjects = projects.flatMap(({ name: project }, at) => [
@@ -54,23 +60,56 @@ async function storeBystanders(memories: Memories): Promise<Set<string>> {
   return new Set((await Promise.all(drafts)).map(({ id }) => id));
 }
 
-/** @param afterStep May cause faults. */
-export async function playMonth(memories: Memories, seed: number, steps: number, afterStep = async (_: number) => {}) {
-  const random = Random.fromSeed(seed);
-  const bystanders = await storeBystanders(memories);
-  const facts = [];
-  for (const project of projects) {
-    const agents = [await connect(memories, 'editor', project), await connect(memories, 'terminal', project)];
-    // Each value in `history` has the ids that the agents were given for it. The last is the present one.
-    for (const subject of subjects) facts.push({ ...subject, project, agents, history: [] });
-  }
+/** The memories as each person's agents reach them, and as an operator does. */
+export type Views = Record<'ada' | 'bo' | 'operator', Memories>;
 
-  const say = (fact, content: string, more = {}, agent = random.pick(fact.agents)) =>
-    agent('remember', { content, ...more }).then(({ id }) => id);
+/** @param afterStep May cause faults. */
+export async function playMonth(views: Views, seed: number, steps: number, afterStep = async (_: number) => {}) {
+  const random = Random.fromSeed(seed);
+  const memories = views.operator;
+  const bystanders = await storeBystanders(memories);
+  const seats = [];
+  for (const project of projects)
+    for (const person of ['ada', 'bo'])
+      seats.push({ project, person, agent: await connect(views[person], person, project) });
+  // Each value in `history` has the ids that the agents were given for it. The last is the present one.
+  const factAt = (subject, name: string, own, tags: string[] = []) => ({
+    ...subject,
+    name,
+    tags,
+    seats: own,
+    agents: own.map(({ agent }) => agent),
+    history: [],
+  });
+  const facts = [
+    ...projects.flatMap((project) =>
+      subjects.map((subject) =>
+        factAt(
+          subject,
+          project.name,
+          seats.filter((seat) => seat.project === project),
+        ),
+      ),
+    ),
+    ...['ada', 'bo'].map((name) =>
+      factAt(
+        habit,
+        name,
+        seats.filter(({ person }) => person === name),
+        ['personal'],
+      ),
+    ),
+  ];
+
+  const tell = (fact, content: string, more = {}, agent = random.pick(fact.agents)) =>
+    agent('remember', { content, ...more, tags: [...fact.tags, ...(more.tags ?? [])] });
+  const say = async (...given: Parameters<typeof tell>) => (await tell(...given)).id;
+  const valueOf = (fact, { content }) => fact.values.find((value) => textKey(value) === textKey(content));
   const otherValue = (fact) => random.pick(fact.values.filter((value) => value !== fact.history.at(-1).content));
-  const ownHits = async (fact) => {
-    const { memories: hits } = await fact.agents[0]('recall', { query: fact.question, limit: 100 });
-    return hits.filter((hit) => hit.written_by && !hit.other_project && fact.values.includes(hit.content));
+  const ownHits = async (fact, agent = fact.agents[0]) => {
+    const { memories: hits } = await agent('recall', { query: fact.question, limit: 100 });
+    expect(hits.filter((hit) => hit.other_project)).toEqual([]);
+    return hits.filter((hit) => hit.written_by && valueOf(fact, hit));
   };
   /** The id that recall shows, or one that the agent was given earlier. */
   const presentId = async (fact) =>
@@ -82,20 +121,47 @@ export async function playMonth(memories: Memories, seed: number, steps: number,
       const content = random.pick(fact.values);
       fact.history.push({ content, ids: [await say(fact, content)] });
     },
+    async 'remember with a date'(fact) {
+      const content = random.pick(fact.values);
+      fact.history.push({ content, ids: [await say(fact, content, { when: '2026-03-01' })] });
+    },
     async 'remember at the same moment'(fact) {
       const content = random.pick(fact.values);
       fact.history.push({ content, ids: await together(fact, content) });
     },
   };
-  const moves = {
-    async repeat(fact) {
-      const { content, ids } = fact.history.at(-1);
-      ids.push(await say(fact, content, random.pick([{}, {}, { tags: ['pinned'] }, { tags: ['infra'] }])));
-    },
+  async function repeat(fact, more = {}, spelled = (content: string) => content) {
+    const { content, ids } = fact.history.at(-1);
+    const { id, known } = await tell(fact, spelled(content), more);
+    expect(known).toBe(true);
+    ids.push(id);
+  }
+  /** It is another memory, so its forget leaves the fact. */
+  async function sayApart(fact, content: string, more = {}) {
+    const { id, known } = await tell(fact, content, more);
+    expect(known).toBeUndefined();
+    await fact.agents[0]('forget', { id });
+  }
+  const repeats = {
+    repeat: (fact) => repeat(fact),
+    'repeat with a tag': (fact) => repeat(fact, { tags: ['infra'] }),
+    'repeat with a pin': (fact) => repeat(fact, { tags: ['pinned'] }),
+    'repeat with a source': (fact) => repeat(fact, { source: random.pick(['README.md', 'setup.cfg']) }),
+    'repeat with an expiry': (fact) => repeat(fact, { expires: random.pick(['2098-01-01', '2099-01-01']) }),
+    'repeat with keywords': (fact) => repeat(fact, {}, (content) => `${content}\nMatters for: onboarding`),
+    'repeat in another spelling': (fact) => repeat(fact, {}, (content) => ` ${content.replace(' ', '  ')}.`),
+    'repeat with another date': (fact) => sayApart(fact, fact.history.at(-1).content, { when: '2026-04-01' }),
+    'repeat in other words': (fact) => sayApart(fact, `${fact.history.at(-1).content}, as agreed`),
     async 'repeat at the same moment'(fact) {
       const { content, ids } = fact.history.at(-1);
       ids.push(...(await together(fact, content)));
     },
+  };
+  // More than a version lists. It takes long, so a month has it once.
+  async function repeatOften(fact) {
+    for (let turn = 0; turn < 60; turn++) await repeat(fact, { tags: [`t${turn}`] });
+  }
+  const changes = {
     async correct(fact) {
       const content = otherValue(fact);
       fact.history.push({ content, ids: [await say(fact, content, { supersedes: await presentId(fact) })] });
@@ -115,13 +181,20 @@ export async function playMonth(memories: Memories, seed: number, steps: number,
     return new Map(all.map(({ id }) => [id, superseded.includes(id) ? 'superseded' : 'current']));
   }
 
-  const search = (cue, limit) => memories.recall(cue, { limit });
+  // Every way of repeating comes up, and the next step mostly ends the value.
+  const ways = [...Object.entries(repeats), ['repeat 60 times', repeatOften]];
+  const due = random.shuffle(ways);
   const story: string[] = [];
   let before = await state();
-  for (let step = 0; step < steps; step++) {
-    const fact = random.pick(facts);
-    const [name, move] = random.pick(Object.entries(fact.history.length === 0 ? beginnings : moves));
-    story.push(`${name} (${fact.project.name}, ${fact.question})`);
+  let repeated;
+  for (let step = 0; step < steps || due.length > 0 || repeated; step++) {
+    const fact = repeated ?? random.pick(facts);
+    const repeatsNow = fact.history.length > 0 && random.chance(repeated ? 0.2 : 0.8);
+    const [name, move] = repeatsNow
+      ? (due.pop() ?? random.pick(Object.entries(repeats)))
+      : random.pick(Object.entries(fact.history.length === 0 ? beginnings : changes));
+    repeated = repeatsNow ? fact : undefined;
+    story.push(`${name} (${fact.name}, ${fact.question})`);
     const mayChange = fact.history.slice(name === 'forget' ? 0 : -1).flatMap(({ ids }) => ids);
     await move(fact);
 
@@ -129,17 +202,23 @@ export async function playMonth(memories: Memories, seed: number, steps: number,
     const changed = [...before].filter(([id, was]) => after.get(id) !== was && !mayChange.includes(id));
     expect(changed, `changed without being named, after: ${story.join('; ')}`).toEqual([]);
     expect([...bystanders].filter((id) => after.get(id) !== 'current')).toEqual([]);
+    if (name === 'forget')
+      expect(
+        mayChange.filter((id) => after.has(id)),
+        'forgotten versions',
+      ).toEqual([]);
     before = after;
 
-    // Other facts have no changed memory, so the same one in the other project stands for them.
+    // Other facts have no changed memory, so the same one of the other project or person stands for them.
     for (const each of facts.filter(({ question }) => question === fact.question)) {
       const present = each.history.slice(-1).map(({ content }) => content);
-      const { facts: notes } = await notesAbout(search, each.project);
+      const { person, project, agent } = random.pick(each.seats);
+      const { facts: notes } = await notesAbout((cue, limit) => views[person].recall(cue, { limit }), project);
       const values = {
-        recalled: [...new Set((await ownHits(each)).map(({ content }) => content))],
-        opening: notes.map(({ content }) => content).filter((content) => each.values.includes(content)),
+        recalled: [...new Set((await ownHits(each, agent)).map((hit) => valueOf(each, hit)))],
+        opening: notes.flatMap((note) => valueOf(each, note) ?? []),
       };
-      expect(values, `present values in ${each.project.name}, after: ${story.join('; ')}`).toEqual({
+      expect(values, `present values of ${each.name}, after: ${story.join('; ')}`).toEqual({
         recalled: present,
         opening: present,
       });

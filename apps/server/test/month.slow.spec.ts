@@ -100,18 +100,16 @@ test('after each day of a month, every project gets its own current answers firs
     const changed = pick(projects);
     await step(changed);
     for (const subject of [...written, ...remembered]) {
-      const current = projects.flatMap((project) => answerOf(project, subject) ?? []).map(valueIn);
       const project = pick([changed, ...projects]);
       const hits = await pick(project.agents).recall(`What is the ${subject}?`);
       const said = `day ${day}, ${name}: ${subject} in ${project.checkouts[0]}`;
       const answers = hits.filter(({ content }) => content.includes(subject));
-      expect(answers.map(({ content }) => valueIn(content)).sort(), said).toEqual(current.toSorted());
       const own = answerOf(project, subject);
-      if (own !== undefined) expect(hits[0]!.content, said).toContain(own);
       expect(
-        answers.filter((hit) => hit.other_project === undefined),
+        answers.map(({ content }) => valueIn(content)),
         said,
-      ).toHaveLength(own === undefined ? 0 : 1);
+      ).toEqual(own === undefined ? [] : [valueIn(own)]);
+      if (own !== undefined) expect(hits[0]!.content, said).toContain(own);
     }
   }
   for (const project of projects) {
@@ -133,7 +131,9 @@ test('the own project is found behind many better matches, also by a tag, and an
     'Deploy with the blue pipeline',
   ]);
   await api.remember('Orchard deploys need a token');
-  expect((await api.recall('deploy pipeline of orchard'))[0]).toMatchObject({ other_project: 'orchard' });
+  expect((await api.recall('deploy pipeline of orchard', { project: 'orchard' }))[0]).toMatchObject({
+    other_project: 'orchard',
+  });
 });
 
 test('the same words in two projects are corrected and forgotten apart', async () => {
@@ -142,13 +142,10 @@ test('the same words in two projects are corrected and forgotten apart', async (
   expect(await hobby.remember('Deploys are blue')).not.toHaveProperty('known');
   const [seen] = await work.recall('deploys');
   await work.remember('Deploys are green', { supersedes: seen!.id });
-  expect(await hobby.recall('deploys')).toEqual([
-    expect.objectContaining({ content: 'Deploys are blue' }),
-    expect.objectContaining({ content: 'Deploys are green', other_project: 'api' }),
-  ]);
+  expect(await hobby.texts('deploys')).toEqual(['Deploys are blue']);
   for (const agent of [work, hobby]) await agent.remember('Tests are slow');
   await work.call('forget', { id: (await work.recall('tests'))[0]!.id });
-  expect(await work.recall('tests')).toMatchObject([{ other_project: 'api' }]);
+  expect([await work.texts('tests'), await hobby.texts('tests')]).toEqual([[], ['Tests are slow']]);
 });
 
 test('a session begins with pinned memories, then those of agents, and with none of another project', async () => {

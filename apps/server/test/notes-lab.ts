@@ -55,6 +55,7 @@ export async function startNotesLab(settings: Record<string, string> = {}) {
   return {
     home,
     url,
+    server,
     write,
     client: clientOf,
     repository: (path: string, remote?: string) =>
@@ -62,13 +63,19 @@ export async function startNotesLab(settings: Record<string, string> = {}) {
     engram: (argv: readonly string[], options: FakeCliOptions = {}) =>
       run(argv, { ...options, env: { ENGRAM_URL: url, HOME: home, USERPROFILE: home, ...options.env } }),
     /** An agent of the official SDK that works in a directory, and says so by a variable or by its roots. */
-    async agent(space: string, directory: string, by: 'variable' | 'roots' = 'variable', isLocked = false) {
+    async agent(
+      space: string,
+      directory: string,
+      by: 'variable' | 'roots' = 'variable',
+      isLocked = false,
+      key?: string,
+    ) {
       const env = {
         HOME: home,
         USERPROFILE: home,
         ...(by === 'variable' && { CLAUDE_PROJECT_DIR: join(home, directory) }),
       };
-      const tools = memoryTools(clientMemories({ url, space, discover: true, fetch: quickFetch }), {
+      const tools = memoryTools(clientMemories({ url, key, space, discover: true, fetch: quickFetch }), {
         ...(isLocked && { lockedSpace: space }),
         zone: localZone,
         project: (roots) => projectOfAgent(env, roots),

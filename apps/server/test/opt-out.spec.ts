@@ -18,7 +18,8 @@ function newProjects({ isGit = true } = {}) {
   const engram = (path: string, argv: string[], stdin = '') =>
     lab.engram([...argv, ...(argv.includes('--space') ? [] : ['--space', space])], { directory: at(path), stdin });
   const agent = (path: string, usual = space) => lab.agent(usual, `${space}/${path}`);
-  const seenBy = async (path: string, usual = space) => (await agent(path, usual)).texts('zebra');
+  const seenBy = async (path: string, usual = space) =>
+    (await agent(path, usual)).texts('zebra', { project: 'clinic' });
   const optOut = () => engram('clinic', ['projects', 'opt-out']);
   return { space, at, engram, agent, seenBy, optOut };
 }

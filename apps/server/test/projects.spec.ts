@@ -197,11 +197,12 @@ test.each(someOf([false, true]))(
     };
     expect([await captured('bank'), await captured('bank/new'), await captured('mill')]).toEqual([0, 0, 1]);
     for (const other of [await lab.agent(space, `${space}/mill`), await lab.agent(space, '.')]) {
-      expect(await other.texts('merger at dawn')).toEqual(['Grind at dawn']);
-      expect((await other.call('list_memories', {})).memories).toHaveLength(3);
+      expect(await other.texts('merger at dawn', { project: 'mill' })).toEqual(['Grind at dawn']);
+      expect((await other.call('list_memories', { project: 'mill' })).memories).toHaveLength(3);
+      for (const project of ['bank', 'old', 'new']) expect(await other.texts('merger', { project })).toEqual([]);
       for (const tool of ['list_memories', 'memory_history'])
-        expect((await other.call(tool, { id })).memories).toEqual([]);
-      expect(await other.call('forget', { id })).toEqual({ forgotten: false });
+        expect((await other.call(tool, { id, project: 'bank' })).memories).toEqual([]);
+      expect(await other.call('forget', { id, project: 'bank' })).toEqual({ forgotten: false });
     }
     const own = await lab.agent(space, `${space}/bank`);
     expect(await own.texts('merger')).toContain('The merger is at dawn');
@@ -209,7 +210,9 @@ test.each(someOf([false, true]))(
     expect((await engram('bank/new', 'projects', 'opt-in')).code).toBe(2);
     await engram('bank', 'projects', 'opt-in');
     expect(await captured('bank')).toBe(1);
-    expect(await (await lab.agent(space, `${space}/mill`)).texts('secret')).toEqual(['The merger is secret']);
+    expect(await (await lab.agent(space, `${space}/mill`)).texts('secret', { project: 'new' })).toEqual([
+      'The merger is secret',
+    ]);
   },
 );
 
@@ -219,7 +222,8 @@ test('the tools and hooks show keys, change one at a time, and refuse a version 
   const put = (key: string) =>
     client.put(key, 'Eats no meat', { tags: ['pinned'], metadata: { engram_project: projectId } });
   const [{ id }] = [await put('ada'), await put('bo')];
-  const values = async () => (await tools.recall('eats')).map(({ key, content }) => `${key}: ${content}`).sort();
+  const values = async () =>
+    (await tools.recall('eats', { project: 'kiln' })).map(({ key, content }) => `${key}: ${content}`).sort();
   expect(await values()).toEqual(['ada: Eats no meat', 'bo: Eats no meat']);
   expect((await engram('mill', 'remind')).out.match(/\(key "\w+"\): Eats/g)).toHaveLength(2);
   const corrected = await tools.remember('Eats fish', { supersedes: id });

@@ -31,17 +31,67 @@ async function newSpace() {
 }
 
 test.each([{ when: '2026-05-01T09:00:00.123Z' }, { source: 'README.md' }, { expires: '2099-01-01' }])(
-  'a text with %j stays apart from one without, and is one with its own repeat',
+  'a text with %j is known when it is said without, and one correction ends it',
   async (details) => {
     const { shop, current } = await newSpace();
-    await shop.remember(node18, details);
-    const plain = await shop.remember(node18);
-    const repeat = await shop.remember(node18, { ...details, tags: ['runtime'] });
-    expect(await current()).toEqual([plain.id, repeat.id]);
-    expect(offeredIn(await shop.call('forget', { id: repeat.id }))).toBeNull();
-    expect(await current()).toEqual([plain.id]);
+    const first = await shop.remember(node18, details);
+    expect(await shop.remember(node18)).toMatchObject({ known: true });
+    const correction = await shop.remember(node20, { supersedes: first.id });
+    expect(await current()).toEqual([correction.id]);
   },
 );
+
+test('another explicit time makes another memory, which is not known, and a repeat without a time continues the latest', async () => {
+  const { shop, current } = await newSpace();
+  const [may, april] = [
+    await shop.remember(node18, { when: '2026-05-01' }),
+    await shop.remember(node18, { when: '2026-04-01' }),
+  ];
+  const repeat = await shop.remember(node18);
+  const june = await shop.remember(node18, { when: '2026-06-01' });
+  expect([may, april, repeat, june].map(({ known }) => known)).toEqual([undefined, undefined, true, undefined]);
+  await shop.call('forget', { id: repeat.id });
+  expect(await current()).toEqual([april.id, june.id]);
+});
+
+test('a repeat keeps the source, and the time of an event that is to come', async () => {
+  const { shop } = await newSpace();
+  await shop.remember(node22, { source: 'plan.md', when: '2099-05-01' });
+  await shop.remember(node22, { tags: ['runtime'] });
+  expect(await shop.recall('Node', { after: '2099-01-01' })).toMatchObject([{ source: 'plan.md', tags: ['runtime'] }]);
+});
+
+test("an application's record with the same text is not called known, because no correction ends it", async () => {
+  const { client, shop } = await newSpace();
+  await client.remember(node18);
+  expect(await shop.remember(node18)).not.toHaveProperty('known');
+});
+
+test('the forget of a correction takes the note that it has corrected, and no other; an import leaves it out', async () => {
+  const { space, shop } = await newSpace();
+  lab.write('shop/notes.md', `- ${node18}\n- The shop opens at nine\n`);
+  const load = (...more: string[]) => lab.engram(['import', `${lab.home}/shop/notes.md`, '--space', space, ...more]);
+  await load('--sync');
+  const { id } = await shop.remember(node20, { supersedes: (await shop.recall('Node'))[0].id });
+  await shop.call('forget', { id });
+  await load('--sync');
+  expect(await lab.list(space)).toMatchObject([{ content: expect.stringContaining('opens at nine') }]);
+  await load('--restore');
+  expect(await shop.texts('Node')).toEqual([expect.stringContaining(node18)]);
+});
+
+test('a forget by filter takes the earlier versions of its matches', async () => {
+  const { space, shop, client, current } = await newSpace();
+  const bystander = await client.remember(node18);
+  const { id } = await shop.remember(node18);
+  await shop.remember(node20, { supersedes: id });
+  await shop.remember(node20, { tags: ['runtime'] });
+  const forget = (flag: string) => lab.engram(['forget', '--tag', 'runtime', '--space', space, flag]);
+  expect((await forget('--dry-run')).out).toBe(`would forget 1 memory and 2 earlier versions of ${space}\n`);
+  expect(await lab.list(space)).toHaveLength(4);
+  await forget('--yes');
+  expect(await current()).toEqual([bystander.id]);
+});
 
 test('a repeat keeps the pin and the tags of the fact', async () => {
   const { shop } = await newSpace();
@@ -60,51 +110,36 @@ test('a repeat continues a fact that the page has pinned, and the command line f
   expect(await lab.list(space)).toEqual([]);
 });
 
-test('a repeat continues only the latest copy of an earlier release, and a correction offers to forget the other', async () => {
+test('a repeat continues all copies of an earlier release, so its correction ends them', async () => {
   const { space, shop, earlier, current } = await newSpace();
   const foreign = await (await lab.agent(space, 'clinic')).remember(node18);
-  const [first] = [await earlier(node18), await earlier(node18)];
+  await earlier(node18);
+  await earlier(node18);
   const repeat = await shop.remember(node18, { tags: ['runtime'] });
   const correction = await shop.remember(node20, { supersedes: repeat.id });
-  expect(correction).toMatchObject({ same_text: [{ id: first }] });
-  await shop.call('forget', offeredIn(correction));
   expect(await current()).toEqual([foreign.id, correction.id]);
 });
 
-test("a correction comes before another project's rule with the old text, unless the query names that project", async () => {
-  const { space, shop } = await newSpace();
-  const [rule, correction] = ['Run the tests with npm test', 'The suite moved to vitest: use pnpm check for all tests'];
-  await (await lab.agent(space, 'clinic')).remember(rule);
-  await shop.remember(rule);
-  await shop.remember(correction, { supersedes: (await shop.remember(rule, { tags: ['ci'] })).id });
-  expect(await shop.texts('how do I run the tests')).toEqual([correction, rule]);
-  expect((await shop.texts('how do I run the tests in clinic'))[0]).toBe(rule);
-});
-
-test('no call is offered for a copy whose earlier version would return', async () => {
+test('no call is offered for a copy whose forget would take another text', async () => {
   const { shop, earlier } = await newSpace();
   const corrected = await earlier(node20, { 'engram.supersedes': await earlier(node18) });
   const correction = await shop.remember(node22, { supersedes: await earlier(node20) });
   expect([correction.same_text, offeredIn(correction)]).toMatchObject([[{ id: corrected }], null]);
 });
 
-test.each(['remember', 'forget'])(
-  '%s offers a call for a copy of an earlier release that was repeated',
-  async (tool) => {
-    const { shop, earlier, current } = await newSpace();
-    const [first] = [await earlier(node18), await earlier(node18)];
-    await shop.remember(node18, { tags: ['runtime'] });
-    const result = await shop.call(tool, tool === 'forget' ? { id: first } : { content: node20, supersedes: first });
-    await shop.call('forget', offeredIn(result));
-    expect(await current()).toEqual(tool === 'forget' ? [] : [result.id]);
-  },
-);
+test.each(['remember', 'forget'])('%s offers a call for a copy of an earlier release', async (tool) => {
+  const { shop, earlier, current } = await newSpace();
+  const [first] = [await earlier(node18), await earlier(node18)];
+  const result = await shop.call(tool, tool === 'forget' ? { id: first } : { content: node20, supersedes: first });
+  await shop.call('forget', offeredIn(result));
+  expect(await current()).toEqual(tool === 'forget' ? [] : [result.id]);
+});
 
 test('no call is offered for the repeat of a correction', async () => {
   const { shop, earlier } = await newSpace();
-  const first = await earlier(node20);
   await earlier(node20, { 'engram.supersedes': await earlier(node18) });
   const repeat = await shop.remember(node20, { tags: ['runtime'] });
+  const first = await earlier(node20);
   const correction = await shop.remember(node22, { supersedes: first });
   expect([correction.same_text, offeredIn(correction)]).toMatchObject([[{ id: repeat.id }], null]);
 });
@@ -172,7 +207,7 @@ test('a fact that is taken into another project leaves no repeat behind', async 
   const env = { CLAUDE_PROJECT_DIR: `${lab.home}/mill` };
   lab.repository('mill', 'git@git.example:acme/mill');
   await lab.engram(['projects', 'split', 'shop', '--take', id, '--space', space], { env });
-  expect(await shop.recall('Node')).toMatchObject([{ other_project: 'mill' }]);
+  expect(await shop.recall('Node', { project: 'mill' })).toMatchObject([{ other_project: 'mill' }]);
 });
 
 test.each([0, -1])('a forget of id %i ends a fact that was said more often than a version lists @slow', async (at) => {

@@ -1,43 +1,80 @@
-/** Leaves out of a reader's results what belongs to other projects that have opted out. */
+/** Leaves out of a reader's results what belongs to other projects: those that it has not asked for, and those that have opted out. */
 import { covers, marksOfMemory, marksOfProject } from './opt-outs.js';
-import { originKeys, type Project } from './origins.js';
+import { originKeys, personal, type Project } from './origins.js';
 import { projectIdOf, type Copy } from './repeats/copies.js';
-import { relationOf } from './repeats/projects.js';
+import { filtersOf, relationOf } from './repeats/projects.js';
 
 type OptOut = Parameters<typeof covers>[0];
-type Exclusion = { readonly match?: Record<string, { readonly nin: string[] }> };
+type Condition = { readonly nin: string[] } | { readonly in: string[] };
 
-const readsMax = 4;
+export type Exclusion = { readonly match?: Record<string, Condition> };
+
+/** A recall or a page of a list. */
+export interface Read<Answer extends { readonly memories: readonly unknown[] }> {
+  readonly read: (exclusion: Exclusion) => Promise<Answer>;
+  readonly memoryOf: (item: Answer['memories'][number]) => Copy;
+  /** Whether more memories match than it has. */
+  readonly isFull: (answer: Answer) => boolean;
+}
+
+export type Visible<Answer extends { readonly memories: readonly unknown[] }> = Answer & {
+  readonly withheld: Answer['memories'];
+  /** Hidden memories have filled the last read too. */
+  readonly isCrowded: boolean;
+};
+
+const readsMax = 6;
 /** The most that a filter takes. */
 const excludedMax = 100;
 
-/** Reads the opt-outs once, and only if a result has a memory from elsewhere. */
+/** Reads the opt-outs once, and only if they decide something. */
 export class Hiding {
   readonly #reader: Project | undefined;
   readonly #ownMarks: readonly unknown[];
   readonly #readOptOuts: () => Promise<readonly OptOut[]>;
+  readonly #isAskedFor: (memory: Copy) => boolean;
   #ofOthers: Promise<readonly OptOut[]> | undefined;
 
-  constructor(reader: Project | undefined, readOptOuts: () => Promise<readonly OptOut[]>) {
+  /** @param isAskedFor Whether the reader has asked for the project of a memory. */
+  constructor(
+    reader: Project | undefined,
+    readOptOuts: () => Promise<readonly OptOut[]>,
+    isAskedFor: (memory: Copy) => boolean,
+  ) {
     this.#reader = reader;
     this.#ownMarks = marksOfProject(reader);
     this.#readOptOuts = readOptOuts;
+    this.#isAskedFor = isAskedFor;
   }
 
   async hiddenAmong(found: readonly Copy[]): Promise<Set<Copy>> {
-    const foreign = found.filter((memory) => this.#isFromElsewhere(memory));
-    if (foreign.length === 0) return new Set();
-    const optOuts = await this.#optOuts();
-    return new Set(foreign.filter((memory) => optOuts.some((optOut) => covers(optOut, marksOfMemory(memory)))));
+    const unasked = found.filter((memory) => this.#isUnasked(memory));
+    const optedOut = await this.#optedOutAmong(found.filter((memory) => !this.#isUnasked(memory)));
+    return new Set([...unasked, ...optedOut]);
+  }
+
+  /** Those that the reader would get by asking for their project. */
+  async askableAmong(found: readonly Copy[]): Promise<Copy[]> {
+    const unasked = found.filter((memory) => this.#isUnasked(memory));
+    const optedOut = new Set(await this.#optedOutAmong(unasked));
+    return unasked.filter((memory) => !optedOut.has(memory));
+  }
+
+  /** Finds only the reader's own and the personal memories. No filter finds those without a project. */
+  get onlyOwn(): Exclusion {
+    const ids = (this.#reader ? filtersOf(this.#reader) : []).flatMap((filter) => filter[originKeys.project] ?? []);
+    return { match: { [originKeys.project]: { in: [personal, ...ids].slice(0, excludedMax) } } };
   }
 
   /** Reads again without the hidden projects, so that their memories take no places. */
-  async visible<Answer extends { readonly memories: readonly unknown[] }>(
-    read: (exclusion: Exclusion) => Promise<Answer>,
-    memoryOf: (item: Answer['memories'][number]) => Copy,
-  ): Promise<Answer> {
+  async visible<Answer extends { readonly memories: readonly unknown[] }>({
+    read,
+    memoryOf,
+    isFull,
+  }: Read<Answer>): Promise<Visible<Answer>> {
     const projects = new Set<string>();
     const places = new Set<string>();
+    const withheld: Answer['memories'][number][] = [];
     const { ids = [], earlierIds = [] } = this.#reader ?? {};
     for (let reads = 1; ; reads++) {
       const before = projects.size + places.size;
@@ -47,32 +84,47 @@ export class Hiding {
       };
       const answer = await read(before === 0 ? {} : { match });
       const hidden = await this.hiddenAmong(answer.memories.map(memoryOf));
+      withheld.push(...answer.memories.filter((item) => hidden.has(memoryOf(item))));
       for (const memory of hidden) {
         const id = projectIdOf(memory);
         if (id === undefined) places.add(await this.#coveredMarkOf(memory));
         else if (![...ids, ...earlierIds].includes(String(id))) projects.add(String(id));
       }
       const excluded = projects.size + places.size;
-      if (excluded === before || reads === readsMax || excluded > excludedMax)
-        return { ...answer, memories: answer.memories.filter((item) => !hidden.has(memoryOf(item))) };
+      const isCrowded = hidden.size > 0 && isFull(answer);
+      if (isCrowded && excluded > before && reads < readsMax && excluded <= excludedMax) continue;
+      const memories = answer.memories.filter((item) => !hidden.has(memoryOf(item)));
+      return { ...answer, memories, withheld, isCrowded };
     }
   }
 
   /** The same for a result that can say that it is partial. While the opt-outs cannot be read, any other project may have one. */
   async visibleOrOwn<Answer extends { readonly memories: readonly unknown[] }>(
-    read: (exclusion: Exclusion) => Promise<Answer>,
-    memoryOf: (item: Answer['memories'][number]) => Copy,
+    given: Read<Answer>,
     markPartial: (own: Answer) => Answer,
-  ): Promise<Answer> {
+  ): Promise<Visible<Answer>> {
     let last: Answer | undefined;
     try {
-      return await this.visible(async (exclusion) => (last = await read(exclusion)), memoryOf);
+      return await this.visible({ ...given, read: async (exclusion) => (last = await given.read(exclusion)) });
     } catch (error) {
-      // The client has a class of errors of its own.
+      // The client has a class of errors of its own. A cluster below format 4 refuses the filter.
       const { code } = error as { readonly code?: unknown };
-      if (last === undefined || (code !== 'unavailable' && code !== 'deadline_exceeded')) throw error;
-      return markPartial({ ...last, memories: last.memories.filter((item) => !this.#isFromElsewhere(memoryOf(item))) });
+      if (last === undefined || !['unavailable', 'deadline_exceeded', 'precondition_failed'].includes(String(code)))
+        throw error;
+      const memories = last.memories.filter((item) => !this.#isFromElsewhere(given.memoryOf(item)));
+      return { ...markPartial({ ...last, memories }), withheld: [], isCrowded: false };
     }
+  }
+
+  #isUnasked(memory: Copy): boolean {
+    return relationOf(memory, this.#reader) === 'other' && !this.#isAskedFor(memory);
+  }
+
+  async #optedOutAmong(found: readonly Copy[]): Promise<Copy[]> {
+    const foreign = found.filter((memory) => this.#isFromElsewhere(memory));
+    if (foreign.length === 0) return [];
+    const optOuts = await this.#optOuts();
+    return foreign.filter((memory) => optOuts.some((optOut) => covers(optOut, marksOfMemory(memory))));
   }
 
   /** Without a recorded project, the place where it was stored decides, whatever its tags say. */

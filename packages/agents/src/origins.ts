@@ -33,6 +33,8 @@ export const originKeys = {
   facts: 'engram_stated',
   /** The links of release 0.5.0, which include facts with similar words. They have no effect. */
   similarFacts: 'engram_facts',
+  /** Of a personal memory: whose it is. Only a node writes it. See `owners.ts`. */
+  owner: 'engram_owner',
   /** From the third version of a memory on: the id of the first. A filter finds the later ones by it. */
   firstVersion: 'engram_first_version',
 } as const;

@@ -1,6 +1,7 @@
 /** The node that served this page, and the key with which it is asked. */
 import { EngramClient, EngramError, type EngramClientOptions } from '@engram/client';
 import type { Wire } from '../src/http/types.js';
+import { withView } from '@engram/agents/owners';
 import { rememberOnce, type RememberOnce } from '@engram/agents/remember-once';
 import type { MemoryReads } from '@engram/agents/repeats/search';
 
@@ -43,7 +44,7 @@ function newClient(): EngramClient {
 }
 
 function clientOptions(): EngramClientOptions {
-  return { url: location.origin, key: storedKey() };
+  return { url: location.origin, key: storedKey(), fetch: withView('shown') };
 }
 
 export const remember: RememberOnce = (content, details) => rememberOnce(memory, clientOptions())(content, details);

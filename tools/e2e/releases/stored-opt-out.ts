@@ -26,9 +26,9 @@ export async function writeOptOut(checkout: string, dataDirectory: string): Prom
   }
 }
 
-/** What the tool `recall` responds to an agent that is in no project. */
+/** What the tool `recall` responds to an agent that is in no project, and asks for the one that has opted out. */
 export async function recallAsAgent(url: string, query: string): Promise<string> {
-  const params = { name: 'recall', arguments: { query } };
+  const params = { name: 'recall', arguments: { query, project: 'client' } };
   const response = await fetch(`${url}/mcp`, {
     method: 'POST',
     headers: { 'content-type': 'application/json', accept: 'application/json, text/event-stream' },

@@ -1,9 +1,12 @@
 import { EngramClient, type EngramClientOptions } from '@engram/client';
+import { withView } from '../owners.js';
 import { rememberOnce } from '../remember-once.js';
 import type { ToolMemories } from './tool-call.js';
 
 /** The memories of a node in another process, as the tools of agents call them. */
-export function clientMemories(options: EngramClientOptions, client = new EngramClient(options)): ToolMemories {
+export function clientMemories(given: EngramClientOptions): ToolMemories {
+  const options = { discover: given.fetch === undefined, ...given, fetch: withView('own', given.fetch) };
+  const client = new EngramClient(options);
   return {
     remember: rememberOnce(client, options),
     recall: (cue, where) => client.recall(cue, where),

@@ -12,7 +12,17 @@ import { exchangesStating } from '../stating-exchanges.js';
 import { whatAForgetTakes, type Taken } from '../what-a-forget-takes.js';
 import { isInReach, safeToForget } from './offered-copies.js';
 import { flag, text, texts, toolArguments } from './tool-arguments.js';
-import { idOf, loadCore, searchIn, whereOf, type Toolbox, type ToolCall, type Where } from './tool-call.js';
+import {
+  idOf,
+  loadCore,
+  otherProject,
+  refuseIfElsewhere,
+  searchIn,
+  whereOf,
+  type Toolbox,
+  type ToolCall,
+  type Where,
+} from './tool-call.js';
 import { resolveNames } from './tool-names.js';
 import { memory, named, textsOf } from './tool-results.js';
 import {
@@ -57,25 +67,29 @@ export function registerForget({ server, space, run }: Toolbox): void {
       title: 'Forget',
       description:
         'Deletes a memory and its earlier versions for good. Other records with its text stay, and are named.',
-      inputSchema: toolArguments({ ...inputs, space }),
+      inputSchema: toolArguments({ ...inputs, project: otherProject, space }),
       outputSchema: output,
       annotations: { readOnlyHint: false, destructiveHint: true, idempotentHint: true, openWorldHint: false },
     },
-    (given, context) => run(context, (call) => forget(call, given)),
+    (given, context) => run(context, given, (call) => forget(call, given)),
   );
 }
 
 async function forget(call: ToolCall, given: Given): Promise<Forgotten> {
-  const { memories, unfiltered } = call;
+  const { memories, reach, unfiltered } = call;
   const where = whereOf((await resolveNames(memories, { space: given.space })).space);
   const id = idOf('id', given.id);
   const ids = [id, ...(given.also ?? []).map((each) => idOf('also', each))];
   const { project } = call.reader;
   const search = remembering(searchIn(memories, where));
   const reads = { get: (each: string) => memories.get(each, where), search };
+  const acrossProjects = { get: (each: string) => unfiltered.get(each, where), search };
+  const mayChange = (version: Copy): Promise<boolean> => reach.has(version, where);
   const take = async (each: string): Promise<Taken> => {
     const found = await presentMemoryOf(reads, each);
-    return found === undefined ? { going: [], spared: [] } : whatAForgetTakes(reads, found, { project });
+    if (found !== undefined) return whatAForgetTakes(acrossProjects, found, { project, mayChange });
+    await refuseIfElsewhere(call, each, where);
+    return { going: [], spared: [] };
   };
   const taken = await inBatches(ids, callsAtOnce, take);
   const groups = taken.map((each) => each.going.toReversed());

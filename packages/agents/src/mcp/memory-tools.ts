@@ -8,12 +8,12 @@ import { registerForget } from './forget-tool.js';
 import { registerHistory, registerList } from './list-tools.js';
 import { lockedTo } from './locked-space.js';
 import { LostTexts } from './lost-texts.js';
+import { Reach } from './reach.js';
 import { registerRecall } from './recall-tool.js';
 import { registerRemember } from './remember-tool.js';
 import { text } from './tool-arguments.js';
 import type { Toolbox, ToolMemories } from './tool-call.js';
 import { answered, sourceMax } from './tool-results.js';
-import { withoutOptedOut } from './without-opted-out.js';
 
 export type { ToolMemories };
 
@@ -61,15 +61,17 @@ export function memoryTools(
     space: text()
       .optional()
       .describe(lockedSpace === undefined ? 'Default: the usual space' : 'Leave it out'),
-    async run(context, work, stores) {
+    async run(context, given, work, stores) {
       const client = await clients.of(context, stores === undefined ? undefined : () => lost.add(stores));
       if ('resultType' in client) return client;
       const { project, lacksRoots } = client;
       const name = author ?? client.name;
+      const reach = new Reach(all, project, given.project);
       return answered(() =>
         work({
           // The opt-outs of other spaces hold also for a connection that is locked to one.
-          memories: allowed(withoutOptedOut(all, project)),
+          memories: allowed(reach),
+          reach,
           unfiltered: allowed(all),
           reader: { project, seesSecrets: keepsSecrets, zone },
           writer: name && shorten(name, sourceMax),

@@ -12,8 +12,8 @@ import { tagsMax } from './correction-tags.js';
 const pinsFollowedMax = 50;
 
 /**
- * The current versions of the memory that a statement repeats, latest first. Copies of earlier releases are separate memories, so
- * only the latest of those is continued.
+ * The current versions of the memory that a statement repeats, latest first. One without a time may also repeat an event: the latest,
+ * because events at two times are two memories.
  */
 export async function versionsRepeatedBy(
   statement: Statement,
@@ -21,14 +21,29 @@ export async function versionsRepeatedBy(
   get: MemoryReads['get'],
   project: Project | undefined,
 ): Promise<Copy[]> {
-  const marked: Copy[] = [];
-  const unmarked: Copy[] = [];
+  const stated = new Map<Copy, Statement>();
   for (const copy of known.toSorted((a, b) => b.storedAtMs - a.storedAtMs)) {
     const said = await beforePinning(copy, get);
-    if (!isStatement(said) || !areOneStatement(statementIn(said), statement, project)) continue;
-    (isMarked(said) ? marked : unmarked).push(copy);
+    if (isStatement(said)) stated.set(copy, statementIn(said));
   }
-  return marked.length > 0 ? marked : unmarked.slice(0, 1);
+  const equalTo = (wanted: Statement): Copy[] =>
+    [...stated.keys()].filter((copy) => areOneStatement(stated.get(copy)!, wanted, project));
+  const equal = equalTo(statement);
+  if (equal.length > 0 || statement.whenMs !== undefined) return equal;
+  const times = [...new Set([...stated.values()].flatMap(({ whenMs }) => whenMs ?? []))].sort((a, b) => b - a);
+  return times.map((whenMs) => equalTo({ ...statement, whenMs })).find(({ length }) => length > 0) ?? [];
+}
+
+/** A repeat keeps the source unless it names another, and the time of an event that is still to come. */
+export function withDetailsOf(repeated: Copy | undefined, statement: Statement): Statement {
+  if (repeated === undefined) return statement;
+  const source = repeated.metadata?.[metadataKeys.source];
+  const { whenMs = -Infinity } = statementIn(repeated);
+  return {
+    ...(whenMs > Date.now() && { whenMs }),
+    ...statement,
+    metadata: { ...(source !== undefined && { [metadataKeys.source]: source }), ...statement.metadata },
+  };
 }
 
 /** The version that was pinned or unpinned to make this one, or else this one. */

@@ -9,22 +9,24 @@ import { originKeys, type Project } from '../origins.js';
 import { correctPresentVersion, type Target } from '../present-version.js';
 import { textKey, type Copy } from '../repeats/copies.js';
 import { currentCopiesOf } from '../repeats/lookalikes.js';
-import { relationOf } from '../repeats/projects.js';
+import { namesAnother } from '../repeats/projects.js';
 import { remembering, unlessBug, type Search } from '../repeats/search.js';
 import { isStatement, markedId, rivalsOf, type Statement } from '../repeats/statements.js';
 import { taskWordsLabel } from '../repeats/task-words.js';
 import { formatIn, type Zone } from '@engram/common/zones';
 import { correctionTags, tagsMax } from './correction-tags.js';
 import { correctionOrigin, newOrigin } from './new-origin.js';
-import { alsoReplacing, beforePinning, enriched, versionsRepeatedBy } from './next-version.js';
+import { alsoReplacing, beforePinning, enriched, versionsRepeatedBy, withDetailsOf } from './next-version.js';
 import { endedByCorrecting, isInReach, safeToForget } from './offered-copies.js';
 import { knownCopies, similarMemories, unchangedBy } from './repeated-writes.js';
 import { text, texts, toolArguments } from './tool-arguments.js';
 import {
   idOf,
+  liesElsewhere,
   loadCore,
   masked,
   msOf,
+  otherProject,
   searchIn,
   time,
   whereOf,
@@ -39,6 +41,7 @@ import {
   foreignWarning,
   maskedStart,
   sentences,
+  unusedProjectWarning,
   warningAbout,
   warningOfCopies,
   warningWithoutRoots,
@@ -78,7 +81,7 @@ const output = z.object({
   warning: z.string().optional(),
 });
 
-type Given = z.infer<z.ZodObject<typeof inputs>> & { readonly space?: string | undefined };
+type Given = z.infer<z.ZodObject<typeof inputs>> & Partial<Record<'project' | 'space', string | undefined>>;
 
 export function registerRemember({ server, space, run }: Toolbox): void {
   server.registerTool(
@@ -86,11 +89,15 @@ export function registerRemember({ server, space, run }: Toolbox): void {
     {
       title: 'Remember',
       description: 'Stores a fact, decision or event as one self-contained text.',
-      inputSchema: toolArguments({ ...inputs, space }),
+      inputSchema: toolArguments({
+        ...inputs,
+        project: otherProject.describe('Only with supersedes: the other project of that memory'),
+        space,
+      }),
       outputSchema: output,
       annotations: { readOnlyHint: false, destructiveHint: false, idempotentHint: false, openWorldHint: false },
     },
-    (given, context) => run(context, (call) => remember(call, given), given.content),
+    (given, context) => run(context, given, (call) => remember(call, given), given.content),
   );
 }
 
@@ -130,9 +137,14 @@ async function remember(call: ToolCall, given: Given): Promise<Remembered> {
     secrets: count + (source?.count ?? 0),
     where,
   };
-  if (supersedes === undefined) return write(call, said);
+  const writeAsNew = async (why: string | false): Promise<Remembered> => {
+    const stored = await write(call, said);
+    return { ...stored, ...textsOf({ warning: sentences(why, stored.warning) }) };
+  };
+  if (supersedes === undefined) return writeAsNew(namesAnother(given.project, reader.project) && unusedProjectWarning);
+  if (await liesElsewhere(call, idOf('supersedes', supersedes), where)) return writeAsNew(foreignWarning);
   const reads = { get: (id: string) => memories.get(id, where), search: searchIn(memories, where) };
-  return correctPresentVersion(reads, idOf('supersedes', supersedes), {
+  return correctPresentVersion(reads, supersedes, {
     draftFor: (target) => statementOf(said, target, reader.project),
     write: (target) => write(call, said, target),
     shown: maskedStart,
@@ -145,14 +157,12 @@ function statementOf(said: Said, target: Target | undefined, project: Project | 
   return { content: said.content, tags, ...said.time, metadata: metadataAfter(target?.older, said, project) };
 }
 
-async function write(call: ToolCall, said: Said, meant?: Target): Promise<Remembered> {
+async function write(call: ToolCall, said: Said, target?: Target): Promise<Remembered> {
   const { memories, reader } = call;
   const { project } = reader;
   const { content, secrets, where } = said;
   const timeLimited = { ...where, timeoutMs: copySearchMs };
   const search = remembering(searchIn(memories, timeLimited));
-  const isForeign = meant !== undefined && project !== undefined && relationOf(meant.older, project) === 'other';
-  const target = isForeign ? undefined : meant;
   const older = target?.older;
   const statement = statementOf(said, target, project);
 
@@ -165,7 +175,10 @@ async function write(call: ToolCall, said: Said, meant?: Target): Promise<Rememb
   const repeated = isStated ? await versionsRepeatedBy(statement, known, get, project) : [];
   const { rivals, staying } = await copiesOfCorrected(search, older, content, project);
   const linked = { ...statement, metadata: metadataAfter(older ?? repeated[0], said, project) };
-  const next = alsoReplacing(enriched(linked, repeated), [...rivals, ...repeated]);
+  const next = alsoReplacing(enriched(target ? linked : withDetailsOf(repeated[0], linked), repeated), [
+    ...rivals,
+    ...repeated,
+  ]);
   const listNewest = () => memories.list({ order: 'newest', limit: 1, ...where });
   const mayBeUnchanged = target === undefined && repeated.length <= 1;
   const unchanged = mayBeUnchanged ? await unchangedBy(statement, repeated, listNewest) : target?.made;
@@ -176,7 +189,6 @@ async function write(call: ToolCall, said: Said, meant?: Target): Promise<Rememb
   const ended = older === undefined ? [] : endedByCorrecting(older, project);
   const offered = await safeToForget({ get, search }, staying, ended, project);
   const warning = sentences(
-    isForeign && foreignWarning,
     isShared && sharedWarning,
     call.lacksRoots && warningWithoutRoots(project),
     warningAbout(stored, said.tags, known, older, secrets, core),
@@ -187,7 +199,7 @@ async function write(call: ToolCall, said: Said, meant?: Target): Promise<Rememb
     id: stored.id,
     ...textsOf({ key }),
     stored_at: timestamp(stored.storedAtMs),
-    ...((known.length > 0 || target?.made !== undefined) && { known: true }),
+    ...((repeated.length > 0 || target?.made !== undefined) && { known: true }),
     ...(secrets > 0 && { masked: secrets }),
     ...(rivals.length > 0 && { copies_replaced: rivals.length }),
     ...(staying.length > 0 && { same_text: named(staying, reader) }),

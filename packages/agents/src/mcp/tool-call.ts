@@ -12,6 +12,7 @@ import type { RememberOnce } from '../remember-once.js';
 import type { Search } from '../repeats/search.js';
 import { maskSecretsInTurns } from '../secrets/index.js';
 import { dateAsTimestamp, type Edge, type Zone } from '@engram/common/zones';
+import type { Reach } from './reach.js';
 import { text } from './tool-arguments.js';
 import type { Reader } from './tool-results.js';
 
@@ -26,8 +27,9 @@ export interface Where {
 }
 
 export interface ToolCall {
-  /** Without those of other projects that have opted out. */
+  /** Those within `reach`. */
   readonly memories: ToolMemories;
+  readonly reach: Reach;
   /** Also those that the agent may not read. */
   readonly unfiltered: ToolMemories;
   readonly reader: Reader;
@@ -44,6 +46,7 @@ export interface Toolbox {
   /** Finds out who calls, runs the work, and makes a result of its value or its error. */
   readonly run: (
     context: ServerContext,
+    given: { readonly project?: string | undefined },
     work: (call: ToolCall) => Promise<Record<string, unknown>>,
     /** The text that the call is to remember. If that is lost, any later result gets a `warning`. */
     stores?: string,
@@ -54,6 +57,7 @@ export const limitMax = 100;
 
 // Every word of a description is part of the context of each conversation.
 export const time = text().describe('2026-05-01 or 2026-05-01T09:00:00Z');
+export const otherProject = text().optional().describe('Name of another project, only if the user asks about it');
 export const filters = { after: time.optional(), before: time.optional(), written_by: text().optional() };
 
 /** Loaded with the first call, because a client waits only briefly for `engram mcp` to start. */
@@ -63,6 +67,20 @@ export const whereOf = (space: string | undefined): Where => (space === undefine
 
 export function searchIn(memories: ToolMemories, where: Where & { readonly timeoutMs?: number }): Search<RecallAnswer> {
   return (cue, limit) => memories.recall(cue, { limit, ...where });
+}
+
+/** Whether a call would reach the memory if it named its project. */
+export async function liesElsewhere({ unfiltered, reach }: ToolCall, id: string, where: Where): Promise<boolean> {
+  const found = await unfiltered.get(id, where);
+  return found !== undefined && (await reach.hidingIn(where).askableAmong([found])).length > 0;
+}
+
+/** An empty result would say that there is no such memory. */
+export async function refuseIfElsewhere(call: ToolCall, id: string, where: Where): Promise<void> {
+  if (!(await liesElsewhere(call, id, where))) return;
+  throw new EngramError('forbidden', `${id} belongs to another project; nothing was changed`, {
+    hint: 'If the user means that project, give its name as `project`.',
+  });
 }
 
 export async function masked(text: string, reader: Reader): Promise<{ readonly text: string; readonly count: number }> {

@@ -54,7 +54,7 @@ export function fields(copy: Copy, reader: Reader, charactersMax = charactersSho
     source: metadata?.[metadataKeys.source],
     supersedes: metadata?.[metadataKeys.supersedes],
     expires: !tags.includes(pinnedTag) && metadata?.[metadataKeys.expiresAt],
-    other_project: project && relationOf(copy, project) === 'other' && metadata?.[originKeys.projectName],
+    other_project: relationOf(copy, project) === 'other' && metadata?.[originKeys.projectName],
   });
   const own = metadataFields(copy, reader, charactersMax);
   let room = tagsShare * charactersMax;

@@ -11,7 +11,10 @@ import type { Where } from './tool-call.js';
 export const forgottenAtOnceMax = 50;
 
 export const foreignWarning =
-  'The memory to supersede is of another project, and still holds there. Yours was stored as a new one.';
+  'The memory to supersede is of another project, and still holds there. Yours was stored as a new one. If the user means that project, give its name as `project`.';
+
+export const unusedProjectWarning =
+  '`project` has an effect only with `supersedes`. The memory was not stored in that project.';
 
 /** For a client that has folders and has not named them. */
 export function warningWithoutRoots(project: Project | undefined): string {

@@ -64,7 +64,7 @@ export function hasOnlyTags({ tags }: Copy, allowed: readonly string[]): boolean
 export const projectIdOf = ({ metadata }: Pick<Copy, 'metadata'>): unknown => metadata?.[originKeys.project];
 
 /** Whether a memory holds in every project. Any other tag of a pinned memory may name the project that it is meant for. */
-export function isPersonal(memory: Copy): boolean {
+export function isPersonal(memory: Pick<Copy, 'tags' | 'metadata'>): boolean {
   const [id, { tags }] = [projectIdOf(memory), memory];
   if (id !== undefined) return id === personal;
   return tags.includes(personal) || (tags.length === 1 && tags[0] === pinnedTag);

@@ -2,13 +2,12 @@
 import type { Cue } from '@engram/client';
 import { isStoredIn, originKeys, personal, type Project } from '../origins.js';
 import { isPersonal, projectIdOf, type Copy } from './copies.js';
-import { mentions } from './mentions.js';
 import { scaled, type Found, type Hit, type Search } from './search.js';
 import { statedFirst } from './stated-first.js';
 
 export type Relation = 'own' | 'personal' | 'unknown' | 'other';
 
-/** How much of its evidence a hit keeps. Another project's comes first if it matches three times as well. */
+/** How much of its evidence a hit keeps. Another project's keeps all only if the reader has asked for it. */
 const shares: Record<Relation, number> = { own: 1, personal: 1, unknown: 0.75, other: 1 / 3 };
 
 /** A tag may as well name a topic, so it decides only where no project is recorded. */
@@ -32,30 +31,41 @@ export function filtersOf({ name, ids, earlierIds = [], parents = [] }: Project)
     : [...[...ids, ...earlierIds].map((id) => ({ [originKeys.project]: id })), ...parents.flatMap(filtersOf)];
 }
 
-/** Lowers the scores of imported texts, and of what is not of the project. Confidences stay. */
-export function preferring<Answer extends Found>(project: Project | undefined, search: Search<Answer>): Search<Answer> {
-  if (project === undefined) return statedFirst(search, () => false);
-  return statedFirst(
-    ownFirst(project, search),
-    (memory, text) =>
-      relationOf(memory, project) === 'other' && !mentions(text, String(memory.metadata?.[originKeys.projectName])),
-  );
+/** The reader's own name stands for no namesake. */
+export function namesAnother(asked: string | undefined, reader: Project | undefined): asked is string {
+  return asked !== undefined && (reader === undefined || folded(asked.trim()) !== folded(reader.name));
 }
 
-/** Another project that the cue names counts in full. */
-function ownFirst<Answer extends Found>(project: Project, search: Search<Answer>): Search<Answer> {
+/** Tells whether a memory is of another project with this name or id. */
+export function askingFor(asked: string | undefined, reader: Project | undefined): (memory: Copy) => boolean {
+  if (!namesAnother(asked, reader)) return () => false;
+  const name = folded(asked.trim());
+  return ({ metadata = {} }) =>
+    [metadata[originKeys.projectName], metadata[originKeys.project]].some(
+      (each) => typeof each === 'string' && folded(each) === name,
+    );
+}
+
+/** Lowers the scores of imported texts, and of what is neither of the project nor asked for. Confidences stay. */
+export function preferring<Answer extends Found>(
+  project: Project | undefined,
+  search: Search<Answer>,
+  isAskedFor: (memory: Copy) => boolean = () => false,
+): Search<Answer> {
+  if (project === undefined) return statedFirst(search, () => false);
+  const relation = (memory: Copy): Relation => (isAskedFor(memory) ? 'own' : relationOf(memory, project));
+  return statedFirst(ownFirst(project, search, relation), (memory) => relation(memory) === 'other');
+}
+
+function ownFirst<Answer extends Found>(
+  project: Project,
+  search: Search<Answer>,
+  relation: (memory: Copy) => Relation,
+): Search<Answer> {
   return async (cue, limit) => {
     const answer = await search(cue, limit);
-    const { text } = cue;
-    if (!text?.trim()) return answer;
-    const named = new Map<unknown, boolean>();
-    const weighted = (hit: Hit): Hit => {
-      const name = hit.memory.metadata?.[originKeys.projectName];
-      if (!named.has(name))
-        named.set(name, typeof name === 'string' && folded(name) !== folded(project.name) && mentions(text, name));
-      const share = named.get(name) ? 1 : shares[relationOf(hit.memory, project)];
-      return { ...hit, score: scaled(hit.score, share) };
-    };
+    if (!cue.text?.trim()) return answer;
+    const weighted = (hit: Hit): Hit => ({ ...hit, score: scaled(hit.score, shares[relation(hit.memory)]) });
     const hits = new Map(answer.memories.map((hit) => [hit.memory.id, weighted(hit)]));
     const least = answer.memories[limit - 1]?.score ?? 0;
     // Other projects may have filled the recall, and the next hit may be better than they are now.

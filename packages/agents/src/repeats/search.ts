@@ -17,6 +17,14 @@ export interface Hit {
 /** The score with a share of the evidence. A score is e / (e + h) for the evidence e. */
 export const scaled = (score: number, share: number): number => (share * score) / (1 - (1 - share) * score);
 
+/** The best of the hits of several recalls. Those of a cue without words have equal scores. */
+export function bestOf<Each extends { readonly score: number; readonly memory: { readonly whenMs: number } }>(
+  hits: readonly Each[],
+  limit: number,
+): Each[] {
+  return hits.toSorted((a, b) => b.score - a.score || b.memory.whenMs - a.memory.whenMs).slice(0, limit);
+}
+
 export interface Found {
   readonly memories: readonly Hit[];
   readonly partial: boolean;

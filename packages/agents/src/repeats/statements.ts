@@ -5,6 +5,7 @@
  */
 import { metadataKeys, pinnedTag } from '@engram/memory/internal/choices';
 import { isStoredIn, originKeys, personal, type Project } from '../origins.js';
+import { ownerOf } from '../owners.js';
 import { copyKey, ownMetadataOf, projectIdOf, type Copy } from './copies.js';
 
 /** What tells statements apart. */
@@ -54,7 +55,7 @@ export function statementIn(memory: Copy): Statement {
 }
 
 /**
- * Where no project is recorded, the tags name it, so they must be equal.
+ * A source or an expiry does not tell statements apart. Where no project is recorded, the tags name it, so they must be equal.
  *
  * @param project That of the caller, which may have had several ids.
  */
@@ -62,7 +63,6 @@ export function areOneStatement(a: Statement, b: Statement, project: Project | u
   return (
     copyKey(a) === copyKey(b) &&
     a.whenMs === b.whenMs &&
-    [metadataKeys.source, metadataKeys.expiresAt].every((key) => a.metadata?.[key] === b.metadata?.[key]) &&
     areOfOneProject(a, b, project) &&
     (projectIdOf(a) !== undefined || subjectsOf(a) === subjectsOf(b))
   );
@@ -84,7 +84,6 @@ function subjectsOf({ tags = [] }: Statement): string {
 export function rivalsOf(memory: Copy, current: readonly Copy[], project: Project | undefined): Copy[] {
   if (!isMarked(memory) || !current.some(({ id }) => id === memory.id)) return [];
   const statement = statementIn(memory);
-  return current.filter(
-    (other) => other.id !== memory.id && isMarked(other) && areOneStatement(statementIn(other), statement, project),
-  );
+  const others = current.filter((other) => other.id !== memory.id && ownerOf(other) === ownerOf(memory));
+  return others.filter((other) => isMarked(other) && areOneStatement(statementIn(other), statement, project));
 }

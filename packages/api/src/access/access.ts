@@ -1,5 +1,6 @@
 /** Decides who a client is, from the key that it sends. */
 import { timingSafeEqual } from 'node:crypto';
+import { ownersHeader, type Person } from '@engram/agents/owners';
 import { EngramError, every, nowMs, type Clock } from '@engram/kernel';
 import {
   clientHeader,
@@ -14,6 +15,7 @@ import type { AuditSeal } from './audit-seal.js';
 import { Client } from './client.js';
 import { GuardedOperations } from './guarded-operations.js';
 import type { KeyStore } from './key-store.js';
+import { OwnedOperations } from './owned-operations.js';
 import { hashOfSecret, readSecretKey } from './secret-key.js';
 
 export interface AccessOptions {
@@ -190,10 +192,27 @@ export class Access {
 
   /** Lets clients do what their keys allow. */
   forClients(operationsFor: OperationsFor): OperationsFor {
+    const isKey = (id: string): boolean => this.store.keys()?.has(id) === true;
     return (caller) => {
       const client = this.clientOf(caller.header('authorization'));
       const named = withHeader(caller, (name) => (name === clientHeader ? client.toString() : caller.header(name)));
-      return new GuardedOperations(client, operationsFor(named), { log: this.audit, requestId: caller.requestId });
+      const owned = new OwnedOperations(
+        this.#personOf(client, caller.header(ownersHeader)),
+        operationsFor(named),
+        isKey,
+      );
+      return new GuardedOperations(client, owned, { log: this.audit, requestId: caller.requestId });
+    };
+  }
+
+  /** The key of the machine is another at each start, so it is recorded as nobody. */
+  #personOf(client: Client, view: string | undefined): Person {
+    const ownsAll = client.id === this.#options.localKey.id;
+    return {
+      id: ownsAll || client === anybody ? undefined : client.id,
+      isAdmin: client.roles.includes('admin'),
+      ownsAll,
+      view: view === 'own' || view === 'shown' ? view : undefined,
     };
   }
 

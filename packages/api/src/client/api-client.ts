@@ -5,6 +5,7 @@
  */
 import http from 'node:http';
 import https from 'node:https';
+import { ownersHeader, type OwnersView } from '@engram/agents/owners';
 import { incompatibleRelease } from '@engram/cluster/internal/incompatible-release';
 import { EngramError, errorCodes, type ErrorCode } from '@engram/kernel';
 import { withAnySignal } from '@engram/kernel/internal/node';
@@ -48,6 +49,8 @@ export interface ApiClientOptions {
   readonly otherNode?: string;
   /** Whether the node is first asked for its release, and refused if that is before 0.8.0. @default false */
   readonly refusesOlderNodes?: boolean;
+  /** Which personal memories it reads. @default 'shown' */
+  readonly owners?: OwnersView;
   /** The most connections to the node. @default 4 */
   readonly connections?: number;
   /** Timeout of one request in milliseconds. @default 30000 */
@@ -449,6 +452,7 @@ export class ApiClient {
     const { token } = this.#session;
     const sent = {
       ...options.headers,
+      [ownersHeader]: this.#options.owners ?? 'shown',
       ...(token !== undefined && { [sessionHeader]: token }),
       ...(this.#key !== undefined && { authorization: `Bearer ${this.#key}` }),
     };

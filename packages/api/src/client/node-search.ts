@@ -16,7 +16,7 @@ export function optOutsOf(client: ApiClient, space: string | undefined): Promise
 }
 
 /**
- * The recall of the hooks in a project. It leaves out other projects that have opted out, and no label assigns a memory to this one.
+ * The recall of the hooks in a project. It leaves out other projects that have opted out; the hooks choose among the rest. No label assigns a memory to this one.
  * It fails rather than return what may be stale.
  */
 export function searchFor(
@@ -26,13 +26,21 @@ export function searchFor(
   timeoutMs?: number,
 ): Search {
   const search = searchWith({ recall: (request) => currentRecall(client, space, request) }, space, timeoutMs);
-  const hiding = new Hiding(project, () => optOutsOf(client, space));
+  const hiding = new Hiding(
+    project,
+    () => optOutsOf(client, space),
+    () => true,
+  );
   return async (cue, limit) => {
-    const found = await hiding.visible(
-      (exclusion) => search({ ...exclusion, ...cue }, limit),
-      ({ memory }) => memory,
-    );
-    return { ...found, memories: found.memories.map((hit) => ({ ...hit, memory: withoutLabels(hit.memory) })) };
+    const found = await hiding.visible({
+      read: (exclusion) => search({ ...exclusion, ...cue }, limit),
+      memoryOf: ({ memory }) => memory,
+      isFull: ({ memories }) => memories.length >= limit,
+    });
+    return {
+      partial: found.partial,
+      memories: found.memories.map((hit) => ({ ...hit, memory: withoutLabels(hit.memory) })),
+    };
   };
 }
 

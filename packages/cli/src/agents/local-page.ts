@@ -6,6 +6,7 @@ import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
+import { ownersHeader } from '@engram/agents/owners';
 import { EngramError, type Fetch } from '@engram/client';
 import { hashOfSecret } from '@engram/api/access/secret-key';
 
@@ -79,6 +80,7 @@ export async function servePage(node: Fetch): Promise<LocalPage> {
       method,
       headers: {
         accept: isFile ? 'text/html' : 'application/json',
+        [ownersHeader]: 'shown',
         ...(body && { 'content-type': 'application/json' }),
         ...(typeof idempotencyKey === 'string' && { 'idempotency-key': idempotencyKey }),
       },

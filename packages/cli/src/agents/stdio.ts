@@ -62,8 +62,7 @@ export async function serveAgent({
     ...(shared && { fetch: shared.fetch }),
     ...(space !== undefined && { space }),
   };
-  const client = new EngramClient(options);
-  const memories = clientMemories(options, client);
+  const memories = clientMemories(options);
   const lines = new Lines(warn);
   const connection = serveStdio(
     () => memoryTools(memories, { project, lockedSpace, keepsSecrets, zone: localZone, warn }),
@@ -73,7 +72,7 @@ export async function serveAgent({
     },
   );
   // The node is ready by the time of the first call.
-  if (shared) void client.spaces().catch(({ message }: Error) => warn(message));
+  if (shared) void new EngramClient(options).spaces().catch(({ message }: Error) => warn(message));
   await lines.ended(signal);
   await connection.close();
   tls?.close();

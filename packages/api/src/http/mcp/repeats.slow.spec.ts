@@ -86,12 +86,13 @@ test('a repeat that says more is stored, and crowds out no other text', async ()
   const ids = [await store(blue, { when: '2020-03-01T09:15:11.123Z' })];
   for (const more of [{}, { tags: ['mill'] }, { tags: ['ci'] }, { source: 'deploy.md' }, { expires: '2099-01-01' }]) {
     const { id, known, warning } = await remember(blue, more);
-    expect([more, known, ids.includes(id)]).toEqual([more, true, false]);
+    // Where no project is recorded, other tags make another memory.
+    expect([more, known, ids.includes(id)]).toEqual([more, 'source' in more || 'expires' in more || undefined, false]);
     expect(warning).toEqual('expires' in more ? expect.stringContaining('outlasts') : undefined);
     ids.push(id);
   }
   await remember('The pipeline of the bakery is green');
-  expect(await recall('pipeline', { limit: 2 })).toContainEqual(expect.objectContaining({ content: blue, copies: 6 }));
+  expect(await recall('pipeline', { limit: 2 })).toContainEqual(expect.objectContaining({ content: blue, copies: 4 }));
   expect(await recall('pipeline', { limit: 2 })).toContainEqual(expect.not.objectContaining({ content: blue }));
   expect(await recall('pipeline', { tags: ['mill'] })).toMatchObject([{ id: ids[2] }]);
 });

@@ -5,6 +5,7 @@ import type { FastifyRequest } from 'fastify';
 import { Type, type Static } from 'typebox';
 import type { Caller } from '@engram/agents/mcp/memory-tools';
 import { noBatches, rpcErrorCodes, withObjectArguments } from '@engram/agents/mcp/messages';
+import { ownersHeader, type OwnersView } from '@engram/agents/owners';
 import { wellFormedJson } from '@engram/common/well-formed-json';
 import { callerOf } from '../caller.js';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
@@ -138,6 +139,7 @@ function mcpRoute(server: HttpServer, context: RouteContext): void {
         return wellFormedJson(JSON.stringify(refused.response));
       }
       const parsedBody = await withObjectArguments(body, (json) => readMessage(Buffer.from(json)));
+      request.headers[ownersHeader] = 'own' satisfies OwnersView;
       const connection = connectionOf(request.headers['x-memory-space'], request.query);
       load ??= handlers(context);
       const gone = new AbortController();

@@ -139,7 +139,11 @@ async function memoriesOf<Found>(
       ...(apiKeyFile !== undefined && { apiKeyFile }),
       ...(ca !== undefined && { ca }),
     },
-    (client) => find(remembering(searchFor(project, client, space, isPrompt ? promptRecallMs : undefined))),
+    (client) => {
+      const own = client.with({ owners: 'own' });
+      const search = searchFor(project, own, space, isPrompt ? promptRecallMs : undefined);
+      return find(remembering(search)).finally(() => own.close());
+    },
   )
     .finally(() => clearTimeout(timer))
     .catch((error: unknown) => {

@@ -9,10 +9,12 @@ import type { ApiClient } from '@engram/api/client/api-client';
 import { ask, exitCodes, harmless, jsonText, print } from '@engram/common/terminal';
 import type { Cli } from '../cli.js';
 import { UsageError } from '@engram/common/usage-error';
+import { earlierVersionsOfMatches } from './earlier-versions.js';
 import { metadataFields, type FilterOptions } from './filters.js';
 import { lookalikeFields, lookalikesLeftBy, printLookalikes } from './mentions.js';
 import { refuseAmbiguousBounds } from './zoneless-bounds.js';
 import { withRetries } from '@engram/import/retry';
+import { counted } from '@engram/common/missing';
 import { Progress } from '@engram/common/progress';
 import type { RemoteOptions } from '@engram/common/remote-options';
 
@@ -44,10 +46,16 @@ export async function forgetMatching(cli: Cli, client: ApiClient, options: Forge
   const listed = { space, tag, after, before, metadata: fields, match, limit: 1_000 };
   if (conditions) await refuseAmbiguousBounds(client, listed, conditions);
   const firstPage = total === 0 ? undefined : await client.list(listed).catch(unlessBug);
+  const earlier = firstPage === undefined ? [] : await earlierVersionsOfMatches(client, listed, firstPage);
+  const andEarlier = earlier.length === 0 ? '' : ` and ${counted(earlier.length, 'earlier version')}`;
   let forgotten = 0;
   if (dryRun !== true) {
-    if (total > 0 && !(await isConfirmed(cli, options, `Forget ${memories(total)} of space ${space} permanently?`)))
+    if (
+      total > 0 &&
+      !(await isConfirmed(cli, options, `Forget ${memories(total)}${andEarlier} of space ${space} permanently?`))
+    )
       return declined(cli);
+    for (const id of earlier) await withRetries(cli, () => client.forget(id, space));
     // With nothing left, this still waits until the replicas have what an interrupted run forgot.
     if (total > 0 || options.yes === true) {
       const progress = new Progress(cli, { label: 'forgetting', total: total || undefined, format: String });
@@ -58,14 +66,14 @@ export async function forgetMatching(cli: Cli, client: ApiClient, options: Forge
   const { matched, missing } = found;
   // A dry run that has not listed all matches cannot tell which memories would stay.
   const facts = dryRun === true && firstPage?.next !== undefined ? [] : (firstPage?.memories ?? []);
-  const lookalikes = await lookalikesLeftBy(client, space, facts, new Set(facts.map(({ id }) => id)));
-  const words =
-    dryRun === true ? `would forget ${memories(matched)} of ${space}` : `forgot ${memories(forgotten)} of ${space}`;
+  const lookalikes = await lookalikesLeftBy(client, space, facts, new Set([...facts.map(({ id }) => id), ...earlier]));
+  const what = dryRun === true ? `would forget ${memories(matched)}` : `forgot ${memories(forgotten)}`;
+  const versions = earlier.length > 0 && { earlier_versions: earlier };
   print(
     cli.stdout,
     json === true
-      ? jsonText({ space, matched, forgotten, missing_nodes: missing, ...lookalikeFields(lookalikes) })
-      : words,
+      ? jsonText({ space, matched, forgotten, ...versions, missing_nodes: missing, ...lookalikeFields(lookalikes) })
+      : `${what}${andEarlier} of ${space}`,
   );
   printLookalikes(cli, lookalikes, options);
   if (missing.length === 0) return exitCodes.ok;

@@ -1,0 +1,251 @@
+/** Applies the rule of `@engram/agents/owners` to a request, on the node that has received it. Other memories pass as they are. */
+import { earlierVersionsOf } from '@engram/agents/corrections';
+import * as owners from '@engram/agents/owners';
+import { bestOf, callsAtOnce } from '@engram/agents/repeats/search';
+import { inBatches } from '@engram/common/in-batches';
+import {
+  optionsOfItems,
+  refusal,
+  unlessAbsent,
+  type BatchResult,
+  type ErasureOperations,
+  type MemoryDraft,
+  type MemoryOperations,
+  type RecallAnswer,
+} from '@engram/engine/internal/node';
+import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
+import { isMemoryId } from '@engram/kernel/internal/core';
+import type { Memory } from '@engram/memory';
+import { metadataKeys } from '@engram/memory/internal/choices';
+
+type Given<Name extends keyof MemoryOperations> = Parameters<
+  Extract<MemoryOperations[Name], (...given: never[]) => unknown>
+>;
+type Answer<Name extends keyof MemoryOperations> = ReturnType<
+  Extract<MemoryOperations[Name], (...given: never[]) => unknown>
+>;
+
+/** The most that a node reads of `engram_earlier_versions`, and the memory that is superseded directly. */
+const replacedMax = 51;
+
+export class OwnedOperations implements MemoryOperations {
+  readonly #person: owners.Person;
+  readonly #operations: MemoryOperations;
+  readonly #isKey: (id: string) => boolean;
+
+  constructor(person: owners.Person, operations: MemoryOperations, isKey: (id: string) => boolean) {
+    this.#person = person;
+    this.#operations = operations;
+    this.#isKey = isKey;
+  }
+
+  get session(): string | undefined {
+    return this.#operations.session;
+  }
+
+  get staleReason(): string | undefined {
+    return this.#operations.staleReason;
+  }
+
+  store(...[draft, options]: Given<'store'>): Answer<'store'> {
+    return this.#concernsOwners(draft) ? this.#storeOwned(draft, options) : this.#operations.store(draft, options);
+  }
+
+  storeBatch(...[drafts, options]: Given<'storeBatch'>): Answer<'storeBatch'> {
+    if (drafts.some((draft) => this.#concernsOwners(draft))) return this.#storeOwnedBatch(drafts, options);
+    return this.#operations.storeBatch(drafts, options);
+  }
+
+  async forget(...[space, id, options]: Given<'forget'>): Answer<'forget'> {
+    if (!owners.mayChangeAll(this.#person)) this.#mustChange(await this.#stored(space, id));
+    return this.#operations.forget(space, id, options);
+  }
+
+  get erasure(): ErasureOperations {
+    const { erasure } = this.#operations;
+    return {
+      deleteSpace: (space, request) => erasure.deleteSpace(space, request),
+      forgetMatching: async (space, request) => {
+        if (!owners.mayChangeAll(this.#person)) await this.#mustChangeMatches(space, request);
+        return erasure.forgetMatching(space, request);
+      },
+    };
+  }
+
+  get(space: SpaceId, id: MemoryId): Answer<'get'> {
+    return after(this.#operations.get(space, id), (memory) => {
+      if (owners.mayRead(this.#person, memory)) return this.#shown(memory);
+      throw new EngramError('memory_not_found', `Space ${space} has no memory ${id} for this key.`);
+    });
+  }
+
+  list(...[space, request]: Given<'list'>): Answer<'list'> {
+    return after(this.#operations.list(space, request), (page) => {
+      if (!page.memories.some(owners.ownerOf)) return page;
+      const memories = page.memories.filter((memory) => owners.mayRead(this.#person, memory));
+      return { ...page, memories: memories.map((memory) => this.#shown(memory)) };
+    });
+  }
+
+  recall(...[request]: Given<'recall'>): Answer<'recall'> {
+    const { onImproved } = request;
+    const passed = onImproved
+      ? { ...request, onImproved: (answer: RecallAnswer) => onImproved(this.#readable(answer)) }
+      : request;
+    return after(this.#operations.recall(passed), (answer) => {
+      const readable = this.#readable(answer);
+      const isCrowded = answer.memories.length >= request.limit && readable.memories.length < answer.memories.length;
+      return isCrowded ? this.#recallWithoutOthers(passed) : readable;
+    });
+  }
+
+  listSpaces(...given: Given<'listSpaces'>): Answer<'listSpaces'> {
+    return this.#operations.listSpaces(...given);
+  }
+
+  space(space: SpaceId): Answer<'space'> {
+    return this.#operations.space(space);
+  }
+
+  patterns(...given: Given<'patterns'>): Answer<'patterns'> {
+    return this.#operations.patterns(...given);
+  }
+
+  listConflicts(...given: Given<'listConflicts'>): Answer<'listConflicts'> {
+    return this.#operations.listConflicts(...given);
+  }
+
+  decideConflict(...given: Given<'decideConflict'>): Answer<'decideConflict'> {
+    return this.#operations.decideConflict(...given);
+  }
+
+  setSpacePolicy(...given: Given<'setSpacePolicy'>): Answer<'setSpacePolicy'> {
+    return this.#operations.setSpacePolicy(...given);
+  }
+
+  #concernsOwners(draft: MemoryDraft): boolean {
+    if (owners.isOwnable(draft)) return true;
+    return draft.metadata?.[metadataKeys.supersedes] !== undefined && !owners.mayChangeAll(this.#person);
+  }
+
+  async #storeOwned(given: MemoryDraft, options: Given<'store'>[1]): Answer<'store'> {
+    const draft = await this.#owned(given);
+    const result = await this.#operations.store(draft, options).catch(async (error: unknown) => {
+      const second = await this.#secondTry(draft, error);
+      if (second === undefined) throw error;
+      return this.#operations.store(second, options);
+    });
+    return { ...result, memory: this.#shown(result.memory) };
+  }
+
+  async #storeOwnedBatch(given: readonly MemoryDraft[], options: Given<'storeBatch'>[1] = {}): Answer<'storeBatch'> {
+    const results = new Array<BatchResult>(given.length);
+    const send = async (draftAt: (at: number) => Promise<MemoryDraft | undefined>) => {
+      const drafts = await inBatches([...given.keys()], callsAtOnce, (at) =>
+        draftAt(at).catch((error: unknown) => void (results[at] = refusal(error))),
+      );
+      const places = [...drafts.keys()].filter((at) => drafts[at] !== undefined);
+      const sent = places.map((at) => drafts[at]!);
+      const stored = sent.length === 0 ? [] : await this.#operations.storeBatch(sent, optionsOfItems(options, places));
+      for (const [index, at] of places.entries()) results[at] = stored[index]!;
+      return drafts;
+    };
+    const first = await send((at) => this.#owned(given[at]!));
+    await send(async (at) => {
+      const result = results[at]!;
+      return result.outcome === 'refused' && first[at] ? this.#secondTry(first[at], result.error) : undefined;
+    });
+    return results.map((each) => (each.outcome === 'refused' ? each : { ...each, memory: this.#shown(each.memory) }));
+  }
+
+  /** @throws EngramError `forbidden` if the draft would replace somebody else's memory */
+  async #owned(draft: MemoryDraft): Promise<MemoryDraft> {
+    if (!this.#concernsOwners(draft)) return draft;
+    const [olderId, ...earlierIds] = earlierVersionsOf(draft.metadata).slice(0, replacedMax);
+    const older = await this.#stored(draft.space, olderId);
+    this.#mustChange(older);
+    const replacedAlready = earlierVersionsOf(older?.metadata);
+    if (!owners.mayChangeAll(this.#person))
+      for (const id of earlierIds)
+        if (!replacedAlready.includes(id)) this.#mustChange(await this.#stored(draft.space, id));
+    if (!owners.isOwnable(draft)) return draft;
+    return owners.withOwner(draft, owners.ownerOfNew(this.#person, draft, older, this.#isKey));
+  }
+
+  /**
+   * The owner is no part of what was sent, so it is no reason to refuse that. The same memory may be stored already for another
+   * owner or for none, and metadata at its limit has no room for one.
+   */
+  async #secondTry(draft: MemoryDraft, error: unknown): Promise<MemoryDraft | undefined> {
+    if (!(error instanceof EngramError) || !owners.isOwnable(draft)) return undefined;
+    let second = draft;
+    if (error.code === 'id_conflict') {
+      const stored = await this.#stored(draft.space, draft.id);
+      if (stored !== undefined) second = owners.withOwner(draft, owners.ownerOf(stored));
+    } else if (error.code === 'idempotency_conflict' || error.details['field'] === 'metadata')
+      second = owners.withOwner(draft, undefined);
+    return second === draft ? undefined : second;
+  }
+
+  async #stored(space: SpaceId, id: string | undefined): Promise<Memory | undefined> {
+    return isMemoryId(id) ? unlessAbsent(() => this.#operations.get(space, id)) : undefined;
+  }
+
+  #mustChange(memory: Memory | undefined): void {
+    if (memory === undefined || owners.mayChange(this.#person, memory)) return;
+    throw new EngramError('forbidden', `${memory.id} is a personal memory of another key; nothing was changed.`, {
+      hint: 'Leave that memory out, or use the key that has stored it, or one with the role admin.',
+      details: { id: memory.id },
+    });
+  }
+
+  /** Leaving them out in silence would pass for a complete erasure. */
+  async #mustChangeMatches(space: SpaceId, request: Parameters<ErasureOperations['forgetMatching']>[1]): Promise<void> {
+    const { confirm: _, cursor, ...filter } = request;
+    const match = { ...filter.match, ...owners.ownerFilters(this.#person.id).ofOthers };
+    let next = cursor;
+    do {
+      const range = { ...filter, match, limit: 100, embeddings: false, ...(next !== undefined && { after: next }) };
+      const page = await unlessAbsent(() => this.#operations.list(space, range)).catch(unlessFilterIsRefused);
+      for (const memory of page?.memories ?? []) this.#mustChange(memory);
+      next = page?.next;
+    } while (next !== undefined);
+  }
+
+  /** No filter says "mine or nobody's", so that takes two recalls. */
+  async #recallWithoutOthers(request: Given<'recall'>[0]): Promise<RecallAnswer> {
+    const { cue, limit } = request;
+    const { ofNobody, ofPerson } = owners.ownerFilters(this.#person.id);
+    const answers = await inBatches([ofNobody, ofPerson], callsAtOnce, async (match) =>
+      this.#operations.recall({ ...request, cue: { ...cue, match: { ...cue.match, ...match } } }),
+    );
+    const hits = answers.flatMap(({ memories }) => memories);
+    return this.#readable({
+      ...(answers.find(({ partial }) => partial) ?? answers[0]!),
+      memories: bestOf(hits, limit),
+    });
+  }
+
+  #readable(answer: RecallAnswer): RecallAnswer {
+    if (!answer.memories.some(({ memory }) => owners.ownerOf(memory))) return answer;
+    const hits = answer.memories.filter(({ memory }) => owners.mayRead(this.#person, memory));
+    return { ...answer, memories: hits.map((hit) => ({ ...hit, memory: this.#shown(hit.memory) })) };
+  }
+
+  #shown(memory: Memory): Memory {
+    return this.#person.view === 'shown' ? memory : owners.withOwner(memory, undefined);
+  }
+}
+
+/** A read that the engine answers at once stays synchronous. */
+function after<Value, Result>(
+  value: Value | Promise<Value>,
+  use: (value: Value) => Result | Promise<Result>,
+): Result | Promise<Result> {
+  return value instanceof Promise ? value.then(use) : use(value);
+}
+
+/** The forget itself says what is wrong with a filter. A cluster below format 4 refuses `match`. */
+function unlessFilterIsRefused(error: unknown): undefined {
+  if (!(error instanceof EngramError) || !['invalid_argument', 'precondition_failed'].includes(error.code)) throw error;
+}
