@@ -1,5 +1,5 @@
 /** Puts HTTP and gRPC in front of a node. MCP and the page are routes of HTTP. */
-import { forNodes, type Access } from '@engram/api/access';
+import { forNodes, type Access, withOneOwner } from '@engram/api/access';
 import { connectionLimit } from '@engram/api/connection-limit';
 import { startGrpcServer, type GrpcServer } from '@engram/api/grpc';
 import { readinessOf } from '@engram/api/health';
@@ -58,7 +58,7 @@ export async function openApis(loaded: LoadedConfig, parts: ApiParts, stack: Clo
   const ofClients = admitted(models.addTo(traced), { queues, turn: turnForShortWork });
   const shared = {
     engine,
-    operationsFor: access ? access.forClients(ofClients) : ofClients,
+    operationsFor: access ? access.forClients(ofClients) : withOneOwner(ofClients),
     admission: new Admission(config.limits.stores_in_flight, config.limits.request_bytes_in_flight),
     answers: new Admission(Infinity, config.limits.request_bytes_in_flight),
     log,

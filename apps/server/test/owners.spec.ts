@@ -106,6 +106,20 @@ test("two people's equal words are two memories, whichever way one of them is fo
   }
 });
 
+test('what two keys say without a project is two memories, which both recall and correct', async () => {
+  const { ada, bo } = newSpace();
+  const content = 'I am allergic to peanuts';
+  const { id } = await ada.mcp('remember', { content });
+  const said = await bo.mcp('remember', { content });
+  expect([said.known, (await bo.mcp('remember', { content, source: 'chat' })).known]).toEqual([undefined, true]);
+  expect((await bo.mcp('forget', { id: said.id })).warning).not.toContain('call forget');
+  expect((await bo.mcp('recall', { query: 'peanuts' })).memories).toEqual([expect.objectContaining({ id })]);
+  expect(JSON.stringify(await bo.mcp('list_memories', {}))).not.toContain('engram_owner');
+  const correction = await bo.mcp('remember', { content: 'Peanuts are fine', supersedes: id });
+  await bo.mcp('forget', { id: correction.id });
+  expect(await ada.mcp('list_memories', {})).toEqual({ memories: [] });
+});
+
 test("another writer neither corrects nor forgets it, and an admin's correction stays the owner's", async () => {
   const { space, ada, bo, admin } = newSpace();
   const { id } = await ada.mcp('remember', { content: 'Answer in Dutch', tags: ['personal'] });

@@ -80,6 +80,14 @@ test('the forget of a correction takes the note that it has corrected, and no ot
   expect(await shop.texts('Node')).toEqual([expect.stringContaining(node18)]);
 });
 
+test('without keys there is one owner, also of what keys have stored', async () => {
+  const { client, shop, current } = await newSpace();
+  const metadata = { engram_project: 'personal', engram_remembered: true, engram_owner: ['key', 'former'] };
+  await client.remember(node18, { id: '01MBTSXESXFACT00MNG496KA4T', tags: ['personal'], metadata });
+  const repeat = await shop.remember(node18, { tags: ['personal'] });
+  expect([repeat.known, await current()]).toEqual([true, [repeat.id]]);
+});
+
 test('a forget by filter takes the earlier versions of its matches', async () => {
   const { space, shop, client, current } = await newSpace();
   const bystander = await client.remember(node18);

@@ -2,10 +2,11 @@
 import { metadataKeys, pinnedTag } from '@engram/memory/internal/choices';
 import { originKeys } from './origins.js';
 
-/** The author, the source and the place in a file belong to one version, as do the expiry and the link to an earlier one. */
+/** The author, the owner, the source and the place in a file belong to one version, as do the expiry and the link to an earlier one. */
 const ofOneVersion: readonly string[] = [
   metadataKeys.writtenBy,
   metadataKeys.source,
+  originKeys.owner,
   originKeys.import,
   originKeys.position,
   originKeys.changed,

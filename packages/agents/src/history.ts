@@ -5,7 +5,7 @@ import { isMemoryId } from '@engram/kernel/internal/core';
 import type { Cue, Memory } from '@engram/memory';
 import { metadataKeys } from '@engram/memory/internal/core';
 import { earlierVersionsOf, laterVersionFilters } from './corrections.js';
-import { isMarked } from './repeats/statements.js';
+import { isMarked } from './repeats/marks.js';
 
 /** Each version costs a request to the primary. */
 export const versionsMax = 50;

@@ -10,7 +10,8 @@ import { earlierVersionsOf, isPinOf } from './corrections.js';
 import { withoutVersion } from './origins.js';
 import { copyKey, textKey, type Copy } from './repeats/copies.js';
 import { laterVersionsOf, versionsFollowedMax, type MemoryReads, type Search } from './repeats/search.js';
-import { isMarked, type Statement } from './repeats/statements.js';
+import { isMarked } from './repeats/marks.js';
+import { type Statement } from './repeats/statements.js';
 
 export interface Target {
   /** The version that the writer has seen. If that is gone, the present one. */

@@ -4,7 +4,7 @@
  */
 // The page bundles this file.
 import { originKeys, personal, type Project } from './origins.js';
-import { ownerOf } from './owners.js';
+import { personOf } from './owners.js';
 import { areOfTwoProjects, projectIdOf, type Copy } from './repeats/copies.js';
 import { replacedBy, withPinsAndRepeats } from './repeats/repeated-versions.js';
 import type { MemoryReads } from './repeats/search.js';
@@ -53,7 +53,7 @@ export async function withEarlierVersions(
 
 /** The APIs let a memory supersede any other. A correction leaves its project only to become personal, or with its checkout. */
 function isVersionOf(newer: Copy, older: Copy, project: Project | undefined): boolean {
-  const owners = [newer, older].map(ownerOf);
+  const owners = [newer, older].map(personOf);
   if (!owners.includes(undefined) && owners[0] !== owners[1]) return false;
   if (!areOfTwoProjects(newer, older, project) || projectIdOf(newer) === personal) return true;
   const clone = newer.metadata?.[originKeys.clone];

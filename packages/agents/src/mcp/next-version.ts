@@ -5,7 +5,8 @@ import type { Project } from '../origins.js';
 import { textKey, type Copy } from '../repeats/copies.js';
 import { previousVersionOf } from '../repeats/repeated-versions.js';
 import { unlessBug, type MemoryReads } from '../repeats/search.js';
-import { areOneStatement, isMarked, isStatement, statementIn, type Statement } from '../repeats/statements.js';
+import { isMarked } from '../repeats/marks.js';
+import { areOneStatement, isStatement, statementIn, type Statement } from '../repeats/statements.js';
 import { statementOf, taskWordsLabel, taskWordsOf } from '../repeats/task-words.js';
 import { tagsMax } from './correction-tags.js';
 

@@ -4,7 +4,7 @@ import { metadataKeys } from '@engram/memory/internal/choices';
 import { groupBy } from '@engram/common/group-by';
 import { copyKey, projectIdOf, statedMs, type Copy } from './copies.js';
 import { windows, type Found, type Hit, type Search } from './search.js';
-import { isGeneratedId } from './statements.js';
+import { isGeneratedId } from './marks.js';
 
 export interface DistinctHit extends Hit {
   /** All memories that were found with this text, `memory` among them. */

@@ -9,7 +9,8 @@ import type { Project } from '../origins.js';
 import { textKey, type Copy } from './copies.js';
 import { currentCopiesOf } from './lookalikes.js';
 import { callsAtOnce, windows, type Found, type Search } from './search.js';
-import { areOneStatement, isMarked, isStatement, statementIn } from './statements.js';
+import { isMarked } from './marks.js';
+import { areOneStatement, isStatement, statementIn } from './statements.js';
 
 /** The limit of the recall that includes superseded memories, which may take many places. */
 export const occurrencesLimit = (limit: number): number => Math.max(limit, windows[1]);

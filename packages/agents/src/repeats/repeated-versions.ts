@@ -6,7 +6,8 @@ import type { Project } from '../origins.js';
 import { textKey, type Copy } from './copies.js';
 import { copiesOf, currentCopiesOf } from './lookalikes.js';
 import { callsAtOnce, nextVersionsOf, type MemoryReads } from './search.js';
-import { isMarked, isStatement, rivalsOf } from './statements.js';
+import { isMarked } from './marks.js';
+import { isStatement, rivalsOf } from './statements.js';
 
 const pinsMax = 50;
 

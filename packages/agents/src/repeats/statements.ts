@@ -7,32 +7,15 @@ import { metadataKeys, pinnedTag } from '@engram/memory/internal/choices';
 import { isStoredIn, originKeys, personal, type Project } from '../origins.js';
 import { ownerOf } from '../owners.js';
 import { copyKey, ownMetadataOf, projectIdOf, type Copy } from './copies.js';
+import { isGeneratedId, isMarked, markOf, marks } from './marks.js';
 
 /** What tells statements apart. */
 export interface Statement extends Pick<Copy, 'content' | 'metadata'> {
+  /** Of a stored one. An agent is shown no owner on its own. */
+  readonly owner?: string | undefined;
   readonly tags?: readonly string[];
   /** Only if the agent has given a time. */
   readonly whenMs?: number;
-}
-
-/** Stored data. A mark follows the time in a ULID, and leaves 50 random bits. An event is a statement with a time. */
-const marks = { fact: 'FACT00', event: 'EVENT0' } as const;
-const markStart = 10;
-const markEnd = markStart + marks.fact.length;
-
-/** An id that a node or a client has made. Any other was chosen by the writer, and may say what the memory is about. */
-export const isGeneratedId = (id: string): boolean => /^[0-9A-HJKMNP-TV-Z]{26}$/.test(id);
-
-const markOf = (id: string): string | undefined => (isGeneratedId(id) ? id.slice(markStart, markEnd) : undefined);
-
-export function markedId(ulid: string, { whenMs }: Statement): string {
-  const mark = whenMs === undefined ? marks.fact : marks.event;
-  return ulid.slice(0, markStart) + mark + ulid.slice(markEnd);
-}
-
-export function isMarked({ id }: Pick<Copy, 'id'>): boolean {
-  const mark = markOf(id);
-  return mark === marks.fact || mark === marks.event;
 }
 
 /** Releases up to 0.7.0 set no mark. Their statements can be told from other records only in a project. */
@@ -51,11 +34,12 @@ export function isStatement(memory: Copy): boolean {
 export function statementIn(memory: Copy): Statement {
   const { id, content, tags, whenMs, storedAtMs, metadata } = memory;
   const isEvent = isMarked(memory) ? markOf(id) === marks.event : whenMs !== storedAtMs;
-  return { content, tags, ...(isEvent && { whenMs }), ...(metadata && { metadata }) };
+  return { content, tags, owner: ownerOf(memory), ...(isEvent && { whenMs }), ...(metadata && { metadata }) };
 }
 
 /**
- * A source or an expiry does not tell statements apart. Where no project is recorded, the tags name it, so they must be equal.
+ * A source or an expiry does not tell statements apart. Where no project is recorded, the tags name it, so they must be
+ * equal, and "I" may be another person for each key.
  *
  * @param project That of the caller, which may have had several ids.
  */
@@ -63,6 +47,7 @@ export function areOneStatement(a: Statement, b: Statement, project: Project | u
   return (
     copyKey(a) === copyKey(b) &&
     a.whenMs === b.whenMs &&
+    a.owner === b.owner &&
     areOfOneProject(a, b, project) &&
     (projectIdOf(a) !== undefined || subjectsOf(a) === subjectsOf(b))
   );
@@ -84,6 +69,7 @@ function subjectsOf({ tags = [] }: Statement): string {
 export function rivalsOf(memory: Copy, current: readonly Copy[], project: Project | undefined): Copy[] {
   if (!isMarked(memory) || !current.some(({ id }) => id === memory.id)) return [];
   const statement = statementIn(memory);
-  const others = current.filter((other) => other.id !== memory.id && ownerOf(other) === ownerOf(memory));
-  return others.filter((other) => isMarked(other) && areOneStatement(statementIn(other), statement, project));
+  return current.filter(
+    (other) => other.id !== memory.id && isMarked(other) && areOneStatement(statementIn(other), statement, project),
+  );
 }

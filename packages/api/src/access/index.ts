@@ -3,5 +3,5 @@ export { apiKeyOf, storedKey, type ApiKey } from './api-key.js';
 export type { AuditLog } from './audit-log.js';
 export { guardKeysLeftOff } from './keys-left-off.js';
 export { withdrawLocalAccess } from './local-key.js';
-export { OwnedOperations } from './owned-operations.js';
+export { OwnedOperations, withOneOwner } from './owned-operations.js';
 export { openAccess, type OpenedAccess } from './open-access.js';

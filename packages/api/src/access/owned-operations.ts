@@ -11,10 +11,12 @@ import {
   type ErasureOperations,
   type MemoryDraft,
   type MemoryOperations,
+  type OperationsFor,
   type RecallAnswer,
 } from '@engram/engine/internal/node';
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
 import { isMemoryId } from '@engram/kernel/internal/core';
+import { distinct } from '@engram/kernel/internal/values';
 import type { Memory } from '@engram/memory';
 import { metadataKeys } from '@engram/memory/internal/choices';
 
@@ -212,14 +214,17 @@ export class OwnedOperations implements MemoryOperations {
     } while (next !== undefined);
   }
 
-  /** No filter says "mine or nobody's", so that takes two recalls. */
+  /** No filter says "mine or everybody's", so that takes two recalls. */
   async #recallWithoutOthers(request: Given<'recall'>[0]): Promise<RecallAnswer> {
     const { cue, limit } = request;
-    const { ofNobody, ofPerson } = owners.ownerFilters(this.#person.id);
-    const answers = await inBatches([ofNobody, ofPerson], callsAtOnce, async (match) =>
+    const { ofEverybody, ofPerson } = owners.ownerFilters(this.#person.id);
+    const answers = await inBatches([ofEverybody, ofPerson], callsAtOnce, async (match) =>
       this.#operations.recall({ ...request, cue: { ...cue, match: { ...cue.match, ...match } } }),
     );
-    const hits = answers.flatMap(({ memories }) => memories);
+    const hits = distinct(
+      answers.flatMap(({ memories }) => memories),
+      ({ memory }) => memory.id,
+    );
     return this.#readable({
       ...(answers.find(({ partial }) => partial) ?? answers[0]!),
       memories: bestOf(hits, limit),
@@ -233,8 +238,19 @@ export class OwnedOperations implements MemoryOperations {
   }
 
   #shown(memory: Memory): Memory {
-    return this.#person.view === 'shown' ? memory : owners.withOwner(memory, undefined);
+    return owners.asSeenBy(this.#person, memory);
   }
+}
+
+const soleOwner: owners.Person = { id: undefined, isAdmin: true, ownsAll: true, view: 'own' };
+
+/** For a node without keys. Its directory may have had some, and its agents own what those have stored. */
+export function withOneOwner(operationsFor: OperationsFor): OperationsFor {
+  return (caller) => {
+    const operations = operationsFor(caller);
+    const isAgent = caller.header(owners.ownersHeader) === 'own';
+    return isAgent ? new OwnedOperations(soleOwner, operations, () => false) : operations;
+  };
 }
 
 /** A read that the engine answers at once stays synchronous. */
