@@ -7,6 +7,8 @@ import { rolesWith } from '../access/roles.js';
 import { permissionOf } from '../http/resources.js';
 import type { HttpServer } from '../http/context.js';
 import { ErrorAnswer, ref } from '../http/schemas.js';
+import { docsPolicy, docsTheme } from './docs-theme.js';
+import { setExamples } from './examples.js';
 
 /** Every request can fail with these errors, so the routes do not list them. */
 const commonErrors: readonly ErrorCode[] = ['invalid_argument', 'unknown_field', 'host_not_allowed', 'internal'];
@@ -55,15 +57,30 @@ export function publishOpenApi(server: HttpServer, version: string): void {
         typeof json['$id'] === 'string' ? json['$id'] : `schema-${index}`,
     },
     transform: ({ schema, url, route }) => ({ schema: withErrors(schema, route), url }),
+    transformObject(documents) {
+      const { openapiObject } = documents as Extract<typeof documents, { openapiObject: unknown }>;
+      setExamples(openapiObject);
+      return openapiObject;
+    },
   });
   server.register(swaggerUi, {
     routePrefix: '/docs',
-    staticCSP: true,
-    // Beyond loopback the page is often served over plain HTTP. With this directive browsers would request its
-    // assets over HTTPS and fail.
-    transformStaticCSP: (policy) => policy.replace(/\s*upgrade-insecure-requests;?/, ''),
-    // By default, the page asks a server on the internet to validate the document.
-    uiConfig: { validatorUrl: null as never, deepLinking: true },
+    staticCSP: docsPolicy,
+    theme: docsTheme,
+    transformSpecification: (document) => ({ ...document, paths: withoutAliases(document['paths']) }),
+    uiConfig: {
+      // By default, the page asks a server on the internet to validate the document.
+      validatorUrl: null as never,
+      deepLinking: true,
+      layout: 'BaseLayout',
+      defaultModelsExpandDepth: 0,
+      tryItOutEnabled: true,
+      // This runs in the browser. MCP wants both types, and a form offers one at a time.
+      requestInterceptor: (request) => {
+        if (/\/mcp(\?|$)/.test(request['url'])) request['headers'].accept = 'application/json, text/event-stream';
+        return request;
+      },
+    },
   });
   // The page offers the document as YAML too, which would need another package.
   server.addHook('onRequest', (request, _reply, done) =>
@@ -97,6 +114,14 @@ export function publishOpenApi(server: HttpServer, version: string): void {
       );
     }
   });
+}
+
+/** A second path of a route would only make the page longer and slower. */
+function withoutAliases(paths: Record<string, Record<string, { readonly operationId: string }>>): typeof paths {
+  const named = Object.entries(paths).filter(([, methods]) =>
+    Object.values(methods).some(({ operationId }) => !operationId.endsWith('Alias')),
+  );
+  return Object.fromEntries(named);
 }
 
 /**
